@@ -19,11 +19,15 @@ internal sealed partial class PaxiProcess : TestProcess
     private static string Host =>
         Environment.ProcessPath is { } host && Path.GetFileNameWithoutExtension(host) == "dotnet" ? host : "dotnet";
 
-    public static PaxiProcess Start(params IEnumerable<string> arguments) => StartProgram("paxi.dll", arguments);
+    /// <summary>A measurement can select another <c>paxi.dll</c> or executable.</summary>
+    private static string Build =>
+        (MeasurementSwitch.IsOn ? Environment.GetEnvironmentVariable("PAXI_MEASURE_PROGRAM") : null) ?? "paxi.dll";
+
+    public static PaxiProcess Start(params IEnumerable<string> arguments) => StartProgram(Build, arguments);
 
     /// <param name="heapBytes">The limit of its heap; null for none.</param>
     public static PaxiProcess StartWithHeap(long? heapBytes, params IEnumerable<string> arguments) =>
-        StartProgram("paxi.dll", arguments, heapBytes is { } limit ? [("DOTNET_GCHeapHardLimit", $"{limit:x}")] : []);
+        StartProgram(Build, arguments, heapBytes is { } limit ? [("DOTNET_GCHeapHardLimit", $"{limit:x}")] : []);
 
     /// <summary>The program <c>paxi-bench</c>.</summary>
     public static PaxiProcess StartBench(params IEnumerable<string> arguments) => StartProgram("paxi-bench.dll", arguments);
@@ -33,8 +37,10 @@ internal sealed partial class PaxiProcess : TestProcess
         "bash", ["-c", script, "bash", Host, Path.Combine(AppContext.BaseDirectory, "paxi.dll"), .. arguments]);
 
     public static PaxiProcess StartProgram(
-        string assembly, IEnumerable<string> arguments, params (string Name, string Value)[] variables) =>
-        StartFile(Host, [Path.Combine(AppContext.BaseDirectory, assembly), .. arguments], variables);
+        string file, IEnumerable<string> arguments, params (string Name, string Value)[] variables) =>
+        file.EndsWith(".dll", StringComparison.Ordinal)
+            ? StartFile(Host, [Path.Combine(AppContext.BaseDirectory, file), .. arguments], variables)
+            : StartFile(file, arguments, variables);
 
     private static PaxiProcess StartFile(
         string program, IEnumerable<string> arguments, params (string Name, string Value)[] variables)
@@ -43,7 +49,15 @@ internal sealed partial class PaxiProcess : TestProcess
 
         // Profiles and a large first generation, which the test host may have, only slow down short processes.
         // A measurement runs longer, and needs the settings that users have.
-        start.Environment["DOTNET_TieredPGO"] = Environment.GetEnvironmentVariable("PAXI_MEASURE") is null ? "0" : "1";
+        if (MeasurementSwitch.IsOn)
+        {
+            start.Environment.Remove("DOTNET_TieredPGO");
+        }
+        else
+        {
+            start.Environment["DOTNET_TieredPGO"] = "0";
+        }
+
         start.Environment.Remove("DOTNET_GCgen0size");
         foreach (var (name, value) in variables)
         {

@@ -149,6 +149,13 @@ internal static class CompareCommand
                 }
             }
 
+            Console.Out.WriteLine($"     server       {candidates[index].Spec.Build.Label}");
+            if (own.Any(static report => report.Warning is not null))
+            {
+                var warning = CpuUse.Warning([.. own.Select(static report => report.Cpu)]);
+                Console.Out.WriteLine($"     warning      {warning}");
+            }
+
             if (own.Any(static report => Bottleneck.Find(report) is not null))
             {
                 Console.Out.WriteLine("     note         in some turns the load generator was the bottleneck");

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Paxi.Bench.Processes;
 using Paxi.Bench.Runs;
 using Paxi.Node.Cli;
 using Paxi.Protocols;
@@ -60,8 +59,7 @@ internal sealed class LocalOptions
     private readonly Option<string?> _journal;
     private readonly Option<string?> _data = BenchOptions.Text(
         "--data", "DIR", "the parent directory for the temporary journals (default: the system's temporary directory)");
-    private readonly Option<string?> _paxi = BenchOptions.Text(
-        "--paxi", "FILE", "the paxi.dll or paxi executable that runs the replicas (default: the included build)");
+    private readonly BuildOption _paxi = new();
     private readonly AccessOptions _access = new();
     private readonly LoadOptions _load = new();
     private readonly LocalSpec _defaults;
@@ -105,7 +103,7 @@ internal sealed class LocalOptions
             Nodes = parsed.GetResult(_nodes) is { Implicit: false } ? (int)parsed.GetValue(_nodes) : basis.Nodes,
             IsDurable = parsed.GetValue(_journal) is { } journal ? journal == "disk" : basis.IsDurable,
             Data = parsed.GetValue(_data) ?? basis.Data,
-            Build = parsed.GetValue(_paxi) is { } build ? PaxiBuild.Locate(build) : basis.Build,
+            Build = _paxi.Read(parsed) ?? basis.Build,
             Access = _access.Read(parsed, basis.Access),
             Load = _load.Read(parsed, basis.Load),
         };

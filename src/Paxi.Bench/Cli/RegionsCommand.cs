@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Globalization;
 using Paxi.Bench.Comparisons;
 using Paxi.Bench.MultiRegion;
+using Paxi.Bench.Processes;
 using Paxi.Bench.Runs;
 using Paxi.Node.Cli;
 using Paxi.Node.Configuration;
@@ -36,6 +37,7 @@ internal static class RegionsCommand
         var settle = BenchOptions.Real("--settle", "seconds of load before each measurement", 10, 0, 3600);
         var seconds = BenchOptions.Real("--seconds", "the duration of each measurement", 30, 0.1, 3600);
         var runs = BenchOptions.Whole("--runs", "run the comparison this many times, and report medians", 1, 1, 100);
+        var paxi = new BuildOption();
         var program = BenchOptions.Text("--program", "FILE", "the etcd executable (default: etcd)");
         var data = BenchOptions.Text(
             "--data", "DIR", "the parent directory for temporary data (default: the system's temporary directory)");
@@ -47,7 +49,7 @@ internal static class RegionsCommand
             "regions", "Measure the latency of etcd, paxos and wpaxos processes in emulated regions")
         {
             regions, systems, localities, leader, nodes, clients, rate, keys, valueBytes, warmUp, settle, seconds,
-            runs, program, data, set, folder, json,
+            runs, paxi, program, data, set, folder, json,
         };
         command.SetAction((parsed, cancellation) =>
         {
@@ -69,6 +71,7 @@ internal static class RegionsCommand
                 Settle = TimeSpan.FromSeconds(parsed.GetValue(settle)),
                 Length = TimeSpan.FromSeconds(parsed.GetValue(seconds)),
                 Runs = (int)parsed.GetValue(runs),
+                Build = paxi.Read(parsed) ?? PaxiBuild.Included,
                 Program = parsed.GetValue(program) ?? "etcd",
                 Data = parsed.GetValue(data),
                 Settings = parsed.GetValue(set),

@@ -29,14 +29,16 @@ internal static class RestCommand
         var journal = BenchOptions.Choice(
             "--journal", "where the journals are stored (default: memory)", "disk", "memory");
         var set = BenchOptions.Text("--set", "HOCON", "settings for the replicas");
+        var paxi = new BuildOption();
         var json = BenchOptions.Json();
         var command = new Command(
             "rest", "Use wrk to compare the REST API of three replicas with a plain Kestrel endpoint")
         {
-            connections, seconds, turns, keys, writes, journal, set, json,
+            connections, seconds, turns, keys, writes, journal, set, paxi, json,
         };
         command.SetAction(async (parsed, cancellation) =>
         {
+            var build = paxi.Read(parsed) ?? PaxiBuild.Included;
             using var directory = new TemporaryDirectory(null);
             var config = ClusterFile.Write(directory.Path, 1, 3, servesRest: true, parsed.GetValue(set));
             var settings = ClusterFile.Load(config, new SettingsOverrides
@@ -46,7 +48,7 @@ internal static class RestCommand
                 Data = Path.Combine(directory.Path, "data"),
             });
             await using var bare = await StartBareAsync(cancellation);
-            await using var cluster = LocalCluster.Start(config, settings);
+            await using var cluster = LocalCluster.Start(config, settings, build);
             var leader = await cluster.WhileAliveAsync(stop => FindLeaderAsync(settings, stop), cancellation);
             Task<WrkRun.Result> Turn(Uri target, double time, CancellationToken stop) => WrkRun.RunAsync(
                 directory.Path, target, (int)parsed.GetValue(connections), TimeSpan.FromSeconds(time), (int)parsed.GetValue(keys), parsed.GetValue(writes), stop);
@@ -63,7 +65,7 @@ internal static class RestCommand
 
                 return all;
             }, cancellation);
-            return Finish(results, (int)parsed.GetValue(connections), parsed.JsonOutput(json));
+            return Finish(results, (int)parsed.GetValue(connections), build, parsed.JsonOutput(json));
         });
         return command;
     }
@@ -78,7 +80,8 @@ internal static class RestCommand
         return command;
     }
 
-    private static int Finish(List<(WrkRun.Result Bare, WrkRun.Result Paxi)> results, int connections, TextWriter? json)
+    private static int Finish(
+        List<(WrkRun.Result Bare, WrkRun.Result Paxi)> results, int connections, PaxiBuild build, TextWriter? json)
     {
         Console.Out.WriteLine($"REST, {connections} wrk connections, "
             + "alternating between the leader of three replicas and a plain Kestrel endpoint");
@@ -90,11 +93,12 @@ internal static class RestCommand
         var ratios = results.Select(static turn => turn.Paxi.OperationsPerSecond / turn.Bare.OperationsPerSecond).Order().ToArray();
         var median = ratios[ratios.Length / 2];
         Console.Out.WriteLine($"  median ratio {median:0.00}");
+        Console.Out.WriteLine($"  server {build.Label}");
         if (json is not null)
         {
             var failed = results.Sum(static turn => turn.Paxi.Failed);
             json.WriteLine(string.Create(CultureInfo.InvariantCulture,
-                $$"""{"algorithm":"paxos","connections":{{connections}},"kestrel":[{{string.Join(',', results.Select(static turn => turn.Bare.OperationsPerSecond))}}],"paxi":[{{string.Join(',', results.Select(static turn => turn.Paxi.OperationsPerSecond))}}],"failed":{{failed}},"median_ratio":{{median:0.000}}}"""));
+                $$"""{"algorithm":"paxos","connections":{{connections}},"kestrel":[{{string.Join(',', results.Select(static turn => turn.Bare.OperationsPerSecond))}}],"paxi":[{{string.Join(',', results.Select(static turn => turn.Paxi.OperationsPerSecond))}}],"failed":{{failed}},"server":"{{JsonEncodedText.Encode(build.Label)}}","median_ratio":{{median:0.000}}}"""));
         }
 
         return results.All(static turn => turn.Paxi.Failed == 0) ? ExitStatus.Good : ExitStatus.Failed;

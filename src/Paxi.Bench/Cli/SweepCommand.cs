@@ -119,12 +119,13 @@ internal static class SweepCommand
         {
             var report = results[index].Report;
             var latency = report.Latency;
-            var note = Bottleneck.Find(report) is null ? "" : "  load generator is the bottleneck";
+            var note = $"  {Bottleneck.Remark(report)}".TrimEnd();
             var verdict = report.Check is null || report.Linearizable == true ? "" : $"  {report.Check}";
             Console.Out.WriteLine($"  {values[index],10} {report.OperationsPerSecond,13:N0} {report.Errors,8:N0} {report.Unknown,8:N0} {report.Missed,9:N0} " +
                 $"{latency.Mean,9:0.000} {latency.P50,9:0.000} {latency.P95,9:0.000} {latency.P99,9:0.000} {latency.P999,9:0.000} {report.PerOperation("links.sent"),8:0.00}{note}{verdict}");
         }
 
+        Console.Out.WriteLine($"  server     {first.Build.Label}");
         Console.Out.WriteLine($"  folder     {folder.Path}");
         if (json is not null)
         {

@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
 using Paxi.Bench.Comparisons;
-using Paxi.Bench.Processes;
 using Paxi.Bench.Runs;
 using Paxi.Bench.Versus;
 using Paxi.Node.Cli;
@@ -15,7 +14,7 @@ internal static class VersusEtcdCommand
     private const int MostClients = 4096;
 
     private static readonly string[] DefaultParts = ["writes", "watches", "leases", "memory"];
-    private static readonly string[] Parts = [.. DefaultParts, "stop", "large", "restart", "cold"];
+    private static readonly string[] Parts = [.. DefaultParts, "stop", "large", "restart", "cold", "light"];
     private static readonly JsonSerializerOptions Json = new()
     {
         PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
@@ -33,13 +32,14 @@ internal static class VersusEtcdCommand
         var valueBytes = BenchOptions.Whole(
             "--value-bytes", "the size of each value in bytes, except in large and restart", 100, sizeof(long), 8192);
         var warmUp = BenchOptions.Real("--warm-up",
-            "writes, watches, stop, large, cold: seconds of load that warm up each system", 25, 0, 3600);
+            "writes, watches, stop, large, cold: seconds of load that warm up each system; "
+                + "in light, only the client is warmed up", 25, 0, 3600);
         var turns = BenchOptions.Whole(
             "--turns", "the number of turns for each system, except in leases and memory", 5, 1, 100);
         var seconds = BenchOptions.Real("--seconds",
             "writes, watches: the duration of each turn; stop: seconds of load before each signal", 3, 0.1, 3600);
         var keys = BenchOptions.Whole(
-            "--K", "writes, watches, stop, large, cold: the number of keys", 1000, 1, 99_999_999);
+            "--K", "writes, watches, stop, large, cold, light: the number of keys", 1000, 1, 99_999_999);
         var clients = BenchOptions.Text("--clients", "N,N", "writes: the client counts to measure (default: 1,64,256)");
         var watchers = BenchOptions.Whole(
             "--watchers", "watches: the number of watchers, each with its own stream", 1000, 1, 8000);
@@ -60,8 +60,13 @@ internal static class VersusEtcdCommand
             "--restart-keys", "restart: the number of keys", 1_000_000, 1, RestartPart.MaxKeys);
         var coldSeconds = BenchOptions.Real(
             "--cold-seconds", "cold: the duration of the cold and of the warm measurement", 4, 0.1, 3600);
-        var paxi = BenchOptions.Text("--paxi", "FILE,FILE",
-            "the paxi.dll or paxi executable to measure; several builds take turns (default: the included build)");
+        var coldClients = BenchOptions.Whole(
+            "--cold-clients", "cold: the number of clients in both measurements", 64, 1, MostClients);
+        var lightRate = BenchOptions.Whole("--light-rate", "light: writes per second", 20, 1, 1000);
+        var lightSeconds = BenchOptions.Real("--light-seconds", "light: the duration of the load", 60, 0.1, 3600);
+        var idleSeconds = BenchOptions.Real(
+            "--idle-seconds", "light: the duration of the idle measurement after the load", 20, 0.1, 3600);
+        var paxi = new BuildOption(takesSeveral: true);
         var program = BenchOptions.Text(
             "--program", "FILE", "the etcd executable, which Debian has in the package etcd-server (default: etcd)");
         var data = BenchOptions.Text("--data", "DIR",
@@ -72,13 +77,17 @@ internal static class VersusEtcdCommand
             "versus-etcd", "Compare Paxi with etcd through the same gRPC client: writes, watches, memory and more")
         {
             only, without, connections, valueBytes, warmUp, turns, seconds, keys, clients, watchers, changes, leases, ttl, kept, stored, rest,
-            stopClients, largeWrites, restartKeys, coldSeconds, paxi, program, data, set, json,
+            stopClients, largeWrites, restartKeys, coldSeconds, coldClients, lightRate, lightSeconds, idleSeconds,
+            paxi, program, data, set, json,
         };
-        command.SetAction((parsed, cancellation) => RunAsync(
-            new VersusSpec
+        command.SetAction((parsed, cancellation) =>
+        {
+            var builds = paxi.ReadSeveral(parsed);
+            var spec = new VersusSpec
             {
-                Systems = Systems(Builds(parsed.GetValue(paxi)).Count, parsed.GetValue(without)),
-                Builds = Builds(parsed.GetValue(paxi)),
+                Systems = Systems(builds.Length, parsed.GetValue(without)),
+                Servers = builds.Index()
+                    .ToDictionary(static build => Contender.PaxiName(build.Index), static build => build.Item),
                 Program = parsed.GetValue(program) ?? "etcd",
                 Data = parsed.GetValue(data),
                 Settings = parsed.GetValue(set),
@@ -100,17 +109,19 @@ internal static class VersusEtcdCommand
                 LargeWrites = (int)parsed.GetValue(largeWrites),
                 RestartKeys = (int)parsed.GetValue(restartKeys),
                 ColdSeconds = parsed.GetValue(coldSeconds),
-            },
-            Chosen(parsed.GetValue(only)), parsed.JsonOutput(json), Console.Out, cancellation));
+                ColdClients = (int)parsed.GetValue(coldClients),
+                LightRate = (int)parsed.GetValue(lightRate),
+                LightSeconds = parsed.GetValue(lightSeconds),
+                IdleSeconds = parsed.GetValue(idleSeconds),
+            };
+            return RunAsync(spec, Chosen(parsed.GetValue(only)), parsed.JsonOutput(json), Console.Out, cancellation);
+        });
         return command;
     }
 
-    private static Dictionary<string, string> Builds(string? files) => (files?.Split(',') ?? []).Index()
-        .ToDictionary(static file => Contender.PaxiName(file.Index), static file => PaxiBuild.Locate(file.Item));
-
     private static string[] Systems(int builds, string? without) =>
     [
-        .. Enumerable.Range(0, without == Contender.Paxi ? 0 : Math.Max(1, builds)).Select(Contender.PaxiName),
+        .. Enumerable.Range(0, without == Contender.Paxi ? 0 : builds).Select(Contender.PaxiName),
         .. without == Contender.Etcd ? Array.Empty<string>() : [Contender.Etcd],
     ];
 
@@ -131,14 +142,14 @@ internal static class VersusEtcdCommand
             ? await EtcdCluster.VersionAsync(spec.Program, "use --without etcd", cancellation)
             : null;
         var names = spec.Systems.Select(system => system == Contender.Etcd ? $"etcd {version}"
-            : spec.Builds.TryGetValue(system, out var file) ? $"{system} (paxos, {file})"
-            : $"{system} (paxos)");
+            : $"{system} (paxos, {spec.Servers[system].Label})");
         output.WriteLine($"{string.Join(" and ", names)}: three members with disks, "
             + $"{EtcdConnection.Library} to the leader on up to {spec.Connections} connections, "
             + $"{Environment.ProcessorCount} cores shared by all processes");
         var report = new Dictionary<string, object?>
         {
             ["host"] = HostFacts.Gather().ToDictionary(),
+            ["servers"] = spec.Servers.ToDictionary(static one => one.Key, static one => one.Value.Label),
             ["etcd"] = version,
             ["client"] = EtcdConnection.Library,
             ["sizes"] = spec,
@@ -155,6 +166,7 @@ internal static class VersusEtcdCommand
                 "large" => TogetherAsync(spec, LargePart.RunAsync, output, cancellation),
                 "restart" => TogetherAsync(spec, RestartPart.RunAsync, output, cancellation),
                 "cold" => ColdPart.RunAsync(spec, output, cancellation),
+                "light" => LightPart.RunAsync(spec, output, cancellation),
                 "leases" => EachAloneAsync(spec, LeasePart.Announce, LeasePart.RunAsync, output, cancellation),
                 _ => EachAloneAsync(spec, MemoryPart.Announce, MemoryPart.RunAsync, output, cancellation),
             });

@@ -20,6 +20,13 @@ public static class Bottleneck
     /// <summary>A line for each thing that whoever reads the figures must know about the load generator and the machine.</summary>
     public static IEnumerable<string> Notes(LoadReport report) => new[] { FindMissed(report), Find(report), FindOthers(report) }.OfType<string>();
 
+    /// <summary>What limited a run, in a few words for a table; empty if nothing did.</summary>
+    internal static string Remark(LoadReport report) => string.Join("; ", new[]
+    {
+        report.Warning is null ? null : CpuUse.Saturated,
+        Find(report) is null ? null : "the load generator is the bottleneck",
+    }.OfType<string>());
+
     /// <summary>One line when arrivals of an open loop were not started; null when all were.</summary>
     public static string? FindMissed(LoadReport report) => report.Missed > 0
         ? string.Create(CultureInfo.InvariantCulture,

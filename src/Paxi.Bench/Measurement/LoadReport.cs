@@ -81,8 +81,16 @@ public sealed record LoadReport
     /// <summary>The load generator first, then the replicas.</summary>
     public IReadOnlyList<ProcessUse> Processes { get; init; } = [];
 
-    /// <summary>The part of the machine that was busy, 0 to 1; null when it cannot be told.</summary>
+    /// <summary>The share of the usable cores that was busy, 0 to 1; null when it cannot be told.</summary>
     public double? MachineBusy { get; init; }
+
+    internal CpuUse? Cpu { get; init; }
+
+    /// <summary>Null unless this is a latency measurement that was short of CPU time.</summary>
+    internal string? Warning => CpuUse.MeasuresLatency(Clients, Rate) ? CpuUse.Warning([Cpu]) : null;
+
+    /// <summary>The build that ran the replicas; null if the benchmark did not start <c>paxi server</c>.</summary>
+    internal string? Server { get; init; }
 
     /// <summary>What the replicas counted together, by <c>role.name</c>; empty when they could not be asked.</summary>
     public IReadOnlyDictionary<string, long> Counters { get; init; } = ReplicaCounters.None;

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Globalization;
 
 namespace Paxi.Bench.Measurement;
 
@@ -16,17 +15,17 @@ public sealed class ProcessSample
     private readonly IReadOnlyList<(string Name, int Id)> _processes;
     private readonly Dictionary<int, TimeSpan> _totals = [];
     private readonly Dictionary<(int Process, int Thread), TimeSpan> _threads = [];
-    private readonly (long Busy, long All) _machine;
 
     private ProcessSample(IReadOnlyList<(string Name, int Id)> processes)
     {
         _processes = processes;
-        _machine = MachineTicks();
         foreach (var (_, id) in processes)
         {
             Read(id);
         }
     }
+
+    internal CpuSample Cpu { get; } = CpuSample.Take();
 
     /// <param name="processes">Names and process ids; one that is gone counts as nothing.</param>
     public static ProcessSample Take(IReadOnlyList<(string Name, int Id)> processes) => new(processes);
@@ -54,12 +53,8 @@ public sealed class ProcessSample
         return uses;
     }
 
-    /// <summary>The part of the machine's processor time that anything used since <paramref name="earlier"/>, 0 to 1; null when it cannot be told.</summary>
-    public double? MachineBusySince(ProcessSample earlier)
-    {
-        var all = _machine.All - earlier._machine.All;
-        return all > 0 ? (double)(_machine.Busy - earlier._machine.Busy) / all : null;
-    }
+    /// <summary>How busy the cores that this process may use have been, from 0 to 1; null if unknown.</summary>
+    public double? MachineBusySince(ProcessSample earlier) => Cpu.Since(earlier.Cpu)?.Busy;
 
     /// <summary>How much memory of the process is resident now; 0 when it is gone.</summary>
     public static long ResidentBytes(int id)
@@ -105,19 +100,5 @@ public sealed class ProcessSample
         {
             // The thread ended since it was listed.
         }
-    }
-
-    private static (long Busy, long All) MachineTicks()
-    {
-        if (!File.Exists("/proc/stat"))
-        {
-            return default;
-        }
-
-        // cpu user nice system idle iowait irq softirq steal
-        var fields = File.ReadLines("/proc/stat").First().Split(' ', StringSplitOptions.RemoveEmptyEntries)[1..9];
-        var ticks = Array.ConvertAll(fields, static field => long.Parse(field, CultureInfo.InvariantCulture));
-        var all = ticks.Sum();
-        return (all - ticks[3] - ticks[4], all);
     }
 }

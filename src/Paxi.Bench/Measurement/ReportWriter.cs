@@ -54,6 +54,16 @@ public static class ReportWriter
             FragmentText.Write(picture, anomaly);
         }
 
+        if (report.Server is { } server)
+        {
+            Line(text, "server", server);
+        }
+
+        if (report.Warning is { } warning)
+        {
+            Line(text, "warning", warning);
+        }
+
         foreach (var note in Bottleneck.Notes(report))
         {
             Line(text, "note", note);
@@ -183,6 +193,8 @@ public static class ReportWriter
         json.WriteEndArray();
         json.WriteBoolean("load_generator_is_bottleneck", Bottleneck.Find(report) is not null);
         json.WriteString("first_error", report.FirstError);
+        json.WriteString("server", report.Server);
+        json.WriteString("warning", report.Warning);
     }
 
     private static double Milliseconds(double value) => Math.Round(value, 4);

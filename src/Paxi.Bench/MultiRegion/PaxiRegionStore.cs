@@ -45,7 +45,7 @@ internal sealed class PaxiRegionStore : IRegionStore
                 $"{File.ReadAllText(path)}\n{role}\nakka.remote.dot-netty.tcp.port = {port}\n"));
         }
 
-        _cluster = LocalCluster.Start(FileOf, settings);
+        _cluster = LocalCluster.Start(FileOf, settings, spec.Build);
         foreach (var (name, process) in _cluster.Processes)
         {
             network.Place(process, RegionOf(ReplicaId.Parse(name)));

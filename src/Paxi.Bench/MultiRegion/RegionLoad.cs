@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using Paxi.Bench.Loads;
+using Paxi.Bench.Measurement;
 using Paxi.Bench.Processes;
 using Paxi.Bench.Versus;
 
@@ -23,6 +24,7 @@ internal sealed class RegionLoad(
     private readonly ConcurrentDictionary<string, bool> _locksInUse = new();
     private readonly ConcurrentDictionary<(int Zone, RegionOperation), LatencyRecorder> _recorders = new();
     private string? _firstError;
+    private CpuUse? _cpu;
     private bool _hasLocks = true;
 
     /// <summary>Creates each key and lock from its own region, and then runs the load.</summary>
@@ -32,7 +34,12 @@ internal sealed class RegionLoad(
     {
         await ForEachClientAsync((zone, index) => CreateKeysAsync(zone, index, cancellation));
         var start = Stopwatch.GetTimestamp();
-        await ForEachClientAsync((zone, index) => RunClientAsync(zone, index, start, settle, length, cancellation));
+        var load = ForEachClientAsync((zone, index) =>
+            RunClientAsync(zone, index, start, settle, length, cancellation));
+        await Task.WhenAny(load, Task.Delay(settle, cancellation));
+        var settled = CpuSample.Take();
+        await load;
+        _cpu = CpuSample.Take().Since(settled);
     }
 
     public RegionResult Result(string? leader) => new(system.Name, locality, leader, _hasLocks, _firstError,
@@ -41,7 +48,10 @@ internal sealed class RegionLoad(
            where _hasLocks || operation is RegionOperation.Write or RegionOperation.Read
            from zone in spec.Zones
            select Recorder(zone, operation).Summarize(spec.NameOf(zone), operation),
-    ]);
+    ])
+    {
+        Cpu = _cpu,
+    };
 
     private Task ForEachClientAsync(Func<int, int, Task> work) => Task.WhenAll(
         from zone in spec.Zones

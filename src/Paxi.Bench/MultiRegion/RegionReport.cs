@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Paxi.Bench.Comparisons;
+using Paxi.Bench.Measurement;
 using Paxi.Bench.Reports;
 using Paxi.Bench.Runs;
 
@@ -51,6 +52,7 @@ internal sealed class RegionReport(RegionSpec spec, string? etcdVersion, IReadOn
             $"Each region has {spec.Keys} keys, {spec.Keys} locks and {spec.Clients} clients, which begin {spec.Rate} ")
             + "writes, reads or uncontended locks per second.";
         yield return $"Clients call their own region: Paxi through Paxi.Client, etcd through {EtcdConnection.Library}.";
+        yield return $"The Paxi replicas run {spec.Build.Label}.";
         if (spec.Runs > 1)
         {
             yield return FormattableString.Invariant($"Each figure is the median of {spec.Runs} runs.");
@@ -72,7 +74,7 @@ internal sealed class RegionReport(RegionSpec spec, string? etcdVersion, IReadOn
         }
 
         output.WriteLine();
-        foreach (var note in Notes())
+        foreach (var note in Notes().Concat(Warnings().Select(static warning => $"Warning: {warning}")))
         {
             output.WriteLine(note);
         }
@@ -82,6 +84,7 @@ internal sealed class RegionReport(RegionSpec spec, string? etcdVersion, IReadOn
         new
         {
             Host = HostFacts.Gather().ToDictionary(),
+            Server = spec.Build.Label,
             Etcd = etcdVersion,
             Regions = spec.Regions.Names,
             RoundTripsMs = spec.Zones.Select(from =>
@@ -102,6 +105,7 @@ internal sealed class RegionReport(RegionSpec spec, string? etcdVersion, IReadOn
             Runs = runs,
             Speedups,
             Notes = Notes(),
+            Warnings = Warnings(),
         },
         s_json);
 
@@ -110,6 +114,11 @@ internal sealed class RegionReport(RegionSpec spec, string? etcdVersion, IReadOn
     {
         var page = new Page(folder, $"Emulated round trips: {RoundTrips(spec)}");
         page.Element("h1", "Latency across regions");
+        foreach (var warning in Warnings())
+        {
+            page.Box("notice", "Warning:", warning);
+        }
+
         foreach (var line in Method(spec, etcdVersion).Concat(Notes()))
         {
             page.Element("p", line);
@@ -178,6 +187,13 @@ internal sealed class RegionReport(RegionSpec spec, string? etcdVersion, IReadOn
            from region in regions
            select (string[])[NameOf(operation), region, .. columns.Select(result => cell(result, region, operation))],
     ];
+
+    private IEnumerable<string> Warnings() =>
+        from run in runs
+        group run.Cpu by (run.System, run.Locality) into same
+        let warning = CpuUse.Warning([.. same])
+        where warning is not null
+        select $"{same.Key.System} at {same.Key.Locality} % locality: {warning}.";
 
     private IEnumerable<string> Notes()
     {

@@ -38,6 +38,9 @@ internal sealed record RegionResult(
     string System, int Locality, string? Leader, bool HasLocks, string? FirstError,
     IReadOnlyList<RegionLatency> Latencies)
 {
+    /// <summary>Null if it is unknown. A combined result has that of its busiest run.</summary>
+    public CpuUse? Cpu { get; init; }
+
     public bool IsSound => FirstError is null && Latencies.All(static row => row.Done > 0);
 
     /// <summary>Combines repeated runs into one result for each system and locality.</summary>
@@ -46,6 +49,7 @@ internal sealed record RegionResult(
         .. runs.GroupBy(static run => (run.System, run.Locality)).Select(static same => same.First() with
         {
             FirstError = same.Select(static run => run.FirstError).FirstOrDefault(static error => error is not null),
+            Cpu = same.Select(static run => run.Cpu).MaxBy(static cpu => cpu?.Busy),
             Latencies =
             [
                 .. same.SelectMany(static run => run.Latencies).GroupBy(static row => (row.Region, row.Operation))

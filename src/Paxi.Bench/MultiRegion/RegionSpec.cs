@@ -1,3 +1,4 @@
+using Paxi.Bench.Processes;
 using Paxi.Node.Configuration;
 
 namespace Paxi.Bench.MultiRegion;
@@ -42,6 +43,8 @@ internal sealed record RegionSpec
 
     /// <summary>How often the whole comparison runs, each time with new clusters.</summary>
     public int Runs { get; init; } = 1;
+
+    public PaxiBuild Build { get; init; } = PaxiBuild.Included;
 
     public string Program { get; init; } = "etcd";
 

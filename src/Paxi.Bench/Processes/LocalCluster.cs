@@ -9,7 +9,7 @@ internal sealed class LocalCluster : IAsyncDisposable
 {
     private readonly ReplicaId[] _ids;
 
-    private LocalCluster(Func<ReplicaId, string> configOf, PaxiSettings settings, string? build)
+    private LocalCluster(Func<ReplicaId, string> configOf, PaxiSettings settings, PaxiBuild build)
     {
         (Settings, _ids) = (settings, [.. settings.Ids.Order()]);
         Group = new ProcessGroup("replica", _ids.Length, index => Start(_ids[index], configOf(_ids[index]), build));
@@ -29,13 +29,12 @@ internal sealed class LocalCluster : IAsyncDisposable
     /// <summary>Starts all of them; they need not be ready yet.</summary>
     /// <param name="configPath">The file that <paramref name="settings"/> came from.</param>
     /// <param name="settings">Algorithm, journal and data directory are handed on.</param>
-    /// <param name="build">See <see cref="PaxiBuild.Start"/>.</param>
-    public static LocalCluster Start(string configPath, PaxiSettings settings, string? build = null) =>
+    public static LocalCluster Start(string configPath, PaxiSettings settings, PaxiBuild build) =>
         new(_ => configPath, settings, build);
 
     /// <summary>The same, with a file for each replica.</summary>
-    public static LocalCluster Start(Func<ReplicaId, string> configOf, PaxiSettings settings) =>
-        new(configOf, settings, null);
+    public static LocalCluster Start(Func<ReplicaId, string> configOf, PaxiSettings settings, PaxiBuild build) =>
+        new(configOf, settings, build);
 
     public bool IsRunning(ReplicaId id) => Array.IndexOf(_ids, id) is >= 0 and var index && Group.IsRunning(index);
 
@@ -70,7 +69,7 @@ internal sealed class LocalCluster : IAsyncDisposable
 
     public ValueTask DisposeAsync() => Group.DisposeAsync();
 
-    private ChildProcess Start(ReplicaId id, string config, string? build) => PaxiBuild.Start(id.ToString(), build,
+    private ChildProcess Start(ReplicaId id, string config, PaxiBuild build) => build.Start(id.ToString(),
     [
         "server", "--id", id.ToString(), "--config", config, "--algorithm", Settings.Algorithm,
         "--journal", Settings.Journal == JournalKind.Disk ? "disk" : "memory", "--data", Settings.DataDirectory,

@@ -65,6 +65,11 @@ public static class ReportPage
             page.Box("bad", "Not linearizable:", result.Report.Check ?? "the checker found a contradiction");
         }
 
+        if (result.Report.Warning is { } warning)
+        {
+            page.Box("notice", "Warning:", warning);
+        }
+
         foreach (var note in Bottleneck.Notes(result.Report))
         {
             page.Box("notice", "Note:", note);
@@ -151,6 +156,11 @@ public static class ReportPage
 
         page.Table([], rows);
         page.Element("p", $"History: {report.Check ?? "not checked"}.");
+        if (report.Server is { } server)
+        {
+            page.Element("p", $"Server: {server}.");
+        }
+
         if (report.FirstError is { } error)
         {
             page.Element("p", $"The first error: {error.ReplaceLineEndings(" ")}");

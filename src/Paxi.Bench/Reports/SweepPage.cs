@@ -114,6 +114,5 @@ public static class SweepPage
         point.Invalid is { } reason ? $"invalid: {reason}"
         : point.Report.Anomaly is not null ? CheckReport.NotPromised
         : point.Report.Linearizable == false ? "NOT linearizable"
-        : Bottleneck.Find(point.Report) is not null ? "the load generator is the bottleneck"
-        : "";
+        : Bottleneck.Remark(point.Report);
 }

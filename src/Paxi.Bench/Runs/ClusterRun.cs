@@ -23,6 +23,9 @@ internal sealed class ClusterRun(PaxiSettings settings, AccessSpec access, LoadS
     /// <summary>Names and process ids of the replicas, as far as they are on this machine.</summary>
     public Func<IReadOnlyList<(string Name, int Id)>> Processes { get; init; } = static () => [];
 
+    /// <inheritdoc cref="LoadReport.Server"/>
+    public string? Server { get; init; }
+
     /// <summary>In front of every key.</summary>
     public string KeyPrefix { get; init; } = "";
 
@@ -48,6 +51,7 @@ internal sealed class ClusterRun(PaxiSettings settings, AccessSpec access, LoadS
         {
             Algorithm = settings.Algorithm,
             Replicas = settings.Ids.Length,
+            Server = Server,
             Driver = driver,
             Processes = Processes,
             Counters = counters,

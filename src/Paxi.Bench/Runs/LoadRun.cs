@@ -12,6 +12,9 @@ internal sealed record LoadTarget
 
     public required int Replicas { get; init; }
 
+    /// <inheritdoc cref="LoadReport.Server"/>
+    public string? Server { get; init; }
+
     /// <summary>How it is reached.</summary>
     public required IDriver Driver { get; init; }
 
@@ -68,6 +71,7 @@ internal sealed class LoadRun(LoadTarget target, Workload workload, LoadPlan pla
         {
             Algorithm = target.Algorithm,
             Replicas = target.Replicas,
+            Server = target.Server,
             Clients = plan.Clients,
             // Before it was opened there was no window.
             Seconds = Math.Max(0, Meter.Length.TotalSeconds),
@@ -81,6 +85,7 @@ internal sealed class LoadRun(LoadTarget target, Workload workload, LoadPlan pla
             PerSecond = Meter.PerSecond(),
             Processes = wasMeasured ? [.. _samples[1].Since(_samples[0]), .. ReplicaProcess.Difference(_others[0], _others[1])] : [],
             MachineBusy = wasMeasured ? _samples[1].MachineBusySince(_samples[0]) : null,
+            Cpu = wasMeasured ? _samples[1].Cpu.Since(_samples[0].Cpu) : null,
             FirstError = Meter.FirstError,
             Counters = _counts.Count == 2 ? ReplicaCounters.Difference(_counts[0], _counts[1]) : ReplicaCounters.None,
             Links = _counts.Count == 2 ? ReplicaCounters.Links(_counts[0], _counts[1]) : [],

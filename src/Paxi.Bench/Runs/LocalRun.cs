@@ -21,7 +21,11 @@ internal sealed class LocalRun(LocalSpec spec, IReadOnlyList<string> arguments)
         var (config, settings) = spec.Write(directory, Configuration);
         var text = await File.ReadAllTextAsync(config, cancellation);
         await using var cluster = LocalCluster.Start(config, settings, spec.Build);
-        var run = new ClusterRun(settings, spec.Access, spec.Load) { Processes = () => cluster.Processes };
+        var run = new ClusterRun(settings, spec.Access, spec.Load)
+        {
+            Processes = () => cluster.Processes,
+            Server = spec.Build.Label,
+        };
         var faults = Faults?.Invoke(cluster, run);
         await Unfinished.GuardAsync(
             folder,

@@ -73,8 +73,7 @@ internal sealed record LocalSpec
     /// <summary>Where the temporary directory goes; null for the system's place.</summary>
     public string? Data { get; init; }
 
-    /// <summary>The file given with <c>--paxi</c>; null for the build next to this program.</summary>
-    public string? Build { get; init; }
+    public PaxiBuild Build { get; init; } = PaxiBuild.Included;
 
     public AccessSpec Access { get; init; } = new();
 

@@ -6,7 +6,7 @@ namespace Paxi.Bench.Versus;
 /// <summary>The write rate of new members, relative to their rate after a warm-up.</summary>
 internal static class ColdPart
 {
-    private const int Clients = 64;
+    private const int WarmUpClients = 64;
 
     /// <summary>The longest load, in seconds, that is spent on compiling the client's own code.</summary>
     private const double ClientWarmUp = 10;
@@ -14,16 +14,12 @@ internal static class ColdPart
     public static async Task<List<IFinding>> RunAsync(
         VersusSpec spec, TextWriter output, CancellationToken cancellation)
     {
-        output.WriteLine($"cold: {Clients} clients write for the first {spec.ColdSeconds} s after a start, and again "
+        var clients = spec.ColdClients == 1 ? "1 client writes" : $"{spec.ColdClients} clients write";
+        output.WriteLine($"cold: {clients} for the first {spec.ColdSeconds} s after a start, and again "
             + $"after {spec.WarmUp} s more; medians (minimum to maximum) of {spec.Turns} turns");
         output.WriteLine($"  system {"ready after s",-22} {"cold writes/s",-28} {"warm writes/s",-28} failed "
             + "cold / warm");
-
-        // Otherwise the first turn would measure the cold start of the client too.
-        var seconds = Math.Min(spec.WarmUp, ClientWarmUp);
-        await Contender.WithAsync(
-            spec, [spec.Systems[^1]], (one, stop) => WritePart.TurnAsync(spec, one[0], Clients, seconds, stop),
-            cancellation);
+        await WarmUpClientAsync(spec, cancellation);
         var all = await Turns.TakeAsync(spec.Systems, spec.Turns, system => TurnAsync(spec, system, cancellation));
         var findings = new List<IFinding>();
         foreach (var (system, turns) in spec.Systems.Zip(all))
@@ -44,15 +40,23 @@ internal static class ColdPart
         return findings;
     }
 
+    /// <summary>Loads a separate cluster, so that the first turn does not measure the client's cold start.</summary>
+    public static Task WarmUpClientAsync(VersusSpec spec, CancellationToken cancellation) => spec.WarmUp == 0
+        ? Task.CompletedTask
+        : Contender.WithAsync(
+            spec, [spec.Systems[^1]],
+            (one, stop) => WritePart.TurnAsync(spec, one[0], WarmUpClients, Math.Min(spec.WarmUp, ClientWarmUp), stop),
+            cancellation);
+
     private static Task<Turn> TurnAsync(VersusSpec spec, string system, CancellationToken cancellation)
     {
         var start = Stopwatch.GetTimestamp();
         return Contender.WithAsync(spec, [system], async (one, stop) =>
         {
             var ready = Stopwatch.GetElapsedTime(start).TotalSeconds;
-            var cold = await WritePart.TurnAsync(spec, one[0], Clients, spec.ColdSeconds, stop);
-            var between = await WritePart.TurnAsync(spec, one[0], Clients, spec.WarmUp, stop);
-            var warm = await WritePart.TurnAsync(spec, one[0], Clients, spec.ColdSeconds, stop);
+            var cold = await WritePart.TurnAsync(spec, one[0], spec.ColdClients, spec.ColdSeconds, stop);
+            var between = await WritePart.TurnAsync(spec, one[0], WarmUpClients, spec.WarmUp, stop);
+            var warm = await WritePart.TurnAsync(spec, one[0], spec.ColdClients, spec.ColdSeconds, stop);
             return new Turn(ready, cold.Rate, warm.Rate, cold.Failed + between.Failed + warm.Failed);
         }, cancellation);
     }

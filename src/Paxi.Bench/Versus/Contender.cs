@@ -114,7 +114,7 @@ internal sealed class Contender(string name, IReadOnlyList<Uri> members, Process
         var path = ClusterFile.Write(own, 1, Members, servesRest: true, spec.Settings, servesEtcd: true);
         var settings = ClusterFile.Load(
             path, new SettingsOverrides { Algorithm = "paxos", Journal = "disk", Data = Path.Combine(own, "data") });
-        var cluster = LocalCluster.Start(path, settings, spec.Builds.GetValueOrDefault(name));
+        var cluster = LocalCluster.Start(path, settings, spec.Servers[name]);
         return new Contender(name, [.. settings.Replicas.Select(static replica => replica.Etcd!)], cluster.Group);
     }
 

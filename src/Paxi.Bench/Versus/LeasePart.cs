@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Google.Protobuf;
+using Paxi.Bench.Measurement;
 using Paxi.Bench.Processes;
 using Paxi.Node.Etcd.Messages;
 
@@ -48,6 +49,7 @@ internal sealed class LeasePart
         var found = await new LeasePart(spec, session).MeasureAsync(system, cancellation);
         output.WriteLine($"  {found.System,-6} {found.GrantSeconds,9:0.0} {found.Renewals,10:N0} {found.Reopened,8} {found.Lost,6} {found.Keys,8:N0} "
             + $"{found.Early,6} {found.Unended,7} {"",8} {found.LateSeconds?.ToString(),27} {"",14} {found.ProcessorUs}");
+        Turns.Warn(output, found.Warning);
         return found;
     }
 
@@ -77,14 +79,15 @@ internal sealed class LeasePart
             await renewing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        var left = Now;
+        var (left, cpu) = (Now, CpuSample.Take());
         var patience = Session.Timeout + TimeSpan.FromSeconds(_spec.LeaseTtl + (_spec.Leases / LeastEndsPerSecond));
         await Session.UntilAsync(() => _ended >= _spec.Leases || watching.IsCompleted, patience, cancellation);
         double[] late = [.. _lives.Where(static life => life.Ended > 0).Select(life => life.Ended - life.Confirmed - _spec.LeaseTtl).Order()];
         var lost = _lives.Count(life => life.IsRefused || (life.Ended > 0 && life.Ended < left));
         return new Finding(
             system.Name, _spec.Leases, granted, renewals, _reopened, lost, keys, late.Count(static time => time < 0), _spec.Leases - late.Length,
-            late.Length == 0 ? null : new Lateness(late[0], late[late.Length / 2], late[(int)(late.Length * 0.99)], late[^1]), cost);
+            late.Length == 0 ? null : new Lateness(late[0], late[late.Length / 2], late[(int)(late.Length * 0.99)], late[^1]),
+            cost, CpuUse.Warning([CpuSample.Take().Since(cpu)]));
     }
 
     private async Task<bool> GrantAsync(string system, int client, long id, ByteString value)
@@ -184,7 +187,7 @@ internal sealed class LeasePart
     /// <param name="Unended">Leases whose end was not heard.</param>
     private sealed record Finding(
         string System, int Leases, double GrantSeconds, long Renewals, long Reopened, int Lost, long Keys, int Early, int Unended,
-        Lateness? LateSeconds, Cost ProcessorUs) : IFinding
+        Lateness? LateSeconds, Cost ProcessorUs, string? Warning) : IFinding
     {
         public bool IsSound => Lost + Early + Unended == 0 && Keys == Leases;
     }

@@ -76,6 +76,24 @@ internal sealed class Session : IDisposable
         })).WaitAsync(cancellation);
     }
 
+    /// <summary>Starts calls at equal intervals, whether or not the earlier ones have been answered.</summary>
+    /// <param name="rate">Calls per second.</param>
+    /// <param name="call">Gets its number, from 0.</param>
+    public static async Task<T[]> PaceAsync<T>(
+        int rate, double seconds, Func<int, Task<T>> call, CancellationToken cancellation)
+    {
+        var calls = new Task<T>[Math.Max(1, (int)(seconds * rate))];
+        var start = Stopwatch.GetTimestamp();
+        for (var index = 0; index < calls.Length; index++)
+        {
+            var early = TimeSpan.FromSeconds((double)index / rate) - Stopwatch.GetElapsedTime(start);
+            await Task.Delay(early > TimeSpan.Zero ? early : TimeSpan.Zero, cancellation);
+            calls[index] = call(index);
+        }
+
+        return await Task.WhenAll(calls).WaitAsync(cancellation);
+    }
+
     /// <returns>False when the timeout passes first.</returns>
     public static async Task<bool> UntilAsync(Func<bool> condition, TimeSpan timeout, CancellationToken cancellation)
     {

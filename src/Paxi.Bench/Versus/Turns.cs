@@ -35,6 +35,15 @@ internal static class Turns
             : null;
     }
 
+    /// <summary>Prints a warning, if there is one, below the row that it applies to.</summary>
+    public static void Warn(TextWriter output, string? warning)
+    {
+        if (warning is not null)
+        {
+            output.WriteLine($"    warning: {warning}");
+        }
+    }
+
     /// <summary>Of microseconds.</summary>
     public static LongHistogram NewHistogram() => new(1, 3_600_000_000, 3);
 

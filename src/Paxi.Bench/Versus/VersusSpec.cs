@@ -1,3 +1,6 @@
+using System.Text.Json.Serialization;
+using Paxi.Bench.Processes;
+
 namespace Paxi.Bench.Versus;
 
 /// <summary>The sizes of a comparison with etcd. Times are in seconds.</summary>
@@ -9,8 +12,14 @@ internal sealed record VersusSpec
     /// <summary>The program of etcd.</summary>
     public required string Program { get; init; }
 
-    /// <summary>The files given with <c>--paxi</c>, by system name.</summary>
-    public IReadOnlyDictionary<string, string> Builds { get; init; } = new Dictionary<string, string>();
+    /// <summary>The builds of Paxi, by system name.</summary>
+    [JsonIgnore]
+    public IReadOnlyDictionary<string, PaxiBuild> Servers { get; init; } =
+        new Dictionary<string, PaxiBuild> { [Contender.Paxi] = PaxiBuild.Included };
+
+    /// <summary>The files given with <c>--paxi</c>, for the JSON report.</summary>
+    public IReadOnlyDictionary<string, string> Builds => Servers.Where(static one => one.Value != PaxiBuild.Included)
+        .ToDictionary(static one => one.Key, static one => one.Value.File);
 
     /// <summary>Where temporary directories go; null for the system's place.</summary>
     public string? Data { get; init; }
@@ -55,6 +64,15 @@ internal sealed record VersusSpec
     public int RestartKeys { get; init; }
 
     public double ColdSeconds { get; init; }
+
+    public int ColdClients { get; init; }
+
+    /// <summary>Writes per second.</summary>
+    public int LightRate { get; init; }
+
+    public double LightSeconds { get; init; }
+
+    public double IdleSeconds { get; init; }
 }
 
 /// <summary>What one part found of one system.</summary>

@@ -32,10 +32,12 @@ internal static class WatchPart
                 system.Name, turns.Sum(static turn => turn.Events), turns.Sum(static turn => turn.Missing),
                 turns.Sum(static turn => turn.Disordered), turns.Sum(static turn => turn.Failed),
                 Spread.Of(turns.Select(static turn => turn.Delay.P50)), Spread.Of(turns.Select(static turn => turn.Delay.P99)),
-                turns.Max(static turn => turn.Delay.Max), Cost.MedianOf([.. turns.Select(static turn => turn.Cost)]));
+                turns.Max(static turn => turn.Delay.Max), Cost.MedianOf([.. turns.Select(static turn => turn.Cost)]),
+                CpuUse.Warning(turns.ConvertAll(static turn => turn.Cpu)));
             findings.Add(found);
             output.WriteLine($"  {found.System,-6} {found.Events,10:N0} {found.Missing,7} {found.Disordered,10} {found.Failed,6} "
                 + $"{found.P50Ms.Show("0.0"),-26} {found.P99Ms.Show("0.0"),-26} {found.MaxMs,8:0.0} {"",13} {found.ProcessorUs}");
+            Turns.Warn(output, found.Warning);
         }
 
         return findings;
@@ -50,6 +52,7 @@ internal static class WatchPart
         Task[] streams;
         long first, last, failed;
         Cost cost;
+        CpuUse? cpu;
         using (var session = await system.ConnectAsync(connections, cancellation))
         {
             first = await writer.MarkAsync(cancellation);
@@ -69,30 +72,26 @@ internal static class WatchPart
             await Session.UntilAsync(
                 () => watchers.Zip(streams).All(pair => pair.First.Revision >= last || pair.Second.IsCompleted),
                 Session.Timeout, cancellation);
+            cpu = CpuSample.Take().Since(before.Cpu);
             cost = Turns.CostSince(before, system, session.Leader, watchers.Sum(static watcher => watcher.Events));
         }
 
         await Task.WhenAll(streams);
         return new Turn(
             watchers.Sum(static watcher => watcher.Events), watchers.Sum(watcher => watcher.Skipped + Math.Max(0, last - watcher.Revision)),
-            watchers.Sum(static watcher => watcher.Disordered), failed, Turns.Percentiles(delays), cost);
+            watchers.Sum(static watcher => watcher.Disordered), failed, Turns.Percentiles(delays), cost, cpu);
     }
 
     /// <summary>Each value begins with the time at which it was sent.</summary>
-    private static async Task<PutResponse?[]> WriteAsync(VersusSpec spec, Session writer, double seconds, CancellationToken cancellation)
+    private static Task<PutResponse?[]> WriteAsync(
+        VersusSpec spec, Session writer, double seconds, CancellationToken cancellation)
     {
-        var puts = new Task<PutResponse?>[Math.Max(1, (int)(seconds * spec.Changes))];
         var value = Session.Value(spec.ValueBytes);
-        var start = Stopwatch.GetTimestamp();
-        for (var index = 0; index < puts.Length; index++)
+        return Session.PaceAsync(spec.Changes, seconds, index =>
         {
-            var early = TimeSpan.FromSeconds((double)index / spec.Changes) - Stopwatch.GetElapsedTime(start);
-            await Task.Delay(early > TimeSpan.Zero ? early : TimeSpan.Zero, cancellation);
             BinaryPrimitives.WriteInt64LittleEndian(value, Stopwatch.GetTimestamp());
-            puts[index] = writer.PutAsync(0, Session.Key(Prefix, index % spec.Keys), ByteString.CopyFrom(value));
-        }
-
-        return await Task.WhenAll(puts).WaitAsync(cancellation);
+            return writer.PutAsync(0, Session.Key(Prefix, index % spec.Keys), ByteString.CopyFrom(value));
+        }, cancellation);
     }
 
     /// <param name="revision">The last before its first change.</param>
@@ -129,10 +128,13 @@ internal static class WatchPart
         }
     }
 
-    private sealed record Turn(long Events, long Missing, long Disordered, long Failed, (double P50, double P99, double Max) Delay, Cost Cost);
+    private sealed record Turn(
+        long Events, long Missing, long Disordered, long Failed, (double P50, double P99, double Max) Delay, Cost Cost,
+        CpuUse? Cpu);
 
     private sealed record Finding(
-        string System, long Events, long Missing, long Disordered, long Failed, Spread P50Ms, Spread P99Ms, double MaxMs, Cost ProcessorUs) : IFinding
+        string System, long Events, long Missing, long Disordered, long Failed, Spread P50Ms, Spread P99Ms,
+        double MaxMs, Cost ProcessorUs, string? Warning) : IFinding
     {
         public bool IsSound => Missing + Disordered + Failed == 0;
     }

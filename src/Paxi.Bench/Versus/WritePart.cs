@@ -25,10 +25,12 @@ internal static class WritePart
                     system.Name, clients, Spread.Of(turns.Select(static turn => turn.Rate)),
                     Spread.Of(turns.Select(static turn => turn.P50)).Median, Spread.Of(turns.Select(static turn => turn.P99)).Median,
                     turns.Sum(static turn => turn.Failed), Cost.MedianOf([.. turns.Select(static turn => turn.Cost)]),
-                    Turns.TimesEtcd(systems, all, system, static turn => turn.Rate));
+                    Turns.TimesEtcd(systems, all, system, static turn => turn.Rate),
+                    CpuUse.MeasuresLatency(clients) ? CpuUse.Warning(turns.ConvertAll(static turn => turn.Cpu)) : null);
                 findings.Add(found);
                 output.WriteLine($"  {clients,7} {found.System,-6} {found.PerSecond.Show("N0"),-28} {found.P50Ms,7:0.00} {found.P99Ms,7:0.00} "
                     + $"{found.Failed,6} {"",12} {found.ProcessorUs}  {found.TimesEtcd?.Show("0.00")}".TrimEnd());
+                Turns.Warn(output, found.Warning);
             }
         }
 
@@ -78,16 +80,18 @@ internal static class WritePart
             return continues(step, Stopwatch.GetElapsedTime(start));
         }, cancellation);
         var rate = done / Stopwatch.GetElapsedTime(start).TotalSeconds;
+        var cpu = CpuSample.Take().Since(before.Cpu);
         var cost = Turns.CostSince(before, system, session.Leader, done);
         var (p50, p99, _) = Turns.Percentiles(latencies);
-        return new Turn(rate, p50, p99, failed, cost);
+        return new Turn(rate, p50, p99, failed, cost, cpu);
     }
 
-    internal sealed record Turn(double Rate, double P50, double P99, long Failed, Cost Cost);
+    internal sealed record Turn(double Rate, double P50, double P99, long Failed, Cost Cost, CpuUse? Cpu);
 
     /// <param name="TimesEtcd">Of each turn to etcd's in the same round.</param>
     private sealed record Finding(
-        string System, int Clients, Spread PerSecond, double P50Ms, double P99Ms, long Failed, Cost ProcessorUs, Spread? TimesEtcd) : IFinding
+        string System, int Clients, Spread PerSecond, double P50Ms, double P99Ms, long Failed, Cost ProcessorUs,
+        Spread? TimesEtcd, string? Warning) : IFinding
     {
         public bool IsSound => Failed == 0;
     }

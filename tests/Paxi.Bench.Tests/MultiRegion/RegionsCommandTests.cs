@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
 using Paxi.Bench.Cli;
+using Paxi.Bench.Measurement;
 using Paxi.Bench.MultiRegion;
 using Paxi.Bench.Processes;
 using Paxi.Node.Cli;
@@ -76,6 +77,24 @@ public sealed class RegionsCommandTests
 
         Assert.Equal("timed out", result.FirstError);
         Assert.Equal([new RegionLatency("Ohio", RegionOperation.Read, 3, 1, 20, 21, 22)], result.Latencies);
+    }
+
+    [Fact]
+    public void The_report_names_the_build_and_warns_only_about_the_system_that_saturated_the_cpu()
+    {
+        static RegionResult Run(string system, double busy) =>
+            new(system, 95, null, HasLocks: true, null, []) { Cpu = new CpuUse(busy, 0) };
+        var spec = s_spec with { Build = new PaxiBuild("paxi", "another build") };
+        var report = new RegionReport(spec, "3.5", [Run("etcd", 0.3), Run("paxos", 0.5), Run("paxos", 0.99)]);
+        var output = new StringWriter();
+
+        report.Print(output);
+
+        var json = JsonElement.Parse(report.ToJson());
+        var warning = Assert.Single(json.GetProperty("warnings").EnumerateArray()).GetString();
+        Assert.Matches("^paxos at 95 % locality: the CPU was saturated in 1 of 2 runs", warning);
+        Assert.Contains($"Warning: {warning}", output.ToString(), StringComparison.Ordinal);
+        Assert.Equal("another build", json.GetProperty("server").GetString());
     }
 
     [Theory]

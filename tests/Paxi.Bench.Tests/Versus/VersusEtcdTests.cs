@@ -45,6 +45,20 @@ public sealed class VersusEtcdTests
         Assert.Equal(0, leases.GetProperty("unended").GetInt64());
     }
 
+    [Fact]
+    [Trait("Category", "processes")]
+    public async Task A_light_load_sends_its_scheduled_writes_and_the_build_is_recorded()
+    {
+        const string Options = "--without etcd --only light --warm-up 0 --turns 1 --light-seconds 1 --idle-seconds 0.1";
+        var build = PaxiBuild.Included.File;
+        var report = await RunAsync(["--paxi", build, .. Options.Split(' ')]);
+        var light = Finding(report, "light");
+        Assert.Equal(20, light.GetProperty("writes").GetInt64());
+        Assert.True(light.GetProperty("idle_resident_mib").GetProperty("median").GetDouble() > 0);
+        Assert.StartsWith(
+            $"{build}, paxi ", report.GetProperty("servers").GetProperty("paxi").GetString(), StringComparison.Ordinal);
+    }
+
     [ProgramFact("etcd")]
     [Trait("Category", "etcd-users")]
     public async Task Both_systems_are_stopped_and_restarted_and_keep_their_keys()
@@ -75,7 +89,6 @@ public sealed class VersusEtcdTests
     }
 
     [Theory]
-    [InlineData("--paxi no-such.dll", "--paxi 'no-such.dll' is not a file")]
     [InlineData("--program no-such-etcd", "there is no program 'no-such-etcd' on the PATH")]
     [InlineData(
         "--only writes,reads", "--only is 'writes,reads'; expected one or more of writes,watches,leases,memory")]
