@@ -46,6 +46,9 @@ internal sealed record ClusterVerdict(Severity Severity, string Title, string Ca
             { HasQuorum: null } => new(Severity.Warning, "Quorum unknown", cause, "Check the state of each replica."),
             _ when status.Leader is null && KnownProtocols.Named(status.Algorithm) is { NeedsLeader: true } =>
                 new(Severity.Warning, "No leader", cause, "If the election does not end, check the replicas' logs."),
+            { Missing.Count: 0, CutLinks: [var (one, other), ..] } => new(Severity.Warning, "Degraded",
+                $"{one} and {other} are running, but receive no messages from each other",
+                "Check the network between them."),
             { Missing.Count: 0 } => new(Severity.Healthy, "Healthy", cause, ""),
             { Critical.Count: 0 } => new(Severity.Warning, "Degraded", cause, repair),
             _ => new(Severity.Warning, "No fault tolerance left", cause, repair),

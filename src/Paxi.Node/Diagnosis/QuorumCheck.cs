@@ -23,6 +23,12 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
     /// <summary>The prefixes that one more failure can stop. Empty if that applies to all prefixes.</summary>
     public IReadOnlyList<string> PrefixesAtRisk { get; init; } = [];
 
+    /// <summary>
+    /// If there is a quorum, the pairs of running voters of which neither hears the other. Silence in one direction is
+    /// normal for some seconds after a restart.
+    /// </summary>
+    public IReadOnlyList<(ReplicaId One, ReplicaId Other)> CutLinks { get; init; } = [];
+
     /// <summary>One line for the user.</summary>
     public string Summary =>
         $"{HasQuorum switch { true => "quorum", false => "no quorum", null => "quorum unknown" }}: {Reason}";
@@ -86,6 +92,9 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
             return newest.IsJoint ? Unknown("a membership change is in progress") : new(true, count)
             {
                 Missing = [.. voters.Except(quorum)],
+                CutLinks = [.. running.SelectMany((replica, index) => running.Skip(index + 1)
+                    .Where(peer => !Hears(replica, peer) && !Hears(peer, replica))
+                    .Select(peer => (replica.Id, peer.Id)))],
                 Critical = [.. voters.Where(voter => quorum.Contains(voter) && !SurvivesLossOf(voter))],
                 PrefixesAtRisk = atRisk.Length < rules.Length ? [.. atRisk.Select(static rule => rule.Prefix)] : [],
             };

@@ -52,6 +52,9 @@ public sealed class QuorumCheckTests : CommandLineSpec
         [
             ([new(), new(), null], "No fault tolerance left: .* A failure of 1.1 or 1.2 .* Restart"),
             ([chain, chain, null], "No fault tolerance left: "),
+            ([new(), new() { Heard = "1.1 1.2" }, new() { Heard = "1.1 1.3" }],
+                "Degraded: 1.2 and 1.3 .* Check the network"),
+            ([new(), new(), new() { Heard = "1.1 1.3" }], "^(?!.*Degraded).* quorum: 3 of 3"),
             ([dynamo, dynamo, dynamo], "Degraded: .* missing: 1.4. Restart"),
             ([new(), new(), new() { IsDiverged = true }], "left: .* Run `paxi status --id 1.3`"),
             ([new(), new(), stalled], "Disk stalled: .* Check the stalled disk of 1.3"),
