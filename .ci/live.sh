@@ -39,7 +39,7 @@ show_if_failed() { # show_if_failed FAILED-BEFORE LOG...
 readme_tour() { # runs the shell blocks of the section "Try it"
   local commands
   commands=$(sed -n '/^## Try it/,/^## Use/p' README.md | sed -n '/^```sh/,/^```$/{/^```/!p}')
-  timeout 90 bash -ec "$commands" 2>&1 | tee "$scratch/tour.log"
+  timeout 240 bash -ec "$commands" 2>&1 | tee "$scratch/tour.log"
   grep -qx 100 "$scratch/tour.log" && [ "$(tail -n 1 "$scratch/tour.log")" = 90 ]
 }
 

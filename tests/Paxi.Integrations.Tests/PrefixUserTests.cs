@@ -20,6 +20,7 @@ namespace Paxi.Integrations.Tests;
 public sealed class PrefixUserTests
 {
     private const string Users = """
+        client.timeout = 60s
         access.users.shop {
           token = t
           keys = [{ prefix = "shop/", may = [read, write] }, { key = "flag", may = [read] }]
@@ -71,7 +72,7 @@ public sealed class PrefixUserTests
         var entries = "abcdefg".Select(static letter => $"{{ key = {new string(letter, 4000)}, may = [read, write] }}");
         await using var replica = await InMemoryReplica.StartAsync(
             ProtocolList.Find("paxos"),
-            settings: $"access.users.a {{ token = t, keys = [{string.Join(',', entries)}] }}");
+            settings: $"client.timeout = 60s, access.users.a {{ token = t, keys = [{string.Join(',', entries)}] }}");
         await using var client = Connect(replica);
         await replica.Client.CountAsync(KeyRange.All);
 

@@ -90,10 +90,17 @@ internal sealed class ThreeNodes : IAsyncDisposable
             gossip-interval = 200ms
             leader-actions-interval = 200ms
             unreachable-nodes-reaper-interval = 200ms
-            failure-detector { heartbeat-interval = 300ms, acceptable-heartbeat-pause = 3s }
+            # An isolated node must notice the loss of both peers within stable-after. Otherwise it counts itself in a
+            # majority. The default detector adapts to the jitter of each peer, so its two verdicts can be far apart.
+            failure-detector {
+              implementation-class = "Akka.Remote.DeadlineFailureDetector, Akka.Remote"
+              heartbeat-interval = 300ms
+              acceptable-heartbeat-pause = 4s
+            }
+            down-removal-margin = 1s
             split-brain-resolver {
               active-strategy = lease-majority
-              stable-after = 1s
+              stable-after = 4s
               down-all-when-unstable = off
               lease-majority { lease-implementation = paxi-lease, acquire-lease-delay-for-minority = 3s }
             }

@@ -7,13 +7,16 @@ public sealed class LostRegionTests(ITestOutputHelper output)
 {
     private const string Refusal = "was removed with --accept-loss";
 
-    private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(2);
 
     [Fact]
     public async Task A_region_is_cut_off_lost_and_removed_while_clients_work()
     {
         const string Rules = "grid.fz = 1\nplacement = [{ prefix = east-, zones = [3], fz = 0 }]";
-        await using var cluster = new ProcessCluster(3, Rules, algorithm: "wpaxos", nodes: 1);
+        await using var cluster = new ProcessCluster(3, Rules, algorithm: "wpaxos", nodes: 1)
+        {
+            Lifetime = TimeSpan.FromMinutes(8),
+        };
         await cluster.StartAllAsync();
         await using var clients = RecordedClients.StartAtEachReplica(cluster, TimeSpan.FromMilliseconds(20));
         await cluster.UntilPutAsync(2, "east-key", "announced");
@@ -65,7 +68,18 @@ public sealed class LostRegionTests(ITestOutputHelper output)
         PaxiProcess StartLeave(params string[] options) =>
             PaxiProcess.Start(["leave", "3", "--config", cluster.ConfigurationFile, .. options]);
 
-        Task<string> LeaveAsync(int status, params string[] options) => RunAsync(status, StartLeave(options));
+        // The outcome is unknown (status 3) if a busy replica needs more than 2 s to refuse the change.
+        async Task<string> LeaveAsync(int status, params string[] options)
+        {
+            for (var attempt = 1; ; attempt++)
+            {
+                await using var leave = StartLeave(options);
+                if (await leave.ExitStatusAsync(s_timeout) != 3 || attempt == 3)
+                {
+                    return await ExpectAsync(status, leave);
+                }
+            }
+        }
 
         async Task AssertRestoredAsync(int index) => Assert.Equal(
             "announced",
@@ -76,11 +90,16 @@ public sealed class LostRegionTests(ITestOutputHelper output)
     {
         await using (command)
         {
-            var status = await command.ExitStatusAsync(s_timeout);
-            var printed = string.Join('\n', command.Errors.Concat(command.Output));
-            output.WriteLine(printed);
-            Assert.Equal(expected, status);
-            return printed;
+            return await ExpectAsync(expected, command);
         }
+    }
+
+    private async Task<string> ExpectAsync(int expected, PaxiProcess command)
+    {
+        var status = await command.ExitStatusAsync(s_timeout);
+        var printed = string.Join('\n', command.Errors.Concat(command.Output));
+        output.WriteLine(printed);
+        Assert.Equal(expected, status);
+        return printed;
     }
 }

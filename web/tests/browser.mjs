@@ -17,7 +17,8 @@ export function launch() {
 /** Opens an address. `errors` gathers what the page throws or logs as an error; the options are Playwright's for a page. */
 export async function open(browser, address, options = {}) {
     const page = await browser.newPage({ viewport: { width: 1280, height: 800 }, ...options });
-    const errors = [];
+    page.setDefaultTimeout(60_000);
+  const errors = [];
     page.on("pageerror", error => errors.push(error.message));
     page.on("console", message => message.type() === "error" && errors.push(message.text()));
     await page.goto(address);

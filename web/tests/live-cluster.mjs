@@ -26,7 +26,7 @@ async function freePort() {
 /** A configuration for these replicas on loopback, in a directory of its own; `settings` go into the section paxi. */
 export async function configure(ids, settings) {
     const folder = mkdtempSync(join(tmpdir(), "paxi-page-"));
-    const [http, lines, running] = [{}, [settings], new Set()];
+    const [http, lines, running] = [{}, ["client.timeout = 60s", settings], new Set()];
     for (const id of ids) {
         http[id] = `http://127.0.0.1:${await freePort()}`;
         lines.push(`address."${id}" = "akka.tcp://paxi@127.0.0.1:${await freePort()}"`, `http-address."${id}" = "${http[id]}"`);

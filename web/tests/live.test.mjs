@@ -55,11 +55,13 @@ describe("three processes of paxos", options, () => {
         disks = canHangDisks ? hangingDisks(cluster.folder) : undefined;
         const start = id => cluster.start(["server", "--id", id], { env: disks?.env(id) });
         processes = Object.fromEntries(await Promise.all(ids.map(async id => [id, await start(id)])));
-        await fetch(`${cluster.http["1.1"]}/first`, { method: "PUT", body: "write" });
-        ({ leader } = await (await fetch(`${cluster.http["1.1"]}/status`)).json());
+        await put(`${cluster.http["1.1"]}/first`, "write");
+    await eventually(async () => {
+      ({ leader } = await (await fetch(`${cluster.http["1.1"]}/status`)).json());
+      assert.ok(leader);
+    });
         [own, other] = ids.filter(id => id !== leader);
         ({ page, errors } = await open(browser, cluster.http[own], laptop));
-        page.setDefaultTimeout(60_000);
         page.on("request", request => request.url().startsWith(cluster.http[own]) || foreign.push(request.url()));
     }, options);
     after(() => cluster.stop());
@@ -92,7 +94,8 @@ describe("three processes of paxos", options, () => {
 
         await verdict(page, /Store full: .* of 1 MiB.* paxi quota SIZE/);
         await picture(page, "full");
-        await fetch(`${cluster.http[own]}/large`, { method: "DELETE" });
+        // A replica that has not applied the large write yet admits the excess one.
+    for (const key of ["large", "excess"]) await fetch(`${cluster.http[own]}/${key}`, { method: "DELETE" });
         await verdict(page, "Healthy");
     });
 

@@ -69,7 +69,8 @@ public sealed class JoinTests : IAsyncLifetime
 
         await Start(2, listed: 3).WhenReadyAsync().WaitAsync(s_timeout);
 
-        await UntilAsync(async () => (await InfoAsync()).Epoch is { Voters.Length: 3 } now && now.Number > before);
+        await UntilAsync(async () =>
+            (await InfoAsync()).Epoch is { IsJoint: false, Voters.Length: 3 } now && now.Number > before);
         await _systems[2].Terminate();
         await UntilAsync(async () =>
             (await all[0].Replica!.Replica.Ask<ChangeEnded>(new ChangeMembers([], [s_ids[2]]), s_timeout)).Epoch

@@ -118,7 +118,11 @@ public sealed class HeaderTests : IDisposable
 
         await cluster.AbortAsync(other);
         await UntilMetricAsync("etcd_server_has_leader", static value => value == 0);
-        await FailPutAsync(Key, timeout: "100m");
+        await cluster.UntilAsync("a write is proposed before its deadline", async () =>
+        {
+            await FailPutAsync(Key, timeout: "100m");
+            return await MetricAsync(last, Failed) > 0;
+        });
         Assert.Equal(1, await MetricAsync(last, Failed));
         await UntilProbesAsync(pass: false, "health", "readyz", "readyz/linearizable_read");
         await UntilProbesAsync(pass: true, "health?exclude=NOSPACE&serializable=true", "livez",

@@ -91,7 +91,7 @@ public sealed class ForeignClusterTests
                 && status.Find("epochs", "epoch") == "1" && status.State == expected);
             await UntilDialledAsync(node, messages: 100);
 
-            Assert.Equal(expected, (await node.StatusAsync(CancellationToken.None)).State);
+            Assert.Equal(expected, (await StatusAsync(node)).State);
             await node.StopAsync();
         }
 
@@ -102,9 +102,16 @@ public sealed class ForeignClusterTests
             await larger.UntilAsync("both have dialled", async () => await RefusedAsync(node) > enough);
         }
 
-        static async Task<long> RefusedAsync(ReplicaNode node) => long.Parse(
-            (await node.StatusAsync(CancellationToken.None)).Find("links", "refused") ?? "0",
-            CultureInfo.InvariantCulture);
+        async Task<long> RefusedAsync(ReplicaNode node) =>
+            long.Parse((await StatusAsync(node)).Find("links", "refused") ?? "0", CultureInfo.InvariantCulture);
+
+        async Task<ReplicaStatus> StatusAsync(ReplicaNode node)
+        {
+            ReplicaStatus? status = null;
+            await larger.UntilAsync($"{node.Id} answers", async () =>
+                (status = await node.StatusAsync(CancellationToken.None)) is not null);
+            return status!;
+        }
     }
 
     [Fact]

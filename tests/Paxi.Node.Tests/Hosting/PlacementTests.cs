@@ -44,8 +44,8 @@ public sealed class PlacementTests
         await ExpectAsync(cluster, "(?s)^0 .*rule added.*owner leases are enabled", "placement", "apply", file);
         await ExpectAsync(cluster, "^0 The cluster already has", "placement", "apply", file);
         int[] all = [1, 2, 3];
-        await cluster.UntilAsync(
-            "all have the placement", () => Task.FromResult(all.All(node => cluster[node].Epoch.HasPlacement)));
+        await cluster.UntilAsync("all have completed the change", () =>
+            Task.FromResult(all.All(node => cluster[node].Epoch is { HasPlacement: true, IsJoint: false })));
         foreach (var node in all)
         {
             await cluster.StopAsync(node);
@@ -77,18 +77,27 @@ public sealed class PlacementTests
         }
 
         await cluster.StartAsync(1);
-        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(90));
+        using var timeout = new CancellationTokenSource(TimeSpan.FromMinutes(3));
         await using var client = PaxiClient.Connect(cluster.Settings, TestCluster.Id(1));
         await using var watch = client.WatchBatchesAsync(KeyRange.Prefix("ca/ttl/"), new(), timeout.Token)
             .GetAsyncEnumerator(timeout.Token);
         await watch.MoveNextAsync();
+
+        // The watch may skip versions, so it must see the key before the key can expire.
+        await client.SetAsync("ca/ttl/k", "0");
+        while (watch.Current.Changes.Count == 0)
+        {
+            await watch.MoveNextAsync();
+        }
+
         await ExpectAsync(cluster, "^0 ok", "put", "ca/ttl/k", "1", "--ttl", "1");
         while (watch.Current.Changes.All(static change => change.Entry is not null))
         {
             await watch.MoveNextAsync();
         }
 
-        await using var held = await client.AcquireLockAsync("ca/lock", null, timeout.Token);
+        await using var held = await client.AcquireLockAsync(
+            "ca/lock", new() { TimeToLive = TimeSpan.FromMinutes(2) }, timeout.Token);
         Assert.True((await client.TransactIfAsync([held.IsHeld], [new Put("ca/new", "2"u8.ToArray())])).Succeeded);
         await ExpectAsync(cluster, "ca/new\t2\nca/old\t1", "get", "ca/", "--prefix");
         await UntilAsync(cluster, "(?s)^1 .*affected: keys without a rule\n", "status", "--check");

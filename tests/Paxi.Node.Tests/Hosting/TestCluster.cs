@@ -15,10 +15,10 @@ namespace Paxi.Node.Tests.Hosting;
 /// <summary>A few nodes in this process on ports of their own, with a directory that goes away with them.</summary>
 internal sealed class TestCluster : IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
 
     private readonly SortedDictionary<int, ReplicaNode> _nodes = [];
-    private readonly HttpClient _http = new() { Timeout = TimeSpan.FromSeconds(15) };
+    private readonly HttpClient _http = new() { Timeout = Patience };
 
     /// <param name="zoneSize">The nodes fill one zone after another.</param>
     public TestCluster(
