@@ -3,10 +3,10 @@ using Paxi.Actors.Configuration;
 
 namespace Paxi.Node.Common;
 
-/// <summary>Reads durations in arguments and URLs: seconds, or a number with a unit as in the settings.</summary>
+/// <summary>Reads durations in arguments and URLs: seconds, days, or a time as in the settings.</summary>
 internal static class Durations
 {
-    public const string TimeToLive = "a number of seconds, 1 to 31536000, or a duration such as 20s, 5m or 2h";
+    public const string TimeToLive = "a number of seconds, 1 to 31536000, or a duration such as 20s, 5m, 2h or 1d";
 
     private const NumberStyles Number = NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint;
 
@@ -14,6 +14,7 @@ internal static class Durations
     public static bool TryParse(string text, double least, double most, out double seconds)
     {
         seconds = double.TryParse(text, Number, CultureInfo.InvariantCulture, out var number) ? number
+            : text.EndsWith('d') && SettingKind.TimeOf(text[..^1] + "h") is { } asHours ? 24 * asHours / 1000
             : (SettingKind.TimeOf(text) ?? double.NaN) / 1000;
         return seconds >= least && seconds <= most;
     }
