@@ -39,7 +39,7 @@ internal static class PaxiCommandLine
     /// <returns>The exit status.</returns>
     public static Task<int> RunAsync(
         IReadOnlyList<string> arguments, CliContext context, CancellationToken cancellation = default) =>
-        RunAsync(Create(context), arguments, context, cancellation);
+        RunAsync(CreateFor(arguments, context), arguments, context, cancellation);
 
     /// <inheritdoc cref="RunAsync(IReadOnlyList{string}, CliContext, CancellationToken)"/>
     public static async Task<int> RunAsync(
@@ -104,13 +104,8 @@ internal static class PaxiCommandLine
         return ExitStatus.Good;
     }
 
-    public static RootCommand Create(CliContext context)
-    {
-        var root = new RootCommand("Replication protocols and a strongly consistent store on Akka.NET.");
-        root.Options.Clear();
-        root.Options.Add(new HelpOption("--help", "-h") { Action = new HelpAction(context) });
-        root.Options.Add(new VersionOption { Action = new VersionAction(context) });
-        foreach (var verb in (IEnumerable<Verb>)
+    public static RootCommand Create(CliContext context) => Create(
+        context,
         [
             .. RunSubcommands.Create(context), .. StoreSubcommands.Create(context),
             ShellVerb.Create(context, new ShellCommands(Create, RunAsync)), .. StatusSubcommands.Create(context),
@@ -120,7 +115,21 @@ internal static class PaxiCommandLine
             .. CheckSubcommands.Create(context),
             BackupSubcommands.Backup(context), BackupSubcommands.Restore(context), RevisionBump.Create(context),
             QuotaSubcommand.Create(context), PlacementSubcommand.Create(context),
-        ])
+        ]);
+
+    /// <summary>Scripts run the store's subcommands often, and creating the others loads every protocol.</summary>
+    private static RootCommand CreateFor(IReadOnlyList<string> arguments, CliContext context) =>
+        arguments is [var name, ..] && StoreSubcommands.Has(name)
+            ? Create(context, StoreSubcommands.Create(context))
+            : Create(context);
+
+    private static RootCommand Create(CliContext context, IEnumerable<Verb> verbs)
+    {
+        var root = new RootCommand("Replication protocols and a strongly consistent store on Akka.NET.");
+        root.Options.Clear();
+        root.Options.Add(new HelpOption("--help", "-h") { Action = new HelpAction(context) });
+        root.Options.Add(new VersionOption { Action = new VersionAction(context) });
+        foreach (var verb in verbs)
         {
             if (verb.InShell || !context.InShell)
             {

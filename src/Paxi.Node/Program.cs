@@ -8,4 +8,9 @@ QuickStart.Choose(args);
 InheritedState.Capture();
 SocketDefaults.Prefer();
 RocksDbLibrary.IgnoreCurrentDirectory();
+if (args is [var subcommand, ..] && StoreSubcommands.Has(subcommand))
+{
+    ClientWarmUp.Start();
+}
+
 return await PaxiCommandLine.RunAsync(args, CliContext.OfProcess());

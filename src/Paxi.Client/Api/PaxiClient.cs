@@ -134,11 +134,7 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
         var own = SettingsOf(settings, nearest.Id);
         var config = SystemConfiguration.Client(
             settings, host ?? LocalHost.Towards(own.Replicas.Select(settings.Find)));
-        var outages = new Hosting.OutageFilter(TimeProvider.System);
-        var system = ActorSystem.Create(SystemName, loggers is null
-            ? SystemConfiguration.Setup(settings, config).And(new Akka.Event.LogFilterSetup([outages]))
-            : SystemConfiguration.Setup(settings, ConfigurationFactory.ParseString(ToLoggers).WithFallback(config))
-                .And(new LoggerFactorySetup(outages.Around(loggers))));
+        var system = StartSystem(settings, config, loggers);
         Security.RemoteAccess.Find(system)?.IsClientAlone = true;
         var transport = new AkkaTransport(system, settings);
         var following = MemberTransport.Around(transport, own.Replicas, members);
@@ -254,6 +250,20 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
         return cancellation.CanBeCanceled
             ? WithCancellationAsync(pending, completion.Task, cancellation)
             : completion.Task;
+    }
+
+    private static ActorSystem StartSystem(PaxiSettings settings, Config config, ILoggerFactory? loggers)
+    {
+        if (loggers is null && config.GetString("akka.loglevel") == "OFF")
+        {
+            return SystemConfiguration.Start(SystemName, settings, config);
+        }
+
+        var outages = new Hosting.OutageFilter(TimeProvider.System);
+        return ActorSystem.Create(SystemName, loggers is null
+            ? SystemConfiguration.Setup(settings, config).And(new Akka.Event.LogFilterSetup([outages]))
+            : SystemConfiguration.Setup(settings, ConfigurationFactory.ParseString(ToLoggers).WithFallback(config))
+                .And(new LoggerFactorySetup(outages.Around(loggers))));
     }
 
     private static IActorRef StartActor(

@@ -16,8 +16,8 @@ internal sealed class CliContext
 
     private CliContext(CliContext outer)
     {
-        (_printed, Out, Error, Input, Terminal, Console, _width) =
-            (outer._printed, outer.Out, outer.Error, Stream.Null, outer.Terminal, outer.Console, outer._width);
+        (_printed, Out, Error, Input, Terminal, _width) =
+            (outer._printed, outer.Out, outer.Error, Stream.Null, outer.Terminal, outer._width);
         InShell = true;
     }
 
@@ -34,13 +34,6 @@ internal sealed class CliContext
         Input = input;
         Terminal = terminal;
         _width = terminal ? () => Math.Max(40, width()) : static () => PipedWidth;
-        Console = AnsiConsole.Create(new AnsiConsoleSettings
-        {
-            Ansi = terminal ? AnsiSupport.Yes : AnsiSupport.No,
-            ColorSystem = terminal && Environment.GetEnvironmentVariable("NO_COLOR") is null or "" ? ColorSystemSupport.Detect : ColorSystemSupport.NoColors,
-            Interactive = terminal ? InteractionSupport.Yes : InteractionSupport.No,
-            Out = new ContextOutput(Out, _width, terminal),
-        });
     }
 
     /// <summary>Standard output as bytes, for values that are no text. The text before it is flushed.</summary>
@@ -71,7 +64,15 @@ internal sealed class CliContext
     public int Width => _width();
 
     /// <summary>Spectre over <see cref="Out"/>: colours and boxes on a terminal only.</summary>
-    public IAnsiConsole Console { get; }
+    public IAnsiConsole Console => field ??= AnsiConsole.Create(new AnsiConsoleSettings
+    {
+        Ansi = Terminal ? AnsiSupport.Yes : AnsiSupport.No,
+        ColorSystem = Terminal && Environment.GetEnvironmentVariable("NO_COLOR") is null or ""
+            ? ColorSystemSupport.Detect
+            : ColorSystemSupport.NoColors,
+        Interactive = Terminal ? InteractionSupport.Yes : InteractionSupport.No,
+        Out = new ContextOutput(Out, _width, Terminal),
+    });
 
     /// <summary>Where the verbs find the cluster. The shell replaces it by one that keeps its connections.</summary>
     public required Func<string?, IClusterAccess> OpenCluster { get; init; }

@@ -18,11 +18,13 @@ internal static class AkkaLog
     /// <summary>
     /// For actor systems that live for one command. Akka logs to standard output, which belongs to the answer; a replica that cannot be
     /// reached is tried again or another one is, and the outcome says the rest. Provider and port of the file are a replica's.
+    /// Such a system has no tasks for a coordinated shutdown, and closes its connections gracefully without one.
     /// </summary>
     public static Config Off { get; } = ConfigurationFactory.ParseString("""
         akka {
           loglevel = OFF, stdout-loglevel = OFF, loggers = ["Akka.Event.DefaultLogger"]
           actor.provider = remote
+          coordinated-shutdown.run-by-actor-system-terminate = off
           remote.dot-netty.tcp { port = 0, public-port = 0 }
         }
         """).WithFallback(Own);

@@ -112,6 +112,15 @@ public static class SystemConfiguration
             ? "on"
             : "off";
 
+    /// <summary>
+    /// Starts an actor system. It passes a setup only if TLS needs one, because Akka then also looks for an App.config,
+    /// which loads the XML libraries.
+    /// </summary>
+    internal static ActorSystem Start(string name, PaxiSettings settings, Config config) =>
+        settings.Tls is not null && TransportCheck.IsOnAkkas(settings)
+            ? ActorSystem.Create(name, Setup(settings, config))
+            : ActorSystem.Create(name, config);
+
     private static bool ListensOnAll(PaxiSettings settings) =>
         !settings.Akka.IsEmpty
         && settings.Akka.GetString($"{TransportCheck.Section}.hostname") is "0.0.0.0" or "::" or "[::]";

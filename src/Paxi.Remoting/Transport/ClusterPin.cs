@@ -71,7 +71,18 @@ internal sealed class ClusterPin(ImmutableArray<Address> replicas, ulong? config
     /// <param name="info">What it said.</param>
     /// <param name="probe">Asks another replica.</param>
     /// <returns>The error if the answers do not show which cluster is the right one; otherwise null.</returns>
-    public async Task<string?> ChooseAsync(Address contact, PeerInfo info, ClusterProbe probe)
+    public Task<string?> ChooseAsync(Address contact, PeerInfo info, ClusterProbe probe)
+    {
+        if (info.Cluster != 0 && info.Addresses == Addresses)
+        {
+            _pinned.TrySetResult(info.Cluster);
+            return Task.FromResult<string?>(null);
+        }
+
+        return ChooseByMajorityAsync(contact, info, probe);
+    }
+
+    private async Task<string?> ChooseByMajorityAsync(Address contact, PeerInfo info, ClusterProbe probe)
     {
         List<ulong> answers = info.Cluster == 0 ? [] : [info.Cluster];
         var isBootstrapping = info.Addresses != Addresses

@@ -27,6 +27,10 @@ internal static class StoreSubcommands
         ExportSubcommands.Export(context), ExportSubcommands.Import(context),
     ];
 
+    /// <summary>Whether the word is the name or an alias of one of these subcommands.</summary>
+    public static bool Has(string word) => word is "get" or "put" or "set" or "delete" or "del" or "cas" or "watch"
+        or "lease" or "lock" or "compact" or "retention" or "export" or "import";
+
     private static Verb Get(CliContext context)
     {
         var key = Inputs.Key();
