@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
+using Paxi.Client.Members;
 using Paxi.Node.Configuration;
 
 namespace Paxi.Node.Cli;
@@ -43,7 +44,14 @@ internal sealed class ClusterAccess(PaxiSettings settings, ReplicaId? nearest = 
 
     public ReplicaId? Nearest => nearest;
 
-    public ReplicaApi Rest => _rest ??= new ReplicaApi(((IClusterAccess)this).CreateHttpClient());
+    /// <summary>Whether the only address in the settings is a forwarded Akka.Remote port.</summary>
+    public bool IsForwarded { get; init; }
+
+    public ReplicaApi Rest => _rest ??= IsForwarded
+        ? throw new ConfigurationException(
+            $"this command needs the replicas' REST addresses, so it cannot use {Settings.Source}; "
+            + "run it on the cluster's network")
+        : new ReplicaApi(((IClusterAccess)this).CreateHttpClient());
 
     public async Task<Reply> SendAsync(Command command, ReplicaId? first, CancellationToken cancellation)
     {
@@ -67,7 +75,11 @@ internal sealed class ClusterAccess(PaxiSettings settings, ReplicaId? nearest = 
 
         if (!_clients.TryGetValue(id, out var client))
         {
-            client = PaxiClient.Connect(Settings with { Akka = AkkaLog.Off.WithFallback(Settings.Akka) }, id);
+            var members = IsForwarded
+                ? new MemberOptions { HasContactPoints = true, LearnsMembers = false }
+                : MemberOptions.Of(Settings);
+            var quiet = Settings with { Akka = AkkaLog.Off.WithFallback(Settings.Akka) };
+            client = PaxiClient.Connect(quiet, id, host: null, loggers: null, members);
             _clients.Add(id, client);
         }
 

@@ -90,8 +90,11 @@ internal sealed class Verb : Command
                 cancellation);
         }
 
-        var (told, source) = await inquiry.AskAsync(cancellation);
-        return new ClusterAccess(told.ForClient(source, inquiry.Own), told.HasVote(told.From) ? told.From : null);
+        var (told, source, isForwarded) = await inquiry.AskAsClientAsync(cancellation);
+        return new ClusterAccess(told.ForClient(source, inquiry.Own), told.HasVote(told.From) ? told.From : null)
+        {
+            IsForwarded = isForwarded,
+        };
     }
 
     /// <summary>The value of an option that not every verb has.</summary>

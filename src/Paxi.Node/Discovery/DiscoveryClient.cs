@@ -11,6 +11,7 @@ using Paxi.Actors.Membership;
 using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
 using Paxi.Node.Cli;
+using Paxi.Node.Discovery;
 using Paxi.Node.Rest;
 using Paxi.Remoting.Discovery;
 
@@ -57,13 +58,34 @@ internal sealed class DiscoveryClient(
     /// <exception cref="ConfigurationException">No address belongs to a node that provides a configuration.</exception>
     public async Task<(ClusterInfo ClusterInfo, string Source)> AskAsync(CancellationToken cancellation)
     {
+        var (answer, source) = await AskAllAsync(null, cancellation);
+        return (answer.ClusterInfo!, source);
+    }
+
+    /// <summary>The same for a client, which can also use a forwarded port.</summary>
+    /// <returns>Behind a forwarded port, the answer lists only that port.</returns>
+    public async Task<(ClusterInfo ClusterInfo, string Source, bool IsForwarded)> AskAsClientAsync(
+        CancellationToken cancellation)
+    {
+        var (answer, source) = await AskAllAsync(new ForwardedPorts(), cancellation);
+        var info = answer.ClusterInfo!;
+        return answer.ForwardedPort is { } port
+            ? (info with { Replicas = [new ReplicaAddress(info.From, port, null)] },
+                $"the forwarded port {port.Host}:{port.Port}", true)
+            : (info, source, false);
+    }
+
+    /// <param name="forwarded">Null if the advertised address must be reachable.</param>
+    private async Task<(Answer Answer, string Source)> AskAllAsync(
+        ForwardedPorts? forwarded, CancellationToken cancellation)
+    {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         end.CancelAfter(timeout);
         var headStart = TimeSpan.FromTicks(Math.Min(HeadStart.Ticks, timeout.Ticks / (2 * contacts.Length)));
         var asked = new List<Task<Answer>>();
         foreach (var contact in contacts)
         {
-            asked.Add(Task.Run(() => AskWithRetriesAsync(contact, end), CancellationToken.None));
+            asked.Add(Task.Run(() => AskWithRetriesAsync(contact, forwarded, end), CancellationToken.None));
             await Task.WhenAny(asked[^1], Task.Delay(headStart, end.Token));
         }
 
@@ -72,7 +94,7 @@ internal sealed class DiscoveryClient(
         cancellation.ThrowIfCancellationRequested();
         if (Array.FindIndex(answers, static answer => answer.ClusterInfo is not null) is >= 0 and var good)
         {
-            return (answers[good].ClusterInfo!, $"the cluster at {contacts[good]}");
+            return (answers[good], $"the cluster at {contacts[good]}");
         }
 
         var line = $"{option} " + string.Join("; ", contacts.Zip(answers)
@@ -84,7 +106,8 @@ internal sealed class DiscoveryClient(
     }
 
     /// <param name="end">Cancelled by the first request that gets a valid answer.</param>
-    private async Task<Answer> AskWithRetriesAsync(Contact contact, CancellationTokenSource end)
+    private async Task<Answer> AskWithRetriesAsync(
+        Contact contact, ForwardedPorts? forwarded, CancellationTokenSource end)
     {
         Answer? answer = null;
         Contact? published = null;
@@ -92,7 +115,7 @@ internal sealed class DiscoveryClient(
         {
             for (; !end.IsCancellationRequested; await Task.Delay(Pause, end.Token))
             {
-                if (await AskAsync(contact, other => published = other, end.Token) is not { } said)
+                if (await AskAsync(contact, forwarded, other => published = other, end.Token) is not { } said)
                 {
                     continue;
                 }
@@ -121,7 +144,8 @@ internal sealed class DiscoveryClient(
 
     /// <summary>Null if the request may have been lost.</summary>
     /// <param name="redirected">Called with the new destination if the replica advertises another host or port.</param>
-    private async Task<Answer?> AskAsync(Contact contact, Action<Contact> redirected, CancellationToken cancellation)
+    private async Task<Answer?> AskAsync(
+        Contact contact, ForwardedPorts? forwarded, Action<Contact> redirected, CancellationToken cancellation)
     {
         if (Contact.IsAny(contact.Host))
         {
@@ -139,14 +163,21 @@ internal sealed class DiscoveryClient(
                 return there is null ? NotANode : await ByRestAsync(there, cancellation);
             }
 
+            var system = SystemFor(there, here);
             if ((there.Host, there.Port) == (contact.Host, contact.Port))
             {
-                return await ByRemotingAsync(there, here, cancellation) ?? Starting;
+                return await ByRemotingAsync(system, there, cancellation) ?? Starting;
+            }
+
+            redirected(there);
+            var port = (contact with { Scheme = there.Scheme }).Remote;
+            if (forwarded is not null && await forwarded.TryRouteAsync(system, there.Remote, port, cancellation))
+            {
+                return (await ByRemotingAsync(system, there, cancellation) ?? Starting) with { ForwardedPort = port };
             }
 
             // Akka finds no actor at an unreachable address, just as in a system that has none yet.
-            redirected(there);
-            return await ByRemotingAsync(there, here, cancellation)
+            return await ByRemotingAsync(system, there, cancellation)
                 ?? new Answer(null,
                     $"the replica there advertises {there}; that address cannot be reached from here, "
                     + "or the replica is still starting");
@@ -195,17 +226,19 @@ internal sealed class DiscoveryClient(
         };
     }
 
-    /// <summary>Null when no replica is found.</summary>
-    private async Task<Answer?> ByRemotingAsync(Contact there, string here, CancellationToken cancellation)
-    {
-        var system = _systems.GetOrAdd(here, _ => new Lazy<ActorSystem>(() =>
+    private ActorSystem SystemFor(Contact there, string here) =>
+        _systems.GetOrAdd(here, _ => new Lazy<ActorSystem>(() =>
         {
             var settings = SharedSettings.Create(
                 option, [new ReplicaAddress(new ReplicaId(1, 1), there.Remote, null)], [], own);
             var config = AkkaLog.Off.WithFallback(SystemConfiguration.Client(settings, here));
-            return ActorSystem.Create(ProtocolProbe.SystemName, SystemConfiguration.Setup(settings, config));
+            return SystemConfiguration.Start(ProtocolProbe.SystemName, settings, config);
         })).Value;
 
+    /// <summary>Null when no replica is found.</summary>
+    private static async Task<Answer?> ByRemotingAsync(
+        ActorSystem system, Contact there, CancellationToken cancellation)
+    {
         try
         {
             // A node starts its address book before its replica, so a replica without one will never have one.
@@ -228,5 +261,8 @@ internal sealed class DiscoveryClient(
 
     /// <param name="IsFinal">Whether a retry would not help.</param>
     /// <param name="IsDenied">Whether a replica is there but denies this caller.</param>
-    private sealed record Answer(ClusterInfo? ClusterInfo, string Problem, bool IsFinal = false, bool IsDenied = false);
+    private sealed record Answer(ClusterInfo? ClusterInfo, string Problem, bool IsFinal = false, bool IsDenied = false)
+    {
+        public Address? ForwardedPort { get; init; }
+    }
 }

@@ -1,7 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Paxi.Actors.Configuration;
 using Paxi.Node.Cli;
+using Paxi.Node.Configuration;
 using Paxi.Node.Tests.Hosting;
 using Paxi.TestKit;
 using Xunit;
@@ -42,15 +44,31 @@ public sealed class AtTests : CommandLineSpec
     }
 
     [Fact]
-    public async Task A_published_address_that_leads_nowhere_is_named()
+    public async Task A_forwarded_port_serves_the_store_but_no_REST_commands()
     {
         var inside = FreePorts.Take(1)[0];
         await using var cluster = new TestCluster(1, "journal = memory", $"akka.remote.dot-netty.tcp.port = {inside}");
         await cluster.StartAsync(1);
+        var at = $"127.0.0.1:{inside}";
 
-        var ran = await RunAsync($"get k --timeout 100 --at 127.0.0.1:{inside}");
+        Assert.Equal(0, (await RunAsync($"put k v --timeout 100 --at {at}")).Status);
 
-        Assert.Contains($"advertises {cluster.Settings.Replicas[0].Remote}; that address cannot be reached", ran.Error, StringComparison.Ordinal);
+        await using var access = new ClusterAccess(cluster.Settings) { IsForwarded = true };
+        Assert.Throws<ConfigurationException>(() => access.Rest);
+
+        // A joining replica needs the advertised address.
+        var discovery = AtOption.Choose(at, null, null, TimeSpan.FromSeconds(100))!;
+        var error = await Assert.ThrowsAsync<NoAnswerException>(() => discovery.AskAsync(CancellationToken.None));
+        Assert.Contains(
+            $"advertises {cluster.Settings.Replicas[0].Remote}; that address cannot be reached", error.Message,
+            StringComparison.Ordinal);
+
+        // Another cluster at the advertised address is ignored.
+        await using var other = new TestCluster(
+            1, "journal = memory", $"akka.remote.dot-netty.tcp.port = {cluster.Settings.Replicas[0].Remote.Port}");
+        await other.StartAsync(1);
+        var read = await RunAsync($"get k --json --timeout 100 --at {at}");
+        Assert.Equal("v", read.Json.GetProperty("value").GetString());
     }
 
     [Theory]
