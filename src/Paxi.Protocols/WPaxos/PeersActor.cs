@@ -16,11 +16,14 @@ namespace Paxi.Protocols.WPaxos;
 /// </summary>
 internal sealed class PeersActor : RoleActor
 {
+    private const string DeadlineTimer = "deadline";
+
     private readonly ReplicaContext _context;
     private readonly WPaxosOptions _options;
     private readonly Peer?[] _peers;
     private readonly ComparisonSchedule _comparisons;
     private readonly GapRepair _gaps;
+    private readonly HeartbeatPace _pace;
     private TableKnown _own = new(0, 0, HasCaughtUp: false, Dropped: 0, HasSettled: false);
     private AnnouncedHere? _announced;
     private bool _hearsQuorum = true;
@@ -33,7 +36,12 @@ internal sealed class PeersActor : RoleActor
         _peers = [.. context.Members.Select(member => member == context.Self ? null : new Peer(member))];
         _comparisons = new ComparisonSchedule(context, options);
         _gaps = new GapRepair(context, options, _comparisons);
+        _pace = new HeartbeatPace(options);
     }
+
+    private bool CanVote => !_isStopping && !_context.IsDiskStalled;
+
+    private TimeSpan LateAfter => _options.ElectionTimeout / 2;
 
     protected override void OnReceive(object message)
     {
@@ -52,7 +60,11 @@ internal sealed class PeersActor : RoleActor
                 Hear(peer, VoteSet.Empty, said.HearsYou);
                 _gaps.OnHeard(peer.Id, isEqual: false, Now);
                 break;
-            case Beat or PartialBeat or NoQuorum:
+            case BeatDeferred deferred when Find(deferred.From) is { } peer:
+                peer.Deferral = TimeSpan.FromMilliseconds(
+                    Math.Min(deferred.Milliseconds, _options.ElectionTimeout.TotalMilliseconds));
+                break;
+            case Beat or PartialBeat or NoQuorum or BeatDeferred:
                 _refused++;
                 break;
             case TableKnown known:
@@ -63,8 +75,10 @@ internal sealed class PeersActor : RoleActor
                 break;
             case AnnouncedHere announced:
                 _announced = announced;
+                _pace.OnActivity(Now);
                 break;
-            case AnnouncementsChecked result when Find(result.Announced.From) is not null:
+            case AnnouncementsChecked result when Find(result.Announced.From) is { } peer:
+                peer.AnnouncedAt = Now;
                 _comparisons.SetCaughtUp(result);
                 _gaps.OnChecked(result, Now);
                 break;
@@ -92,6 +106,7 @@ internal sealed class PeersActor : RoleActor
         }
 
         _gaps.Start(Now);
+        _pace.OnActivity(Now);
         _context.Role(WPaxosRoles.Owners).Tell(AnnounceDue.Instance, Self);
         Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, TimeSpan.Zero, _options.HeartbeatInterval);
     }
@@ -106,7 +121,7 @@ internal sealed class PeersActor : RoleActor
 
         foreach (var peer in _peers.OfType<Peer>())
         {
-            SetLate(peer, peer.IsLate || Silence(peer) > _options.ElectionTimeout / 2);
+            SetLate(peer, peer.IsLate || Silence(peer) > LateAfter);
             Suspect(peer, peer.IsSuspected || IsSilent(peer));
             if (!peer.IsReachable)
             {
@@ -114,7 +129,8 @@ internal sealed class PeersActor : RoleActor
             }
         }
 
-        SendBeat();
+        SendPacedBeat();
+        ScheduleDeadline();
         _gaps.OnTick(id => Find(id)!.IsReachable, Now);
         _comparisons.Continue(Now);
 
@@ -122,10 +138,66 @@ internal sealed class PeersActor : RoleActor
         AskLearner();
     }
 
+    private void SendPacedBeat()
+    {
+        if (!CanVote || !Array.TrueForAll(_peers, AllowsDeferral))
+        {
+            _pace.OnActivity(Now);
+        }
+
+        var step = _pace.OnTick(Now);
+        if (step != HeartbeatPace.Step.Omit)
+        {
+            SendBeat();
+        }
+
+        if (step == HeartbeatPace.Step.SendAndDeferNext)
+        {
+            var deferred = new BeatDeferred(_context.Self, (uint)_options.HeartbeatInterval.TotalMilliseconds);
+            foreach (var peer in _peers.OfType<Peer>())
+            {
+                _context.Links.Send(peer.Id, deferred);
+            }
+        }
+    }
+
+    private bool AllowsDeferral(Peer? peer) =>
+        peer is null || (peer.IsReachable && peer.AnnouncedAt >= Now - _options.ElectionTimeout);
+
+    /// <summary>
+    /// Adds a tick at the moment when a peer that has deferred a heartbeat becomes late or silent. The deferral delays
+    /// the detection of a failure by up to one interval, and not waiting for the next regular tick gains that back.
+    /// </summary>
+    private void ScheduleDeadline()
+    {
+        var soonest = _options.HeartbeatInterval;
+        foreach (var peer in _peers)
+        {
+            if (peer is { IsSuspected: false, Deferral.Ticks: > 0 })
+            {
+                var left = (peer.IsLate ? _options.ElectionTimeout : LateAfter) - Silence(peer);
+                soonest = left < soonest ? left : soonest;
+            }
+        }
+
+        if (soonest < _options.HeartbeatInterval)
+        {
+            // The silence must exceed the timeout.
+            var delay = TimeSpan.FromTicks(Math.Max(0, soonest.Ticks) + TimeSpan.TicksPerMillisecond);
+            Timers.StartSingleTimer(DeadlineTimer, Tick.Instance, delay);
+        }
+    }
+
     private void OnBeat(Peer peer, Beat beat, VoteSet reached)
     {
         Hear(peer, reached, hearsUs: true);
-        _gaps.OnHeard(peer.Id, _comparisons.OnBeat(beat, _own, Now), Now);
+        var isEqual = _comparisons.OnBeat(beat, _own, Now);
+        if (!isEqual)
+        {
+            _pace.OnActivity(Now);
+        }
+
+        _gaps.OnHeard(peer.Id, isEqual, Now);
         ContinueComparing();
     }
 
@@ -137,6 +209,11 @@ internal sealed class PeersActor : RoleActor
         if (known.Dropped > _own.Dropped)
         {
             _comparisons.WantAll();
+        }
+
+        if (known != _own)
+        {
+            _pace.OnActivity(Now);
         }
 
         _own = known;
@@ -175,7 +252,7 @@ internal sealed class PeersActor : RoleActor
         var groups = _context.KeyQuorums.Groups;
         var served = groups.Count(group => group.Quorums.IsPhase2Quorum(reached));
         _hearsQuorum = served == groups.Length;
-        var canVote = !_isStopping && !_context.IsDiskStalled;
+        var canVote = CanVote;
         var beat = new Beat(_context.Self, _own.Objects, _own.Digest);
         IWireMessage heartbeat = _hearsQuorum ? beat : new PartialBeat(beat, reached);
         foreach (var peer in _peers.OfType<Peer>())
@@ -191,7 +268,8 @@ internal sealed class PeersActor : RoleActor
         }
     }
 
-    private TimeSpan Silence(Peer peer) => Now - _context.Saturation.TimeoutStart(peer.HeardAt, peer.Id);
+    private TimeSpan Silence(Peer peer) =>
+        Now - _context.Saturation.TimeoutStart(peer.HeardAt + peer.Deferral, peer.Id);
 
     private bool IsSilent(Peer peer) => Silence(peer) > _options.ElectionTimeout;
 
@@ -200,7 +278,7 @@ internal sealed class PeersActor : RoleActor
     private void Hear(Peer peer, VoteSet reached, bool hearsUs)
     {
         var (wasSilent, wasSuspected) = (IsSilent(peer), peer.IsSuspected);
-        peer.HeardAt = Now;
+        (peer.HeardAt, peer.Deferral) = (Now, TimeSpan.Zero);
         if ((peer.Reached ?? VoteSet.All(_peers.Length)) != reached)
         {
             peer.Reached = reached;
@@ -251,6 +329,15 @@ internal sealed class PeersActor : RoleActor
         public ReplicaId Id { get; } = id;
 
         public TimeSpan HeardAt { get; set; }
+
+        /// <summary>How much later than usual its next heartbeat may come.</summary>
+        public TimeSpan Deferral { get; set; }
+
+        /// <summary>
+        /// When it last sent <see cref="Announced"/>. A replica that sends none does not know
+        /// <see cref="BeatDeferred"/> either, and needs every heartbeat.
+        /// </summary>
+        public TimeSpan AnnouncedAt { get; set; } = TimeSpan.MinValue;
 
         public bool IsLate { get; set; }
 

@@ -149,6 +149,7 @@ public sealed class WPaxosWireTests : IDisposable
             new Beat(s_from, 8, ulong.MaxValue),
             new NoQuorum(s_from, HearsYou: true),
             new PartialBeat(new Beat(s_from, 3, ulong.MaxValue), new(5)),
+            new BeatDeferred(s_from, uint.MaxValue),
             new PlacementSupported(s_from, WantsReply: true),
             new Demand(s_from, PerSecond: 70_000),
             new LockUsageNote(s_from, 1L << 40),

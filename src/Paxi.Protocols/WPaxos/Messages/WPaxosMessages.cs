@@ -293,6 +293,13 @@ internal sealed record PartialBeat(Beat Beat, VoteSet Reached) : IWireMessage
 }
 
 /// <summary>
+/// Follows a heartbeat of an idle replica, which may omit the next one. The receiver counts the sender's silence from
+/// when the omitted heartbeat would have arrived, so it tolerates the same delays as at the full rate.
+/// </summary>
+/// <param name="Milliseconds">The sender's heartbeat interval.</param>
+internal sealed record BeatDeferred(ReplicaId From, uint Milliseconds) : IWireMessage;
+
+/// <summary>
 /// Router → all routers, with each heartbeat, and only under the policy <c>share</c>: how many requests a second the
 /// sender gets from its clients. It affects where objects move, and never what is decided.
 /// </summary>

@@ -151,6 +151,9 @@ internal static partial class WPaxosWire
             writer.UInt64(message.Beat.Digest);
             writer.UInt64(message.Reached.Bits);
         }, static (ref reader, from) => new(new(from, reader.VarInt(), reader.UInt64()), new(reader.UInt64())));
+        registry.Register<BeatDeferred>(FirstTag + 38, WPaxosRoles.Peers,
+            static (message, writer) => writer.UInt32(message.Milliseconds),
+            static (ref reader, from) => new(from, reader.UInt32()));
         registry.Register<Demand>(FirstTag + 23, WPaxosRoles.Owners,
             static (message, writer) => writer.UInt32(message.PerSecond),
             static (ref reader, from) => new(from, reader.UInt32()));
