@@ -66,7 +66,7 @@ public sealed class SettingsPageTests
                 var standard = parts[0][name.Length..].TrimStart(' ', '=');
                 var may = standard[0] is '{' or '[' or '"' ? null : SettingKind.Of(key, name, standard).MayBe.Split(", such as ")[0];
                 comment.AddRange(parts[1..].Select(static note => $"In {note}."));
-                Row(table, $"`{key}`", $"`{standard}`", may is null or "a string" or "on or off" ? comment : [.. comment, $"({may})"]);
+                Row(table, $"`{key}`", $"`{standard}`", IsImplied(may) ? comment : [.. comment, $"({may})"]);
             }
 
             comment.Clear();
@@ -74,6 +74,11 @@ public sealed class SettingsPageTests
 
         return table.ToString();
     }
+
+    /// <summary>Whether the default value, or the text above the table, already gives the allowed values.</summary>
+    private static bool IsImplied(string? values) =>
+        values is null or "a string" or "on or off" or "a whole number of at least 1" or "a duration from 1ms to 1h"
+            or "a size from 1 byte to 1g";
 
     /// <summary>A long meaning goes on in further rows.</summary>
     private static void Row(StringBuilder table, string key, string standard, List<string> meaning)
