@@ -94,6 +94,12 @@ internal sealed class SurveyActor(
                 _heard[replica.Id] = heard = new Heard { At = now, ReportedAt = now };
             }
 
+            // A replica that answered the last question must not count as down because the viewer paused.
+            if (heard.At > _lookedAt && now - heard.At > DownAfter / 2)
+            {
+                heard.At = now - (DownAfter / 2);
+            }
+
             heard.Place = replica;
             paths.Of(replica, ReporterActor.Name).Tell(ReporterActor.Question);
             // Silence counts from the last question: a viewer that comes seldom makes nobody silent.
