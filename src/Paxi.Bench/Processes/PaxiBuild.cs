@@ -7,7 +7,7 @@ namespace Paxi.Bench.Processes;
 /// <param name="Label">Identifies the build in results.</param>
 internal sealed record PaxiBuild(string File, string Label)
 {
-    private const string Advice = "give the path of a paxi executable, or of a paxi.dll that is not self-contained";
+    private const string Advice = "give the path of a paxi executable or a paxi.dll";
 
     private static readonly TimeSpan s_versionTimeout = TimeSpan.FromSeconds(60);
 
