@@ -86,7 +86,9 @@ internal sealed class LeasePart
         var lost = _lives.Count(life => life.IsRefused || (life.Ended > 0 && life.Ended < left));
         return new Finding(
             system.Name, _spec.Leases, granted, renewals, _reopened, lost, keys, late.Count(static time => time < 0), _spec.Leases - late.Length,
-            late.Length == 0 ? null : new Lateness(late[0], late[late.Length / 2], late[(int)(late.Length * 0.99)], late[^1]),
+            late.Length == 0
+                ? null
+                : new Lateness(late[0], late[late.Length / 2], late[(int)(late.Length * 0.99)], late[^1]),
             cost, CpuUse.Warning([CpuSample.Take().Since(cpu)]));
     }
 
