@@ -1,4 +1,4 @@
-# One replica. The base images are Microsoft's dotnet/sdk and dotnet/aspnet, both 10.0; docs/operations/deploy.md has the steps.
+# One replica. The base images are Microsoft's dotnet/sdk and dotnet/runtime-deps, both 10.0; docs/operations/deploy.md has the steps.
 ARG SDK_IMAGE
 ARG RUNTIME_IMAGE
 
@@ -7,8 +7,7 @@ FROM ${SDK_IMAGE} AS build
 ARG VERSION=0.4.0-image
 WORKDIR /source
 COPY . .
-RUN dotnet publish src/Paxi.Node -c Release -o /opt/paxi --use-current-runtime --no-self-contained \
-    -p:PublishReadyToRun=true -p:RunAnalyzers=false -p:MinVerVersionOverride=${VERSION}
+RUN deploy/build-archive dist -p:MinVerVersionOverride=${VERSION} && tar -xzf dist/paxi-*.tar.gz -C /opt
 
 FROM ${RUNTIME_IMAGE}
 COPY --from=build /opt/paxi /opt/paxi

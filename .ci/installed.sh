@@ -12,6 +12,7 @@ installed() { # installed FOLDER [env SETTING...]
   cp global.json "$folder"
   echo "<configuration><packageSources><add key=\"paxi\" value=\"feed\" /></packageSources></configuration>" >"$folder/nuget.config"
 
+  in_background check_archive "the archive is built" "${@:2}" deploy/build-archive "$folder/archive"
   timeout 300 dotnet pack -c Release --no-build -warnaserror "-p:MinVerVersionOverride=$version" -o "$folder/feed" >"$log" 2>&1
   count "dotnet pack" $?
   (cd "$folder" && tool paxi && tool paxi-bench) >>"$log" 2>&1
@@ -58,9 +59,24 @@ first_run() { # first_run EMPTY-FOLDER: the installed tool without a file, then 
   show_if_failed "$before" "$empty".*.log
 }
 
-serves_put_and_get() { # serves_put_and_get NAME: starts paxi up for first_run, and ends it
+check_archive() { # check_archive NAME STATUS LOG: runs when the build has ended, with the protocol of the tutorial
+  count_step "$@"
+  local before=$failed empty=$scratch/installed/archive
+  # With this DOTNET_ROOT, a program that needs an installed runtime finds a host without one, and does not start.
+  local here=(env -i -C "$empty" "DOTNET_ROOT=$empty/no-runtime") program=$empty/paxi/paxi
+  mkdir -p "$empty/no-runtime/host/fxr/10.0.0"
+  tar -xzf "$empty"/paxi-*.tar.gz -C "$empty" && [ -s "$program.r2r.dll" ] &&
+    grep -q '^akka ' "$empty/paxi/THIRD-PARTY-NOTICES.txt" &&
+    "${here[@]}" timeout 60 "$program" init >"$empty.init.log" 2>&1 && serves_put_and_get built-in
+  count "the archive serves a put and a get without an installed .NET" $?
+  serves_put_and_get outside --protocol ../MyLog/bin/Release/net10.0/MyLog.dll --data outside
+  count "the archive runs a protocol from a file" $?
+  show_if_failed "$before" "$empty".*.log
+}
+
+serves_put_and_get() { # serves_put_and_get NAME [OPTION...]: starts paxi up with its caller's variables, and ends it
   local output=$empty.$1.log status
-  start "$output" "${here[@]}" "$program" up
+  start "$output" "${here[@]}" "$program" up "${@:2}"
   wait_for 90 grep -q '^ready' "$output" &&
     "${here[@]}" timeout 90 "$program" put greeting "$1" --timeout 60 >>"$empty.client.log" 2>&1 &&
     [ "$("${here[@]}" timeout 90 "$program" get greeting --timeout 60 2>>"$empty.client.log")" = "$1" ]
