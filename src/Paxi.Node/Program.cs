@@ -2,9 +2,7 @@ using Paxi.Actors.Journal;
 using Paxi.Actors.Scheduling;
 using Paxi.Node.Cli;
 using Paxi.Node.Cli.Processes;
-using Paxi.Node.Hosting;
 
-QuickStart.Choose(args);
 InheritedState.Capture();
 SocketDefaults.Prefer();
 RocksDbLibrary.IgnoreCurrentDirectory();

@@ -12,14 +12,13 @@ public sealed class ServiceTests
 {
     [LinuxTheory]
     [InlineData("up")]
-    public async Task It_says_when_it_is_ready_and_when_it_stops_as_the_process_that_was_started(string verb)
+    public async Task It_says_when_it_is_ready_and_when_it_stops(string verb)
     {
         await using var cluster = new ProcessCluster(1);
         using var service = new Service(cluster, verb);
         await service.UntilToldAsync("READY=1");
         await cluster.PutAsync(0, "k", "v");
         Assert.True(File.Exists(service.ReadyFile));
-        Assert.Contains("DOTNET_TieredPGO=0", (await File.ReadAllTextAsync($"/proc/{service.Id}/environ")).Split('\0'));
 
         using var signal = Process.Start("/bin/sh", ["-c", $"kill -TERM {service.Id}"]);
         await service.UntilToldAsync("STOPPING=1");
@@ -90,7 +89,6 @@ public sealed class ServiceTests
         using var disk = SmallDisk.Mount(Path.Combine(cluster.Data, cluster.Id(0)), megabytes: 64);
         using var service = new Service(cluster, "server", "--id", "1.1");
         await service.UntilToldAsync("READY=1");
-        Assert.DoesNotContain("DOTNET_TieredPGO", await File.ReadAllTextAsync($"/proc/{service.Id}/environ"), StringComparison.Ordinal);
 
         disk.Fill();
         await Assert.ThrowsAnyAsync<Exception>(async () =>
@@ -124,7 +122,6 @@ public sealed class ServiceTests
                 RedirectStandardError = true,
                 Environment = { ["NOTIFY_SOCKET"] = socket, ["PAXI_READY_FILE"] = ReadyFile, ["PAXI_EXIT_ON_FAILURE"] = "1" },
             };
-            start.Environment.Remove("DOTNET_TieredPGO");
             _process = Process.Start(start)!;
             _process.BeginOutputReadLine();
             Errors = _process.StandardError.ReadToEndAsync();
