@@ -38,13 +38,11 @@ public static class LogJournal
     /// <summary>A vote; every slot up to <paramref name="commit"/> is decided.</summary>
     public static JournalWrite Vote(long slot, Ballot ballot, long commit, Batch batch)
     {
-        var value = new byte[8 + VarIntLength(commit) + VarIntLength(batch.Count) + batch.Payload.Length];
-        BinaryPrimitives.WriteUInt64LittleEndian(value, ballot.Packed);
-        var position = 8;
-        position += WriteVarInt(value.AsSpan(position), commit);
-        position += WriteVarInt(value.AsSpan(position), batch.Count);
-        batch.Payload.Span.CopyTo(value.AsSpan(position));
-        return JournalWrite.Put(LogTable, JournalKey.Of(slot), value).OfLog();
+        var header = new byte[8 + VarIntLength(commit) + VarIntLength(batch.Count)];
+        BinaryPrimitives.WriteUInt64LittleEndian(header, ballot.Packed);
+        var position = 8 + WriteVarInt(header.AsSpan(8), commit);
+        WriteVarInt(header.AsSpan(position), batch.Count);
+        return JournalWrite.Put(LogTable, JournalKey.Of(slot), batch.Payload).OfLog() with { Header = header };
     }
 
     /// <summary>Votes up to this slot go.</summary>
