@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Paxi.Node.Rest;
 
 namespace Paxi.Node.Etcd;
@@ -23,6 +24,14 @@ internal static class EtcdPort
 
     /// <summary>A peer that is silent for this long is probed, and has the same time to answer.</summary>
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(30);
+
+    public static void Tune(SocketTransportOptions sockets)
+    {
+        sockets.MaxReadBufferSize = RestServer.GuardedReadAheadBytes;
+
+        // Otherwise an empty read precedes each read of 4 KiB. In return, an idle connection holds one such buffer.
+        sockets.WaitForDataBeforeAllocatingBuffer = false;
+    }
 
     public static void Configure(KestrelServerOptions kestrel, IPEndPoint address, RestSecurity security)
     {

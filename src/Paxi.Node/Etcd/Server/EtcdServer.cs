@@ -43,8 +43,7 @@ internal sealed class EtcdServer(IPEndPoint place, RestSecurity security, ILogge
         // The dispatcher logs failed calls. With its log enabled, the host would start an activity for each request.
         builder.Logging.SetMinimumLevel(LogLevel.Warning).AddProvider(log)
             .AddFilter("Grpc", LogLevel.None).AddFilter("Microsoft.AspNetCore.Hosting.Diagnostics", LogLevel.None);
-        builder.Services.AddSingleton<IHostLifetime, NoLifetime>().Configure<SocketTransportOptions>(
-            static sockets => sockets.MaxReadBufferSize = RestServer.GuardedReadAheadBytes);
+        builder.Services.AddSingleton<IHostLifetime, NoLifetime>().Configure<SocketTransportOptions>(EtcdPort.Tune);
         GrpcServices.Add(builder.Services, dispatcher);
         BudgetedSockets.Add(builder.Services, security);
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => EtcdPort.Configure(kestrel, place, security));
