@@ -8,7 +8,7 @@ namespace Paxi.Actors.Journal;
 /// of them in every compaction, garbage or not: with a snapshot of gigabytes that is many times what clients write.
 /// </summary>
 /// <param name="freeBytes">With fewer bytes in blob files, moving them costs little.</param>
-internal sealed class BlobCollection(RocksDb database, long freeBytes = 256 << 20)
+internal sealed class BlobCollection(RocksDb database, long freeBytes = 32 << 20)
 {
     /// <summary>Written between two looks; as much as makes one blob file.</summary>
     private const long LookBytes = 16 << 20;
