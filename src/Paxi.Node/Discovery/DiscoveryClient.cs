@@ -14,6 +14,7 @@ using Paxi.Node.Cli;
 using Paxi.Node.Discovery;
 using Paxi.Node.Rest;
 using Paxi.Remoting.Discovery;
+using Paxi.Remoting.Transport;
 
 namespace Paxi.Node.Configuration;
 
@@ -239,6 +240,7 @@ internal sealed class DiscoveryClient(
     private static async Task<Answer?> ByRemotingAsync(
         ActorSystem system, Contact there, CancellationToken cancellation)
     {
+        var route = ContactRoutes.Of(system).To(there.Remote);
         try
         {
             // A node starts its address book before its replica, so a replica without one will never have one.
@@ -248,7 +250,7 @@ internal sealed class DiscoveryClient(
                     await addressBook.Ask<object>(AddressBookActor.Question, AskTimeout, cancellation) as string ?? "");
         }
         catch (AskTimeoutException) when (SocketTransport.FindObstacle(system) is { } obstacle
-            && obstacle.StartsWith($"{there.Host}:{there.Port} ", StringComparison.Ordinal))
+            && obstacle.StartsWith($"{route.Host}:{route.Port} ", StringComparison.Ordinal))
         {
             return new Answer(null, obstacle.Split(' ', 2)[1], IsFinal: true, IsDenied: true);
         }

@@ -71,6 +71,24 @@ public sealed class AtTests : CommandLineSpec
         Assert.Equal("v", read.Json.GetProperty("value").GetString());
     }
 
+    [Fact]
+    [Trait("Category", "processes")]
+    public async Task A_wrong_token_is_reported_through_a_forwarded_port()
+    {
+        var inside = FreePorts.Take(1)[0];
+        await using var cluster = new TestCluster(
+            1, "journal = memory, access { token = right, users.node { token = right, may = [replicate] } }",
+            $"akka.remote.dot-netty.tcp.port = {inside}");
+        await cluster.StartAsync(1);
+        await File.WriteAllTextAsync(PathOf("token"), "wrong");
+
+        var ran = await RunAsync(
+            ["get", "k", "--timeout", "100", "--at", $"127.0.0.1:{inside}", "--token-file", PathOf("token")]);
+
+        Assert.Equal(1, ran.Status);
+        Assert.Contains("the token matches no user", ran.Error, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("", "SSH-2.0-Other\r\n", "not a Paxi node")]
     [InlineData("http://", "SSH-2.0-Other\r\n", "not a Paxi node")]
