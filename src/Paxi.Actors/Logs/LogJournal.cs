@@ -36,6 +36,7 @@ public static class LogJournal
     }
 
     /// <summary>A vote; every slot up to <paramref name="commit"/> is decided.</summary>
+    /// <remarks>The write refers to the payload of the batch, which must not change until it is durable.</remarks>
     public static JournalWrite Vote(long slot, Ballot ballot, long commit, Batch batch)
     {
         var header = new byte[8 + VarIntLength(commit) + VarIntLength(batch.Count)];
