@@ -52,24 +52,6 @@ public interface IJournalStore : IDisposable
 /// <param name="Value">The value of a put; for a range the first key that stays; else empty.</param>
 public readonly record struct JournalWrite(JournalWriteKind Kind, byte Table, ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value)
 {
-    /// <summary>The value of a put; for a range the first key that stays; else empty.</summary>
-    public ReadOnlyMemory<byte> Value
-    {
-        get => Header is null ? Body : (byte[])[.. Header, .. Body.Span];
-        init => (Header, Body) = (null, value);
-    }
-
-    /// <summary>
-    /// The first bytes of the value, if they are kept separately so that a large body need not be copied behind them.
-    /// Each read of <see cref="Value"/> then makes that copy, so the built-in stores read the two parts instead.
-    /// </summary>
-    internal byte[]? Header { get; init; }
-
-    /// <summary>The value without its <see cref="Header"/>.</summary>
-    internal ReadOnlyMemory<byte> Body { get; private init; } = Value;
-
-    internal int ValueLength => (Header?.Length ?? 0) + Body.Length;
-
     /// <summary>Whether the kernel's log has made this write. It is not stored.</summary>
     internal bool IsOfLog { get; private init; }
 

@@ -25,17 +25,14 @@ internal static class JournalRecord
     internal static byte[] Value(ReadOnlySpan<byte> storedKey, ReadOnlySpan<byte> value)
     {
         var stored = new byte[ChecksumLength + value.Length];
-        WriteValue(storedKey, [], value, stored);
+        WriteValue(storedKey, value, stored);
         return stored;
     }
 
-    internal static void WriteValue(
-        ReadOnlySpan<byte> storedKey, ReadOnlySpan<byte> header, ReadOnlySpan<byte> body, Span<byte> stored)
+    internal static void WriteValue(ReadOnlySpan<byte> storedKey, ReadOnlySpan<byte> value, Span<byte> stored)
     {
-        var value = stored.Slice(ChecksumLength, header.Length + body.Length);
-        header.CopyTo(value);
-        body.CopyTo(value[header.Length..]);
         BinaryPrimitives.WriteUInt32LittleEndian(stored, Checksum(storedKey, value));
+        value.CopyTo(stored[ChecksumLength..]);
     }
 
     /// <summary>False when the stored value is not what was written under this key.</summary>
@@ -75,7 +72,7 @@ internal static class JournalRecord
         var size = 0L;
         for (var index = 0; index < writes.Count; index++)
         {
-            size += writes[index].Key.Length + writes[index].ValueLength;
+            size += writes[index].Key.Length + writes[index].Value.Length;
         }
 
         return size;

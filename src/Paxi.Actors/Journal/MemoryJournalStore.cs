@@ -49,7 +49,7 @@ public sealed class MemoryJournalStore : IJournalStore
         switch (write.Kind)
         {
             case JournalWriteKind.Put:
-                pairs.Put(write.Key.ToArray(), [.. write.Header.AsSpan(), .. write.Body.Span]);
+                pairs.Put(write.Key.ToArray(), write.Value.ToArray());
                 break;
             case JournalWriteKind.Delete:
                 pairs.Delete(write.Key.Span);

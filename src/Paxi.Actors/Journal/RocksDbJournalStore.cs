@@ -257,11 +257,11 @@ public sealed class RocksDbJournalStore : IJournalStore
     }
 
     /// <summary>An array of its own for each part of a snapshot would be a large object, and those cause full collections.</summary>
-    private static void Put(WriteBatch batch, byte[] key, JournalWrite write)
+    private static void Put(WriteBatch batch, byte[] key, ReadOnlySpan<byte> value)
     {
-        var length = JournalRecord.ChecksumLength + write.ValueLength;
+        var length = JournalRecord.ChecksumLength + value.Length;
         var stored = ArrayPool<byte>.Shared.Rent(length);
-        JournalRecord.WriteValue(key, write.Header, write.Body.Span, stored);
+        JournalRecord.WriteValue(key, value, stored);
         batch.Put(key, stored.AsSpan(0, length));
         ArrayPool<byte>.Shared.Return(stored);
     }
@@ -272,7 +272,7 @@ public sealed class RocksDbJournalStore : IJournalStore
         switch (write.Kind)
         {
             case JournalWriteKind.Put:
-                Put(batch, key, write);
+                Put(batch, key, write.Value.Span);
                 break;
             case JournalWriteKind.Delete:
                 batch.Delete(key);
@@ -287,6 +287,6 @@ public sealed class RocksDbJournalStore : IJournalStore
                 throw new JournalException($"{write.Kind} is an unknown kind of write");
         }
 
-        return write.Key.Length + write.ValueLength;
+        return write.Key.Length + write.Value.Length;
     }
 }

@@ -36,14 +36,15 @@ public static class LogJournal
     }
 
     /// <summary>A vote; every slot up to <paramref name="commit"/> is decided.</summary>
-    /// <remarks>The write refers to the payload of the batch, which must not change until it is durable.</remarks>
     public static JournalWrite Vote(long slot, Ballot ballot, long commit, Batch batch)
     {
-        var header = new byte[8 + VarIntLength(commit) + VarIntLength(batch.Count)];
-        BinaryPrimitives.WriteUInt64LittleEndian(header, ballot.Packed);
-        var position = 8 + WriteVarInt(header.AsSpan(8), commit);
-        WriteVarInt(header.AsSpan(position), batch.Count);
-        return JournalWrite.Put(LogTable, JournalKey.Of(slot), batch.Payload).OfLog() with { Header = header };
+        var value = new byte[8 + VarIntLength(commit) + VarIntLength(batch.Count) + batch.Payload.Length];
+        BinaryPrimitives.WriteUInt64LittleEndian(value, ballot.Packed);
+        var position = 8;
+        position += WriteVarInt(value.AsSpan(position), commit);
+        position += WriteVarInt(value.AsSpan(position), batch.Count);
+        batch.Payload.Span.CopyTo(value.AsSpan(position));
+        return JournalWrite.Put(LogTable, JournalKey.Of(slot), value).OfLog();
     }
 
     /// <summary>Votes up to this slot go.</summary>

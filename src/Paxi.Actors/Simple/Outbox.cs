@@ -28,7 +28,7 @@ internal sealed class Outbox(IActorRef journal, IActorRef self)
     {
         _current.Writes.Add(write);
         _needsCommit = true;
-        Count(write.Key.Length + write.ValueLength);
+        Count(write.Key.Length + write.Value.Length);
     }
 
     /// <summary>Makes later effects wait for what other code has already sent to the journal.</summary>

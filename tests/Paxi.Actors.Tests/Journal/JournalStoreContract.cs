@@ -1,6 +1,4 @@
-using Paxi.Actors.Commands;
 using Paxi.Actors.Journal;
-using Paxi.Actors.Logs;
 using Xunit;
 using static Paxi.Actors.Tests.Journal.StoreExtensions;
 
@@ -25,27 +23,6 @@ public abstract class JournalStoreContract : IDisposable
     {
         Assert.Null(Store.CommitAndWait(Put(1, "b", "2"), Put(1, "a", "1"), Put(1, "ab", "3")));
         Assert.Equal("a=1 ab=3 b=2", Store.Text(1));
-    }
-
-    [Theory]
-    [InlineData(0)]
-    [InlineData(100_000)]
-    public void A_vote_shares_its_payload_and_is_stored_as_one_value(int length)
-    {
-        var payload = new byte[length];
-        new Random(1).NextBytes(payload);
-        var ballot = new Ballot(7, new ReplicaId(1, 2));
-        byte[] expected = [.. BitConverter.GetBytes(ballot.Packed), 0xAC, 0x02, 3, .. payload];
-
-        var vote = LogJournal.Vote(301, ballot, commit: 300, new Batch(3, payload));
-
-        Assert.True(vote.Body.Span == payload);
-        Assert.Equal(vote.Key.Length + expected.Length, JournalRecord.Size([vote]));
-
-        // A store that wraps another one may read the value and set it again.
-        Assert.Null(Store.CommitAndWait(vote, vote with { Table = 9, Value = vote.Value }));
-        Assert.Equal(expected, Assert.Single(Store.Read(vote.Table)).Value);
-        Assert.Equal(expected, Assert.Single(Store.Read(9)).Value);
     }
 
     [Fact]
