@@ -35,6 +35,8 @@ internal sealed class UnreadConnections(ExtendedActorSystem system) : IExtension
 
     private async Task CheckAsync(Address peer, IActorRef[] writers, long check)
     {
+        // The short probes tolerate lost messages, and this one tolerates a slow link.
+        var longProbe = IsSilentAsync(peer, TimeSpan.FromSeconds(s_probeTimeoutSeconds.Sum()));
         foreach (var seconds in s_probeTimeoutSeconds)
         {
             if (!await IsSilentAsync(peer, TimeSpan.FromSeconds(seconds)).ConfigureAwait(false)
@@ -42,6 +44,11 @@ internal sealed class UnreadConnections(ExtendedActorSystem system) : IExtension
             {
                 return;
             }
+        }
+
+        if (!await longProbe.ConfigureAwait(false))
+        {
+            return;
         }
 
         system.Log.Warning("Reconnecting to {0}, because it has not answered since its connection changed.", peer);
