@@ -30,11 +30,15 @@ internal static class ColdPart
                 Spread.Of(turns.Select(static turn => turn.Cold)),
                 Spread.Of(turns.Select(static turn => turn.Warm)),
                 Spread.Of(turns.Select(static turn => turn.Warm > 0 ? turn.Cold / turn.Warm : 0)),
-                turns.Sum(static turn => turn.Failed));
+                turns.Sum(static turn => turn.Failed),
+                CpuUse.MeasuresLatency(spec.ColdClients)
+                    ? CpuUse.Warning(turns.ConvertAll(static turn => turn.ColdCpu))
+                    : null);
             findings.Add(found);
             output.WriteLine($"  {system,-6} {found.ReadySeconds.Show("0.00"),-22} "
                 + $"{found.ColdPerSecond.Show("N0"),-28} {found.WarmPerSecond.Show("N0"),-28} {found.Failed,6} "
                 + found.ColdToWarm.Show("0.00"));
+            Turns.Warn(output, found.Warning);
         }
 
         return findings;
@@ -57,16 +61,16 @@ internal static class ColdPart
             var cold = await WritePart.TurnAsync(spec, one[0], spec.ColdClients, spec.ColdSeconds, stop);
             var between = await WritePart.TurnAsync(spec, one[0], WarmUpClients, spec.WarmUp, stop);
             var warm = await WritePart.TurnAsync(spec, one[0], spec.ColdClients, spec.ColdSeconds, stop);
-            return new Turn(ready, cold.Rate, warm.Rate, cold.Failed + between.Failed + warm.Failed);
+            return new Turn(ready, cold.Rate, warm.Rate, cold.Failed + between.Failed + warm.Failed, cold.Cpu);
         }, cancellation);
     }
 
-    private sealed record Turn(double ReadySeconds, double Cold, double Warm, long Failed);
+    private sealed record Turn(double ReadySeconds, double Cold, double Warm, long Failed, CpuUse? ColdCpu);
 
     /// <param name="ReadySeconds">From starting the processes until each member had answered one write.</param>
     private sealed record Finding(
-        string System, Spread ReadySeconds, Spread ColdPerSecond, Spread WarmPerSecond, Spread ColdToWarm, long Failed)
-        : IFinding
+        string System, Spread ReadySeconds, Spread ColdPerSecond, Spread WarmPerSecond, Spread ColdToWarm, long Failed,
+        string? Warning) : IFinding
     {
         public bool IsSound => Failed == 0;
     }

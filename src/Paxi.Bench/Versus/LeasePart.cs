@@ -79,9 +79,14 @@ internal sealed class LeasePart
             await renewing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        var (left, cpu) = (Now, CpuSample.Take());
+        var left = Now;
         var patience = Session.Timeout + TimeSpan.FromSeconds(_spec.LeaseTtl + (_spec.Leases / LeastEndsPerSecond));
-        await Session.UntilAsync(() => _ended >= _spec.Leases || watching.IsCompleted, patience, cancellation);
+
+        // The machine is idle until the first expiry, which would hide a saturation after it.
+        var hasBegun = await Session.UntilAsync(() => _ended > 0 || watching.IsCompleted, patience, cancellation);
+        var cpu = CpuSample.Take();
+        await Session.UntilAsync(
+            () => !hasBegun || _ended >= _spec.Leases || watching.IsCompleted, patience, cancellation);
         double[] late = [.. _lives.Where(static life => life.Ended > 0).Select(life => life.Ended - life.Confirmed - _spec.LeaseTtl).Order()];
         var lost = _lives.Count(life => life.IsRefused || (life.Ended > 0 && life.Ended < left));
         return new Finding(

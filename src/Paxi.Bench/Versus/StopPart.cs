@@ -28,11 +28,13 @@ internal static class StopPart
                 Spread.Of(turns.Select(static turn => turn.LongestBeforeMs)),
                 Spread.Of(turns.Select(static turn => (double)turn.Failed)),
                 Spread.Of(turns.Select(static turn => turn.ExitSeconds)),
-                turns.All(static turn => turn.IsSound));
+                turns.All(static turn => turn.IsSound),
+                CpuUse.Warning(turns.ConvertAll(static turn => turn.Cpu)));
             findings.Add(found);
             output.WriteLine($"  {found.System,-6} {found.LongestMs.Show("0.0"),-28} "
                 + $"{found.LongestBeforeMs.Show("0.0"),-24} {found.Failed.Show("0.#"),-20} "
                 + found.ExitSeconds.Show("0.00"));
+            Turns.Warn(output, found.Warning);
         }
 
         return findings;
@@ -60,9 +62,11 @@ internal static class StopPart
 
         double exitSeconds;
         bool hasResumed;
+        CpuUse? cpu;
         try
         {
             await Task.Delay(TimeSpan.FromSeconds(spec.Seconds), cancellation);
+            var before = CpuSample.Take();
             var signal = Stopwatch.GetTimestamp();
             writes.Signal(signal);
             await system.Group.StopAsync(leader, cancellation);
@@ -70,6 +74,7 @@ internal static class StopPart
             var exit = Stopwatch.GetTimestamp();
             hasResumed = await Session.UntilAsync(() => writes.HasSuccessSince(exit), Session.Timeout, cancellation);
             await Task.Delay(Tail, cancellation);
+            cpu = CpuSample.Take().Since(before);
         }
         finally
         {
@@ -83,7 +88,7 @@ internal static class StopPart
         await system.FindLeaderAsync(cancellation);
         return new Turn(
             writes.LongestMs, writes.LongestBeforeMs, writes.Failed, exitSeconds,
-            hasResumed && writes.FailedBefore == 0);
+            hasResumed && writes.FailedBefore == 0, cpu);
     }
 
     /// <summary>Separates the writes that ended before the signal from the others.</summary>
@@ -130,12 +135,13 @@ internal static class StopPart
         }
     }
 
-    private sealed record Turn(double LongestMs, double LongestBeforeMs, long Failed, double ExitSeconds, bool IsSound);
+    private sealed record Turn(
+        double LongestMs, double LongestBeforeMs, long Failed, double ExitSeconds, bool IsSound, CpuUse? Cpu);
 
     /// <param name="IsSound">
     /// No write failed before the signal, and writes resumed. Failures in between are what this part measures.
     /// </param>
     private sealed record Finding(
-        string System, Spread LongestMs, Spread LongestBeforeMs, Spread Failed, Spread ExitSeconds, bool IsSound)
-        : IFinding;
+        string System, Spread LongestMs, Spread LongestBeforeMs, Spread Failed, Spread ExitSeconds, bool IsSound,
+        string? Warning) : IFinding;
 }
