@@ -172,9 +172,13 @@ internal sealed class DiscoveryClient(
 
             redirected(there);
             var port = (contact with { Scheme = there.Scheme }).Remote;
-            if (forwarded is not null && await forwarded.TryRouteAsync(system, there.Remote, port, cancellation))
+            switch (forwarded is null ? false : await forwarded.TryRouteAsync(system, there.Remote, port, cancellation))
             {
-                return (await ByRemotingAsync(system, there, cancellation) ?? Starting) with { ForwardedPort = port };
+                case null:
+                    return Starting;
+                case true:
+                    var answer = await ByRemotingAsync(system, there, cancellation) ?? Starting;
+                    return answer with { ForwardedPort = port };
             }
 
             // Akka finds no actor at an unreachable address, just as in a system that has none yet.

@@ -10,31 +10,51 @@ namespace Paxi.Node.Discovery;
 /// </summary>
 internal sealed class ForwardedPorts
 {
-    /// <summary>How long an advertised address may be silent before it counts as unreachable.</summary>
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
+    /// <summary>An advertised address counts as unreachable after two such periods of silence.</summary>
+    private static readonly TimeSpan SilencePeriod = TimeSpan.FromSeconds(1);
 
     private readonly Dictionary<Address, Address> _contacts = [];
 
-    /// <returns>Whether the system now reaches <paramref name="advertised"/> through the contact.</returns>
-    public async Task<bool> TryRouteAsync(
-        ActorSystem system, Address advertised, Address contact, CancellationToken cancellation)
+    /// <returns>Null if the replica stopped or restarted during the test, which must then be repeated.</returns>
+    public static async Task<bool?> IsForwardedAsync(
+        HandshakeExchange probe, Address contact, CancellationToken cancellation)
     {
-        var routes = ContactRoutes.Of(system);
-        if ((contact.Host == "localhost" && advertised.Equals(contact.WithHost("127.0.0.1")))
-            || await routes.ProbeAsync(contact, sendsToken: false, cancellation) is not { } atContact
-            || MemberProbes.NameIn(atContact, contact) is not { } name)
+        if (await probe(contact, sendsToken: false, cancellation) is not { } first
+            || MemberProbes.NameIn(first, contact) is not { } name)
         {
             return false;
         }
 
-        // On this network, the advertised address may belong to another cluster, so the same process must answer.
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        timeout.CancelAfter(Timeout);
-        var direct = await routes.ProbeAsync(name, sendsToken: false, timeout.Token);
+        var direct = probe(name, sendsToken: false, timeout.Token);
+        await Task.WhenAny(direct, Task.Delay(SilencePeriod, cancellation));
+
+        // A paused replica is silent at both addresses, so the second period begins when the contact answers again.
+        var second = await probe(contact, sendsToken: false, cancellation);
+        timeout.CancelAfter(SilencePeriod);
+        var answer = await direct;
         cancellation.ThrowIfCancellationRequested();
-        if (direct?.Uid == atContact.Uid)
+
+        // On this network, the advertised address may belong to another cluster, so the same process must answer.
+        return answer?.Uid == first.Uid ? false : second?.Uid == first.Uid ? true : null;
+    }
+
+    /// <returns>
+    /// Whether the system now reaches <paramref name="advertised"/> through the contact. Null if that is undecided.
+    /// </returns>
+    public async Task<bool?> TryRouteAsync(
+        ActorSystem system, Address advertised, Address contact, CancellationToken cancellation)
+    {
+        if (contact.Host == "localhost" && advertised.Equals(contact.WithHost("127.0.0.1")))
         {
             return false;
+        }
+
+        var routes = ContactRoutes.Of(system);
+        var isForwarded = await IsForwardedAsync(routes.ProbeAsync, contact, cancellation);
+        if (isForwarded is not true)
+        {
+            return isForwarded;
         }
 
         lock (_contacts)
