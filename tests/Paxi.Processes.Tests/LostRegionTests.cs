@@ -68,13 +68,13 @@ public sealed class LostRegionTests(ITestOutputHelper output)
         PaxiProcess StartLeave(params string[] options) =>
             PaxiProcess.Start(["leave", "3", "--config", cluster.ConfigurationFile, .. options]);
 
-        // The outcome is unknown (status 3) if a busy replica needs more than 2 s to refuse the change.
+        // With --accept-loss, a refusal that a busy replica sends after 2 s leaves the outcome unknown (status 3).
         async Task<string> LeaveAsync(int status, params string[] options)
         {
             for (var attempt = 1; ; attempt++)
             {
                 await using var leave = StartLeave(options);
-                if (await leave.ExitStatusAsync(s_timeout) != 3 || attempt == 3)
+                if (await leave.ExitStatusAsync(s_timeout) != 3 || attempt == 3 || options.Length == 0)
                 {
                     return await ExpectAsync(status, leave);
                 }

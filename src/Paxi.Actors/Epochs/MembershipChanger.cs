@@ -196,7 +196,7 @@ internal sealed class MembershipChanger(
 
         var seconds = options.ChangeTimeout.TotalSeconds.ToString(CultureInfo.InvariantCulture);
         BeforeProposal();
-        var outcome = change.IsProposed ? "the change may still complete" : change.Unchanged;
+        var outcome = change.IsProposed ? ChangeEnded.MayComplete : change.Unchanged;
         End(change, $"not within {seconds} s: {rules.ExplainDelay(change.Voters)}; {outcome}");
         return false;
     }

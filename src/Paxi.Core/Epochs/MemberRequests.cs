@@ -10,7 +10,11 @@ public sealed record ChangeMembers(IReadOnlyList<ReplicaId> Add, IReadOnlyList<R
 /// <summary>How a <see cref="ChangeMembers"/> ended.</summary>
 /// <param name="Epoch">The newest epoch that this replica knows.</param>
 /// <param name="Error">Null if the change has taken effect. Otherwise a one-line error message.</param>
-public sealed record ChangeEnded(EpochView Epoch, string? Error) : IColdMessage;
+public sealed record ChangeEnded(EpochView Epoch, string? Error) : IColdMessage
+{
+    /// <summary>Ends the error of a proposal that timed out, which may be decided when other voters return.</summary>
+    internal const string MayComplete = "the change may still complete";
+}
 
 /// <summary>
 /// Asks a replica for the newest epoch that it knows. The answer is an <see cref="EpochView"/>. A joining node uses it

@@ -7,13 +7,16 @@ using Paxi.Actors.Epochs;
 namespace Paxi.Node.Rest;
 
 /// <summary>
-/// <c>/members</c>: who votes. <c>/members?add=4.1,4.2&amp;remove=1.3</c> changes it, for whom <c>paxi.epochs.changes</c> lets: 200 when the change is in force, 409 with the reason when it is not
-/// made, 202 when it goes on for longer than a call may take; then <c>/members</c> tells.
+/// <c>/members</c> lists the voters, and <c>/members?add=4.1,4.2&amp;remove=1.3</c> changes them. A change returns 200
+/// if it is complete, 409 if it was not made, 503 if its outcome is unknown, and 202 if it is still in progress after
+/// 2 s or the seconds in <c>wait</c>.
 /// </summary>
 /// <param name="access">The replica.</param>
 /// <param name="changes">Who may change the members.</param>
 internal sealed class MembersEndpoint(ReplicaAccess access, MemberChangeAccess changes)
 {
+    private const int MaxWaitSeconds = 3600;
+
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
     /// <summary>A proxy adds one of these. Its own address says nothing about where the request comes from.</summary>
@@ -34,6 +37,12 @@ internal sealed class MembersEndpoint(ReplicaAccess access, MemberChangeAccess c
             && Array.Find(ProxyHeaders, context.Request.Headers.ContainsKey) is { } header
             ? $"a request through a proxy is not local (it has the header {header}): {changes.Refusal()}"
         : null;
+
+    /// <summary>The response to a change that ended with an error: 503 if it may still complete, or else 409.</summary>
+    public static (int Code, string Text) FailureOf(string error) =>
+        error.EndsWith(ChangeEnded.MayComplete, StringComparison.Ordinal)
+            ? (StatusCodes.Status503ServiceUnavailable, error[..^ChangeEnded.MayComplete.Length].TrimEnd(';', ' '))
+            : (StatusCodes.Status409Conflict, error);
 
     public async Task HandleAsync(HttpContext context, RestPath path)
     {
@@ -116,12 +125,23 @@ internal sealed class MembersEndpoint(ReplicaAccess access, MemberChangeAccess c
             return;
         }
 
+        var wait = path.Parameter("wait");
+        var seconds = Number(wait, MaxWaitSeconds);
+        if (wait is not null && seconds is not > 0)
+        {
+            await Answers.TextAsync(
+                context, StatusCodes.Status400BadRequest, $"use wait=S with 1 to {MaxWaitSeconds} seconds");
+            return;
+        }
+
         try
         {
-            var ended = await access.Replica.Ask<ChangeEnded>(change, Patience, context.RequestAborted);
-            await (ended.Error is { } error
-                ? Answers.TextAsync(context, StatusCodes.Status409Conflict, error)
-                : Answers.TextAsync(context, StatusCodes.Status200OK, ended.Epoch.ToEpoch().ToString()));
+            var timeout = seconds is null ? Patience : TimeSpan.FromSeconds(seconds.Value);
+            var ended = await access.Replica.Ask<ChangeEnded>(change, timeout, context.RequestAborted);
+            var (code, text) = ended.Error is { } error
+                ? FailureOf(error)
+                : (StatusCodes.Status200OK, ended.Epoch.ToEpoch().ToString());
+            await Answers.TextAsync(context, code, text);
         }
         catch (AskTimeoutException)
         {

@@ -108,12 +108,7 @@ internal sealed class PlacementEndpoint(ReplicaAccess access, Config settings)
 
         var ended = await access.Replica.Ask<ChangeEnded>(
             new ChangePlacement(placement), TimeoutOf(settings), context.RequestAborted);
-
-        // A proposal that has timed out may still be decided when the other voters return.
-        return ended.Error is not { } error ? null
-            : error.StartsWith("not within", StringComparison.Ordinal)
-                ? (StatusCodes.Status503ServiceUnavailable, error.Split(';')[0])
-                : (StatusCodes.Status409Conflict, error);
+        return ended.Error is { } error ? MembersEndpoint.FailureOf(error) : null;
     }
 
     private async Task<Epoch> EpochAsync(HttpContext context) =>

@@ -18,7 +18,9 @@ public sealed class MemberVerbTests : CommandLineSpec
         var ran = await RunAsync("remove 1.3");
 
         Assert.Equal((0, "epoch 3: 1.1, 1.2\n", ""), (ran.Status, ran.Out, ran.Error));
-        Assert.Equal(["8181/members?remove=1.3", "8182/members?remove=1.3"], Cluster.Requests.Where(static request => request.Contains('?')));
+        Assert.Equal(
+            ["8181/members?remove=1.3&wait=70", "8182/members?remove=1.3&wait=70"],
+            Cluster.Requests.Where(static request => request.Contains('?')));
     }
 
     [Fact]

@@ -210,6 +210,10 @@ internal sealed class FakeReplica : ReceiveActor
         Receive<EpochRequest>(_ => Sender.Tell(Epoch(3)));
         Receive<CheckpointRequest>(request => Sender.Tell(request));
         Receive<KeysQuery>(_ => Sender.Tell(new KeysQuery(wantsKeys: true) { Epoch = Epoch(3).ToEpoch() }));
+        Receive<ChangeMembers>(static change => change.Remove is [{ Zone: 8 }], _ => Sender.Tell(
+            new ChangeEnded(Epoch(3), "not within 60 s: no quorum; the change may still complete")));
+        Receive<ChangeMembers>(static change => change.Remove is [{ Zone: 9 }], _ => Context.System.Scheduler
+            .ScheduleTellOnce(TimeSpan.FromSeconds(2.5), Sender, new ChangeEnded(Epoch(3), "a late refusal"), Self));
         Receive<ChangeMembers>(change =>
         {
             log.Add(change);

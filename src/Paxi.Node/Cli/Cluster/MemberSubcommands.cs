@@ -167,9 +167,14 @@ internal static class MemberSubcommands
         cancellation.ThrowIfCancellationRequested();
         try
         {
-            var answer = await AskAsync(
-                cluster, [.. staying.Select(static voter => voter.Id)],
-                $"/members?remove={string.Join(',', removed)}", cancellation);
+            // Only this response carries the reason for a refusal, so the replica must hold it until the change ends.
+            var clock = Stopwatch.StartNew();
+            using var api = new ReplicaApi(cluster.CreateHttpClient(), ChangeTimeout + ReplicaApi.CallTimeout);
+            var path = FormattableString.Invariant(
+                $"/members?remove={string.Join(',', removed)}&wait={ChangeTimeout.TotalSeconds}");
+            var answer = await ReplicaApi.AskUntilAllowedAsync(
+                [.. staying.Select(static voter => voter.Id)],
+                voter => api.GetAsync(cluster.Settings.Find(voter), path, cancellation));
             if (answer.Problem is { } problem)
             {
                 context.Error.WriteLine(
@@ -177,7 +182,7 @@ internal static class MemberSubcommands
                 return answer.IsUndecided ? ExitStatus.Undecided : ExitStatus.Failed;
             }
 
-            return await WaitAsync(context, verb, cluster, answer.Id, removed, isJson, cancellation);
+            return await WaitAsync(context, verb, cluster, answer.Id, removed, isJson, clock, cancellation);
         }
         catch (OperationCanceledException)
         {
@@ -221,11 +226,12 @@ internal static class MemberSubcommands
         ReplicaApi.AskUntilAllowedAsync(
             replicas, replica => cluster.Rest.GetAsync(cluster.Settings.Find(replica), path, cancellation));
 
+    /// <summary>Polls the voters, because a replica of release 0.3.0 or earlier ignores <c>wait</c>.</summary>
     private static async Task<int> WaitAsync(
         CliContext context, Verb verb, IClusterAccess cluster, ReplicaId driver, ReplicaId[] removed, bool isJson,
-        CancellationToken cancellation)
+        Stopwatch clock, CancellationToken cancellation)
     {
-        for (var clock = Stopwatch.StartNew(); clock.Elapsed < ChangeTimeout;)
+        do
         {
             var answer = await cluster.Rest.GetAsync(cluster.Settings.Find(driver), "/members", cancellation);
             if (answer.Body is { } now && !IsJoint(now) && !VotersOf(now).Intersect(removed).Any())
@@ -236,6 +242,7 @@ internal static class MemberSubcommands
 
             await Task.Delay(Pause, cancellation);
         }
+        while (clock.Elapsed < ChangeTimeout);
 
         context.Error.WriteLine(
             $"{context.NameOf(verb.Name)}: the membership change timed out after {ChangeTimeout.TotalSeconds} s "
