@@ -31,7 +31,8 @@ internal sealed class RevisionCheck(Replicas replicas, string program, string pr
             hasRevisions = status == 0;
 
             // Status 2 is a wrong command line: release 0.1.0 has no --ttl.
-            return status is 0 or 2 || output.Contains("has no order of all commands", StringComparison.Ordinal);
+            return status is 0 or 2 || output.Contains("has no total order", StringComparison.Ordinal)
+                || output.Contains("has no order of all commands", StringComparison.Ordinal);
         });
         Console.WriteLine(hasRevisions ? "      with revisions, a lease and a watch" : "      without revisions");
         if (!hasRevisions)

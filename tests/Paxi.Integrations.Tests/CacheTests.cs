@@ -207,7 +207,8 @@ public sealed class CacheTests : IClassFixture<ReplicaFixture>
         Func<Task>[] uses = [() => cache.SetAsync("k", [1]), () => cache.SetAsync("k", [1], new() { SlidingExpiration = Hour }), () => cache.GetAsync("k")];
         foreach (var use in uses)
         {
-            Assert.Contains("epaxos has no order", (await Assert.ThrowsAnyAsync<PaxiFailedException>(use)).Message);
+            Assert.Contains(
+                "epaxos has no total order", (await Assert.ThrowsAnyAsync<PaxiFailedException>(use)).Message);
         }
 
         Assert.Null(await other.Client.GetStringAsync("cache/k/value"));

@@ -471,11 +471,11 @@ internal sealed class StoreAdmission(
             ? null
             : StoreRefusals.Body(StoreFault.NoOrder,
                 _hasKeyLogs
-                ? $"{protocol.Name} has no order of all commands, which this command needs; it offers revisions and "
+                ? $"{protocol.Name} has no total order, which this command needs; it offers revisions and "
                     + $"conditions on single keys, {LockExpiry.Offer}, and a lease for each key (GrantLeaseAsync, "
                     + "paxi put --ttl, paxi lease "
                     + "renew --key); docs/concepts/per-object-store.md lists what differs"
-                : $"{protocol.Name} has no order of all commands, which revisions, ranges, leases and watches need; "
+                : $"{protocol.Name} has no total order, which revisions, ranges, leases and watches need; "
                 + "it offers get, set"
                 + (hasTransactions
                     ? $", delete, compare-and-set, {LockExpiry.Offer}, and transactions with conditions on single keys"

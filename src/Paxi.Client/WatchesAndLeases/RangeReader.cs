@@ -49,7 +49,7 @@ internal sealed class RangeReader(StoreClient store)
         if (unsupported is not null)
         {
             throw StoreRefusedException.Of(StoreFault.NoOrder,
-                $"a scan cannot {unsupported}, because the protocol has no order of all commands; "
+                $"a scan cannot {unsupported}, because the protocol has no total order; "
                 + "it can read the current keys in ascending order (docs/concepts/per-object-store.md)");
         }
 

@@ -245,7 +245,7 @@ internal sealed class Watch
         if (WantsPrevious || (_options.FromRevision > 0 && !Range.IsSingle))
         {
             throw StoreRefusedException.Of(StoreFault.NoOrder,
-                "the protocol has no order of all commands, so a watch has no previous values, and only a watch of "
+                "the protocol has no total order, so a watch has no previous values, and only a watch of "
                 + "one key can begin at a revision; watch from now on, and then scan "
                 + "(docs/concepts/per-object-store.md)");
         }

@@ -10,7 +10,7 @@ internal sealed class KvService(Backend backend) : KV.KVBase
 {
     private readonly WholeRanges _ranges = new(backend);
 
-    /// <summary>Set once the store has said that the protocol has no order of all commands.</summary>
+    /// <summary>Set once the store has said that the protocol has no total order.</summary>
     private volatile bool _hasNoOrder = backend.HasKeyLogs;
 
     public override async Task<RangeResponse> Range(RangeRequest request, ServerCallContext context)

@@ -38,7 +38,7 @@ internal static class SingleKeys
 
     /// <summary>The refusal of a request that needs revisions, where each key has its own.</summary>
     public static RpcException NotOffered(string protocol) => new(new Status(StatusCode.Unimplemented,
-        $"{protocol} has no order of all commands, which etcd's revisions, ranges, leases and locks need; "
+        $"{protocol} has no total order, which etcd's revisions, ranges, leases and locks need; "
         + "it offers single keys, and transactions that compare their values; docs/concepts/store.md lists the "
         + "protocols that offer all"));
 

@@ -57,7 +57,7 @@ internal sealed class RevisionExport(IPaxiClient client, FrozenSource frozen, St
             return page.Revision > 0 || !isSealed ? page : throw new StoreRefusedException(new Reply
             {
                 Outcome = Outcome.Failed,
-                Error = "the protocol has no order of all commands, which a snapshot of one instant needs",
+                Error = "the protocol has no total order, which a snapshot of one instant needs",
                 Store = new StoreRefusal(StoreFault.NoOrder, 0),
             });
         }

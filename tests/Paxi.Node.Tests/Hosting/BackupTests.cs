@@ -182,7 +182,8 @@ public sealed class BackupTests
             "^1 paxi get: .*a scan cannot read a past revision.* --algorithm paxos",
             await RunAsync(cluster, "get", "a", "--prefix", "--revision", "1"));
         Assert.Matches(
-            "^1 paxi compact: .*wpaxos has no order.* --algorithm paxos", await RunAsync(cluster, "compact", "1"));
+            "^1 paxi compact: .*wpaxos has no total order.* --algorithm paxos",
+            await RunAsync(cluster, "compact", "1"));
     }
 
     [Fact]

@@ -116,7 +116,7 @@ public sealed class StoreGateTests
             foreach (var command in commands)
             {
                 var line = store.Refused(command, StoreFault.NoOrder);
-                Assert.StartsWith($"{protocol.Name} has no order of all commands", line, StringComparison.Ordinal);
+                Assert.StartsWith($"{protocol.Name} has no total order", line, StringComparison.Ordinal);
                 Assert.Equal(protocol.Promises.Transactions, line.Contains("conditions on single keys", StringComparison.Ordinal));
             }
 
