@@ -13,7 +13,8 @@ interface Query {
 
 function timeToLive({ ttl }: KeyRow): string {
     return !ttl ? none : ttl.granted === null ? "unknown"
-        : ttl.remaining === null ? `${count(ttl.granted)} s` : `${count(ttl.remaining)} of ${count(ttl.granted)} s left`;
+        : ttl.remaining === null ? `${count(ttl.granted)} s granted`
+        : `${count(ttl.remaining)} of ${count(ttl.granted)} s left`;
 }
 
 function Lock({ row: { lock } }: { row: KeyRow }) {

@@ -22,6 +22,13 @@ interface Props {
     format(value?: number): string;
 }
 
+/** The indexes of the samples between two gaps. They need a dot, because no line reaches them. */
+function isolatedSamples(plot: uPlot, series: number): number[] {
+    const values = plot.data[series] ?? [];
+    const has = (index: number) => typeof values[index] === "number";
+    return [...values.keys()].filter(index => has(index) && !has(index - 1) && !has(index + 1));
+}
+
 function options(lines: Line[], format: Props["format"], width: number, pointed: (index: number | null) => void): uPlot.Options {
     const axis = { stroke: () => colour("soft"), font: `11px ${colour("sans")}`, ticks: { show: false }, gap: 4 };
     return {
@@ -40,7 +47,8 @@ function options(lines: Line[], format: Props["format"], width: number, pointed:
             },
         ],
         series: [{}, ...lines.map(line => ({
-            stroke: () => colour(line.colour), fill: lines.length > 2 ? undefined : () => `${colour(line.colour)}14`, width: 2, points: { show: false },
+            stroke: () => colour(line.colour), fill: lines.length > 2 ? undefined : () => `${colour(line.colour)}14`, width: 2,
+            points: { show: false, filter: isolatedSamples, size: 5, fill: () => colour(line.colour) },
         }))],
     };
 }

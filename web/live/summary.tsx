@@ -43,7 +43,9 @@ export function Summary({ view, samples }: { view: View; samples: Sample[] }) {
         ["Operations", count(view.commandsPerSecond), untold > 0 ? `per second, excluding ${plural(untold, "replica")}` : "per second"],
         ["Failed requests", count(failed), rejected ? `last minute; ${count(rejected)} rejected` : "in the last minute", failed ? "wrong" : ""],
         ["Latency", duration(view.medianMs), view.slowMs === undefined ? "median" : `median; p95 ${duration(view.slowMs)}`],
-        quota ? ["Storage quota", percent(quota.share), quota.usage, quota.share > 0.95 ? "wrong" : quota.share > 0.8 ? "fault" : ""]
+        // The share is rounded down, as in `paxi status`.
+        quota ? ["Storage quota", percent(Math.floor(quota.share * 100) / 100), quota.usage,
+            quota.share > 0.95 ? "wrong" : quota.share > 0.8 ? "fault" : ""]
             : ["Storage quota", none, "unknown"],
         ["Voters", count(epoch?.voters.length), !epoch ? "unknown" : epoch.isJoint ? "membership is changing" : `membership epoch ${epoch.number}`],
     ];

@@ -243,7 +243,7 @@ test("with wpaxos it lists owners, rules and locks, and a table of nine replicas
     await verdict(page, /Healthy: .* A failure of 2.1 would/);
     await list(page, "");
 
-    await row(page, /east\/session.*zone 2.*east\/ \(zones = \[2\], fz = 0\)900 s/).waitFor();
+    await row(page, /east\/session.*zone 2.*east\/ \(zones = \[2\], fz = 0\)900 s granted/).waitFor();
     await row(page, /nightly.*default .*600 s.*held by ada/).waitFor();
     await picture(page, "wpaxos");
 
