@@ -86,7 +86,7 @@ internal sealed class Regions
         {
             throw new ConfigurationException(
                 $"--regions needs the zones 1 to {Count}, but {settings.Source} has {string.Join(", ", zones)}; "
-                + "name one region for each zone, or add --nodes 3 to replace the file's addresses");
+                + "name one region for each zone, or start a new cluster with --nodes 3 --data NEW_DIRECTORY");
         }
     }
 
