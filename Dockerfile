@@ -4,7 +4,7 @@ ARG RUNTIME_IMAGE
 
 FROM ${SDK_IMAGE} AS build
 # The history of git, which gives the version elsewhere, is not in the context.
-ARG VERSION=0.4.0-image
+ARG VERSION=0.5.0-image
 WORKDIR /source
 COPY . .
 RUN deploy/build-archive dist -p:MinVerVersionOverride=${VERSION} && tar -xzf dist/paxi-*.tar.gz -C /opt

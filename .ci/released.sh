@@ -1,7 +1,7 @@
 # Checks against the releases: their programs, built from this repository's history, and their stored data.
 # build_releases and check_releases use step and count of .ci/run and the functions of .ci/live.sh.
 
-declare -gA release_commit=([0.1.0]=a502d1f [0.2.0]=679b48a [0.3.0]=ac8a013)
+declare -gA release_commit=([0.1.0]=a502d1f [0.2.0]=679b48a [0.3.0]=ac8a013 [0.4.0]=7a57e6f)
 releases=($(printf '%s\n' "${!release_commit[@]}" | sort -V))
 declare -gA release_program=()
 
