@@ -111,8 +111,7 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
     /// <param name="settings">The addresses of the replicas, usually from the replicas' own configuration file.</param>
     /// <param name="first">The replica to contact first, or null for the first one in the configuration.</param>
     /// <param name="host">
-    /// An address of this machine that the replicas can reach, or null for the local address on the route to the first
-    /// replica.
+    /// The address of this machine that the client announces, or null for the local address on the route to a replica.
     /// </param>
     /// <exception cref="ConfigurationException">An option is out of range, or there is no such replica.</exception>
     public static PaxiClient Connect(PaxiSettings settings, ReplicaId? first = null, string? host = null) =>

@@ -54,7 +54,7 @@ public sealed class PaxiConnectionOptions
     public string? First { get; set; }
 
     /// <summary>
-    /// An address of this machine that the replicas can reach, or null for the local address on the route to them.
+    /// The address of this machine that the client announces, or null for the local address on the route to a replica.
     /// </summary>
     public string? Host { get; set; }
 

@@ -7,6 +7,7 @@ using Paxi.Actors.Epochs;
 using Paxi.Actors.Hosting;
 using Paxi.Actors.Membership;
 using Paxi.Actors.Remoting;
+using Paxi.Actors.Replicas;
 using Paxi.Node.Configuration;
 
 namespace Paxi.Node.Hosting;
@@ -23,7 +24,7 @@ internal static class Joining
         PaxiSettings settings, ReplicaAddress self, Address join, CancellationToken cancellation)
     {
         var config = AkkaLog.Off.WithFallback(SystemConfiguration.Client(settings, self.Remote.Host.Trim('[', ']')));
-        using var system = ActorSystem.Create("paxi-join", SystemConfiguration.Setup(settings, config));
+        using var system = ActorSystem.Create(ActorNames.JoinSystem, SystemConfiguration.Setup(settings, config));
         try
         {
             for (var clock = Stopwatch.StartNew(); clock.Elapsed < Patience;)

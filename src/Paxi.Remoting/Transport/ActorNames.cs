@@ -8,4 +8,7 @@ internal static class ActorNames
 
     /// <summary>The actor system of a standalone client.</summary>
     public const string ClientSystem = "paxi-client";
+
+    /// <summary>The temporary actor system in which a joining node asks for the epoch.</summary>
+    public const string JoinSystem = "paxi-join";
 }

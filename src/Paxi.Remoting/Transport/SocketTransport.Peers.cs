@@ -29,6 +29,7 @@ public sealed partial class SocketTransport
     private readonly ClusterIds _clusters;
     private readonly ContactRoutes _routes;
     private readonly PeerWarnings _warnings;
+    private readonly TrustedClients _trustedClients;
     private readonly ReadHandoffs _handoffs;
     private readonly ConnectionLimit _anonymous = new(MaxAnonymous, MaxAnonymousPerAddress);
     private long _aliases;
@@ -66,7 +67,9 @@ public sealed partial class SocketTransport
         var peer = admitted.From.Address.ToString();
         var remote = new Address(SchemeIdentifier, System.Name, SocketSettings.Bracketed(peer), admitted.From.Port);
         ConnectionLimit.Slot? place = null;
-        var hasAlias = _trust.IsCaller(admitted.Caller, admitted.Handshake);
+        var isFiltered = _trust.IsCaller(admitted.Caller, admitted.Handshake);
+        var hasAlias = isFiltered || (_trust.OnlyRepliesTo(admitted.Handshake.Origin)
+            && !_trustedClients.NeedsOwnAddress(admitted.Handshake));
         var connection = new SocketConnection(socket, _settings.MaxFrameBytes, _address!, remote, Closed, System, _log)
         {
             Tls = admitted.Tls,
@@ -89,9 +92,15 @@ public sealed partial class SocketTransport
             return connection;
         }
 
+        var alias = remote.WithSystem(
+            FormattableString.Invariant($"{AliasedConnection.AliasPrefix}{Interlocked.Increment(ref _aliases)}"));
+        if (!isFiltered)
+        {
+            return _trustedClients.Open(connection, alias, admitted.Handshake);
+        }
+
         var filter = new ClientFilter(System, _access, admitted.Caller, peer, admitted.Tls?.RemoteCertificate);
-        var alias = FormattableString.Invariant($"{ClientConnection.AliasPrefix}{Interlocked.Increment(ref _aliases)}");
-        return new ClientConnection(connection, filter, remote.WithSystem(alias), admitted.Handshake.Origin)
+        return new ClientConnection(connection, filter, alias, admitted.Handshake.Origin)
         {
             Notice = InboundAuthenticator.IsFromReplica(admitted.Frame.Memory, _address!)
                 && !admitted.Caller.May(Rights.Replicate)

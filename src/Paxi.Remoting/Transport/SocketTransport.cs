@@ -87,6 +87,7 @@ public sealed partial class SocketTransport : Transport
         _access = RemoteAccess.Of(system);
         _access.HasRules = _trust.Rules.IsOn;
         _warnings = new PeerWarnings(_log);
+        _trustedClients = new TrustedClients(_log);
         _handoffs = new ReadHandoffs(system);
         _clusters = ClusterIds.Of(system);
         _routes = ContactRoutes.Of(system);
@@ -157,12 +158,12 @@ public sealed partial class SocketTransport : Transport
     /// <exception cref="InvalidAssociationException">Nobody answers there.</exception>
     public override async Task<AssociationHandle> Associate(Address remoteAddress)
     {
-        if (remoteAddress.System.StartsWith(ClientConnection.AliasPrefix, StringComparison.Ordinal))
+        if (remoteAddress.System.StartsWith(AliasedConnection.AliasPrefix, StringComparison.Ordinal))
         {
             throw new InvalidAssociationException($"{remoteAddress}: that client has disconnected");
         }
 
-        // Akka dials a disconnected client to deliver a reply, and a silent address takes several sockets at once.
+        // Akka dials an application that has no alias, and a silent address takes several sockets at once.
         var clients = InboundAuthenticator.Clients;
         var slot = _trust.MayHostReplica(remoteAddress)
             ? null

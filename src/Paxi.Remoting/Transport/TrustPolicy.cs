@@ -78,6 +78,14 @@ internal sealed class TrustPolicy
             && (Tls is not null || Rules.IsOn || handshake.Cookie.Length > 0));
 
     /// <summary>
+    /// Whether this system only ever replies to an inbound peer, and so never has to dial it. An application that
+    /// embeds a replica may have its own messages for another application, and members of an Akka cluster, which all
+    /// have the same system name, dial each other.
+    /// </summary>
+    public bool OnlyRepliesTo(Address claimed) => AnswersWhereAsked && !MayHostReplica(claimed)
+        && (_clusters.IsNode || claimed.System is ActorNames.ClientSystem or ActorNames.JoinSystem);
+
+    /// <summary>
     /// Whether an inbound connection may be accepted at all. A client may not know the access rules, and would send its
     /// commands to any peer that claims a replica's address. Only Akka's DotNetty transport dials a client, and it must
     /// present the certificate that the client saw at that address.

@@ -12,6 +12,7 @@ namespace Paxi.Actors.Tests.Remoting;
 internal sealed class Relay : IDisposable
 {
     private readonly ConcurrentDictionary<Socket, Socket> _pairs = new();
+    private readonly ConcurrentDictionary<Socket, byte> _halfOpen = new();
     private readonly Socket _listener = Open();
     private volatile TaskCompletionSource? _pause;
 
@@ -44,6 +45,16 @@ internal sealed class Relay : IDisposable
                 outside.Close(isReset ? 0 : -1);
                 inside.Close(isReset ? 0 : -1);
             }
+        }
+    }
+
+    /// <summary>Ends the connections only for those who dialled. The system keeps its ends until a break.</summary>
+    public void Forget()
+    {
+        foreach (var (outside, inside) in _pairs.ToArray())
+        {
+            _halfOpen.TryAdd(inside, 0);
+            outside.Close();
         }
     }
 
@@ -123,7 +134,10 @@ internal sealed class Relay : IDisposable
             // Broken by the test, or by one of the ends.
         }
 
-        from.Dispose();
-        to.Dispose();
+        if (!_halfOpen.ContainsKey(from) && !_halfOpen.ContainsKey(to))
+        {
+            from.Dispose();
+            to.Dispose();
+        }
     }
 }

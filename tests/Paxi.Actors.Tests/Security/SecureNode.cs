@@ -30,7 +30,9 @@ internal sealed class SecureNode : IAsyncDisposable
     /// <param name="hocon">Sections <c>paxi</c> and <c>akka</c>.</param>
     /// <param name="ports">Of the replicas 1.1, 1.2, …; null for one on a free port.</param>
     /// <param name="index">Which of them this is.</param>
-    public SecureNode(PaxiTlsOptions? tls, string hocon = "", IReadOnlyList<int>? ports = null, int index = 0)
+    /// <param name="innerPort">Where it listens behind a relay; null for its own port.</param>
+    public SecureNode(
+        PaxiTlsOptions? tls, string hocon = "", IReadOnlyList<int>? ports = null, int index = 0, int? innerPort = null)
     {
         Ports = ports ?? [.. FreePorts.Take(1)];
         Settings = SettingsOf(Ports, tls, hocon);
@@ -38,7 +40,7 @@ internal sealed class SecureNode : IAsyncDisposable
         var config = ConfigurationFactory.ParseString($$"""
             paxi.journal = memory
             akka { stdout-loglevel = OFF, loggers = [] }
-            akka.remote { dot-netty.tcp.port = {{Ports[index]}}, shutdown-timeout = 500ms }
+            akka.remote { dot-netty.tcp.port = {{innerPort ?? Ports[index]}}, shutdown-timeout = 500ms }
             """)
             .WithFallback(SystemConfiguration.Client(Settings)).WithFallback(Reference.Under("paxi", Settings.Section));
         System = (ExtendedActorSystem)ActorSystem.Create(PaxiSettings.SystemName, SystemConfiguration.Setup(Settings, config));
