@@ -10,6 +10,7 @@ using Paxi.Caching;
 using Paxi.Configuration;
 using Paxi.Coordination;
 using Paxi.DistributedLock;
+using Paxi.Persistence;
 using Xunit;
 
 namespace Paxi.Compatibility.Tests;
@@ -20,7 +21,7 @@ public sealed class IntegrationSettingsTests
     private static readonly string[] LeaseClientKeys =
     [
         "file", "first", "host", "token", "token-file", "replicas.\"1.1\"", "tls.certificate", "tls.key",
-        "tls.password", "tls.authority",
+        "tls.password", "tls.authority", "connection-string",
     ];
 
     [Fact]
@@ -30,7 +31,7 @@ public sealed class IntegrationSettingsTests
         [
             new PaxiConnectionOptions(), new PaxiTlsOptions(), new LockOptions(), new WatchOptions(),
             new PaxiCacheOptions(), new PaxiConfigurationSource(), new PaxiDistributedLockOptions(),
-            new PaxiLeaseOption(),
+            new PaxiLeaseOption(), new PaxiPersistenceOptions(),
         ];
         Released.AssertKept("options.txt", [.. defaults.SelectMany(static one => Values(one.GetType().Name, one))]);
     }
@@ -42,7 +43,8 @@ public sealed class IntegrationSettingsTests
         await cluster.UntilRevisionsBeginAsync();
         List<string> present =
         [
-            .. LeaseClientKeys.Select(static key => $"client.{key} = x sets {OptionSetBy(key)}"),
+            .. LeaseClientKeys.Select(static key => $"client.{key} = x sets {OptionSetBy(key, "x", "x")}"),
+            $"client.learn-members = off sets {OptionSetBy("learn-members", "off", "False")}",
             $"without a prefix, the lease 'plain' has the key {await KeyOfLeaseAsync(cluster, "plain", "")}",
             "with prefix = own-, the lease 'named' has the key "
                 + await KeyOfLeaseAsync(cluster, "named", "prefix = own-"),
@@ -51,13 +53,13 @@ public sealed class IntegrationSettingsTests
     }
 
     /// <summary>Through the internal reader: a lease would need a cluster with TLS and users for these keys.</summary>
-    private static string OptionSetBy(string key)
+    private static string OptionSetBy(string key, string text, string value)
     {
         var read = typeof(PaxiLease).Assembly.GetType("Paxi.Coordination.ClientSection", throwOnError: true)!
             .GetMethod("Read", BindingFlags.Public | BindingFlags.Static)!;
-        var options = read.Invoke(null, [ConfigurationFactory.ParseString($"{key} = x")])!;
+        var options = read.Invoke(null, [ConfigurationFactory.ParseString($"{key} = {text}")])!;
         return Values(nameof(PaxiConnectionOptions), options)
-            .Single(static line => line.EndsWith(" = x", StringComparison.Ordinal)).Split(" = ")[0];
+            .Single(line => line.EndsWith($" = {value}", StringComparison.Ordinal)).Split(" = ")[0];
     }
 
     private static async Task<string> KeyOfLeaseAsync(LocalCluster cluster, string name, string setting)

@@ -6,7 +6,7 @@ using Paxi.TestKit;
 
 namespace Paxi.Compatibility.Tests;
 
-/// <summary>Replicas in this process, as <c>paxi up</c> runs them, with their journals in memory.</summary>
+/// <summary>Replicas in this process, as <c>paxi up</c> runs them, by default with journals in memory.</summary>
 internal sealed class LocalCluster : IAsyncDisposable
 {
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);

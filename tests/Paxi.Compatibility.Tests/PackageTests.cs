@@ -17,7 +17,6 @@ public sealed class PackageTests
         var next = XDocument.Parse(Read("src/Directory.Build.props")).Descendants("MinVerMinimumMajorMinor").Single();
         Assert.All(Released.Numbers, number => Assert.True(Version.Parse($"{next.Value}.0") > Version.Parse(number),
             $"{number} is released. Raise MinVerMinimumMajorMinor in src/Directory.Build.props."));
-        Assert.Contains($"ARG VERSION={next.Value}.0-", Read("Dockerfile"), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -41,9 +41,7 @@ internal static class Released
             File.WriteAllText(PathOf(recording, name), string.Concat(present().Select(static line => line + "\n")));
         }
 
-        var numbers = Numbers.SkipWhile(number => !File.Exists(PathOf(number, name))).ToList();
-        Assert.True(numbers.Count > 0, $"No release has a file {name}.");
-        foreach (var number in numbers)
+        foreach (var number in NumbersSince(name))
         {
             var released = File.ReadAllLines(PathOf(number, name));
             Assert.NotEmpty(released);
@@ -56,6 +54,14 @@ internal static class Released
     /// <summary>Fails when a line of a release's file is not in <paramref name="present"/>.</summary>
     public static void AssertKept(string name, IReadOnlyCollection<string> present) =>
         AssertKept(name, () => present, released => released.Except(present).Select(static line => $"{line}: is gone"));
+
+    /// <summary>The first release that has the file <paramref name="name"/>, and all later ones.</summary>
+    public static List<string> NumbersSince(string name)
+    {
+        var numbers = Numbers.SkipWhile(number => !File.Exists(PathOf(number, name))).ToList();
+        Assert.True(numbers.Count > 0, $"No release has a file {name}.");
+        return numbers;
+    }
 
     public static string PathOf(string number, string name) => Path.Combine(Folder(), number, name);
 

@@ -23,10 +23,12 @@ public sealed class RestTests
             "HEAD /k", "GET /history?key=k", "GET /owner?key=k", "POST /k more", "DELETE /k", "GET /k?",
         "POST / {\"Key\":\"k\",\"Value\":\"aGVsbG8=\",\"ClientID\":\"1.1\",\"CommandID\":7}", "POST / {\"Key\":\"k\"}",
             "POST / no-json", "PUT /k-empty", "GET /k-empty",
+        "PUT /k-new one | If-None-Match: *", "PUT /k-new two | If-None-Match: *", "PUT /k-new x | If-Match: *",
         "GET /status", "GET /health", "GET /metrics", "GET /members", "GET /members?add=x", "GET /members?remove=x",
             "PUT /status x", "PATCH /k x", "POST /members?add=x", "GET /members?with=configuration",
         "HEAD /status", "HEAD /health", "HEAD /metrics", "HEAD /members", "HEAD /owner?key=k", "HEAD /history?key=k",
         "GET /_paxi/keys", "GET /_paxi/keys?of=1.1,1.2", "GET /_paxi/keys?of=1.1",
+        "PUT /k%FD binary", "GET /k%FD", "PUT /k-brief?ttl=5m x",
         "POST /members?leader=x", "POST /_paxi/quota?size=64m&version=1", "POST /_paxi/quota?size=32m&version=1",
         "GET / | Accept: text/html", "GET /_paxi/live.js", "GET /_paxi/live.css", PageState,
         "POST /_paxi/fault?at=1.2&kind=slow&id=1.3&ms=1&t=0.01", "POST /drop?id=1.2&t=0.01",
@@ -42,6 +44,12 @@ public sealed class RestTests
         "DELETE /k | Paxi-Context",
     ];
 
+    private static readonly string[] PlacementRequests =
+    [
+        "GET /members?with=placement", "GET /members?lost=1", "POST /members?accept-loss=1&lock-ttl=1",
+        "POST /members?placement=1 no-json",
+    ];
+
     private readonly Dictionary<string, string> _lastHeaders = [];
 
     [Fact]
@@ -49,6 +57,10 @@ public sealed class RestTests
 
     [Fact]
     public Task Sibling_headers_remain() => CheckAsync("rest-dynamo.txt", "algorithm = dynamo", SiblingRequests);
+
+    [Fact]
+    public Task Placement_routes_remain() => CheckAsync(
+        "rest-wpaxos.txt", "algorithm = wpaxos, placement = [{ prefix = a, zones = [1], fz = 0 }]", PlacementRequests);
 
     private async Task CheckAsync(string file, string settings, string[] requests)
     {
