@@ -66,12 +66,21 @@ check_archive() { # check_archive NAME STATUS LOG: runs when the build has ended
   local here=(env -i -C "$empty" "DOTNET_ROOT=$empty/no-runtime") program=$empty/paxi/paxi
   mkdir -p "$empty/no-runtime/host/fxr/10.0.0"
   tar -xzf "$empty"/paxi-*.tar.gz -C "$empty" && [ -s "$program.r2r.dll" ] &&
-    grep -q '^akka ' "$empty/paxi/THIRD-PARTY-NOTICES.txt" &&
+    grep -q '^akka ' "$empty/paxi/THIRD-PARTY-NOTICES.txt" && [ -s "$empty/paxi/licenses/leveldb.txt" ] &&
     "${here[@]}" timeout 60 "$program" init >"$empty.init.log" 2>&1 && serves_put_and_get built-in
   count "the archive serves a put and a get without an installed .NET" $?
   serves_put_and_get outside --protocol ../MyLog/bin/Release/net10.0/MyLog.dll --data outside
   count "the archive runs a protocol from a file" $?
+  refuses_unlicensed_package "$empty/unlicensed"
+  count "a package without a license text fails the archive's build" $?
   show_if_failed "$before" "$empty".*.log
+}
+
+refuses_unlicensed_package() { # refuses_unlicensed_package FOLDER
+  mkdir -p "$1/example/1.0.0"
+  echo '"path": "example/1.0.0"' >"$1/paxi.deps.json"
+  echo '<license type="expression">MIT</license>' >"$1/example/1.0.0/example.nuspec"
+  ! deploy/collect-licenses "$1" "$1" 2>"$1/errors" && grep -q 'no license text: example' "$1/errors"
 }
 
 serves_put_and_get() { # serves_put_and_get NAME [OPTION...]: starts paxi up with its caller's variables, and ends it
