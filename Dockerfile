@@ -3,11 +3,11 @@ ARG SDK_IMAGE
 ARG RUNTIME_IMAGE
 
 FROM ${SDK_IMAGE} AS build
-# The history of git, which gives the version elsewhere, is not in the context.
-ARG VERSION=0.5.0-image
+# Overrides the version that follows from the history of git.
+ARG VERSION
 WORKDIR /source
 COPY . .
-RUN deploy/build-archive dist -p:MinVerVersionOverride=${VERSION} && tar -xzf dist/paxi-*.tar.gz -C /opt
+RUN deploy/build-archive dist ${VERSION:+-p:MinVerVersionOverride=$VERSION} && tar -xzf dist/paxi-*.tar.gz -C /opt
 
 FROM ${RUNTIME_IMAGE}
 COPY --from=build /opt/paxi /opt/paxi

@@ -86,6 +86,8 @@ metadata:
   name: paxi
 spec:
   maxUnavailable: 1
+  # By default, two pods that are not ready would block the drain of their nodes.
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
       app.kubernetes.io/name: paxi
