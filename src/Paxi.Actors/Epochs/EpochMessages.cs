@@ -201,6 +201,16 @@ internal sealed record JournalRefused(string Reason) : INoSerializationVerificat
 /// <summary>A role → epochs: this replica is synced in that joint epoch, as defined above.</summary>
 public sealed record Synced(long Number) : INoSerializationVerificationNeeded;
 
+/// <summary>
+/// A role → epochs: that replica has copied more of what it needs for <see cref="Synced"/>. A joint epoch in which it
+/// becomes or stays a voter is not rolled back until <c>epochs.change-timeout</c> after the last such message.
+/// </summary>
+public sealed class SyncAdvanced(ReplicaId replica) : INoSerializationVerificationNeeded
+{
+    /// <summary>The replica that is copying.</summary>
+    public ReplicaId Replica => replica;
+}
+
 /// <summary>A role → epochs: it serves reads alone, and needs a lease (<see cref="LeaseExtended"/>).</summary>
 /// <param name="Number">The role's epoch.</param>
 public sealed record LeaseWanted(long Number) : INoSerializationVerificationNeeded;

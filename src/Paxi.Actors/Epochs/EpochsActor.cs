@@ -73,6 +73,9 @@ public sealed class EpochsActor : UntypedActor, IWithTimers
                 _parts.Learner.OnSynced(synced.Number);
                 _parts.Planner.Advance();
                 break;
+            case SyncAdvanced progress:
+                _parts.Changer.OnSyncAdvanced(progress.Replica);
+                break;
             case EndSweep end:
                 _parts.Sweep.OnRequest(end);
                 _parts.Planner.Advance();
@@ -111,7 +114,7 @@ public sealed class EpochsActor : UntypedActor, IWithTimers
                 _parts.Planner.OnProposalDue();
                 break;
             case MembershipChanger.ChangeTimedOut:
-                AdvanceIf(_parts.Changer.OnTimeout());
+                AdvanceIf(_parts.Changer.OnTimer());
                 break;
             case StatusQuery:
                 Sender.Tell(Status());

@@ -179,8 +179,31 @@ internal sealed class MembershipChanger(
         };
     }
 
+    public void OnSyncAdvanced(ReplicaId replica)
+    {
+        if (_change is { } change && change.Voters.Contains(replica))
+        {
+            change.AdvancedAt = host.Now;
+        }
+    }
+
+    /// <summary>
+    /// A rollback would make the next attempt read all keys again, so a joint epoch waits while a copy advances. Before
+    /// that epoch, a timeout loses nothing, and lets other changes take their turn.
+    /// </summary>
     /// <returns>Whether a rollback must be proposed. The reply then follows with the next epoch.</returns>
-    public bool OnTimeout()
+    public bool OnTimer()
+    {
+        if (state.Current.IsJoint && _change?.AdvancedAt + options.ChangeTimeout - host.Now is { Ticks: > 0 } rest)
+        {
+            host.StartTimer(Timer, ChangeTimedOut.Instance, rest);
+            return false;
+        }
+
+        return OnTimeout();
+    }
+
+    private bool OnTimeout()
     {
         if (_change is not { } change)
         {
@@ -376,6 +399,9 @@ internal sealed class MembershipChanger(
 
         /// <summary>When the change was requested, and later when the new voters had caught up.</summary>
         public TimeSpan Since { get; set; }
+
+        /// <summary>When one of the voters last reported progress with its copy.</summary>
+        public TimeSpan? AdvancedAt { get; set; }
 
         /// <summary>Whether the new voters have caught up.</summary>
         public bool IsReady { get; set; }

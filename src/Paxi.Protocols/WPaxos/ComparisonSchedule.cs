@@ -44,10 +44,6 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
     /// </summary>
     public bool HasCompared { get; private set; }
 
-    /// <summary>Whether a first comparison is outstanding with a peer that has objects, or may yet answer.</summary>
-    public bool IsBehind => !HasCompared && ((!_isConnected && !context.IsNextEpoch)
-        || Array.Exists(_peers, static peer => peer.IsAwaited && peer.Table?.Objects > 0));
-
     /// <summary>
     /// After a restart of all replicas, a write may exist only in another replica's votes, and is in no table until it
     /// is decided again. A peer that has caught up has waited for those votes already.

@@ -27,6 +27,8 @@ internal sealed class PeersActor : RoleActor
     private TableKnown _own = new(0, 0, HasCaughtUp: false, Dropped: 0, HasSettled: false);
     private AnnouncedHere? _announced;
     private bool _hearsQuorum = true;
+    private bool _hearsAnyQuorum = true;
+    private bool _hasCaughtUp;
     private bool _isStopping;
     private long _refused;
 
@@ -37,6 +39,7 @@ internal sealed class PeersActor : RoleActor
         _comparisons = new ComparisonSchedule(context, options);
         _gaps = new GapRepair(context, options, _comparisons);
         _pace = new HeartbeatPace(options);
+        _hasCaughtUp = TableKnown.HadCaughtUp(context);
     }
 
     private bool CanVote => !_isStopping && !_context.IsDiskStalled;
@@ -202,7 +205,7 @@ internal sealed class PeersActor : RoleActor
     }
 
     private void AskLearner() => _context.Role(WPaxosRoles.Learner)
-        .Tell(new TableQuery(_comparisons.HasCompared, _comparisons.HavePeersSettled(Now)), Self);
+        .Tell(new TableQuery(_comparisons.HasCompared, _comparisons.HavePeersSettled(Now), _hearsAnyQuorum), Self);
 
     private void OnTableKnown(TableKnown known)
     {
@@ -216,7 +219,7 @@ internal sealed class PeersActor : RoleActor
             _pace.OnActivity(Now);
         }
 
-        _own = known;
+        (_own, _hasCaughtUp) = (known, known.HasCaughtUp);
     }
 
     /// <summary>Watchers wait for the comparisons after a start, so those do not wait for the next tick.</summary>
@@ -251,7 +254,7 @@ internal sealed class PeersActor : RoleActor
 
         var groups = _context.KeyQuorums.Groups;
         var served = groups.Count(group => group.Quorums.IsPhase2Quorum(reached));
-        _hearsQuorum = served == groups.Length;
+        (_hearsQuorum, _hearsAnyQuorum) = (served == groups.Length, served > 0);
         var canVote = CanVote;
         var beat = new Beat(_context.Self, _own.Objects, _own.Digest);
         IWireMessage heartbeat = _hearsQuorum ? beat : new PartialBeat(beat, reached);
@@ -313,8 +316,8 @@ internal sealed class PeersActor : RoleActor
         }
     }
 
-    private bool IsCatchingUp() =>
-        _comparisons.IsBehind && !_own.HasCaughtUp && _context.Quorums.IndexOf(_context.Self) >= 0;
+    /// <summary>This is true for as long as the replica serves no watches.</summary>
+    private bool IsCatchingUp() => !_hasCaughtUp && _context.Quorums.IndexOf(_context.Self) >= 0;
 
     protected override RoleStatus Status() => StatusOf(WPaxosRoles.Peers,
         ("suspected", string.Join(",", _peers.Where(static peer => peer is { IsSuspected: true }).Select(static peer => peer!.Id.ToString()))),

@@ -147,7 +147,7 @@ public sealed class AbsentReadTests
     }
 
     /// <summary>WPaxos whose roles send only the messages that pass the filter.</summary>
-    private static PlantedProtocol Filtered(Func<ReplicaId, IWireMessage, bool> passes) =>
+    internal static PlantedProtocol Filtered(Func<ReplicaId, IWireMessage, bool> passes) =>
         new(new PlantedBug("filtered", "", "")
         {
             Checks = [],

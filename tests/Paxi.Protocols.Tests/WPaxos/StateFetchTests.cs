@@ -72,7 +72,8 @@ public sealed class StateFetchTests() : RoleSpec("learner", protocol: WPaxosProt
         const int Objects = 300;
         Tell(new Cover(1, Third, [At("silent", 1)]));
         Assert.Single(Sent<StateRequest>(Third));
-        Tell(new Cover(2, Second, [.. Enumerable.Range(0, Objects).Select(static number => At($"{number}", 1))]));
+        Place[] places = [.. Enumerable.Range(0, Objects).Select(static number => At($"{number}", 1))];
+        Tell(new Missing(Second, places, IsWaitedFor: true));
         var given = 0;
         while (Sent<StateRequest>(Second) is { Count: > 0 } requests)
         {

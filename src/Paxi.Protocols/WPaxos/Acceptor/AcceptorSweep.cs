@@ -29,7 +29,7 @@ internal sealed class AcceptorSweep(ReplicaContext context, AcceptorTable table)
     {
         if (context.Quorums.IndexOf(request.From) < 0)
         {
-            context.FindRole(WPaxosRoles.Sweeper)?.Tell(NonVoterCopies.Instance, ActorRefs.NoSender);
+            context.FindRole(WPaxosRoles.Sweeper)?.Tell(new NonVoterCopies(request.From), ActorRefs.NoSender);
         }
     }
 

@@ -6,7 +6,7 @@ namespace Paxi.Protocols.WPaxos.Acceptor;
 /// <summary>Reads the acceptor's table in bounded parts when the voters change.</summary>
 internal sealed class TableReader(ReplicaContext context, AcceptorTable table)
 {
-    private const int MaxHoldings = 1024;
+    private const int MaxOrphans = 1024;
 
     /// <summary>Identifies this start of the acceptor, because the indexes of the rows change with each.</summary>
     private readonly ulong _start = unchecked((ulong)context.Random($"{WPaxosRoles.Acceptor}-start").NextInt64());
@@ -14,10 +14,10 @@ internal sealed class TableReader(ReplicaContext context, AcceptorTable table)
     /// <summary>The objects from this index on whose owner is no longer a voter.</summary>
     public OrphansKnown FindOrphans(int index)
     {
-        const int MaxRows = 8 * MaxHoldings;
+        const int MaxRows = 8 * MaxOrphans;
         var objects = new List<ObjectKey>();
         var end = Math.Min(table.Objects, index + MaxRows);
-        for (; index < end && objects.Count < MaxHoldings; index++)
+        for (; index < end && objects.Count < MaxOrphans; index++)
         {
             var key = table.KeyAt(index);
             if (table.Find(key).Ballot is { IsZero: false } ballot && context.Quorums.IndexOf(ballot.Owner) < 0)
@@ -34,7 +34,7 @@ internal sealed class TableReader(ReplicaContext context, AcceptorTable table)
     {
         var objects = new List<Holding>();
         var (index, after, room) = (request.Index, request.After, bytes);
-        while (index < table.Objects && objects.Count < MaxHoldings)
+        while (index < table.Objects)
         {
             var key = table.KeyAt((int)index);
             var (row, isFirst) = (table.Find(key), objects.Count == 0);

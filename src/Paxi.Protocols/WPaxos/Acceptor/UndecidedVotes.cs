@@ -12,8 +12,11 @@ namespace Paxi.Protocols.WPaxos.Acceptor;
 internal sealed class UndecidedVotes(
     ReplicaContext context, WPaxosOptions options, AcceptorTable table, IWithTimers role, ITimeProvider clock)
 {
-    /// <summary>The most objects that the owners are asked to settle at a time.</summary>
+    /// <summary>The most objects that the owners are asked to settle at a time, if their votes are large.</summary>
     private const int MaxUnsettled = 64;
+
+    /// <summary>More objects with small votes are added, up to about this many bytes of phase 1.</summary>
+    private const int MaxUnsettledBytes = 512 << 10, BytesPerObject = 512;
 
     /// <summary>Has one entry for each object whose votes are <see cref="ObjectVotes.IsTracked"/>.</summary>
     private readonly Queue<TrackedObject> _tracked = new();
@@ -46,8 +49,10 @@ internal sealed class UndecidedVotes(
     {
         var unsettled = new List<(ObjectKey, Ballot)>();
         var overlooked = new List<(ObjectKey, Ballot)>();
+        var voteBytes = (table.Bytes - table.SettledBytes) / Math.Max(1, table.Votes - table.Settled);
+        var max = Math.Max(MaxUnsettled, MaxUnsettledBytes / (BytesPerObject + voteBytes));
         for (var left = _tracked.Count;
-            left > 0 && unsettled.Count + overlooked.Count < MaxUnsettled
+            left > 0 && unsettled.Count + overlooked.Count < max
                 && _tracked.TryPeek(out var tracked) && tracked.Until <= Now;
             left--)
         {

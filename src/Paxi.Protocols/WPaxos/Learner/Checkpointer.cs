@@ -13,12 +13,20 @@ internal sealed class Checkpointer(
     ReplicaContext context, WPaxosOptions options, LearnerTable table, ObjectStates states, Ties ties, IActorRef self)
 {
     /// <summary>The objects in one write. The next write waits until it is durable, so votes are not starved.</summary>
-    private const int MaxPerSlice = 64;
+    private const int MaxPerSlice = 512;
 
     private const int MaxSliceBytes = 1 << 20;
 
     /// <summary>The objects that are written when an epoch ends. No request is served meanwhile.</summary>
     private const int MaxAtEnd = 4096;
+
+    /// <summary>
+    /// After a power cut, every object that has changed since its checkpoint is decided again. So more changed objects
+    /// than this wait no longer than <see cref="s_maxDelay"/>, which limits how often busy objects are written.
+    /// </summary>
+    private const int ManyObjects = 2048;
+
+    private static readonly TimeSpan s_maxDelay = TimeSpan.FromSeconds(2);
 
     private readonly Queue<ObjectKey> _dirty = new();
 
@@ -32,7 +40,7 @@ internal sealed class Checkpointer(
     /// <summary>A checkpoint is due as soon as any object is dirty.</summary>
     private bool _isWanted;
 
-    /// <summary>When a checkpoint is due because the journal has results that have expired in memory.</summary>
+    /// <summary>When a checkpoint is due because many objects have changed, or results have expired.</summary>
     private TimeSpan? _rewriteAt;
 
     /// <summary>Who waits for the checkpoint that is being written. A later request replaces an earlier one.</summary>
@@ -40,11 +48,15 @@ internal sealed class Checkpointer(
 
     public int DirtyCount => _dirty.Count;
 
-    public void OnExecuted(Place place, long bytes)
+    public void OnExecuted(Place place, long bytes, TimeSpan now)
     {
         MarkDirty(place);
         _slotsSince++;
         _bytesSince += bytes;
+        if (Math.Min(_slotsSince, _dirty.Count - _leftToWrite) >= ManyObjects && !(_rewriteAt <= now + s_maxDelay))
+        {
+            _rewriteAt = now + s_maxDelay;
+        }
     }
 
     /// <summary>A checkpoint writes all dirty objects, so expiry causes at most one per retention period.</summary>
@@ -81,16 +93,17 @@ internal sealed class Checkpointer(
     public void OnCover(Cover cover)
     {
         var open = _covering[cover.Token] = [];
+        var writing = _writing?.Places.Select(static place => place.Object).ToHashSet() ?? [];
         foreach (var place in cover.Places)
         {
             if (table.Executed(place.Object) < place.Slot || table.IsDirty(place.Object)
-                || _writing?.Places.Any(written => written.Object == place.Object) == true)
+                || writing.Contains(place.Object))
             {
                 open[place.Object] = place.Slot;
             }
         }
 
-        ReportCovered([]);
+        ReportCovered(new Slice([], Bytes: 0));
         WriteIfDue();
     }
 
@@ -111,7 +124,7 @@ internal sealed class Checkpointer(
         {
             context.Role(WPaxosRoles.Acceptor).Tell(new Checkpointed(slice.Places), self);
             WriteSlice();
-            ReportCovered(slice.Places);
+            ReportCovered(slice);
             WriteIfDue();
         }
     }
@@ -158,7 +171,7 @@ internal sealed class Checkpointer(
     {
         var (places, writes) = TakeDirty(Math.Min(_leftToWrite, MaxPerSlice));
         _leftToWrite -= places.Count;
-        _writing = places.Count == 0 ? null : new Slice(places);
+        _writing = places.Count == 0 ? null : new Slice(places, writes.Sum(static write => write.Value.Length));
         if (_writing is not null)
         {
             context.Journal.Tell(new Persist(writes, _writing), self);
@@ -186,7 +199,7 @@ internal sealed class Checkpointer(
         return (places, writes);
     }
 
-    private void ReportCovered(IReadOnlyList<Place> durable)
+    private void ReportCovered(Slice durable)
     {
         if (_covering.Count == 0)
         {
@@ -195,12 +208,18 @@ internal sealed class Checkpointer(
 
         foreach (var (token, open) in _covering.ToArray())
         {
-            foreach (var place in durable)
+            var before = open.Count;
+            foreach (var place in durable.Places)
             {
                 if (open.TryGetValue(place.Object, out var slot) && place.Slot >= slot)
                 {
                     open.Remove(place.Object);
                 }
+            }
+
+            if (open.Count < before)
+            {
+                context.Role(WPaxosRoles.Sync).Tell(new CoverAdvanced(durable.Bytes), self);
             }
 
             if (open.Count == 0)
@@ -212,5 +231,5 @@ internal sealed class Checkpointer(
     }
 
     /// <summary>A part of a checkpoint on its way to the disk.</summary>
-    private sealed record Slice(IReadOnlyList<Place> Places);
+    private sealed record Slice(IReadOnlyList<Place> Places, int Bytes);
 }

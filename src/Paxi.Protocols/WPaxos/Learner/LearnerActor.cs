@@ -36,6 +36,7 @@ internal sealed class LearnerActor : RoleActor
     private readonly LearnerTable _table = new();
     private readonly WaitingProposals _waiting = new();
     private readonly StateFetch _fetch;
+    private readonly BulkFetch _bulk;
     private readonly TableComparer _comparer;
     private readonly RecentObjects _recent;
     private readonly RecoveredVotes _recovered;
@@ -73,7 +74,8 @@ internal sealed class LearnerActor : RoleActor
         _states = kept?.States ?? context.ObjectStates((IObjectStateMachine)context.OwnStateMachine, options.Sessions);
         _changes = new ObjectChanges(context, context.OwnStateMachine);
         _fetch = new StateFetch(context, options.RetransmitInterval);
-        _comparer = new TableComparer(context, options, _table, _fetch, Context.System.Scheduler);
+        _bulk = new BulkFetch(context, options, _table, _fetch);
+        _comparer = new TableComparer(context, options, _table, _bulk, Context.System.Scheduler);
         _recent = new RecentObjects(context, _table);
         _recovered = new RecoveredVotes(context, options, _table);
         _ties = new Ties(context, options, _table, this, Context.System.Scheduler);
@@ -87,11 +89,14 @@ internal sealed class LearnerActor : RoleActor
         _isObserved = context.Observer.Watches;
 
         // All voters begin an epoch together. If they had to catch up again, none of them would serve watches.
-        _changes.HasCaughtUp = _hasCaughtUp = context.IsNextEpoch && IsMember(_self) && _changes.HasCaughtUp;
+        _changes.HasCaughtUp = _hasCaughtUp = context.IsNextEpoch && IsMember(_self)
+            && (_changes.HasCaughtUp || TableKnown.HadCaughtUp(context));
         context.CountTowardsQuota(() => (long)_table.Objects * ObjectRows.Bytes);
     }
 
     private IActorRef Gateway => _context.Role(KernelRoles.Gateway);
+
+    private bool IsFetching => _fetch.Count > 0 || _bulk.Count > 0 || _comparer.IsRunning;
 
     protected override void PreStart()
     {
@@ -188,7 +193,7 @@ internal sealed class LearnerActor : RoleActor
                 _reader.OnStatesQuery(query, Sender, Self);
                 break;
             case DeadKeysQuery query:
-                _sweep.OnQuery(query, Now);
+                _sweep.OnQuery(query, !_hasCaughtUp && _comparer.IsRunning, Now);
                 break;
             case Freeze freeze:
                 _sweep.OnFreeze(freeze);
@@ -219,6 +224,12 @@ internal sealed class LearnerActor : RoleActor
             case ObjectState state when IsMember(state.From):
                 OnState(state);
                 break;
+            case BulkStateRequest request:
+                _reader.OnBulkRequest(request);
+                break;
+            case BulkStates answer when IsMember(answer.From):
+                OnBulkStates(answer);
+                break;
             case TableRequest request:
                 _comparer.OnRequest(request);
                 break;
@@ -231,7 +242,7 @@ internal sealed class LearnerActor : RoleActor
             case TableEntries entries when IsMember(entries.From):
                 _comparer.OnEntries(entries);
                 break;
-            case ObjectState or TableDigests or TableEntries:
+            case ObjectState or BulkStates or TableDigests or TableEntries:
                 _refused++;
                 break;
             default:
@@ -248,6 +259,7 @@ internal sealed class LearnerActor : RoleActor
             return;
         }
 
+        _context.KeepForNextEpoch(nameof(TableKnown), Summary());
         if (_sweep.KeepsStates)
         {
             _sweep.Keep(_checkpointer, _retained.Expiry);
@@ -344,7 +356,7 @@ internal sealed class LearnerActor : RoleActor
     private void Advance(Place place, long bytes)
     {
         var now = Now;
-        _checkpointer.OnExecuted(place, bytes);
+        _checkpointer.OnExecuted(place, bytes, now);
         _changes.After(place.Object);
         _retained.Note(place.Object);
         _states.ReportDecided(place.Object, state: null, place.Ballot.Owner, now);
@@ -414,14 +426,17 @@ internal sealed class LearnerActor : RoleActor
 
     private void OnTableQuery(TableQuery query)
     {
-        if (query.HasCompared && !_hasCaughtUp && _recovered.TrySettle(Now) && query.HavePeersSettled)
+        if (query.HasCompared && !_hasCaughtUp && _recovered.TrySettle(query.HasQuorum, Now) && query.HavePeersSettled)
         {
             _changes.HasCaughtUp = _hasCaughtUp = true;
         }
 
-        Sender.Tell(
-            new TableKnown(_table.Objects, _table.Digest, _hasCaughtUp, _fetch.Dropped, _recovered.AreSettled), Self);
+        _checkpointer.RewriteIfDue(Now);
+        Sender.Tell(Summary(), Self);
     }
+
+    private TableKnown Summary() =>
+        new(_table.Objects, _table.Digest, _hasCaughtUp, _fetch.Dropped, _recovered.AreSettled);
 
     private void OnMissing(Missing missing)
     {
@@ -442,11 +457,8 @@ internal sealed class LearnerActor : RoleActor
 
     private void OnCover(Cover cover)
     {
-        foreach (var place in cover.Places.Where(place => _table.Executed(place.Object) < place.Slot))
-        {
-            Want(place.Object, place.Slot, cover.Peer, TimeSpan.Zero);
-        }
-
+        _bulk.Want(cover.Peer, [.. cover.Places.Where(place => _table.Executed(place.Object) < place.Slot)], Now);
+        TickIfBusy();
         AskNow();
         _checkpointer.OnCover(cover);
     }
@@ -459,20 +471,20 @@ internal sealed class LearnerActor : RoleActor
 
     private void TickIfBusy()
     {
-        if ((_fetch.Count > 0 || _comparer.IsRunning) && !Timers.IsTimerActive(Tick.Instance))
+        if (IsFetching && !Timers.IsTimerActive(Tick.Instance))
         {
             Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, _options.RetransmitInterval / 2);
         }
     }
 
-    private void AskNow() => _fetch.Ask(Now, _table);
+    private void AskNow() => _bulk.Ask(Now);
 
     private void OnTick()
     {
         AskNow();
         _comparer.CheckTimeout();
         _comparer.Continue();
-        if (_fetch.Count == 0 && !_comparer.IsRunning)
+        if (!IsFetching)
         {
             Timers.Cancel(Tick.Instance);
         }
@@ -481,14 +493,13 @@ internal sealed class LearnerActor : RoleActor
     /// <summary>An object's state replaces whatever slots of it are missing here.</summary>
     private void OnState(ObjectState state)
     {
-        var place = state.Place;
-        if (place.Slot is < 1 or > Validation.LargestSlot
-            || (place.Slot > _table.Executed(place.Object) && !TryRestore(state)))
+        if (!TryRestore(state))
         {
             return;
         }
 
-        _fetch.Answered(place.Object, state.From, Now, _table);
+        Finish();
+        _fetch.Answered(state.Place.Object, state.From, Now, _table);
         _comparer.Continue();
         if (_fetch.ShouldRequestMore)
         {
@@ -496,10 +507,29 @@ internal sealed class LearnerActor : RoleActor
         }
     }
 
-    /// <summary>Returns false if the bytes are not a valid state.</summary>
+    private void OnBulkStates(BulkStates answer)
+    {
+        foreach (var state in answer.States)
+        {
+            TryRestore(state);
+        }
+
+        Finish();
+        _bulk.OnAnswer(answer, Now);
+        AskNow();
+        _comparer.Continue();
+    }
+
+    /// <summary>Restores the state if it is newer than the local one. Returns false if it is not valid.</summary>
     private bool TryRestore(ObjectState state)
     {
         var place = state.Place;
+        var isValid = place.Slot is >= 1 and <= Validation.LargestSlot;
+        if (!isValid || place.Slot <= _table.Executed(place.Object))
+        {
+            return isValid;
+        }
+
         _changes.Before(place.Object);
         try
         {
@@ -517,7 +547,6 @@ internal sealed class LearnerActor : RoleActor
         ObserveRestored(place);
         _caughtUpTo.Add(place);
         Drain();
-        Finish();
         return true;
     }
 
@@ -588,7 +617,7 @@ internal sealed class LearnerActor : RoleActor
         ("digest", _table.Digest.ToString("x16", CultureInfo.InvariantCulture)),
         ("caught-up", _hasCaughtUp ? "yes" : "no"),
         ("waiting", _waiting.Count),
-        ("wanted", _fetch.Count),
+        ("wanted", _fetch.Count + _bulk.Count),
         ("restored", _restored),
         ("tied", _ties.Count),
         ("dirty", _checkpointer.DirtyCount),

@@ -18,12 +18,12 @@ internal sealed class LearnerSweep(
 
     public bool KeepsStates => KeptTables.AreWanted(context, _frozen);
 
-    public void OnQuery(DeadKeysQuery query, TimeSpan now)
+    public void OnQuery(DeadKeysQuery query, bool isCatchingUp, TimeSpan now)
     {
         // The acceptor may not know yet that the learner has got the state of a key.
         var unwritten = query.Unwritten!.Keys.Where(key => table.Executed(key.Key) == 0);
         TellSweeper(new DeadKeysKnown(
-            dead.Bytes + query.Unwritten.Bytes, [.. dead.List(query.Wanted, table, now), .. unwritten]));
+            dead.Bytes + query.Unwritten.Bytes, [.. dead.List(query.Wanted, table, now), .. unwritten], isCatchingUp));
     }
 
     public void OnFreeze(Freeze freeze)

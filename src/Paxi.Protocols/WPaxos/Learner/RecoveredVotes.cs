@@ -11,45 +11,77 @@ namespace Paxi.Protocols.WPaxos;
 /// </summary>
 internal sealed class RecoveredVotes(ReplicaContext context, WPaxosOptions options, LearnerTable table)
 {
-    /// <summary>The most objects that the owners are asked to settle with one heartbeat.</summary>
-    private const int MaxPerCheck = 256;
+    /// <summary>The most objects that are being settled at a time, and the most bytes of their votes.</summary>
+    private const int MaxSettling = 2048, MaxSettlingBytes = 8 << 20;
+
+    /// <summary>An object that is not settled in this time makes room for the next, and is tried again later.</summary>
+    private const int ElectionTimeoutsToSettle = 4;
 
     /// <summary>Longer than an acceptor waits before it has its votes settled.</summary>
     private const int ElectionTimeoutsWithoutProgress = 10;
 
-    private readonly List<Place> _open = [];
+    private readonly Queue<OpenObject> _waiting = new();
+    private readonly List<OpenObject> _settling = [];
     private TimeSpan? _progressAt;
 
-    public bool AreSettled => _open.Count == 0;
+    public bool AreSettled => Count == 0;
+
+    private int Count => _waiting.Count + _settling.Count;
 
     /// <summary>Call it after the checkpoints are in the table.</summary>
-    public void Load() => _open.AddRange(WPaxosJournal.ReadVotes(context.Store).Select(static vote => vote.Place)
-        .Where(IsOpen).Reverse().DistinctBy(static place => place.Object));
-
-    /// <summary>Has the objects settled that this replica owned. Call it after the tables are compared.</summary>
-    /// <returns>True if all votes are executed, or the rest cannot be decided, as while a zone is down.</returns>
-    public bool TrySettle(TimeSpan now)
+    public void Load()
     {
-        _progressAt = _open.RemoveAll(place => !IsOpen(place)) > 0 ? now : _progressAt ?? now;
-        if (_open.Count == 0 || now - _progressAt > ElectionTimeoutsWithoutProgress * options.ElectionTimeout)
+        foreach (var votes in WPaxosJournal.ReadVotes(context.Store).Where(vote => IsOpen(vote.Place))
+            .GroupBy(static vote => vote.Place.Object, static vote => (vote.Place, vote.Proposal.Size)))
         {
-            _open.Clear();
-            _open.TrimExcess();
-            return true;
+            _waiting.Enqueue(new OpenObject(votes.Last().Place, votes.Sum(static vote => (long)vote.Size)));
+        }
+    }
+
+    /// <summary>Has the next objects settled. Call it with each heartbeat, after the tables are compared.</summary>
+    /// <param name="hasQuorum">Whether any key can be decided. The time without a quorum does not count.</param>
+    /// <returns>True if all votes are executed, or the rest cannot be decided, as while a zone is down.</returns>
+    public bool TrySettle(bool hasQuorum, TimeSpan now)
+    {
+        var before = Count;
+        _settling.RemoveAll(open => !IsOpen(open.Last));
+        _settling.FindAll(open => open.Deadline <= now).ForEach(_waiting.Enqueue);
+        _settling.RemoveAll(open => open.Deadline <= now);
+        SettleNext(now);
+        _progressAt = Count < before || !hasQuorum ? now : _progressAt ?? now;
+        if (Count > 0 && now - _progressAt <= ElectionTimeoutsWithoutProgress * options.ElectionTimeout)
+        {
+            return false;
         }
 
-        (ObjectKey, Ballot)[] own =
-        [
-            .. _open.Where(place => place.Ballot.Owner == context.Self).Take(MaxPerCheck)
-                .Select(static place => (place.Object, place.Ballot)),
-        ];
-        if (own.Length > 0 && _progressAt == now)
+        _settling.Clear();
+        _waiting.Clear();
+        _waiting.TrimExcess();
+        return true;
+    }
+
+    private void SettleNext(TimeSpan now)
+    {
+        var next = new List<(ObjectKey, Ballot)>();
+        var bytes = _settling.Sum(static open => open.Bytes);
+        while (_settling.Count < MaxSettling && bytes < MaxSettlingBytes && _waiting.TryDequeue(out var open))
         {
-            context.Role(WPaxosRoles.Owners).Tell(new Unsettled(own), ActorRefs.NoSender);
+            if (IsOpen(open.Last))
+            {
+                _settling.Add(open with { Deadline = now + (ElectionTimeoutsToSettle * options.ElectionTimeout) });
+                next.Add((open.Last.Object, open.Last.Ballot));
+                bytes += open.Bytes;
+            }
         }
 
-        return false;
+        if (next.Count > 0)
+        {
+            context.Role(WPaxosRoles.Owners).Tell(new Unsettled(next) { AreRecovered = true }, ActorRefs.NoSender);
+        }
     }
 
     private bool IsOpen(Place vote) => vote.Slot > table.Executed(vote.Object);
+
+    /// <summary>An object's last vote, and the size of all its votes.</summary>
+    private readonly record struct OpenObject(Place Last, long Bytes, TimeSpan Deadline = default);
 }

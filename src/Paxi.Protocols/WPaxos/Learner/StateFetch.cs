@@ -41,8 +41,6 @@ internal sealed class StateFetch(ReplicaContext context, TimeSpan timeout)
     public bool ShouldRequestMore =>
         Count > 0 && (UnderWay == 0 || 2 * _last.Answered >= Math.Max(_last.Asked, MaxPerRequest));
 
-    public bool IsFull => _wanted.Count >= MaxWanted;
-
     /// <summary>The number of objects for which the queue had no room, or which no replica sent.</summary>
     public long Dropped { get; private set; }
 
@@ -66,7 +64,7 @@ internal sealed class StateFetch(ReplicaContext context, TimeSpan timeout)
                 (wanted.Due, wanted.Peer) = (due, Index(peer));
             }
         }
-        else if (IsFull)
+        else if (_wanted.Count >= MaxWanted)
         {
             Dropped++;
         }

@@ -30,6 +30,26 @@ internal sealed class StateReader(
         }
     }
 
+    public void OnBulkRequest(BulkStateRequest request)
+    {
+        var (sent, handled, room) = (new List<ObjectState>(), 0, BulkFetch.MaxBytes);
+        while (room > 0 && handled < Math.Min(request.Places.Count, BulkFetch.MaxPerRequest))
+        {
+            var known = request.Places[handled++];
+            if (table.Find(known.Object) is var place && place.Slot > known.Slot)
+            {
+                var state = new ObjectState(context.Self, place, StateToSend(place.Object));
+                room -= state.SizeHint;
+                if (state.SizeHint <= BulkFetch.MaxBytes)
+                {
+                    sent.Add(state);
+                }
+            }
+        }
+
+        context.Links.Send(request.From, new BulkStates(context.Self, request.Number, handled, sent));
+    }
+
     private ReadOnlyMemory<byte> StateToSend(ObjectKey key)
     {
         var writer = new WireWriter();

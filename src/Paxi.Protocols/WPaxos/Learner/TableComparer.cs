@@ -2,6 +2,7 @@ using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Protocols.WPaxos.Learner;
 
 namespace Paxi.Protocols.WPaxos;
 
@@ -10,14 +11,14 @@ namespace Paxi.Protocols.WPaxos;
 /// fetched in which the peer is ahead. It also answers the comparisons of peers.
 /// </summary>
 internal sealed class TableComparer(
-    ReplicaContext context, WPaxosOptions options, LearnerTable table, StateFetch fetch, ITimeProvider clock)
+    ReplicaContext context, WPaxosOptions options, LearnerTable table, BulkFetch fetch, ITimeProvider clock)
 {
     /// <summary>The objects in one message.</summary>
     private const int MaxEntries = 1024;
 
-    private const int MaxEntryBytes = 1 << 20;
+    private const int MaxEntryBytes = 256 << 10;
 
-    private const int MaxBucketsInFlight = 8;
+    private const int MaxBucketsInFlight = 32;
 
     /// <summary>No further bucket is requested while so many objects wait for their states.</summary>
     private const int MaxMissing = 1 << 14;
@@ -107,15 +108,10 @@ internal sealed class TableComparer(
             return;
         }
 
-        foreach (var place in entries.Places)
-        {
-            if (place.Slot <= Validation.LargestSlot && place.Slot > table.Executed(place.Object))
-            {
-                fetch.Want(place.Object, place.Slot, entries.From, Now);
-                comparison.Missing.Enqueue(place);
-            }
-        }
-
+        var missing = entries.Places
+            .Where(place => place.Slot <= Validation.LargestSlot && place.Slot > table.Executed(place.Object)).ToList();
+        fetch.Want(entries.From, missing, Now);
+        missing.ForEach(comparison.Missing.Enqueue);
         comparison.Asked.Remove(entries.Bucket);
         if (entries is { IsLast: false, Places: [.., var last] })
         {
@@ -124,7 +120,7 @@ internal sealed class TableComparer(
 
         (comparison.AskedAt, comparison.Repetitions) = (Now, 0);
         Continue();
-        fetch.Ask(Now, table);
+        fetch.Ask(Now);
     }
 
     /// <summary>Requests the next pages. The comparison ends when none is left, and the states have arrived.</summary>
@@ -141,7 +137,7 @@ internal sealed class TableComparer(
             comparison.Missing.Dequeue();
         }
 
-        while (comparison.Asked.Count < MaxBucketsInFlight && comparison.Missing.Count < MaxMissing && !fetch.IsFull
+        while (comparison.Asked.Count < MaxBucketsInFlight && comparison.Missing.Count < MaxMissing
             && comparison.Pages.TryDequeue(out var page))
         {
             (comparison.Asked[page.Bucket], comparison.AskedAt) = (page.After, Now);

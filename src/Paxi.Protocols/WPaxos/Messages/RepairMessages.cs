@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Quorums;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 
@@ -55,6 +56,21 @@ internal sealed record RecentSlots(ReplicaId From, long Number, bool IsComplete,
     public int SizeHint => 32 + WPaxosWire.SizeOf(Places);
 }
 
+/// <summary>Like <see cref="StateRequest"/>, but for many objects, and with exactly one answer.</summary>
+internal sealed record BulkStateRequest(ReplicaId From, long Number, IReadOnlyList<Place> Places) : IWireMessage
+{
+    public int SizeHint => 32 + WPaxosWire.SizeOf(Places);
+}
+
+/// <summary>The answer to a <see cref="BulkStateRequest"/>.</summary>
+/// <param name="Handled">How many of the request's first places it answers. The others did not fit.</param>
+/// <param name="States">The states of those objects that are newer than the requester's, except large ones.</param>
+internal sealed record BulkStates(ReplicaId From, long Number, int Handled, IReadOnlyList<ObjectState> States)
+    : IWireMessage
+{
+    public int SizeHint => 40 + States.Sum(static state => state.SizeHint);
+}
+
 /// <summary>Peers or the router's own timer → router: announce all decisions now.</summary>
 internal sealed record AnnounceDue : INoSerializationVerificationNeeded
 {
@@ -73,13 +89,20 @@ internal sealed record AnnouncementsChecked(Announced Announced, bool IsIntact, 
 /// <summary>Peers → learner: answer with <see cref="TableKnown"/>.</summary>
 /// <param name="HasCompared">Whether the comparisons that follow a start have ended.</param>
 /// <param name="HavePeersSettled">Whether the votes that peers have recovered need no longer be waited for.</param>
-internal sealed record TableQuery(bool HasCompared, bool HavePeersSettled) : INoSerializationVerificationNeeded;
+/// <param name="HasQuorum">Whether the replica exchanges messages with a phase-2 quorum of any key.</param>
+internal sealed record TableQuery(bool HasCompared, bool HavePeersSettled, bool HasQuorum)
+    : INoSerializationVerificationNeeded;
 
 /// <summary>Learner → peers: the content of the next heartbeat (<see cref="Beat"/>), and its progress.</summary>
 /// <param name="Dropped">How many missing states the learner has stopped asking for since its start.</param>
 /// <param name="HasSettled">Whether it no longer waits for the votes that it found in the journal.</param>
 internal sealed record TableKnown(long Objects, ulong Digest, bool HasCaughtUp, long Dropped, bool HasSettled)
-    : INoSerializationVerificationNeeded;
+    : INoSerializationVerificationNeeded
+{
+    /// <summary>Whether the learner had caught up when the previous epoch ended.</summary>
+    public static bool HadCaughtUp(ReplicaContext context) =>
+        context.KeptFromLastEpoch<TableKnown>(nameof(TableKnown)) is { HasCaughtUp: true };
+}
 
 /// <summary>
 /// Peers → learner: fetch the objects in which that replica is ahead, and answer with <see cref="TablesCompared"/>.

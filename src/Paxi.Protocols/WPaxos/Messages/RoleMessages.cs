@@ -131,6 +131,9 @@ internal sealed record Unsettled(IReadOnlyList<(ObjectKey Object, Ballot Ballot)
 {
     /// <summary>Whether the owners do not know of the votes, so that only this replica's phase 1 finds them.</summary>
     public bool AreOverlooked { get; init; }
+
+    /// <summary>Whether the votes were found at a start, so that no replica has failed to settle them yet.</summary>
+    public bool AreRecovered { get; init; }
 }
 
 /// <summary>

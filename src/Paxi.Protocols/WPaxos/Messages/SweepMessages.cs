@@ -71,10 +71,7 @@ internal sealed record ErasedSessionsKnown(ReplicaId From, ErasedSessions Sessio
 // Between the roles.
 
 /// <summary>Acceptor → sweeper: a replica without a vote copies the table. A sweep would make it start again.</summary>
-internal sealed record NonVoterCopies : INoSerializationVerificationNeeded
-{
-    public static readonly NonVoterCopies Instance = new();
-}
+internal sealed record NonVoterCopies(ReplicaId Replica) : INoSerializationVerificationNeeded;
 
 /// <summary>Sweeper → acceptor → learner: answered with <see cref="DeadKeysKnown"/>.</summary>
 /// <param name="Wanted">Which keys to list.</param>
@@ -95,7 +92,9 @@ internal enum DeadKeyAge
 }
 
 /// <param name="Bytes">About what all dead keys count towards the quota, whether or not they are listed.</param>
-internal sealed record DeadKeysKnown(long Bytes, IReadOnlyList<DeadKey> Keys) : INoSerializationVerificationNeeded;
+/// <param name="IsCatchingUp">Whether the comparison after a start is running, which a sweep would restart.</param>
+internal sealed record DeadKeysKnown(long Bytes, IReadOnlyList<DeadKey> Keys, bool IsCatchingUp = false)
+    : INoSerializationVerificationNeeded;
 
 internal readonly record struct DeadKey(ObjectKey Key, long Slot, int Bytes);
 

@@ -20,7 +20,7 @@ namespace Paxi.Protocols.WPaxos;
 //     | Cover -------------------------------> |  asks the giver for the states, writes checkpoints
 //     | <------------------------- CoverReached |
 //     | Adopt (again, to be sure) ...          |
-//     | next chunk
+//     | next chunk, which was requested meanwhile
 //
 // In a joint epoch n + 1 that leads from the voters of epoch n ("old") to those of n + 2 ("new"), a new voter reports
 // Synced when it has done this with a set P of old voters that
@@ -85,6 +85,11 @@ public sealed record Holdings(
     public int SizeHint => 64 + Objects.Sum(static holding => holding.Size);
 }
 
+/// <summary>
+/// Sync → sync of all members: a large copy has made progress. Sweeps and the timeout of a change wait for it.
+/// </summary>
+internal sealed record CopyAdvanced(ReplicaId From) : IWireMessage;
+
 // Between the roles.
 
 /// <summary>Sync → own acceptor: hold this too, durably; answered with <see cref="Adopted"/>.</summary>
@@ -100,6 +105,9 @@ internal sealed record Adopted(long Token, IReadOnlyList<Place> Uncovered) : INo
 /// </summary>
 internal sealed record Cover(long Token, ReplicaId Peer, IReadOnlyList<Place> Places)
     : INoSerializationVerificationNeeded;
+
+/// <summary>Own learner → sync: a write of this size has stored some of the states.</summary>
+internal sealed record CoverAdvanced(int Bytes) : INoSerializationVerificationNeeded;
 
 /// <summary>Own learner → sync: there are such states, and the acceptor was told.</summary>
 internal sealed record CoverReached(long Token) : INoSerializationVerificationNeeded;

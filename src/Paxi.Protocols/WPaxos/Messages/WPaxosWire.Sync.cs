@@ -15,7 +15,35 @@ internal static partial class WPaxosWire
             writer.VarInt(message.After);
         }, static (ref reader, from) => new(from, reader.VarInt(), reader.VarInt(), reader.VarInt()));
         registry.Register(FirstTag + 21, WPaxosRoles.Sync, WriteHoldings, ReadHoldings);
+        registry.Register<CopyAdvanced>(
+            FirstTag + 39, WPaxosRoles.Sync, static (_, _) => { }, static (ref _, from) => new(from));
+        registry.Register<BulkStateRequest>(FirstTag + 40, WPaxosRoles.Learner, static (message, writer) =>
+        {
+            writer.VarInt(message.Number);
+            WritePlaces(message.Places, writer);
+        }, static (ref reader, from) => new(from, reader.VarInt(), ReadPlaces(ref reader)));
+        registry.Register(FirstTag + 41, WPaxosRoles.Learner, WriteBulkStates, ReadBulkStates);
     }
+
+    private static void WriteBulkStates(BulkStates message, WireWriter writer)
+    {
+        writer.VarInt(message.Number);
+        writer.VarInt(message.Handled);
+        WriteList(message.States, writer, WriteState);
+    }
+
+    private static BulkStates ReadBulkStates(ref WireReader reader, ReplicaId from) => new(
+        from, reader.VarInt(), Number(ref reader, int.MaxValue),
+        ReadList(ref reader, MinPlaceBytes + 1, (ref reader) => ReadState(ref reader, from)));
+
+    private static void WriteState(ObjectState state, WireWriter writer)
+    {
+        WritePlace(state.Place, writer);
+        writer.Bytes(state.State.Span);
+    }
+
+    private static ObjectState ReadState(ref WireReader reader, ReplicaId from) =>
+        new(from, ReadPlace(ref reader), reader.Bytes());
 
     private static void WriteHoldings(Holdings message, WireWriter writer)
     {

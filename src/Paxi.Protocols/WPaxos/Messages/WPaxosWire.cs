@@ -132,11 +132,7 @@ internal static partial class WPaxosWire
         registry.Register<StateRequest>(FirstTag + 7, WPaxosRoles.Learner,
             static (message, writer) => WritePlaces(message.Places, writer),
             static (ref reader, from) => new(from, ReadPlaces(ref reader)));
-        registry.Register<ObjectState>(FirstTag + 8, WPaxosRoles.Learner, static (message, writer) =>
-        {
-            WritePlace(message.Place, writer);
-            writer.Bytes(message.State.Span);
-        }, static (ref reader, from) => new(from, ReadPlace(ref reader), reader.Bytes()));
+        registry.Register(FirstTag + 8, WPaxosRoles.Learner, WriteState, ReadState);
         registry.Register<Beat>(FirstTag + 9, WPaxosRoles.Peers, static (message, writer) =>
         {
             writer.VarInt(message.Objects);

@@ -218,7 +218,8 @@ internal sealed class OwnershipChanges(
             // Every acceptor detects this. If each took the object, they would steal it from each other forever over
             // slow links.
             if (routes.Settler(key, ballot) is var settler
-                && (settler == router.Self || unsettled.AreOverlooked || router.Random.Next(OthersShare) == 0))
+                && (settler == router.Self || unsettled.AreOverlooked
+                    || (!unsettled.AreRecovered && router.Random.Next(OthersShare) == 0)))
             {
                 owners.TakeOver(key);
             }

@@ -27,6 +27,7 @@ internal sealed class SweeperActor : RoleActor
     private readonly WPaxosOptions _options;
     private readonly Random _random;
     private readonly int _rank;
+    private readonly CopyWait _copies;
     private readonly ILoggingAdapter _log = Context.GetLogger();
 
     /// <summary>Null until a replica that has joined gets them from a voter.</summary>
@@ -40,13 +41,11 @@ internal sealed class SweeperActor : RoleActor
     /// <summary>The voters that did not answer in the last sweep.</summary>
     private VoteSet _silent;
 
-    /// <summary>Since when a replica without a vote has copied the table, and when it counts as finished.</summary>
-    private (TimeSpan Since, TimeSpan Until) _copying;
-
     private TimeSpan _nextAttempt;
     private long _deadBytes;
     private int _failures;
     private bool _isAsking;
+    private bool _isCatchingUp;
 
     public SweeperActor(ReplicaContext context, WPaxosOptions options)
     {
@@ -67,6 +66,12 @@ internal sealed class SweeperActor : RoleActor
         _failures = context.KeptFromLastEpoch<Failures>(WPaxosRoles.Sweeper) is { } kept && kept.Swept == swept
             ? kept.Count
             : 0;
+        _copies = context.KeptFromLastEpoch<CopyWait>(nameof(CopyWait)) ?? new CopyWait(
+            DriverTimeout * options.ElectionTimeout, context.Settings.GetTimeSpan("epochs.change-timeout"));
+        foreach (var voter in context.Epoch.IsJoint ? [] : context.Epoch.Voters)
+        {
+            _copies.OnVoter(voter);
+        }
     }
 
     private SweepTrigger Trigger =>
@@ -80,16 +85,14 @@ internal sealed class SweeperActor : RoleActor
         : _options.HasRows && !_context.Epoch.HasPlacement ? "a restore into a cluster with grid.rows = off"
         : null;
 
-    /// <summary>Sweeps wait for a replica that catches up, but no longer than a membership change does.</summary>
-    private bool WaitsForCopy =>
-        Now < _copying.Until && Now - _copying.Since < _context.Settings.GetTimeSpan("epochs.change-timeout");
+    private bool WaitsForCopy => _isCatchingUp || _copies.IsWaiting(Now);
 
     /// <summary>What must happen before dead keys are reclaimed; null if there are none.</summary>
     private string? WaitsFor => Obstacle ?? (
         _deadBytes == 0 ? null
         : Trigger.Wanted == DeadKeyAge.None ? FormattableString.Invariant(
             $"more of them: they take {_deadBytes} bytes, and a sweep begins at {Trigger.Threshold}")
-        : WaitsForCopy ? "a new replica to catch up"
+        : WaitsForCopy ? "a new or restarted replica to catch up"
         : _silent.IsEmpty ? "the next sweep, which is due"
         : $"{_context.Quorums.Show(_silent)} (down, unreachable, not upgraded, copying its keys to a new replica, "
             + "or with store.reclaim = off)");
@@ -105,9 +108,11 @@ internal sealed class SweeperActor : RoleActor
             case Tick:
                 OnTick();
                 break;
-            case NonVoterCopies:
-                _copying.Since = Now < _copying.Until ? _copying.Since : Now;
-                _copying.Until = Now + (DriverTimeout * _options.ElectionTimeout);
+            case NonVoterCopies copy:
+                _copies.OnRequest(copy.Replica, Now);
+                break;
+            case CopyAdvanced copy when !IsVoter(copy.From):
+                _copies.OnProgress(copy.From, Now);
                 break;
             case DeadKeysKnown known:
                 OnDeadKeys(known);
@@ -129,7 +134,7 @@ internal sealed class SweeperActor : RoleActor
                 Leave();
                 break;
             case ErasedSessionsRequest request when _sessions is not null:
-                _context.Links.Send(request.From, new ErasedSessionsKnown(_context.Self, _sessions));
+                OnSessionsRequest(request.From, _sessions);
                 break;
             case ErasedSessionsKnown known when _sessions is null && IsVoter(known.From):
                 _sessions = known.Sessions;
@@ -140,7 +145,7 @@ internal sealed class SweeperActor : RoleActor
                 _context.Role(WPaxosRoles.Sync).Tell(known, Self);
                 break;
             case Persisted or SweepStep or SweepAnswer or SweepCancelled:
-            case ErasedSessionsRequest or ErasedSessionsKnown:
+            case ErasedSessionsRequest or ErasedSessionsKnown or CopyAdvanced:
                 break;
             default:
                 Unhandled(message);
@@ -149,8 +154,12 @@ internal sealed class SweeperActor : RoleActor
     }
 
     /// <summary>An epoch that aborts a sweep pauses the cluster too, so it must not reset the backoff.</summary>
-    protected override void PostStop() => _context.KeepForNextEpoch(WPaxosRoles.Sweeper,
-        new Failures(_context.Epoch.Generation.SweptEpoch, _failures + (_voter is { IsSealed: true } ? 1 : 0)));
+    protected override void PostStop()
+    {
+        _context.KeepForNextEpoch(WPaxosRoles.Sweeper,
+            new Failures(_context.Epoch.Generation.SweptEpoch, _failures + (_voter is { IsSealed: true } ? 1 : 0)));
+        _context.KeepForNextEpoch(nameof(CopyWait), _copies);
+    }
 
     protected override RoleStatus Status() => StatusOf(WPaxosRoles.Sweeper,
         ("dead_bytes", _deadBytes),
@@ -159,6 +168,16 @@ internal sealed class SweeperActor : RoleActor
         ("silent", _context.Quorums.Show(_silent)));
 
     private bool IsVoter(ReplicaId replica) => _context.Quorums.IndexOf(replica) >= 0;
+
+    /// <summary>This is the first step of a copy. Frequent sweeps would otherwise never let it take the next.</summary>
+    private void OnSessionsRequest(ReplicaId from, ErasedSessions sessions)
+    {
+        _context.Links.Send(from, new ErasedSessionsKnown(_context.Self, sessions));
+        if (!IsVoter(from))
+        {
+            _copies.OnRequest(from, Now);
+        }
+    }
 
     private void OnTick()
     {
@@ -171,6 +190,7 @@ internal sealed class SweeperActor : RoleActor
         CheckTimeouts();
         _driver?.SendIfDue(Now, _options.RetransmitInterval);
         var isWatching = Obstacle is null && Trigger.Threshold < long.MaxValue;
+        _isCatchingUp &= isWatching;
         if (isWatching && !_isAsking)
         {
             AskForDeadKeys();
@@ -210,7 +230,8 @@ internal sealed class SweeperActor : RoleActor
 
     private void AskForDeadKeys()
     {
-        var wanted = _driver is null && _voter is null && Now >= _nextAttempt ? Trigger.Wanted : DeadKeyAge.None;
+        var mayDrive = _driver is null && _voter is null && Now >= _nextAttempt && !WaitsForCopy;
+        var wanted = mayDrive ? Trigger.Wanted : DeadKeyAge.None;
         if (wanted != DeadKeyAge.None || Trigger.Wanted == DeadKeyAge.None)
         {
             PauseDriving();
@@ -222,7 +243,7 @@ internal sealed class SweeperActor : RoleActor
 
     private void OnDeadKeys(DeadKeysKnown known)
     {
-        (_isAsking, _deadBytes) = (false, known.Bytes);
+        (_isAsking, _deadBytes, _isCatchingUp) = (false, known.Bytes, known.IsCatchingUp);
         if (_voter is null && known.Keys.Sum(static key => (long)key.Bytes) >= Trigger.MinListedBytes)
         {
             _driver = new SweepDriver(_context, (ulong)_random.NextInt64(), known.Keys, Trigger.MinBytes, Now);

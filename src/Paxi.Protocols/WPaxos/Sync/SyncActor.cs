@@ -18,6 +18,9 @@ namespace Paxi.Protocols.WPaxos;
 /// </summary>
 internal sealed class SyncActor : RoleActor
 {
+    /// <summary>Progress is reported after this many bytes, and at most once per retransmit interval.</summary>
+    private const int ProgressBytes = 64 << 10;
+
     private readonly ReplicaContext _context;
     private readonly WPaxosOptions _options;
     private readonly ImmutableArray<KeyGroup> _groups;
@@ -30,6 +33,7 @@ internal sealed class SyncActor : RoleActor
     private TimeSpan _startedAt;
     private VoteSet _done;
     private long _objects;
+    private long _unreportedBytes;
     private long _refused;
     private bool _isSynced;
 
@@ -71,6 +75,13 @@ internal sealed class SyncActor : RoleActor
             case Tick:
                 Array.ForEach(_sessions, static session => session?.Repeat());
                 Read(static group => group.OldVoters);
+                ReportProgress();
+                break;
+            case CoverAdvanced cover:
+                _unreportedBytes += cover.Bytes;
+                break;
+            case CopyAdvanced copy:
+                OnCopyAdvanced(copy);
                 break;
             case Holdings holdings:
                 OnHoldings(holdings);
@@ -148,7 +159,8 @@ internal sealed class SyncActor : RoleActor
         {
             if (_sessions[member] is null)
             {
-                _sessions[member] = new SyncSession(_context, _context.Members[member], member, _round);
+                _sessions[member] = new SyncSession(
+                    _context, _options, Context.System.Scheduler, _context.Members[member], member, _round);
                 _sessions[member]!.Repeat();
             }
         }
@@ -171,7 +183,28 @@ internal sealed class SyncActor : RoleActor
         if (session.Take(holdings))
         {
             _objects += holdings.Objects.Count;
+            _unreportedBytes += holdings.SizeHint;
         }
+    }
+
+    private void ReportProgress()
+    {
+        if (_unreportedBytes < ProgressBytes || !IsNeeded || _isSynced)
+        {
+            return;
+        }
+
+        _unreportedBytes = 0;
+        foreach (var member in _context.Members)
+        {
+            _context.Links.Send(member, new CopyAdvanced(_context.Self));
+        }
+    }
+
+    private void OnCopyAdvanced(CopyAdvanced copy)
+    {
+        _context.Role(KernelRoles.Epochs).Tell(new SyncAdvanced(copy.From), Self);
+        _context.FindRole(WPaxosRoles.Sweeper)?.Tell(copy, Self);
     }
 
     private SyncSession? Session(long token) => Array.Find(_sessions, session => session?.Token == token);

@@ -6,18 +6,23 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Reads one voter's table. Each chunk is requested, adopted and covered by states before the next one, so at most one
-/// chunk of each voter is in flight.
+/// Reads one voter's table. One chunk at a time is adopted and covered by states, while the next one is requested.
 /// </summary>
 /// <param name="peer">The voter whose table is read.</param>
 /// <param name="member">Its index among the members.</param>
 /// <param name="round">Identifies this start of the requester.</param>
-internal sealed class SyncSession(ReplicaContext context, ReplicaId peer, int member, long round)
+internal sealed class SyncSession(
+    ReplicaContext context, WPaxosOptions options, ITimeProvider clock, ReplicaId peer, int member, long round)
 {
+    /// <summary>A table with several chunks has large answers, which should not be sent twice on a long link.</summary>
+    private const int LaterChunkIntervals = 4;
+
     private ulong? _start;
     private long _index;
     private long _after;
+    private TimeSpan? _requestedAt;
     private Holdings? _chunk;
+    private Holdings? _next;
     private IReadOnlyList<Place> _uncovered = [];
 
     public int Member => member;
@@ -28,14 +33,34 @@ internal sealed class SyncSession(ReplicaContext context, ReplicaId peer, int me
     /// <summary>Whether this replica has the whole table.</summary>
     public bool IsDone { get; private set; }
 
-    /// <summary>Repeats the outstanding request.</summary>
+    private bool WantsChunk => _next is null && _chunk is not { IsLast: true } && !IsDone;
+
+    /// <summary>Repeats the outstanding requests.</summary>
     public void Repeat()
     {
-        if (_chunk is null)
+        var now = clock.MonotonicClock;
+        var timeout = (_start is null ? 0 : LaterChunkIntervals) * options.RetransmitInterval;
+        if (_requestedAt is not { } since
+            || (now - since >= timeout && !context.Saturation.MayBeQueued(since, now, peer)))
         {
+            RequestChunk();
+        }
+
+        RequestStates();
+    }
+
+    private void RequestChunk()
+    {
+        if (WantsChunk)
+        {
+            _requestedAt = clock.MonotonicClock;
             context.Links.Send(peer, new HoldingsRequest(context.Self, round, _index, _after));
         }
-        else if (_uncovered.Count > 0)
+    }
+
+    private void RequestStates()
+    {
+        if (_uncovered.Count > 0)
         {
             context.Role(WPaxosRoles.Learner).Tell(new Cover(Token, peer, _uncovered), context.Role(WPaxosRoles.Sync));
         }
@@ -44,7 +69,7 @@ internal sealed class SyncSession(ReplicaContext context, ReplicaId peer, int me
     /// <returns>False when it is not the chunk that was asked for.</returns>
     public bool Take(Holdings holdings)
     {
-        if (_chunk is not null || holdings.Index != _index || holdings.After != _after)
+        if (!WantsChunk || holdings.Index != _index || holdings.After != _after)
         {
             return false;
         }
@@ -55,15 +80,25 @@ internal sealed class SyncSession(ReplicaContext context, ReplicaId peer, int me
             (_start, _index, _after) = (null, 0, 0);
             if (holdings.Index > 0 || holdings.After > 0)
             {
-                Repeat();
+                RequestChunk();
                 return false;
             }
         }
 
-        (_start, _chunk) = (holdings.Start, holdings);
-        Token += VoteSet.MaxMembers;
-        AdoptAgain();
+        (_start, _next, _index, _after) = (holdings.Start, holdings, holdings.NextIndex, holdings.NextAfter);
+        AdoptNext();
         return true;
+    }
+
+    private void AdoptNext()
+    {
+        if (_chunk is null && _next is not null)
+        {
+            (_chunk, _next) = (_next, null);
+            Token += VoteSet.MaxMembers;
+            AdoptAgain();
+            RequestChunk();
+        }
     }
 
     /// <summary>Adopts the chunk. Doing so again shows which states are still missing.</summary>
@@ -75,17 +110,13 @@ internal sealed class SyncSession(ReplicaContext context, ReplicaId peer, int me
         _uncovered = adopted.Uncovered;
         if (_uncovered.Count > 0)
         {
-            Repeat();
+            RequestStates();
             return;
         }
 
         // Further messages for this chunk are duplicates.
         Token += VoteSet.MaxMembers;
-        IsDone = _chunk!.IsLast;
-        (_index, _after, _chunk) = (_chunk.NextIndex, _chunk.NextAfter, null);
-        if (!IsDone)
-        {
-            Repeat();
-        }
+        (IsDone, _chunk) = (_chunk!.IsLast, null);
+        AdoptNext();
     }
 }

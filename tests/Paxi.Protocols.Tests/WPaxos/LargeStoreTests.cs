@@ -1,0 +1,198 @@
+using System.Globalization;
+using System.Text;
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Wire;
+using Paxi.Protocols.WPaxos;
+using Paxi.TestKit.Simulation;
+using Paxi.TestKit.World;
+using Xunit;
+
+namespace Paxi.Protocols.Tests.WPaxos;
+
+/// <summary>Recovery and copies of thousands of keys, in three zones of one replica. All times are virtual.</summary>
+[Trait("Category", "swarm")]
+public sealed class LargeStoreTests : IDisposable
+{
+    private const string Eager = "store.reclaim-bytes = 1, sessions.result-retention = 1s";
+
+    private static readonly ReplicaId s_third = new(3, 1);
+
+    private SimulatedCluster _cluster = null!;
+    private Func<IWireMessage, bool> _passes = static _ => true;
+    private int _names;
+
+    private long Sweeps => _cluster.Epochs.Newest.Generation.Number;
+
+    public void Dispose()
+    {
+        using var cluster = _cluster;
+        cluster.ThrowIfFailed();
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(20)]
+    public void After_a_power_cut_a_quorum_without_the_owner_is_complete_when_it_is_ready(int secondsAlone)
+    {
+        Start(keys: 5000);
+        Array.ForEach(["1.1", "2.1", "3.1"], id => _cluster.Node(id).Crash());
+        UseLongLinks();
+        _cluster.Node("2.1").Start();
+        Pass(secondsAlone);
+        _cluster.Node("3.1").Start();
+
+        Within(8, () => IsReady("2.1") && IsReady("3.1"));
+        Assert.Equal((5000, 5000), (Figure("2.1", "learner", "objects"), Figure("3.1", "learner", "objects")));
+    }
+
+    [Fact]
+    public void Many_changed_keys_get_a_checkpoint_soon()
+    {
+        Start(keys: 2500);
+        Within(3, () => Figure("2.1", "acceptor", "votes") == 0);
+    }
+
+    [Fact]
+    public void A_replacement_takes_few_round_trips()
+    {
+        Start(keys: 8000);
+        Pass(3);
+        UseLongLinks();
+        Replace();
+        Within(10, IsReplaced);
+        Assert.Equal(8000, Figure("3.1", "learner", "objects"));
+    }
+
+    [Fact]
+    public void A_replacement_that_outlasts_the_timeout_finishes_while_keys_are_deleted()
+    {
+        Start(keys: 1500, $"{Eager}, epochs.change-timeout = 6s, snapshot.every-slots = 100", valueBytes: 8000);
+        var client = _cluster.ClientAt("1.1");
+        Pass(1);
+        UseLongLinks(bytesPerSecond: 400_000);
+        Replace();
+        Within(90, () =>
+        {
+            client.Send(new Delete($"gone/{_names++}"), static _ => { });
+            return IsReplaced();
+        });
+
+        var before = Sweeps;
+        Within(20, () =>
+        {
+            client.Send(new Delete($"gone/{_names++}"), static _ => { });
+            return Sweeps > before;
+        });
+    }
+
+    /// <summary>Long keys and slow links make the reading of a table take long.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_joint_epoch_outlasts_the_timeout_only_while_the_copy_advances(bool advances)
+    {
+        Start(keys: 0, "epochs.change-timeout = 5s");
+        Write(2000, name => $"{name}".PadRight(1000, 'k'), valueBytes: 8);
+        Pass(1);
+        UseLongLinks(bytesPerSecond: 300_000);
+        _passes = message => advances || message is not Holdings { Index: > 0 };
+        _cluster.Node(s_third).Crash();
+        var answers = _cluster.ChangeMembers(_cluster.Replicas[0], [], [s_third]);
+        Pass(6);
+        Assert.True(_cluster.Epochs.Newest.IsJoint);
+        Within(60, () => answers.Count > 0);
+        Assert.Equal(advances, answers[0].Error is null);
+    }
+
+    [Theory]
+    [InlineData("no bulk answers, as from release 0.4.0")]
+    [InlineData("lost, repeated and reordered messages")]
+    [InlineData("a source that restarts")]
+    public void A_copy_of_small_and_large_values_is_complete_despite(string fault)
+    {
+        Start(keys: 1000, "snapshot.every-slots = 1", valueBytes: 2000);
+        Write(2, name => $"large/{name}", valueBytes: 600_000);
+        UseLongLinks();
+        _passes = message => fault[0] != 'n' || message is not BulkStates;
+        if (fault[0] == 'l')
+        {
+            _cluster.Network.Options =
+                _cluster.Network.Options with { Loss = 0.1, Duplication = 0.2, Reordering = 0.2, IsOrdered = false };
+        }
+
+        Replace();
+        if (fault[0] == 'a')
+        {
+            Within(20, () => Figure("3.1", "learner", "objects") > 0);
+            _cluster.Node("1.1").Restart();
+        }
+
+        Within(60, IsReplaced);
+        Within(10, _cluster.HasConverged);
+        Assert.Equal(1002, Figure("3.1", "learner", "objects"));
+    }
+
+    private void Start(int keys, string settings = "", int valueBytes = 8)
+    {
+        var protocol = AbsentReadTests.Filtered((_, message) => _passes(message));
+        _cluster = new SimulatedCluster(
+            protocol, new ClusterOptions { Zones = 3, Nodes = 1, IsNew = true, Settings = $"grid.fz = 1\n{settings}" });
+        _cluster.Start();
+        Pass(2);
+        Write(keys, name => $"key/{name}", valueBytes);
+    }
+
+    private void Write(int count, Func<int, string> keyOf, int valueBytes)
+    {
+        var (client, open) = (_cluster.ClientAt("1.1"), 0);
+        foreach (var names in Enumerable.Range(0, count).Chunk(250))
+        {
+            open = names.Length;
+            foreach (var name in names)
+            {
+                var value = Encoding.UTF8.GetBytes($"{name}".PadRight(valueBytes));
+                client.Send(new Set(keyOf(name), value), reply => open -= reply.Outcome == Outcome.Done ? 1 : 0);
+            }
+
+            _cluster.World.Run(() => open == 0, TimeSpan.FromSeconds(5));
+            Assert.Equal(0, open);
+        }
+    }
+
+    private void UseLongLinks(long? bytesPerSecond = null) => _cluster.Network.Options = new NetworkOptions
+    {
+        Delay = DelayDistribution.Zones(new double[,] { { 0.5, 100, 100 }, { 100, 0.5, 100 }, { 100, 100, 0.5 } }),
+        Bandwidth = 8 * bytesPerSecond,
+    };
+
+    private void Replace()
+    {
+        _cluster.Node(s_third).Crash();
+        _cluster.Node(s_third).Disk.Wipe();
+        _cluster.Checks.LostDisk(s_third);
+        _cluster.Joining.Add(s_third);
+        _cluster.Node(s_third).Start();
+        Within(30, () => !_cluster.Epochs.Newest.Members.Contains(s_third));
+    }
+
+    private bool IsReplaced() =>
+        _cluster.Epochs.Newest is { IsJoint: false } epoch && epoch.Voters.Contains(s_third) && IsReady("3.1");
+
+    private bool IsReady(string at) =>
+        _cluster.StatusOf(ReplicaId.Parse(at)) is { } status && status.WhyNotReady(needsLeader: false) is null;
+
+    private int Figure(string at, string role, string name) =>
+        int.Parse(_cluster.StatusOf(ReplicaId.Parse(at))?.Find(role, name) ?? "0", CultureInfo.InvariantCulture);
+
+    private void Pass(double seconds) => _cluster.World.Advance(TimeSpan.FromSeconds(seconds));
+
+    private void Within(int seconds, Func<bool> condition)
+    {
+        for (var steps = 0; !condition(); steps++)
+        {
+            Assert.True(steps < 10 * seconds, $"the condition did not hold within {seconds} s of virtual time");
+            Pass(0.1);
+        }
+    }
+}
