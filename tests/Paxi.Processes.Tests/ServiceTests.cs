@@ -27,6 +27,22 @@ public sealed class ServiceTests
     }
 
     [LinuxFact]
+    public async Task It_keeps_running_without_a_quorum_and_is_ready_only_with_one()
+    {
+        await using var cluster = new ProcessCluster(2, algorithm: "abd");
+        using var service = new Service(cluster, "server", "--id", "1.1");
+        cluster.Start(1);
+        await service.UntilToldAsync("READY=1");
+
+        await cluster.KillAsync(1);
+        await service.UntilToldAsync("STATUS=no quorum: 1.2 cannot vote or cannot be reached");
+        await cluster.UntilAsync("the ready file is gone", () => Task.FromResult(!File.Exists(service.ReadyFile)));
+
+        cluster.Start(1);
+        await service.UntilToldAsync("READY=1");
+    }
+
+    [LinuxFact]
     public async Task SIGHUP_stops_it_gracefully_and_is_logged()
     {
         // The tests may run under nohup.

@@ -93,7 +93,7 @@ public sealed class HealthTests
         using var cluster = Started(algorithm);
         cluster.Node(s_two).Crash();
         cluster.Node(s_three).Crash();
-        Run(cluster, 22);
+        Run(cluster, 4);
         Assert.Contains("no quorum", WhyNotReady(cluster, s_one), StringComparison.Ordinal);
 
         cluster.Node(s_two).Start();
@@ -111,7 +111,7 @@ public sealed class HealthTests
         using var cluster = Started(algorithm, new() { Zones = 3, Nodes = 1, Settings = settings });
         cluster.Node(new ReplicaId(2, 1)).Crash();
         cluster.Node(new ReplicaId(3, 1)).Crash();
-        Run(cluster, 22);
+        Run(cluster, 4);
         Assert.Equal(isReady, WhyNotReady(cluster, s_one) is null);
     }
 
@@ -147,7 +147,7 @@ public sealed class HealthTests
 
     private static SimulatedCluster Started(string algorithm, ClusterOptions? options = null)
     {
-        var cluster = new SimulatedCluster(ProtocolList.Find(algorithm), options ?? new());
+        var cluster = new SimulatedCluster(ProtocolList.Find(algorithm), options ?? new()) { SendsKeepalives = true };
         cluster.Start();
         Run(cluster, 3);
         Write(cluster);

@@ -121,7 +121,8 @@ export function Details({ view, selected, select, refused }: Props) {
             <p class="ends">{[link.a, link.b].map(id => <button key={id} onClick={() => go(id)}>Replica {id}</button>)}</p>
         </>}
         {replica && <>
-            {replica.report?.reason && <p class={toneOf(replica)}>{replica.report.reason}</p>}
+            {(replica.unready || replica.report?.reason)
+                && <p class={toneOf(replica)}>{replica.unready ?? replica.report?.reason}</p>}
             {replica.state === "unreachable" &&
                 <p class="wrong">No response for {duration(view.state.replicas.find(({ id }) => id === selected)!.silent_ms)}.</p>}
             {replica.catchUp && <p class="fault">Catching up: {replica.catchUp}</p>}

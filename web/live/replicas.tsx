@@ -17,7 +17,9 @@ const figure = (title: string, of: (replica: Replica) => number | undefined): Co
 export function Replicas({ view }: { view: View }) {
     const most = Math.max(1, ...view.replicas.map(replica => replica.owns ?? 0));
     const columns: Column[] = [
-        { title: "State", cell: replica => <span class={toneOf(replica)}>{replica.state}</span> },
+        { title: "State", cell: replica => <span class={toneOf(replica)} title={replica.unready}>
+            {replica.state === "running" && replica.unready ? "not ready" : replica.state}
+        </span> },
         { title: "Role", cell: ({ role, leads }) => role && <span class={leads ? "good" : ""}>{role}</span> },
         { title: "Ballot", cell: replica => replica.ballot },
         figure("Applied", replica => replica.executed),

@@ -32,9 +32,9 @@ function bow(from: Point, to: Point): { path: string; along(share: number): Poin
     };
 }
 
-export function toneOf({ state, isBehind, role }: Replica): string {
+export function toneOf({ state, isBehind, role, unready }: Replica): string {
     return ["unreachable", "crashed", "failed"].includes(state) ? "wrong"
-        : state !== "running" || isBehind || role === "ex-leader" || role === "out of sync" ? "fault" : "";
+        : state !== "running" || unready || isBehind || role === "ex-leader" || role === "out of sync" ? "fault" : "";
 }
 
 export function roundTripOf(link: Link): string {

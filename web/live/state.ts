@@ -8,7 +8,11 @@ export interface State {
     /** The region of each zone from zone 1 on, with `paxi up --regions`. Missing from release 0.2.0. */
     regions?: string[];
     /** Missing until every replica has had time to report. */
-    verdict?: { severity: "healthy" | "warning" | "critical"; title: string; cause: string; advice: string };
+    verdict?: {
+        severity: "healthy" | "warning" | "critical"; title: string; cause: string; advice: string;
+        /** Why a running replica fails its health check, by its ID. */
+        unready?: Record<string, string>;
+    };
     /** Of the fullest replica. */
     quota?: { share: number; usage: string };
     replicas: { id: string; http_address: string | null; silent_ms: number; report: Report | null }[];

@@ -10,6 +10,8 @@ export interface Replica {
     address: string | null;
     /** Null while it is silent. */
     report: Report | null;
+    /** Why it fails its health check although it runs. */
+    unready?: string;
     /** "running", "crashed", "unreachable", "connecting" before its first answer, or what else it says. */
     state: string;
     role?: string;
@@ -212,7 +214,10 @@ function newestEpoch(replicas: Replica[]): View["epoch"] {
 
 /** @param before The view of a moment ago; none after a pause. */
 export function look(state: State, before?: View): View {
-    const replicas = state.replicas.map(entry => readReplica(entry, before?.replicas.find(replica => replica.id === entry.id)));
+    const replicas = state.replicas.map((entry): Replica => ({
+        ...readReplica(entry, before?.replicas.find(replica => replica.id === entry.id)),
+        unready: state.verdict?.unready?.[entry.id],
+    }));
     const groups = groupLeaders(replicas, "groups");
     const aboveName = replicas.map(({ report }) => fact(report, "above")).find(Boolean);
     const order = replicas.some(replica => replica.owns !== undefined) || before?.order === "owners" ? "owners"

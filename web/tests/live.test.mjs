@@ -234,7 +234,8 @@ test("with access control it asks for a token, keeps it for the tab, and gets no
 
 test("with wpaxos it lists owners, rules and locks, and a table of nine replicas fits a laptop", options, async context => {
     const cluster = await configure(["1.1", "2.1", "3.1"],
-        `algorithm = wpaxos, journal = memory, grid.fz = 1, placement = [{ prefix = "east/", zones = [2], fz = 0 }]`);
+        `algorithm = wpaxos, journal = memory, admin = on, grid.fz = 1
+        placement = [{ prefix = "east/", zones = [2], fz = 0 }]`);
     context.after(() => cluster.stop());
     await cluster.start(["up"]);
     await put(`${cluster.http["2.1"]}/east/session?ttl=900s`, "open");
@@ -246,6 +247,16 @@ test("with wpaxos it lists owners, rules and locks, and a table of nine replicas
     await row(page, /east\/session.*zone 2.*east\/ \(zones = \[2\], fz = 0\)900 s granted/).waitFor();
     await row(page, /nightly.*default .*600 s.*held by ada/).waitFor();
     await picture(page, "wpaxos");
+
+    const drop = (to, seconds) => fetch(`${cluster.http["3.1"]}/drop?id=${to}&t=${seconds}`, { method: "POST" });
+    await drop("1.1", 600);
+    await verdict(page, "Degraded: 1.1 receives no messages from 3.1");
+    await drop("2.1", 600);
+    await verdict(page, "Network partition: 3.1 is running, but cut off");
+    await page.locator(".replicas tr", { hasText: /3\.1.*not ready/ }).waitFor();
+    await picture(page, "partition");
+    await Promise.all([drop("1.1", 0.001), drop("2.1", 0.001)]);
+    await verdict(page, "Healthy");
 
     // Nine real replicas would take much longer to start.
     const state = await (await fetch(`${cluster.http["1.1"]}/_paxi/state`)).json();

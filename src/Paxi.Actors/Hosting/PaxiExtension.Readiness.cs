@@ -11,9 +11,9 @@ public sealed partial class PaxiExtension : IEmbeddedPaxi
     private static readonly TimeSpan ReadinessInterval = TimeSpan.FromMilliseconds(50);
 
     /// <summary>
-    /// Null while the replica is ready: it runs, its disk responds, it has not diverged, and it has a quorum and a
-    /// leader where its protocol needs one. A replica that joins must also have its vote. Otherwise one line that says
-    /// what is missing. Takes 3 s at most.
+    /// Null while the replica is ready: it is a voter, has caught up, exchanges messages with a quorum, and knows a
+    /// leader where its protocol needs one. Its disk must respond, and it must not have diverged. Otherwise one line
+    /// that says what is missing. Takes 3 s at most.
     /// </summary>
     public async Task<string?> WhyNotReadyAsync(CancellationToken cancellation = default) =>
         WhyNotReady(await StatusAsync(cancellation).ConfigureAwait(false));

@@ -7,7 +7,7 @@ namespace Paxi.Actors.Journal;
 internal sealed class DiskWatch(ReplicaId self, TimeSpan electionTimeout, ILoggingAdapter log)
 {
     /// <summary>The start of the description of a stall.</summary>
-    public const string Stalled = "disk stalled";
+    private const string Stalled = Replicas.HealthProblem.DiskStalled;
 
     /// <summary>How often a replica syncs its journal to find out whether the disk still responds.</summary>
     public static readonly TimeSpan ProbeInterval = TimeSpan.FromSeconds(5);

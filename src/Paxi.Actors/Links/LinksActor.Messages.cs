@@ -24,6 +24,9 @@ public sealed partial class LinksActor
         /// <summary>Checks the envelopes from now on.</summary>
         public DivergenceGuard? Guard { get; init; }
 
+        /// <summary>Null unless <see cref="ReplicaStart.SendsKeepalives"/> is set.</summary>
+        public PeerContacts? Contacts { get; init; }
+
         /// <summary>All who vote in the epoch, including those that the protocol leaves out.</summary>
         public ImmutableArray<ReplicaId> Voters { get; init; } = [];
 
@@ -63,6 +66,11 @@ public sealed partial class LinksActor
     private sealed record StampsDue : INoSerializationVerificationNeeded
     {
         public static readonly StampsDue Instance = new();
+    }
+
+    private sealed record KeepalivesDue : INoSerializationVerificationNeeded
+    {
+        public static readonly KeepalivesDue Instance = new();
     }
 
     private sealed record Flush : INoSerializationVerificationNeeded

@@ -23,11 +23,23 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
     /// <summary>An envelope is cut when it would grow past this; a frame of Akka.Remote holds four times as much.</summary>
     public const int MaxEnvelopeBytes = FrameSize.EnvelopeBytes;
 
-    /// <summary>Status key: the voters that are silent or cannot vote. It is absent if there are none.</summary>
+    /// <summary>Status key: the voters that are not connected or cannot vote; absent if there are none.</summary>
     internal const string Unavailable = "unavailable";
 
     /// <summary>Status key: the voters that have sent a message recently. It is absent if there are none.</summary>
     internal const string Active = "active";
+
+    /// <summary>Status key: the voters that this replica hears, including itself. Absent up to release 0.4.0.</summary>
+    internal const string Hears = "hears";
+
+    /// <summary>Status key: the voters that have different settings. It is absent if there are none.</summary>
+    internal const string Mismatched = "mismatched";
+
+    /// <summary>Status key: the voters that this replica must catch up with. It is absent if there are none.</summary>
+    internal const string Behind = "behind";
+
+    /// <summary>Status key: the voters whose first answer may still be on its way; absent if there are none.</summary>
+    internal const string Awaited = "awaited";
 
     private const int MaxPeers = 1024;
 
@@ -57,6 +69,8 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
     private ReplicaContext? _roles;
     private Func<ReplicaId, TimeSpan>? _baseDelay;
     private DivergenceGuard? _guard;
+    private PeerContacts? _contacts;
+    private ImmutableArray<ReplicaId> _voters = [];
     private IActorRef _epochs = ActorRefs.Nobody;
     private ImmutableArray<ReplicaId> _members;
     private DeploymentIdentity? _identity;
@@ -86,6 +100,8 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
+
+    private bool HasRoles => _roles is not null || _isPaused;
 
     public static Props Props(
         ReplicaId self, AgreedSettings settings, ImmutableArray<ReplicaId> members, ITransport transport, WireRegistry registry, Random random) =>
@@ -136,16 +152,20 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
                 (_start, _epoch, _fingerprint) = (start.Number, start.Epoch, start.Fingerprint);
                 SetCluster(start.Cluster);
                 SetMembers(start.Members);
-                (_guard, _identity) = (start.Guard, start.Identity);
+                (_guard, _identity, _contacts, _voters) = (start.Guard, start.Identity, start.Contacts, start.Voters);
                 _guard?.SetEpoch(start.Cluster, start.Voters, start.Identity is { } seats ? seats.JournalOf : null);
                 AskForStampsSoon();
                 break;
             case StampsDue:
                 AskForStamps();
                 break;
+            case KeepalivesDue:
+                SendKeepalives(toAll: false);
+                break;
             case AttachRoles attach:
                 _store = attach.Context.StoreMonitor;
                 Attach(attach.Context);
+                StartKeepalives();
                 break;
             case AttachEpochs attach:
                 _epochs = attach.Epochs;
@@ -297,13 +317,55 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
         AskForStampsSoon();
     }
 
+    private void StartKeepalives()
+    {
+        if (_contacts is not null)
+        {
+            _contacts.Saturation = _saturation;
+            Timers.StartPeriodicTimer(KeepalivesDue.Instance, KeepalivesDue.Instance, PeerContacts.CheckInterval);
+            SendKeepalives(toAll: true);
+        }
+    }
+
+    private void SendKeepalives(bool toAll)
+    {
+        if (!HasRoles || _contacts is null || _guard is null)
+        {
+            return;
+        }
+
+        var now = Context.System.Scheduler.MonotonicClock;
+        foreach (var voter in _voters)
+        {
+            if (_byId.TryGetValue(voter, out var link) && (toAll || _contacts.NeedsKeepalive(voter, now)))
+            {
+                // A stamp that does not ask is due anyway, unless one has just left. An urgent one is much longer.
+                var asks = toAll || !_voters.Contains(_self) || _contacts.NeedsAnswer(voter, now);
+                if (_guard.StampFor(voter, now, isUrgent: asks, asks) is { } stamp)
+                {
+                    Send(link, now, stamp);
+                }
+            }
+        }
+    }
+
+    /// <returns>True if the sender needs a stamp at once.</returns>
+    private bool RecordContact(Envelope envelope, Stamp? stamp, TimeSpan now) =>
+        _epoch > 0 && envelope.Epoch == _epoch && _contacts?.OnAccepted(envelope.From, stamp, now) == true;
+
     /// <summary>False if the sender's journal or log may have another history, or if its tags conflict.</summary>
     private bool PassesGuard(Envelope envelope, PeerLink link)
     {
         var now = Context.System.Scheduler.MonotonicClock;
         if (_guard is null || envelope.Stamp.IsEmpty)
         {
-            return link.TagConflict is null && _guard?.Accepts(link.Peer, now) != false;
+            var passes = link.TagConflict is null && _guard?.Accepts(link.Peer, now) != false;
+            if (passes && RecordContact(envelope, stamp: null, now))
+            {
+                Send(link, now, _guard?.StampFor(link.Peer, now, isUrgent: true, asks: true));
+            }
+
+            return passes;
         }
 
         if (Stamp.TryRead(envelope.Stamp) is not { } stamp)
@@ -321,7 +383,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
 
         var isDuplicated = _transport is AkkaTransport remote && remote.HasDuplicates(link.Peer);
         var (accepts, answers) = _guard.Check(link.Peer, stamp, now, isDuplicated);
-        if (answers)
+        if ((accepts && RecordContact(envelope, stamp, now)) || answers)
         {
             Send(link, now, _guard.StampFor(link.Peer, now, isUrgent: true));
         }
@@ -381,6 +443,11 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
         if (stamp is not null && _registry.AnnouncedTags.Count > 0)
         {
             stamp = stamp with { Tags = _registry.AnnouncedTags };
+        }
+
+        if (stamp is not null && _contacts is not null)
+        {
+            stamp = _contacts.Complete(stamp, link.Peer, now, HasRoles);
         }
 
         var fingerprint = LevelFingerprint.Of(_fingerprint, _store?.Level ?? default, _epoch > 0 ? _cluster : 0);
@@ -537,6 +604,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
         }
 
         link.Settings = envelope.Settings;
+        _contacts?.OnMismatch(link.Peer, Context.System.Scheduler.MonotonicClock);
         return false;
     }
 
@@ -653,6 +721,24 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
         }
     }
 
+    private IEnumerable<(string Key, IEnumerable<ReplicaId> Voters)> VoterLists(TimeSpan now)
+    {
+        IEnumerable<ReplicaId> unavailable = _guard?.Unavailable(now) ?? [];
+        if (_contacts is { } contacts && _voters.Contains(_self))
+        {
+            var peers = _voters.Remove(_self);
+            unavailable = unavailable
+                .Union(peers.Where(peer => contacts.With(peer, now) != ContactState.Connected)).Order();
+            yield return (Hears, _voters.Where(voter => voter == _self || contacts.Hears(voter, now)));
+            yield return (Awaited, peers.Where(peer => contacts.With(peer, now) == ContactState.Awaited));
+            yield return (Mismatched, peers.Where(peer => contacts.With(peer, now) == ContactState.Mismatched));
+            yield return (Behind, peers.Where(peer => contacts.IsBehind(peer, now)));
+        }
+
+        yield return (Active, _guard?.Active(now) ?? []);
+        yield return (Unavailable, unavailable);
+    }
+
     /// <summary>Refused is what no replica of these settings should send; missed is what came when the role for it was not there: before the start, or of another epoch.</summary>
     private RoleStatus Status() => new("links",
     [
@@ -664,12 +750,8 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
         new("refused", (_refused + WireExtension.Get(Context.System).Refusals.Count).ToString(CultureInfo.InvariantCulture)),
         new("missed", _missed.ToString(CultureInfo.InvariantCulture)),
         .. _guard is { IsDiverged: true } ? (KeyValuePair<string, string>[])[new("diverged", "yes")] : [],
-        .. _guard?.Active(Context.System.Scheduler.MonotonicClock).ToArray() is [_, ..] active
-            ? (KeyValuePair<string, string>[])[new(Active, string.Join(' ', active))]
-            : [],
-        .. _guard?.Unavailable(Context.System.Scheduler.MonotonicClock) is [_, ..] voters
-            ? (KeyValuePair<string, string>[])[new(Unavailable, string.Join(' ', voters))]
-            : [],
+        .. VoterLists(Context.System.Scheduler.MonotonicClock).Where(static list => list.Voters.Any())
+            .Select(static list => KeyValuePair.Create(list.Key, string.Join(' ', list.Voters))),
         .. _links.SelectMany(link => (IEnumerable<KeyValuePair<string, string>>)
         [
             new($"sent.{link.Peer}", link.Sent.ToString(CultureInfo.InvariantCulture)),

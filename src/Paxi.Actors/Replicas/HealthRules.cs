@@ -6,13 +6,14 @@ namespace Paxi.Actors.Replicas;
 
 /// <summary>
 /// Decides whether a replica whose roles run is unhealthy. The result becomes the <see cref="ReplicaStatus.Reason"/>,
-/// from which every health check and <c>paxi status</c> read it. It changes nothing in how requests are served.
+/// from which <see cref="HealthProblem"/> reads it. It changes nothing in how requests are served.
 /// </summary>
 internal sealed class HealthRules(IProtocol protocol, ReplicaContext context, DiskWatch disk)
 {
     /// <summary>The reason for a status that has none yet; null if the replica is healthy.</summary>
     public string? FindProblem(ReplicaStatus status) =>
-        disk.CheckForStall() ?? FindDivergence(status) ?? FindLostQuorum(status);
+        disk.CheckForStall() ?? FindDivergence(status) ?? FindMissingVote() ?? FindLostQuorum(status)
+        ?? FindLag(status);
 
     /// <summary>A difference from a minority does not count, or one replica would make all others unhealthy.</summary>
     private static string? FindDivergence(ReplicaStatus status) =>
@@ -22,11 +23,45 @@ internal sealed class HealthRules(IProtocol protocol, ReplicaContext context, Di
                 ? $"the state machine differs from that of {status.Find(KernelRoles.Machine, MachineActor.Differs)}"
                 : null;
 
-    private string? FindLostQuorum(ReplicaStatus status) =>
-        status.Find(ReplicaHandle.LinksName, LinksActor.Unavailable)?.Split(' ') is { } missing
-        && !CanCommit([.. context.Epoch.Members.Where(voter => !missing.Contains(voter.ToString()))])
-            ? $"{ReplicaStatus.NoQuorum}: {string.Join(", ", missing)} cannot vote or cannot be reached"
-            : null;
+    private static string? FindLag(ReplicaStatus status) => Listed(status, LinksActor.Behind) is [var peer, ..]
+        ? $"{HealthProblem.CatchingUp}: log entries that {peer} has executed"
+        : null;
+
+    private static string[] Listed(ReplicaStatus status, string key) =>
+        status.Find(ReplicaHandle.LinksName, key)?.Split(' ') ?? [];
+
+    /// <summary>A new voter still copies during the joint epoch, and the change may be aborted.</summary>
+    private string? FindMissingVote() =>
+        (context.Epoch.IsJoint ? context.Epoch.Before : context.Epoch.Voters).Contains(context.Self)
+            ? null
+            : HealthProblem.NoVote;
+
+    private string? FindLostQuorum(ReplicaStatus status)
+    {
+        if (!status.Roles.Any(static role => role.Role == ReplicaHandle.LinksName))
+        {
+            return $"{HealthProblem.NoQuorum}: the replica is too busy to process the messages of its peers";
+        }
+
+        // These two rules stop a rollout even at a replica that can commit some keys alone.
+        var voters = context.Epoch.Members;
+        if (Listed(status, LinksActor.Mismatched) is var mismatched && 2 * mismatched.Length > voters.Length)
+        {
+            return $"different settings: {string.Join(", ", mismatched)} and this replica ignore each other. "
+                + "Restart it with their settings, which their logs list";
+        }
+
+        if (Listed(status, LinksActor.Awaited) is var awaited
+            && 2 * (awaited.Length + mismatched.Length) > voters.Length)
+        {
+            return $"{HealthProblem.NoQuorum}: waiting for the first answer of {string.Join(", ", awaited)}";
+        }
+
+        var missing = Listed(status, LinksActor.Unavailable);
+        return missing.Length == 0 || CanCommit([.. voters.Where(voter => !missing.Contains(voter.ToString()))])
+            ? null
+            : $"{HealthProblem.NoQuorum}: {string.Join(", ", missing)} cannot vote or cannot be reached";
+    }
 
     /// <summary>
     /// Some keys are enough. A zone that still serves its own keys must stay in the load balancer when another is lost.

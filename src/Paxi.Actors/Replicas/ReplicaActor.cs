@@ -56,6 +56,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
     private static readonly TimeSpan s_restartWindow = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan s_restartPause = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan s_retryInterval = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan s_maxStatusDelay = TimeSpan.FromSeconds(1);
 
     private readonly ReplicaStart _start;
     private readonly IActorRef _links;
@@ -81,6 +82,9 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
 
     /// <summary>Set once, at the start. Null if the journal could not be read then.</summary>
     private DivergenceGuard? _guard;
+
+    /// <summary>Set with the guard, if the replica sends keepalives.</summary>
+    private PeerContacts? _contacts;
 
     public ReplicaActor(ReplicaStart start, IActorRef links)
     {
@@ -122,6 +126,8 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
             StartedAt = Context.System.Scheduler.MonotonicClock,
             MaxSilence = EpochOptions.Create(_start.Settings).MaxSilence,
         };
+        _contacts = !_start.SendsKeepalives ? null : new PeerContacts(
+            _tracked, _contexts.HashedLogs, _start.Settings.GetTimeSpan("election-timeout"), _guard.MaxSilence);
         OpenJournal();
     }
 
@@ -349,6 +355,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         {
             Cluster = identity?.Id ?? 0,
             Guard = _guard,
+            Contacts = _contacts,
             Voters = epoch.Members,
             Identity = identity,
         });
@@ -397,6 +404,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         {
             Cluster = _epoch.Identity?.Id ?? 0,
             Guard = _guard,
+            Contacts = _contacts,
             Voters = _epoch.Members,
             Identity = _epoch.Identity,
         });
@@ -622,7 +630,14 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         var (roles, protocol) = (RunningRoles, _start.Protocol);
         switch (message)
         {
-            case StatusRequest:
+            case StatusRequest when _phase is ChangingEpoch && _start.SendsKeepalives:
+                DeferStatus(new DeferredStatus(Context.System.Scheduler.MonotonicClock + s_maxStatusDelay));
+                break;
+            case DeferredStatus deferred when _phase is ChangingEpoch
+                && Context.System.Scheduler.MonotonicClock < deferred.Until:
+                DeferStatus(deferred);
+                break;
+            case StatusRequest or DeferredStatus:
                 ReportStatus();
                 break;
             case DiskProbe:
@@ -691,6 +706,10 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
             Sender.Tell(answer);
         }
     }
+
+    /// <summary>Requests wait while an epoch begins, so a health check waits briefly too instead of failing.</summary>
+    private void DeferStatus(DeferredStatus request) =>
+        Context.System.Scheduler.ScheduleTellOnce(s_maxStatusDelay / 20, Self, request, Sender);
 
     private void ReportStatus()
     {
@@ -815,6 +834,8 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
     // Messages to itself.
 
     private sealed record JournalOpened(JournalException? Fault) : INoSerializationVerificationNeeded;
+
+    private sealed record DeferredStatus(TimeSpan Until) : INoSerializationVerificationNeeded;
 
     private sealed record RoleFailed(string Reason) : INoSerializationVerificationNeeded;
 

@@ -50,6 +50,12 @@ public sealed record ReplicaStart
     /// <summary>Stands for the address where the actor system has none, so that a simulated replica can move.</summary>
     internal string? Address { get; init; }
 
+    /// <summary>
+    /// Whether the replica proves its readiness with keepalives (PeerContacts.cs). The simulator turns this on only on
+    /// request, so that transcripts and message counts show the protocol alone.
+    /// </summary>
+    internal bool SendsKeepalives { get => field || Transport is AkkaTransport; init; }
+
     /// <summary>What all replicas must have alike.</summary>
     public AgreedSettings Agreed => field ??= AgreedSettings.Of(Protocol, Settings);
 

@@ -25,6 +25,12 @@ internal enum StampFlags : byte
 
     /// <summary>The sender's journal is stopped or its disk has stalled, so it can neither vote nor record.</summary>
     CannotStore = 32,
+
+    /// <summary>The sender sets <see cref="Hears"/> and sends keepalives. Releases up to 0.4.0 do neither.</summary>
+    ReportsContact = 64,
+
+    /// <summary>The sender has accepted an envelope of the receiver recently (PeerContacts.cs).</summary>
+    Hears = 128,
 }
 
 /// <summary>Which slot a hash in a <see cref="Stamp"/> is of.</summary>

@@ -38,9 +38,6 @@ public sealed record StatusRequest : IColdMessage
 public sealed record ReplicaStatus(ReplicaId Id, ReplicaState State, string Reason, IReadOnlyList<RoleStatus> Roles)
     : IColdMessage
 {
-    /// <summary>Begins the <see cref="Reason"/> of a replica that can vote, but lacks other voters.</summary>
-    internal const string NoQuorum = "no quorum";
-
     /// <summary>The value of a role's status key, or null if there is none.</summary>
     public string? Find(string role, string name)
     {
@@ -62,20 +59,7 @@ public sealed record ReplicaStatus(ReplicaId Id, ReplicaState State, string Reas
     /// <param name="needsLeader">
     /// The protocol's <c>IProtocol.NeedsLeader</c>. If true, a replica that knows no leader is not ready.
     /// </param>
-    public string? WhyNotReady(bool needsLeader)
-    {
-        if (!AcceptsRequests(needsLeader))
-        {
-            return $"{State.ToString().ToLowerInvariant()}, leader {Find(KernelRoles.Gateway, "leader") ?? "none"}"
-                + $"{(string.IsNullOrEmpty(Reason) ? "" : "; ")}{Reason}";
-        }
-
-        // Fetching a few slots does not count, because that is normal under load.
-        return !string.IsNullOrEmpty(Reason) ? Reason : Roles.SelectMany(static role => role.Values)
-            .Where(static pair => pair.Key == "catch_up"
-                && (pair.Value == "tables" || pair.Value.StartsWith("snapshot", StringComparison.Ordinal)))
-            .Select(static pair => $"catching up: {pair.Value}").FirstOrDefault();
-    }
+    public string? WhyNotReady(bool needsLeader) => HealthProblem.Of(this, needsLeader)?.Message;
 
     /// <summary>Whether the replica runs and knows where to send requests, which an unhealthy one may too.</summary>
     internal bool AcceptsRequests(bool needsLeader) =>

@@ -79,20 +79,43 @@ internal sealed record ReplicaLine(
     public ImmutableArray<string> Needed => Of("take_part")?.Split(' ') is { } needed ? [.. needed] : [];
 
     /// <summary>The voters that it has heard from recently, including itself; empty if it reports none.</summary>
-    public ImmutableArray<string> Heard => Of("heard")?.Split(' ') is { } heard ? [.. heard.Union(Active)] : [];
+    public ImmutableArray<string> Heard => OfLinks(LinksActor.Hears) is { } hears ? [.. hears]
+        : Of("heard")?.Split(' ') is { } heard ? [.. heard.Union(OfLinks(LinksActor.Active) ?? [])]
+        : [];
 
-    /// <summary>After a restart, other messages arrive seconds before a peer's next idle heartbeat.</summary>
-    private string[] Active =>
-        Status?.Roles.GetValueOrDefault(ReplicaHandle.LinksName)?.GetValueOrDefault(LinksActor.Active)?.Split(' ')
-        ?? [];
+    /// <summary>False up to release 0.4.0, which may not hear an idle peer for seconds after a restart.</summary>
+    public bool HasKeepalives => OfLinks(LinksActor.Hears) is not null;
+
+    /// <summary>Why its own health check fails; null if it is ready.</summary>
+    public HealthProblem? Health
+    {
+        get
+        {
+            if (Status is null || !Enum.TryParse<ReplicaState>(Status.State, ignoreCase: true, out var state))
+            {
+                return new(ProblemKind.NotRunning, Problem ?? "it does not answer");
+            }
+
+            RoleStatus[] roles =
+            [
+                .. Status.Roles.Select(static role => new RoleStatus(role.Key, [.. role.Value])),
+                new(KernelRoles.Gateway, [new("leader", Status.Leader ?? "none")]),
+            ];
+            var needsLeader = KnownProtocols.Named(Status.Algorithm) is { NeedsLeader: true };
+            return Status.Id != Id.ToString() ? new(ProblemKind.Faulty, $"replica {Status.Id} answers at its address")
+                : state == ReplicaState.Running && OfLinks("diverged") is not null
+                    ? new(ProblemKind.Faulty, "it may have diverged")
+                : HealthProblem.Of(new ReplicaStatus(Id, state, Status.Reason, roles), needsLeader);
+        }
+    }
 
     /// <summary>Whether it runs and reports no problem of its own, such as a stalled disk or a divergence.</summary>
-    public bool IsIntact => Status is { State: "running" } && Status.Id == Id.ToString()
-        && (string.IsNullOrEmpty(Status.Reason)
-            || Status.Reason.StartsWith(ReplicaStatus.NoQuorum, StringComparison.Ordinal))
-        && Status.Roles.GetValueOrDefault(ReplicaHandle.LinksName)?.ContainsKey("diverged") != true;
+    public bool IsIntact => Health is not { IsFault: true };
 
     private bool HasVote => Status is not null && (Voters.IsEmpty || Voters.Contains(Id.ToString()));
+
+    private string[]? OfLinks(string name) =>
+        Status?.Roles.GetValueOrDefault(ReplicaHandle.LinksName)?.GetValueOrDefault(name)?.Split(' ');
 
     private string? Of(string name) => Status?.Roles.GetValueOrDefault(KernelRoles.Epochs)?.GetValueOrDefault(name);
 }

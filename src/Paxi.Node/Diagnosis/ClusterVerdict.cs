@@ -1,4 +1,3 @@
-using Paxi.Actors.Journal;
 using Paxi.Actors.Quotas;
 using Paxi.Actors.Replicas;
 using Paxi.Node.Cli;
@@ -21,18 +20,22 @@ internal enum Severity
 internal sealed record ClusterVerdict(Severity Severity, string Title, string Cause, string Advice)
 {
     private const string Restart = "Restart or reconnect the missing voters.";
+    private const string CheckNetwork = "Check the network between them.";
 
     public string Line => $"{Title}: {Cause}. {Advice}".TrimEnd();
 
     public static ClusterVerdict Of(ClusterStatus status, QuorumCheck quorum)
     {
         var stalled = string.Join(", ", status.Replicas
-            .Where(static line => line.Status?.Reason?.StartsWith(DiskWatch.Stalled, StringComparison.Ordinal) == true)
+            .Where(static line => line.Health?.Kind == ProblemKind.DiskStalled)
             .Select(static line => line.Id));
         var repair = stalled.Length > 0 ? $"Check the stalled disk of {stalled}." : RepairOf(status);
-        if (quorum.HasQuorum == false)
+        var partition = $"{string.Join(", ", quorum.CutOff)} {(quorum.CutOff.Count == 1 ? "is" : "are")} running, "
+            + "but cut off from other voters";
+        if (quorum is { HasQuorum: false, IsSplit: false })
         {
-            return new(Severity.Critical, "No quorum", quorum.Reason, repair);
+            var reason = quorum.CutOff.Count == 0 ? quorum.Reason : $"{quorum.Reason}. {partition}";
+            return new(Severity.Critical, "No quorum", reason, repair);
         }
 
         var scope = quorum.PrefixesAtRisk.Count == 0 ? ""
@@ -43,17 +46,25 @@ internal sealed record ClusterVerdict(Severity Severity, string Title, string Ca
         return OfFullStore(status) ?? quorum switch
         {
             _ when stalled.Length > 0 => new(Severity.Warning, "Disk stalled", cause, repair),
+            { CutOff.Count: > 0 } =>
+                new(Severity.Warning, "Network partition", $"{partition}. {cause}", "Check the network."),
             { HasQuorum: null } => new(Severity.Warning, "Quorum unknown", cause, "Check the state of each replica."),
             _ when status.Leader is null && KnownProtocols.Named(status.Algorithm) is { NeedsLeader: true } =>
                 new(Severity.Warning, "No leader", cause, "If the election does not end, check the replicas' logs."),
-            { Missing.Count: 0, CutLinks: [var (one, other), ..] } => new(Severity.Warning, "Degraded",
-                $"{one} and {other} are running, but receive no messages from each other",
-                "Check the network between them."),
+            { Missing.Count: 0, CutLinks: [var link, ..] } =>
+                new(Severity.Warning, "Degraded", quorum.Describe(link), CheckNetwork),
+            { Missing.Count: 0 } when FindUnready(status) is { Health: { } problem } unready => new(
+                Severity.Warning, "Degraded", $"{unready.Id} is not ready: {ValueText.Escape(problem.Message)}",
+                "Do not stop another replica until it is ready."),
             { Missing.Count: 0 } => new(Severity.Healthy, "Healthy", cause, ""),
             { Critical.Count: 0 } => new(Severity.Warning, "Degraded", cause, repair),
             _ => new(Severity.Warning, "No fault tolerance left", cause, repair),
         };
     }
+
+    /// <summary>This includes a replica without a vote, which may be replacing a voter.</summary>
+    private static ReplicaLine? FindUnready(ClusterStatus status) =>
+        status.Replicas.FirstOrDefault(static line => line.Health is { IsFault: false });
 
     /// <summary>A restart does not help a replica that has diverged or lost its journal.</summary>
     private static string RepairOf(ClusterStatus status) =>

@@ -23,11 +23,14 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
     /// <summary>The prefixes that one more failure can stop. Empty if that applies to all prefixes.</summary>
     public IReadOnlyList<string> PrefixesAtRisk { get; init; } = [];
 
-    /// <summary>
-    /// If there is a quorum, the pairs of running voters of which neither hears the other. Silence in one direction is
-    /// normal for some seconds after a restart.
-    /// </summary>
-    public IReadOnlyList<(ReplicaId One, ReplicaId Other)> CutLinks { get; init; } = [];
+    /// <summary>The directions in which no messages arrive between two running voters.</summary>
+    public IReadOnlyList<(ReplicaId From, ReplicaId To)> CutLinks { get; init; } = [];
+
+    /// <summary>The running voters that are not connected to the quorum, or else to the largest group.</summary>
+    public IReadOnlyList<ReplicaId> CutOff { get; init; } = [];
+
+    /// <summary>Whether every prefix has a quorum, but not on the same side of a partition.</summary>
+    public bool IsSplit { get; init; }
 
     /// <summary>One line for the user.</summary>
     public string Summary =>
@@ -36,6 +39,17 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
     /// <summary>How messages refer to the keys of a rule.</summary>
     public static string NameOf(string prefix) =>
         prefix.Length == 0 ? "keys without a rule" : $"keys under \"{ValueText.Escape(prefix)}\"";
+
+    /// <summary>Why a rolling restart must not rely on this replica; null if it may.</summary>
+    /// <remarks>A replica is ready while it can commit any key, but the restart needs its vote for all keys.</remarks>
+    public string? WhyUnhealthy(ReplicaLine replica) => replica.Health?.Message
+        ?? (CutOff.Contains(replica.Id) ? "it is cut off from other voters" : null)
+        ?? CutLinks.Where(link => (link.From == replica.Id || link.To == replica.Id)
+            && !CutOff.Contains(link.From) && !CutOff.Contains(link.To)).Select(Describe).FirstOrDefault();
+
+    public string Describe((ReplicaId From, ReplicaId To) link) => CutLinks.Contains((link.To, link.From))
+        ? $"{link.From} and {link.To} are running, but receive no messages from each other"
+        : $"{link.To} receives no messages from {link.From}, although the other direction works";
 
     /// <param name="settings">The section <c>paxi</c>, which has the quorum settings.</param>
     public static QuorumCheck Of(ClusterStatus status, Config settings)
@@ -83,6 +97,9 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
         var missing = string.Join(", ", voters.Except(available));
         var count = $"{available.Count} of {voters.Length} voters are running and connected"
             + (missing.Length == 0 ? "" : $"; missing: {missing}");
+        var cutLinks = running
+            .SelectMany(from => running.Where(to => IsCut(from, to)).Select(to => (from.Id, to.Id))).ToArray();
+        var cutOff = running.Select(static replica => replica.Id).Except(available).ToArray();
         if (quorum is not null)
         {
             var atRisk = Array.FindAll(rules, rule =>
@@ -92,9 +109,8 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
             return newest.IsJoint ? Unknown("a membership change is in progress") : new(true, count)
             {
                 Missing = [.. voters.Except(quorum)],
-                CutLinks = [.. running.SelectMany((replica, index) => running.Skip(index + 1)
-                    .Where(peer => !Hears(replica, peer) && !Hears(peer, replica))
-                    .Select(peer => (replica.Id, peer.Id)))],
+                CutLinks = cutLinks,
+                CutOff = cutOff,
                 Critical = [.. voters.Where(voter => quorum.Contains(voter) && !SurvivesLossOf(voter))],
                 PrefixesAtRisk = atRisk.Length < rules.Length ? [.. atRisk.Select(static rule => rule.Prefix)] : [],
             };
@@ -103,10 +119,11 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
         var asked = status.Replicas.Where(line => status.AskedAll || line.Replica.Rest is not null)
             .Select(static line => line.Id);
         var unasked = voters.Except(asked).ToArray();
-        return unasked.Length > 0 && IsEnough([.. available, .. unasked])
+        var result = unasked.Length > 0 && IsEnough([.. available, .. unasked])
             ? Unknown($"the configuration has no http-address for {string.Join(", ", unasked)}")
             : rules.Length > 1 ? Lacking(rules, views, count)
             : new(false, count);
+        return result with { CutLinks = cutLinks, CutOff = cutOff };
 
         // A majority removes a failed replica from the in-sync replica set.
         bool SurvivesLossOf(ReplicaId voter) => inSync.IsEmpty
@@ -129,8 +146,11 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
         var affected = prefixes.Length == 0
             ? "every prefix has a quorum, but not on the same side of the partition"
             : $"affected: {string.Join(", ", prefixes.Select(NameOf))}";
-        return new(false, $"{count}; {affected}") { Prefixes = prefixes };
+        return new(false, $"{count}; {affected}") { Prefixes = prefixes, IsSplit = prefixes.Length == 0 };
     }
+
+    private static bool IsCut(ReplicaLine from, ReplicaLine to) =>
+        from.Id != to.Id && !Hears(to, from) && ((from.HasKeepalives && to.HasKeepalives) || !Hears(from, to));
 
     private static bool Hears(ReplicaLine replica, ReplicaLine peer) =>
         replica.Heard.IsEmpty || Ids(replica.Heard).Contains(peer.Id);

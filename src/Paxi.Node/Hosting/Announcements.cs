@@ -83,6 +83,8 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
             _ when !hasVote => $"started after {time} s, without a vote",
             _ when seen.Waiting is { } what => $"after {time} s a replica is not ready yet: {what}",
             _ when seen.Running < replicas.Count => "not ready yet",
+            not (null, true) when seen.Problem is { } problem =>
+                $"after {time} s a replica is not ready yet: {problem.Message}",
             (_, false) when !deployment.Protocol.NeedsLeader => $"ready after {time} s: every replica proposes",
             (null, false) => $"ready after {time} s",
             ({ } leader, _) => $"ready after {time} s: the leader is {leader} with ballot {seen.Ballot}{(IsSingle ? "" : $", all {seen.Running} agree")}",

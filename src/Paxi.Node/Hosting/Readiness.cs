@@ -18,7 +18,11 @@ internal sealed record Readiness(int Running, string? Leader, string? Ballot, st
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50);
 
-    public bool IsReady(int replicas, bool needsLeader) => Running == replicas && Waiting is null && (Leader is not null || !needsLeader);
+    /// <summary>Why a running voter fails its health check, apart from a missing leader; otherwise null.</summary>
+    public HealthProblem? Problem { get; init; }
+
+    public bool IsReady(int replicas, bool needsLeader) =>
+        Running == replicas && Waiting is null && Problem is null && (Leader is not null || !needsLeader);
 
     /// <summary>Asks until all run, have caught up and agree on a leader, or the time is up.</summary>
     /// <param name="needsLeader">False for a protocol whose replicas all propose.</param>
@@ -67,7 +71,13 @@ internal sealed record Readiness(int Running, string? Leader, string? Ballot, st
         var agreed = views.Count == 1 && views[0].Leader is not (null or "none") ? views[0] : default;
         var waiting = all.FirstOrDefault(static status => status is { State: ReplicaState.Starting, Reason.Length: > 0 });
         var fetching = running.Select(static status => ReplicaHealth.Fetching(status!)).FirstOrDefault(static what => what is not null);
-        return new Readiness(running.Count, agreed.Leader, agreed.Ballot, waiting?.Reason ?? (all.Contains(null) ? Busy : fetching));
+        return new Readiness(
+            running.Count, agreed.Leader, agreed.Ballot, waiting?.Reason ?? (all.Contains(null) ? Busy : fetching))
+        {
+            // A replica asks for its vote only after this wait.
+            Problem = running.Select(static status => HealthProblem.Of(status!, needsLeader: false))
+                .FirstOrDefault(static problem => problem is { Kind: not ProblemKind.NoVote }),
+        };
     }
 
     private static async Task<HashSet<ReplicaId>> MembersAsync(ReplicaNode node, CancellationToken cancellation)

@@ -24,6 +24,16 @@ internal sealed class HealthSummary(ReplicaAccess access, Config settings)
         json.WriteString("title", verdict.Title);
         json.WriteString("cause", verdict.Cause);
         json.WriteString("advice", verdict.Advice);
+        json.WriteStartObject("unready");
+        foreach (var replica in status.Replicas)
+        {
+            if (replica.Health is { Kind: not ProblemKind.NotRunning } problem)
+            {
+                json.WriteString(replica.Id.ToString(), problem.Message);
+            }
+        }
+
+        json.WriteEndObject();
         json.WriteEndObject();
         if (ReplicaQuota.Fullest(status) is { } fullest)
         {

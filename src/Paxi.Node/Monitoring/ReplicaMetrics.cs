@@ -1,6 +1,7 @@
 using System.Globalization;
 using Akka.Actor;
 using Paxi.Actors.Journal;
+using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Security;
 using Paxi.Node.Rest;
@@ -63,7 +64,8 @@ internal sealed class ReplicaMetrics(ReplicaAccess access, ProtocolPromises prom
         page.Gauge("paxi_epoch", "The number of the current epoch", Number(status.Find(KernelRoles.Epochs, "epoch")));
         page.Gauge("paxi_voters", "Voters in the current epoch", Count("voters"));
         page.Gauge("paxi_voters_reachable",
-            "Voters that the replica has heard from recently, including itself", Count("heard"));
+            "Voters that the replica has heard from recently, including itself",
+            status.Find(ReplicaHandle.LinksName, LinksActor.Hears)?.Split(' ').Length ?? Count("heard"));
 
         long? Count(string name) => status.Find(KernelRoles.Epochs, name)?.Split(' ', StringSplitOptions.RemoveEmptyEntries).Length;
     }

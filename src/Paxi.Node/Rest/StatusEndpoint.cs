@@ -77,7 +77,6 @@ internal sealed class StatusEndpoint(ReplicaAccess access, ReplicaMetrics? metri
         if (ReplicaHealth.HasVote(replica) is { } hasVote)
         {
             context.Response.Headers[VoterHeader] = hasVote ? "true" : "false";
-            missing = hasVote || missing is null ? missing : $"{missing}; this replica has no vote";
         }
 
         await Answers.TextAsync(context, missing is null ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable, missing ?? "ok");

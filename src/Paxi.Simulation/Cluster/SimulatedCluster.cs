@@ -153,6 +153,9 @@ public sealed class SimulatedCluster : IDisposable
     /// <summary>Replaces <see cref="Settings"/> for single replicas, from their next start.</summary>
     internal Dictionary<ReplicaId, Config> OwnSettings { get; } = [];
 
+    /// <summary>Sets <see cref="ReplicaStart.SendsKeepalives"/> for the replicas that start from now on.</summary>
+    internal bool SendsKeepalives { get; set; }
+
     public CheckSuite Checks { get; }
 
     /// <summary>The checks of the protocol's invariants, and of those in the options.</summary>
@@ -645,6 +648,7 @@ public sealed class SimulatedCluster : IDisposable
     {
         Self = node.Id,
         Joins = Joining.Contains(node.Id),
+        SendsKeepalives = SendsKeepalives,
         Address = Addresses.TryGetValue(node.Id, out var address) ? address : null,
         Protocol = Protocol,
         Quorums = Files.TryGetValue(node.Id, out var file) ? Protocol.CreateQuorums(file, Settings) : Quorums,

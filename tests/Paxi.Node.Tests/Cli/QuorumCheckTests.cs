@@ -71,6 +71,35 @@ public sealed class QuorumCheckTests : CommandLineSpec
         }
     }
 
+    [Theory]
+    [InlineData("no quorum: 1.1, 1.2 cannot vote or cannot be reached", "none", "no quorum")]
+    [InlineData("", "snapshot from 1.1", "catching up: snapshot")]
+    [InlineData("", "tables", "catching up: tables")]
+    public async Task A_replica_that_fails_its_health_check_fails_the_check_of_its_ID(
+        string reason, string catchUp, string problem)
+    {
+        Answer(new(), new(), new() { Reason = reason, CatchUp = catchUp });
+        var ran = await RunAsync("status --check --id 1.3");
+        Assert.Equal(1, ran.Status);
+        Assert.Contains($"1.3 is not healthy: {problem}", ran.Error);
+        Assert.Contains($"Degraded: 1.3 is not ready: {problem}", ran.Out);
+        Assert.Contains($"1.3: {problem}", (await RunAsync("status")).Out);
+        Assert.Equal(0, (await RunAsync("status --check --id 1.2")).Status);
+    }
+
+    [Theory]
+    [InlineData("1.1 1.2", "1.3", "Network partition: 1.3 is running, but cut off", 0)]
+    [InlineData("1.1 1.2", Three, "Network partition: 1.3 is running, but cut off", 0)]
+    [InlineData(Three, "1.1 1.3", "Degraded: 1.3 receives no messages from 1.2", 1)]
+    public async Task Plain_status_names_a_cut_link(string othersHear, string lastHears, string verdict, int ofSecond)
+    {
+        Answer(new() { Hears = othersHear }, new() { Hears = othersHear }, new() { Hears = lastHears });
+        Assert.Contains(verdict, (await RunAsync("status")).Out);
+        Assert.Equal(0, (await RunAsync("status --check --id 1.1")).Status);
+        Assert.Equal(ofSecond, (await RunAsync("status --check --id 1.2")).Status);
+        Assert.Equal(1, (await RunAsync("status --check --id 1.3")).Status);
+    }
+
     [Fact]
     public async Task Only_the_check_fails_without_a_quorum()
     {
@@ -202,6 +231,11 @@ public sealed class QuorumCheckTests : CommandLineSpec
 
         public string Active { get; init; } = "";
 
+        /// <summary>Null for a release without keepalives.</summary>
+        public string? Hears { get; init; }
+
+        public string CatchUp { get; init; } = "none";
+
         public string? InSync { get; init; }
 
         public string Ballot { get; init; } = "1.1.1";
@@ -218,7 +252,11 @@ public sealed class QuorumCheckTests : CommandLineSpec
               "members": [], "leader": "1.1", "ballot": "{{Ballot}}",
               "roles": {
                 "gateway": { {{(IsFull ? "\"quota_full\": \"1.1\"," : "")}} "quota": "100", "quota_used": "99" },
-                "links": { {{(IsDiverged ? "\"diverged\": \"yes\"," : "")}} "active": "{{Active}}" },
+                "learner": { "catch_up": "{{CatchUp}}" },
+                "links": {
+                  {{(Hears is null ? "" : $"\"hears\": \"{Hears}\",")}}
+                  {{(IsDiverged ? "\"diverged\": \"yes\"," : "")}} "active": "{{Active}}"
+                },
                 "epochs": {
                   {{(InSync is null ? "" : $"\"take_part\": \"{InSync}\",")}}
                   "epoch": "{{Epoch}}", "deployment": "{{Cluster}}", "joint": "{{(IsJoint ? "yes" : "no")}}",

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
 using Paxi.Actors;
+using Paxi.Actors.Replicas;
 using Paxi.Node.Diagnosis;
 using Paxi.Node.Rest;
 
@@ -62,9 +63,9 @@ internal static class StatusSubcommands
             else
             {
                 StatusScreen.Print(context, status);
-                if (quorum is null && QuorumCheck.Of(all, cluster.Settings.Section) is { Prefixes.Count: > 0 } lacking)
+                if (quorum is null)
                 {
-                    context.Out.WriteLine($"\n{Styled.Wrap(context, lacking.Summary)}");
+                    PrintConnectivity(context, all, QuorumCheck.Of(all, cluster.Settings.Section));
                 }
             }
 
@@ -88,9 +89,12 @@ internal static class StatusSubcommands
                 context.Out.WriteLine($"\n{Styled.Wrap(context, quorum.Summary)}");
             }
 
-            if (only is not null && !status.Replicas[0].IsIntact)
+            if (only is not null
+                && (all.LacksVote(status.Replicas[0]) ? HealthProblem.NoVote : quorum.WhyUnhealthy(status.Replicas[0]))
+                    is { } problem)
             {
-                context.Error.WriteLine($"{context.NameOf(verb.Name)}: replica {only} is not healthy");
+                context.Error.WriteLine(
+                    $"{context.NameOf(verb.Name)}: replica {only} is not healthy: {ValueText.Escape(problem)}");
                 return ExitStatus.Failed;
             }
 
@@ -102,6 +106,18 @@ internal static class StatusSubcommands
             };
         });
         return verb;
+    }
+
+    /// <summary>Prints the problems that the table of replicas does not show.</summary>
+    private static void PrintConnectivity(CliContext context, ClusterStatus status, QuorumCheck quorum)
+    {
+        var line = quorum.CutLinks.Count > 0 ? ClusterVerdict.Of(status, quorum).Line
+            : quorum.Prefixes.Count > 0 ? quorum.Summary
+            : null;
+        if (line is not null)
+        {
+            context.Out.WriteLine($"\n{Styled.Wrap(context, line)}");
+        }
     }
 
     private static Verb Owner(CliContext context)

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Paxi.Actors.Replicas;
 using Paxi.Node.Diagnosis;
 
 namespace Paxi.Node.Cli;
@@ -7,7 +8,7 @@ namespace Paxi.Node.Cli;
 internal static class StatusScreen
 {
     private const string None = "-";
-    private const string NoVote = "no vote (still joining, or removed from the voters)";
+    private const string NoVote = HealthProblem.NoVote;
 
     public static void Print(CliContext context, ClusterStatus status)
     {
@@ -115,9 +116,9 @@ internal static class StatusScreen
     {
         var state = State(replica);
         var styled = Styled.Text(context, state.Text, state.Style);
-        var reason = replica.Problem ?? replica.Status?.Reason;
+        var reason = ReasonOf(replica);
         context.Out.WriteLine($"{replica.Id}  {styled}  {Address(replica)}  {reason}".TrimEnd());
-        if (lacksVote)
+        if (lacksVote && reason != NoVote)
         {
             context.Out.WriteLine(NoVote);
         }
@@ -201,10 +202,15 @@ internal static class StatusScreen
         ? $"leader {Styled.Text(context, leader, "bold green")}"
         : GroupsScreen.Headline(context, status) ?? Styled.Text(context, "no leader", "yellow");
 
+    private static string ReasonOf(ReplicaLine replica) => replica.Health is { Kind: ProblemKind.CatchingUp } copy
+        ? copy.Message
+        : replica.Problem ?? replica.Status?.Reason ?? "";
+
     private static void PrintReasons(CliContext context, ClusterStatus status)
     {
         var reasons = status.Replicas
-            .GroupBy(replica => replica.Problem ?? replica.Status?.Reason ?? "", replica => replica.Id)
+            .Where(replica => !status.LacksVote(replica) || replica.Health?.Kind != ProblemKind.NoVote)
+            .GroupBy(ReasonOf, replica => replica.Id)
             .Where(group => group.Key.Length > 0)
             .ToArray();
         foreach (var (index, group) in reasons.Index())

@@ -1,0 +1,133 @@
+using Paxi.Actors.Stamps;
+
+namespace Paxi.Actors.Links;
+
+// How a replica proves that it exchanges messages with a peer. Only health checks and the status use the result.
+//
+// A replica hears a peer if it has accepted an envelope of that peer, in the same epoch, within the timeout. Settings
+// are compared only within an epoch, so other envelopes prove nothing. Each stamp says whether its sender hears the
+// receiver, which proves the other direction. Busy links carry stamps anyway. On a quiet link, such as the one between
+// two followers, each side sends an empty envelope with a stamp once a second: a keepalive.
+//
+// Releases 0.3.0 and 0.4.0 send no keepalives, but answer one that asks. Their stamps show that they have accepted an
+// envelope since this replica started, but not when. Earlier releases have no stamps, so only their idle heartbeats
+// count, with a longer timeout.
+
+/// <summary>The state of the link with a peer.</summary>
+internal enum ContactState
+{
+    /// <summary>The peer has not had the time to answer the first keepalive.</summary>
+    Awaited,
+
+    /// <summary>Nothing was accepted from the peer recently.</summary>
+    Silent,
+
+    /// <summary>The peer's envelopes arrive, but are ignored because it has different settings.</summary>
+    Mismatched,
+
+    /// <summary>This replica hears the peer, but the peer does not hear this replica.</summary>
+    OneWay,
+
+    Connected,
+}
+
+/// <summary>Tracks the <see cref="ContactState"/> of each peer. Only the links call it.</summary>
+/// <param name="electionTimeout">A cluster that is configured for long delays gets a longer timeout.</param>
+/// <param name="maxSilence">The timeout for a peer that sends no stamps.</param>
+internal sealed class PeerContacts(
+    TrackedJournal journal, HashedLogs logs, TimeSpan electionTimeout, TimeSpan maxSilence)
+{
+    /// <summary>How often the links look for peers that need a keepalive.</summary>
+    public static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(500);
+
+    private readonly TimeSpan _timeout = TimeSpan.FromSeconds(Math.Max(3, 3 * electionTimeout.TotalSeconds));
+    private readonly Dictionary<ReplicaId, Peer> _peers = [];
+
+    /// <summary>A peer whose envelopes are queued on a saturated link is not silent.</summary>
+    public LinkSaturation Saturation { get; set; } = new();
+
+    public ContactState With(ReplicaId id, TimeSpan now)
+    {
+        var peer = PeerOf(id);
+        var hasNoStamps = peer is { Contact: ContactState.Connected, Flags: null };
+        var timeout = hasNoStamps && maxSilence > _timeout ? maxSilence : _timeout;
+        return peer.Since is { } since && now > Saturation.InboundTimeoutStart(since, id) + timeout
+            ? ContactState.Silent
+            : peer.Contact;
+    }
+
+    public bool Hears(ReplicaId id, TimeSpan now) => With(id, now) is ContactState.OneWay or ContactState.Connected;
+
+    /// <summary>Whether this replica lacks slots that the peer had executed when their contact began.</summary>
+    /// <remarks>Later slots do not count, because under load a replica is always a little behind.</remarks>
+    public bool IsBehind(ReplicaId id, TimeSpan now) => Hears(id, now) && PeerOf(id).FirstHashes?.Any(first =>
+        first.Kind == HashKind.Latest
+        && logs.All.Any(log => log.Name == first.Log && log.Hash.Latest.Slot < first.Hash.Slot)) == true;
+
+    public bool NeedsKeepalive(ReplicaId id, TimeSpan now) => now >= PeerOf(id).NextKeepalive;
+
+    /// <summary>Whether a keepalive must ask for an answer, because none would come soon otherwise.</summary>
+    public bool NeedsAnswer(ReplicaId id, TimeSpan now) =>
+        With(id, now) != ContactState.Connected || PeerOf(id).Flags?.HasFlag(StampFlags.ReportsContact) != true;
+
+    /// <summary>Adds the state of the link to a stamp that leaves now.</summary>
+    /// <param name="hasRoles">False if this replica drops the protocol's messages.</param>
+    public Stamp Complete(Stamp stamp, ReplicaId to, TimeSpan now, bool hasRoles)
+    {
+        PeerOf(to).Since ??= hasRoles ? now : null;
+        if (stamp.Has(StampFlags.Asks) || !NeedsAnswer(to, now))
+        {
+            // This is the second check from now, even if that check comes a little early.
+            PeerOf(to).NextKeepalive = now + (1.5 * CheckInterval);
+        }
+
+        var hears = hasRoles && Hears(to, now) ? StampFlags.Hears : StampFlags.None;
+        return stamp with { Flags = stamp.Flags | StampFlags.ReportsContact | hears };
+    }
+
+    /// <summary>Records an accepted envelope of this replica's epoch.</summary>
+    /// <returns>True if the peer was not heard until now, and should be told at once.</returns>
+    public bool OnAccepted(ReplicaId from, Stamp? stamp, TimeSpan now)
+    {
+        var (peer, isNew) = (PeerOf(from), !Hears(from, now));
+        (peer.Since, peer.FirstHashes) = (now, (isNew ? null : peer.FirstHashes) ?? stamp?.Hashes);
+        if (stamp is not null)
+        {
+            // A stamp that does not know the current run refers to the process before a restart.
+            var isHeard = stamp.Seen?.IsSameRun(journal.Lineage.Position) == true
+                && (stamp.Has(StampFlags.Hears) || !stamp.Has(StampFlags.ReportsContact));
+            (peer.Flags, peer.Contact) = (stamp.Flags, isHeard ? ContactState.Connected : ContactState.OneWay);
+        }
+        else if (isNew)
+        {
+            peer.Contact = peer.Flags is null ? ContactState.Connected : ContactState.OneWay;
+        }
+
+        return isNew;
+    }
+
+    public void OnMismatch(ReplicaId from, TimeSpan now)
+    {
+        var peer = PeerOf(from);
+        (peer.Contact, peer.Since) = (ContactState.Mismatched, now);
+    }
+
+    private Peer PeerOf(ReplicaId id) => _peers.TryGetValue(id, out var peer) ? peer : _peers[id] = new Peer();
+
+    private sealed class Peer
+    {
+        /// <summary>The state at <see cref="Since"/>.</summary>
+        public ContactState Contact { get; set; }
+
+        /// <summary>When its last envelope arrived, or else when it was first asked.</summary>
+        public TimeSpan? Since { get; set; }
+
+        public TimeSpan NextKeepalive { get; set; } = TimeSpan.MinValue;
+
+        /// <summary>The flags of its last stamp; null if it has sent none.</summary>
+        public StampFlags? Flags { get; set; }
+
+        /// <summary>The hashes in its first stamp since it was last silent.</summary>
+        public IReadOnlyList<StampedHash>? FirstHashes { get; set; }
+    }
+}

@@ -1,0 +1,31 @@
+using Xunit;
+
+namespace Paxi.Architecture.Tests;
+
+/// <summary>
+/// Readiness needs a quorum and a complete copy, which take an unbounded time. So no supervisor may restart an unready
+/// replica, or wait for one replica before it starts the next.
+/// </summary>
+public sealed class ProbeTests
+{
+    [Fact]
+    public void Kubernetes_starts_and_resolves_unready_pods_and_never_restarts_them()
+    {
+        var manifest = Read("kubernetes/paxi.yaml");
+        Assert.Matches(@"(?m)^ +podManagementPolicy: Parallel", manifest);
+        Assert.Matches(@"(?m)^ +publishNotReadyAddresses: true", manifest);
+        Assert.DoesNotMatch("(liveness|startup)Probe", manifest);
+    }
+
+    [Fact]
+    public void Systemd_waits_without_a_limit_and_does_not_hold_up_the_boot()
+    {
+        var unit = Read("paxi@.service");
+        Assert.Matches("(?m)^TimeoutStartSec=infinity", unit);
+        Assert.Matches("(?m)^DefaultDependencies=no", unit);
+        Assert.DoesNotMatch("(?m)^WatchdogSec", unit);
+    }
+
+    private static string Read(string file) =>
+        File.ReadAllText(Path.Combine(SourceProject.Folder("Paxi.Node"), "..", "..", "deploy", file));
+}
