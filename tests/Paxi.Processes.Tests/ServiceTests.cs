@@ -59,6 +59,24 @@ public sealed class ServiceTests
     }
 
     [LinuxFact]
+    public async Task A_blocked_output_does_not_keep_it_from_stopping()
+    {
+        // dd fills a pipe that nobody reads, and fails when it is full.
+        const string Launcher = """
+            mkfifo output && exec 3<>output || exit
+            dd if=/dev/zero of=output bs=4096 count=1024 oflag=nonblock
+            exec "$@" >&3 2>&3
+            """;
+        await using var cluster = new ProcessCluster(1);
+        using var service = new Service(Launcher, cluster, ["server", "--id", "1.1", "--log-level", "debug"]);
+        await service.UntilToldAsync("READY=1");
+
+        using var signal = Process.Start("/bin/sh", ["-c", $"kill -TERM {service.Id}"]);
+
+        Assert.Equal(0, await service.ExitStatusAsync());
+    }
+
+    [LinuxFact]
     public async Task It_does_not_load_RocksDB_from_the_current_directory()
     {
         await using var cluster = new ProcessCluster(1);
@@ -126,12 +144,19 @@ public sealed class ServiceTests
         private readonly Process _process;
 
         public Service(ProcessCluster cluster, params string[] verb)
+            : this("exec \"$@\"", cluster, verb)
+        {
+        }
+
+        /// <param name="launcher">A shell script that gets the command line as its arguments.</param>
+        public Service(string launcher, ProcessCluster cluster, string[] verb)
         {
             var socket = Path.Combine(cluster.Directory, "notify");
             _manager.Bind(new UnixDomainSocketEndPoint(socket));
             ReadyFile = Path.Combine(cluster.Directory, "ready");
             string[] arguments = [Path.Combine(AppContext.BaseDirectory, "paxi.dll"), .. verb, "--config", cluster.ConfigurationFile];
-            var start = new ProcessStartInfo("dotnet", [.. arguments, "--data", cluster.Data])
+            var start = new ProcessStartInfo(
+                "/bin/sh", ["-c", launcher, "-", "dotnet", .. arguments, "--data", cluster.Data])
             {
                 WorkingDirectory = cluster.Directory,
                 RedirectStandardOutput = true,

@@ -11,6 +11,8 @@ internal static class Hangup
     /// <summary>The time that a node gets to leave the cluster gracefully after a signal.</summary>
     public static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(15);
 
+    private static readonly TimeSpan LogTimeout = TimeSpan.FromSeconds(2);
+
     /// <summary>128 + SIGHUP. It is not 0, so that a supervisor restarts a replica that was meant to reload.</summary>
     private const int Status = 129;
 
@@ -36,7 +38,8 @@ internal static class Hangup
             () => output.Error("warning: received SIGHUP, stopping; certificates are reloaded without a signal"),
             CancellationToken.None);
         await stop.CancelAsync();
-        await Task.WhenAll(running, logged).WaitAsync(StopTimeout, CancellationToken.None)
+        await Task.WhenAll(running, logged.WaitAsync(LogTimeout, CancellationToken.None))
+            .WaitAsync(StopTimeout, CancellationToken.None)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return Status;
     }

@@ -35,6 +35,17 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
 
     public ILogger CreateLogger(string categoryName) => new Logger(this);
 
+    public void Write(Akka.Event.LogEvent logged)
+    {
+        var level = logged switch
+        {
+            Akka.Event.Error => LogLevel.Error,
+            Akka.Event.Warning => LogLevel.Warning,
+            _ => LogLevel.Information,
+        };
+        new Logger(this).Log(level, default, logged.Message, logged.Cause, static (message, _) => $"{message}");
+    }
+
     public void Dispose()
     {
     }

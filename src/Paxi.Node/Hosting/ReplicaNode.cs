@@ -264,7 +264,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         builder.Services.Configure<HostOptions>(static options => options.ShutdownTimeout = StopPatience);
         // Who ends this node decides when: signals are the program's business.
         builder.Services.AddSingleton<IHostLifetime, NoLifetime>();
-        builder.Services.AddAkka(PaxiSettings.SystemName, (akka, _) => Configure(akka, log.HasDetails));
+        builder.Services.AddAkka(PaxiSettings.SystemName, (akka, _) => Configure(akka, log));
         if (_self.Etcd is { } etcd)
         {
             // Behind Akka: it starts when the client is there, and stops while that still answers.
@@ -297,7 +297,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         _roster.Now.Replicas.DistinctBy(static replica => replica.Remote)
             .ToDictionary(static replica => replica.Remote.ToString(), static replica => replica.Id.ToString(), StringComparer.Ordinal);
 
-    private void Configure(AkkaConfigurationBuilder akka, bool hasDetails)
+    private void Configure(AkkaConfigurationBuilder akka, NodeLog log)
     {
         var settings = _deployment.Settings;
         var host = PortCheck.RemotingHost(settings, _self);
@@ -312,7 +312,8 @@ internal sealed class ReplicaNode : IAsyncDisposable
             .AddHocon(_founds ? EntryActor.Founder : Config.Empty, HoconAddMode.Prepend)
             .AddHocon(ConfigurationFactory.ParseString($"akka.remote.dot-netty.tcp.dns-use-ipv6 = {SystemConfiguration.UsesIpv6(host)}"), HoconAddMode.Prepend)
             .AddHocon(AkkaLog.Own, HoconAddMode.Prepend)
-            .AddHocon(hasDetails ? AkkaLog.WithoutMessages : Config.Empty, HoconAddMode.Prepend)
+            .AddHocon(log.HasDetails ? AkkaLog.WithoutMessages : Config.Empty, HoconAddMode.Prepend)
+            .AddHocon(FallbackLogger.Configuration, HoconAddMode.Prepend)
             .WithRemoting(new RemoteOptions
             {
                 HostName = host,
@@ -327,10 +328,11 @@ internal sealed class ReplicaNode : IAsyncDisposable
             })
             .ConfigureLoggers(loggers =>
             {
-                loggers.LogLevel = hasDetails ? Akka.Event.LogLevel.InfoLevel : Akka.Event.LogLevel.WarningLevel;
+                loggers.LogLevel = log.HasDetails ? Akka.Event.LogLevel.InfoLevel : Akka.Event.LogLevel.WarningLevel;
                 loggers.ClearLoggers();
                 loggers.AddLoggerFactory();
             })
+            .WithActors((system, _) => FallbackLogger.Attach(system, log))
             .WithActors((system, registry) => Start(system));
     }
 
