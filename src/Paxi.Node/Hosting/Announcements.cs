@@ -87,7 +87,7 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
                 $"after {time} s a replica is not ready yet: {problem.Message}",
             (_, false) when !deployment.Protocol.NeedsLeader => $"ready after {time} s: every replica proposes",
             (null, false) => $"ready after {time} s",
-            ({ } leader, _) => $"ready after {time} s: the leader is {leader} with ballot {seen.Ballot}{(IsSingle ? "" : $", all {seen.Running} agree")}",
+            ({ } leader, _) => $"ready after {time} s: the leader is {leader} with ballot {seen.Ballot}{(IsSingle ? "" : $", all {seen.Voters} agree")}",
             _ =>
                 $"after {time} s there is no agreed "
                 + $"leader{(IsSingle ? ": are enough of the other replicas running?" : "")}; still trying",

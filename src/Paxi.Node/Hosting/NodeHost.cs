@@ -50,11 +50,12 @@ public static class NodeHost
     {
         var deployment = StartingDeployment.Of(settings, settings.Replicas, joins: false).In(regions);
         PortCheck.Check(settings, settings.Replicas);
-        return await RunAsync(deployment, settings.Replicas, null, output, cancellation);
+        return await RunAsync(deployment, settings.Replicas, null, output, cancellation, isUp: true);
     }
 
     internal static async Task<int> RunAsync(
-        Deployment deployment, IReadOnlyList<ReplicaAddress> replicas, Arrival? arrival, NodeConsole console, CancellationToken cancellation)
+        Deployment deployment, IReadOnlyList<ReplicaAddress> replicas, Arrival? arrival, NodeConsole console,
+        CancellationToken cancellation, bool isUp = false)
     {
         // Ctrl-C ends a verb in its own way only from the moment on in which it has given its task back.
         await Task.Yield();
@@ -67,6 +68,8 @@ public static class NodeHost
         var stores = NodeStores.Open(deployment, replicas);
         var announce = new Announcements(deployment, replicas, output);
         announce.Starting(stores[0]);
+        var diagnosis = isUp ? new StartDiagnosis(deployment.Settings, output) : null;
+        diagnosis?.CheckJournals(stores);
         await using var watch = CertificateWatch.Start(deployment.Settings.Tls, replicas, line => output.Error($"warning: {line}"));
         await using var supervisor = new Supervisor(output);
         cancellation = supervisor.Until(cancellation);
@@ -81,19 +84,24 @@ public static class NodeHost
             {
                 ReplicasInProcess = replicas.Count,
             }).ToList();
-        using var serving = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        using var starting = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         try
         {
             await StartAsync(nodes, deployment.Settings, cancellation);
             supervisor.Watch(nodes, deployment.Protocol.NeedsLeader);
             // A replica without a vote hears no leader.
             var needsLeader = first is null && deployment.Protocol.NeedsLeader;
+            _ = diagnosis?.WatchAsync(nodes, needsLeader, Patience, starting.Token);
             var seen = await RejoiningAsync(token => WaitAsync(nodes, needsLeader, token));
             var hasVote = nodes.Exists(static node => node.Epoch.Members.Contains(node.Id));
             announce.Ready(seen, needsLeader && hasVote, hasVote, clock.Elapsed);
-            if (hasVote && !seen.IsReady(nodes.Count, needsLeader))
+            if (seen.IsReady(nodes.Count, needsLeader))
             {
-                _ = WhenReadyAsync([.. nodes], needsLeader, () => announce.ReadyAtLast(clock.Elapsed), serving.Token);
+                await starting.CancelAsync();
+            }
+            else if (hasVote)
+            {
+                _ = WhenReadyAsync([.. nodes], needsLeader, ReadyAtLast, starting.Token);
             }
 
             announce.Joined(await Readiness.WaitForMembersAsync(nodes, Patience, cancellation), clock.Elapsed);
@@ -102,7 +110,8 @@ public static class NodeHost
             _ = GarbageBound.KeepAsync(cancellation);
             foreach (var node in nodes.Where(node => first is null && node.HasNoVote))
             {
-                output.Line($"{node.Id} has no vote in {node.Epoch}; start it with --join ADDRESS of a voter to ask for one");
+                output.Line($"{node.Id} has no vote in {node.Epoch}; "
+                    + $"start it with {(isUp ? "paxi server and " : "")}--join ADDRESS of a voter to ask for one");
             }
 
             if (arrival is { IsHint: true } && nodes[0].HasNoVote && arrival.Epoch.Voters.Contains(nodes[0].Id))
@@ -141,7 +150,7 @@ public static class NodeHost
         }
         finally
         {
-            await serving.CancelAsync();
+            await starting.CancelAsync();
             await supervisor.StopAsync();
             announce.Stopping();
             await Task.WhenAll(nodes.Select(static node => node.StopAsync()));
@@ -151,6 +160,12 @@ public static class NodeHost
             }
 
             announce.Stopped();
+        }
+
+        void ReadyAtLast()
+        {
+            starting.Cancel();
+            announce.ReadyAtLast(clock.Elapsed);
         }
 
         Task<T> RejoiningAsync<T>(Func<CancellationToken, Task<T>> wait) =>

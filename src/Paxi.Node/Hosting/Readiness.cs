@@ -21,6 +21,9 @@ internal sealed record Readiness(int Running, string? Leader, string? Ballot, st
     /// <summary>Why a running voter fails its health check, apart from a missing leader; otherwise null.</summary>
     public HealthProblem? Problem { get; init; }
 
+    /// <summary>How many of the running replicas vote.</summary>
+    public int Voters { get; init; }
+
     public bool IsReady(int replicas, bool needsLeader) =>
         Running == replicas && Waiting is null && Problem is null && (Leader is not null || !needsLeader);
 
@@ -66,16 +69,25 @@ internal sealed record Readiness(int Running, string? Leader, string? Ballot, st
     {
         var all = await Task.WhenAll(nodes.Select(node => AskAsync(node, cancellation)));
         var running = all.Where(static status => status?.State == ReplicaState.Running).ToList();
-        var views = running.Select(static status => (Leader: status!.Find(KernelRoles.Gateway, "leader"), Ballot: status.Find(KernelRoles.Gateway, "ballot")))
+
+        // A replica without a vote hears no leader, so the voters in its process do not wait for it.
+        var voters = running.FindAll(static status => ReplicaHealth.HasVote(status!) != false);
+        var awaited = voters.Count > 0 ? voters : running;
+        var views = awaited.Select(static status => (
+                Leader: status!.Find(KernelRoles.Gateway, "leader"),
+                Ballot: status.Find(KernelRoles.Gateway, "ballot")))
             .Distinct().ToList();
         var agreed = views.Count == 1 && views[0].Leader is not (null or "none") ? views[0] : default;
         var waiting = all.FirstOrDefault(static status => status is { State: ReplicaState.Starting, Reason.Length: > 0 });
-        var fetching = running.Select(static status => ReplicaHealth.Fetching(status!)).FirstOrDefault(static what => what is not null);
+        var fetching = awaited.Select(static status => ReplicaHealth.Fetching(status!))
+            .FirstOrDefault(static what => what is not null);
         return new Readiness(
             running.Count, agreed.Leader, agreed.Ballot, waiting?.Reason ?? (all.Contains(null) ? Busy : fetching))
         {
+            Voters = voters.Count,
+
             // A replica asks for its vote only after this wait.
-            Problem = running.Select(static status => HealthProblem.Of(status!, needsLeader: false))
+            Problem = awaited.Select(static status => HealthProblem.Of(status!, needsLeader: false))
                 .FirstOrDefault(static problem => problem is { Kind: not ProblemKind.NoVote }),
         };
     }

@@ -163,6 +163,19 @@ internal sealed class ReplicaNode : IAsyncDisposable
     public Task<ReplicaStatus> StatusAsync(CancellationToken cancellation) =>
         _replica!.Ask<ReplicaStatus>(StatusRequest.Instance, StatusPatience, cancellation);
 
+    /// <summary>Null if the replica has not started, is stopping, or does not answer in time.</summary>
+    public async Task<ReplicaStatus?> TryGetStatusAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            return HasReplica ? await StatusAsync(cancellation) : null;
+        }
+        catch (Exception fault) when (fault is AskTimeoutException or OperationCanceledException or SchedulerException)
+        {
+            return null;
+        }
+    }
+
     public Task<MembershipView> MembersAsync(CancellationToken cancellation) =>
         _membership!.Ask<MembershipView>(MembershipQuery.Instance, StatusPatience, cancellation);
 

@@ -1,6 +1,5 @@
 using System.Net.Sockets;
 using System.Text;
-using Akka.Actor;
 using Paxi.Actors.Replicas;
 
 namespace Paxi.Node.Hosting;
@@ -63,23 +62,12 @@ internal sealed class Supervisor(NodeConsole output) : IAsyncDisposable
 
     private static string? Variable(string name) => Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
 
-    private static async Task<ReplicaStatus?> AskAsync(ReplicaNode node, CancellationToken end)
-    {
-        try
-        {
-            return node.HasReplica ? await node.StatusAsync(end) : null;
-        }
-        catch (Exception silence) when (silence is AskTimeoutException or OperationCanceledException or SchedulerException)
-        {
-            return null;
-        }
-    }
-
     private async Task WatchAsync(IReadOnlyList<ReplicaNode> nodes, bool needsLeader, CancellationToken end)
     {
         while (!end.IsCancellationRequested)
         {
-            var all = await Task.WhenAll(Enumerable.Range(0, nodes.Count).Select(index => AskAsync(nodes[index], end)));
+            var all = await Task.WhenAll(
+                Enumerable.Range(0, nodes.Count).Select(index => nodes[index].TryGetStatusAsync(end)));
             if (_exitsOnFailure && all.FirstOrDefault(static status => status?.State == ReplicaState.Failed) is { } failed)
             {
                 output.Error(
