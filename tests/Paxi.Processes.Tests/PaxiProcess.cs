@@ -38,9 +38,17 @@ internal sealed partial class PaxiProcess : TestProcess
 
     public static PaxiProcess StartProgram(
         string file, IEnumerable<string> arguments, params (string Name, string Value)[] variables) =>
-        file.EndsWith(".dll", StringComparison.Ordinal)
-            ? StartFile(Host, [Path.Combine(AppContext.BaseDirectory, file), .. arguments], variables)
-            : StartFile(file, arguments, variables);
+        StartThrough([], file, arguments, variables);
+
+    /// <param name="launcher">A command that runs the rest of its arguments, such as <c>nsenter</c>, or none.</param>
+    public static PaxiProcess StartThrough(
+        string[] launcher, string file, IEnumerable<string> arguments, params (string Name, string Value)[] variables)
+    {
+        string[] command = file.EndsWith(".dll", StringComparison.Ordinal)
+            ? [.. launcher, Host, Path.Combine(AppContext.BaseDirectory, file), .. arguments]
+            : [.. launcher, file, .. arguments];
+        return StartFile(command[0], command[1..], variables);
+    }
 
     private static PaxiProcess StartFile(
         string program, IEnumerable<string> arguments, params (string Name, string Value)[] variables)

@@ -7,14 +7,18 @@ namespace Paxi.Processes.Tests.Robustness;
 /// <param name="StartsClientsLate">Whether locks, watches and leases are first used during the events.</param>
 internal sealed record RoundPlan(ClusterEvent[] Events, ClusterEvent[] EndOrder, TimeSpan Gap, bool StartsClientsLate)
 {
+    public bool IsSingleFault => Events.Length == 1;
+
     public override string ToString() =>
         string.Join(" + ", Events.AsEnumerable()) + (StartsClientsLate ? ", late clients" : "");
 }
 
 /// <summary>Everything that a seed decides. The timing of the processes still differs from run to run.</summary>
-internal sealed record Plan(Topology Topology, int SnapshotSlots, RoundPlan[] Rounds)
+internal sealed record Plan(Topology Topology, TimeSpan RoundTrip, int SnapshotSlots, RoundPlan[] Rounds)
 {
     public static readonly string[] Protocols = ["paxos", "raft", "wpaxos"];
+
+    private static readonly int[] RoundTripsMs = [20, 60, 200];
 
     /// <param name="protocol">Null lets consecutive seeds take the protocols in turn.</param>
     public static Plan Of(int seed, string? protocol = null)
@@ -28,15 +32,40 @@ internal sealed record Plan(Topology Topology, int SnapshotSlots, RoundPlan[] Ro
             (_, 0) => new Topology(protocol, Zones: 1, ZoneSize: 5),
             _ => new Topology(protocol, Zones: 1, ZoneSize: 3),
         };
-        topology = topology with { HasRules = protocol == "wpaxos" && seed % 2 == 0 };
+        topology = topology with
+        {
+            HasRules = protocol == "wpaxos" && seed % 2 == 0,
+            ReclaimBytes = protocol == "wpaxos" && random.Next(3) > 0 ? 32 << 10 : 0,
+        };
         return new Plan(
             topology,
+            TimeSpan.FromMilliseconds(RoundTripsMs[random.Next(RoundTripsMs.Length)]),
             SnapshotSlots: random.Next(2) == 0 ? 200 : 50_000,
-            [SampleRound(random, topology, 1), SampleRound(random, topology, 2)]);
+            [SampleSingleFault(random, topology), SampleRound(random, topology, 1), SampleRound(random, topology, 2)]);
     }
 
     public override string ToString() =>
-        $"{Topology}, snapshots every {SnapshotSlots} slots: {string.Join("; then ", Rounds.AsEnumerable())}";
+        $"{Topology}, round trip {RoundTrip.TotalMilliseconds} ms, snapshots every {SnapshotSlots} slots: "
+        + string.Join("; then ", Rounds.AsEnumerable());
+
+    private static RoundPlan SampleSingleFault(SeededRandom random, Topology topology)
+    {
+        // The first replica matters most: it usually leads, or owns the preloaded keys.
+        var index = random.Next(2) == 0 ? 0 : random.Next(topology.Count);
+        var id = topology.Id(index);
+        ClusterEvent fault = random.Next(6) switch
+        {
+            0 => new Kill(id),
+            1 => new Pause(id),
+            2 => new Partition(id, SampleIsolation(random)),
+            3 => new CutLink(id, topology.Id((index + random.Next(1, topology.Count)) % topology.Count)),
+            _ => new KillAll(id),
+        };
+        return new RoundPlan([fault], [fault], TimeSpan.Zero, StartsClientsLate: false);
+    }
+
+    private static Isolation SampleIsolation(SeededRandom random) =>
+        (Isolation)random.Next(Enum.GetValues<Isolation>().Length);
 
     private static RoundPlan SampleRound(SeededRandom random, Topology topology, int number)
     {
@@ -53,10 +82,13 @@ internal sealed record Plan(Topology Topology, int SnapshotSlots, RoundPlan[] Ro
         [
             () => new Kill(targets.Dequeue()),
             () => new Pause(targets.Dequeue()),
-            () => new Partition(targets.Dequeue()),
+            () => new Partition(targets.Dequeue(), SampleIsolation(random)),
+            () => targets.Count > 1 ? new CutLink(targets.Dequeue(), targets.Dequeue()) : new ClientOutage(),
+            () => new ClientOutage(),
             () => new HungDisk(targets.Dequeue()),
-            () => new KillAll(),
-            () => new RollingRestart(Coin() ? targets.Dequeue() : null),
+            () => new KillAll(Coin() ? targets.Dequeue() : null),
+            () => new RollingRestart(Coin() ? targets.Dequeue() : null, isolation: null),
+            () => new RollingRestart(targets.Dequeue(), Coin() ? Isolation.Peers : Isolation.Outbound),
             () => new FullStore(),
             () => new ForeignCluster(Coin() ? 3 : 5, Coin() ? 1 : 9, Coin() ? targets.Dequeue() : null),
             () => new Backup(AbandonAfter()),
@@ -65,7 +97,7 @@ internal sealed record Plan(Topology Topology, int SnapshotSlots, RoundPlan[] Ro
 
         // The manual allows one membership change at a time. Two rounds in three have one.
         var kinds = Shuffled(changes).Take(random.Next(3) > 0 ? 1 : 0).Concat(Shuffled(others)).Take(random.Next(2, 4));
-        var events = Shuffled(kinds.Select(create => create()));
+        var events = Shuffled(kinds.TakeWhile(_ => targets.Count > 0).Select(create => create()));
         var plan = new RoundPlan(events, Shuffled(events), Delay(), StartsClientsLate: random.Next(3) == 0);
         var position = new SeededRandom((ulong)plan.Gap.Ticks).Next(events.Length + 1);
         return topology.HasRules

@@ -14,46 +14,44 @@ public sealed class RobustnessTests(ITestOutputHelper output)
     {
         var (options, clock) = (new RunOptions(), Stopwatch.StartNew());
         Assert.True(File.Exists(options.Program), $"{options.Program} does not exist.");
+        var obstacle = await NamespaceNetwork.FindObstacleAsync();
         var reports = new List<string?>();
         foreach (var seed in options.Seeds.TakeWhile(_ => reports.Count == 0 || clock.Elapsed < options.Duration))
         {
-            reports.Add(await RunAsync(options, seed));
+            reports.Add(await RunAsync(options, seed, obstacle));
         }
 
         Assert.True(reports.All(report => report is null), string.Join("\n\n", reports.OfType<string>()));
     }
 
+    /// <param name="obstacle">Why there are no network namespaces, or null.</param>
     /// <returns>The report of a failure, or null.</returns>
-    private async Task<string?> RunAsync(RunOptions options, int seed)
+    private async Task<string?> RunAsync(RunOptions options, int seed, string? obstacle)
     {
         var plan = Plan.Of(seed, options.Protocol);
         var directory = Directory.CreateDirectory(
             Path.Combine(options.Output, $"seed-{seed}-{DateTime.UtcNow:HHmmss}-{Environment.ProcessId}"));
-        var sandbox = new Sandbox(directory.FullName, options.Program, options.Timeout);
-        Verdicts verdicts;
-        await using (sandbox)
-        {
-            verdicts = await new SeedRunner(sandbox, plan).RunAsync();
-        }
-
+        var (timelineFile, clock) = (Path.Combine(directory.FullName, Sandbox.Timeline), Stopwatch.StartNew());
+        await File.WriteAllTextAsync(timelineFile, $"{plan}\n");
+        var (hasPassed, lines) = await SeedProcess.RunAsync(seed, directory.FullName, usesNamespaces: obstacle is null);
         var summary = string.Join(" | ", [
-            $"seed {seed} {(verdicts.Failures.Count == 0 ? "passed" : "FAILED")} in {sandbox.Now.TotalSeconds:0} s",
-            .. verdicts.Failures.Select(finding => finding.ToString().Split('\n')[0]),
-            plan.ToString()]);
-        var timeline = await File.ReadAllTextAsync(sandbox.TimelineFile);
+            $"seed {seed} {(hasPassed ? "passed" : "FAILED")} in {clock.Elapsed.TotalSeconds:0} s",
+            obstacle is null ? "in namespaces" : $"ON LOOPBACK, without delay or dropped packets ({obstacle})",
+            .. lines,
+            $"{options.Keys} keys, {plan}"]);
         output.WriteLine(summary);
         await File.AppendAllLinesAsync(Path.Combine(options.Output, $"results-{Environment.ProcessId}.txt"), [summary]);
-        if (verdicts.Failures.Count == 0)
+        if (hasPassed)
         {
-            File.Move(sandbox.TimelineFile, $"{directory.FullName}.log");
+            File.Move(timelineFile, $"{directory.FullName}.log");
             directory.Delete(recursive: true);
             return null;
         }
 
-        Directory.Delete(sandbox.PathOf("data"), recursive: true);
+        Directory.Delete(Path.Combine(directory.FullName, Sandbox.Data), recursive: true);
         var report = $"{summary}\nRepeat: {options.CommandFor(seed, plan.Topology.Protocol)}\n"
-            + $"Logs: {directory.FullName}\n{timeline}";
-        await File.WriteAllTextAsync(sandbox.PathOf("report.txt"), report);
+            + $"Logs: {directory.FullName}\n{await File.ReadAllTextAsync(timelineFile)}";
+        await File.WriteAllTextAsync(Path.Combine(directory.FullName, "report.txt"), report);
         return report;
     }
 }

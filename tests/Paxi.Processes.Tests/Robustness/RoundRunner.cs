@@ -12,12 +12,18 @@ internal sealed class RoundRunner
     private readonly LocalWrites[] _writers;
     private readonly List<Workload> _workloads;
 
-    public RoundRunner(Round round, RoundPlan plan, Verdicts verdicts)
+    public RoundRunner(Round round, RoundPlan plan)
     {
-        (_round, _plan, _verdicts) = (round, plan, verdicts);
+        (_round, _plan, _verdicts) = (round, plan, round.Verdicts);
         _watches = new Watches(round);
         _writers = [new(round, round.Client, Cluster.Listed[0]), new(round, round.OtherClient, Cluster.Listed[^1])];
         _workloads = [.. _writers, new Locks(round), new ExpiringKeys(round), _watches];
+
+        // A fault during a sweep stops requests until the sweep times out, which the limit of an outage does not cover.
+        if (!plan.IsSingleFault)
+        {
+            _workloads.Add(new UniqueNames(round));
+        }
     }
 
     private ClusterUnderTest Cluster => _round.Cluster;
@@ -30,6 +36,11 @@ internal sealed class RoundRunner
         try
         {
             await BeginEventsAsync(stop.Token);
+            if (_plan.IsSingleFault)
+            {
+                await CheckOutageAsync();
+            }
+
             await CheckAsync();
             await HealthCheck.RunStatusAsync(Cluster);
             foreach (var step in _plan.EndOrder)
@@ -73,6 +84,17 @@ internal sealed class RoundRunner
         }
 
         _workloads.Except(early).ToList().ForEach(workload => workload.Start(stop));
+    }
+
+    private async Task CheckOutageAsync()
+    {
+        // After a power cut, the limit applies from the moment when the processes have started.
+        if (_plan.Events is [KillAll])
+        {
+            await Task.WhenAll(Cluster.Intact.Select(replica => replica.UntilAnswersAsync()));
+        }
+
+        await OutageCheck.RunAsync(_round, $"\"{_plan}\"", _workloads);
     }
 
     private async Task CheckAsync()

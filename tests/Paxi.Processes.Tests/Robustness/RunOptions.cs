@@ -7,14 +7,16 @@ internal sealed class RunOptions
 {
     private const string Prefix = "PAXI_ROBUSTNESS_";
 
-    /// <summary>One for each protocol. Together they have every kind of event except a backup.</summary>
-    private const string DefaultSeeds = "18,31,32";
+    /// <summary>One for each protocol. Together they have every kind of event except a kill of one replica.</summary>
+    private const string DefaultSeeds = "14,519,1624";
 
     public IEnumerable<int> Seeds { get; } = (Read("SEEDS") ?? DefaultSeeds).Split(',').Select(ParseSeeds).ToList()
         .SelectMany(range => range);
 
     public TimeSpan Duration { get; } =
         Read("MINUTES") is { } minutes ? TimeSpan.FromMinutes(Number(minutes)) : TimeSpan.MaxValue;
+
+    public int Keys { get; } = Number(Read("KEYS") ?? (Read("MINUTES") is null ? "30000" : "300000"));
 
     public TimeSpan Timeout { get; } = TimeSpan.FromSeconds(Number(Read("TIMEOUT") ?? "150"));
 
@@ -28,7 +30,7 @@ internal sealed class RunOptions
         Path.GetFullPath(Read("OUTPUT") ?? Path.Combine(Path.GetTempPath(), $"paxi-robustness-{Environment.UserName}"));
 
     public string CommandFor(int seed, string protocol) =>
-        $"{Prefix}SEEDS={seed} {Prefix}PROTOCOL={protocol} {Prefix}PROGRAM='{Program}' "
+        $"{Prefix}SEEDS={seed} {Prefix}PROTOCOL={protocol} {Prefix}KEYS={Keys} {Prefix}PROGRAM='{Program}' "
         + $"dotnet test '{typeof(RunOptions).Assembly.Location}' --filter Category=robustness";
 
     private static string? Read(string name) =>

@@ -1,42 +1,73 @@
 namespace Paxi.Processes.Tests.Robustness;
 
 /// <summary>Runs a plan on a new cluster, while REST clients record one history over all its rounds.</summary>
-internal sealed class SeedRunner(Sandbox sandbox, Plan plan)
+internal sealed class SeedRunner(Sandbox sandbox, Plan plan, int keys)
 {
+    /// <summary>The free quota. It holds the dead keys that <c>wpaxos</c> collects while a voter is away.</summary>
+    private const int MinRoomBytes = 4 << 20;
+
     private readonly ClusterUnderTest _cluster = new(sandbox, plan.Topology, plan.SnapshotSlots);
     private readonly Verdicts _verdicts = new(sandbox);
 
     public async Task<Verdicts> RunAsync()
     {
-        var size = new SizeCheck(_cluster);
-        if (await TryAsync("bootstrap", _cluster.BootstrapAsync) && await TryAsync("size", size.MeasureBaselineAsync))
+        var (size, preloaded) = (new SizeCheck(_cluster), new PreloadedKeys(_cluster, keys));
+        if (await TryAsync("bootstrap", _cluster.BootstrapAsync)
+            && await TryAsync("preload", () => PreloadAsync(preloaded, size)))
         {
             await using var clients = RecordedClients.StartAtEachReplica(_cluster, TimeSpan.FromMilliseconds(200));
             var hasRecovered = await TryAsync("availability", RunRoundsAsync);
             int[] readers = hasRecovered ? [.. Enumerable.Range(0, _cluster.Count)] : [];
             if (await TryAsync("linearizability", () => clients.FinishAsync(readers)) && hasRecovered)
             {
-                await TryAsync("size", () => CheckSizeAsync(size));
+                await TryAsync("final state", () => CheckFinalStateAsync(preloaded, size));
             }
+        }
+
+        if (sandbox.Network.Router?.Dialers.ToList() is [_, ..] dialers)
+        {
+            _verdicts.Add(new Finding("no replica dials a client", $"{string.Join(", ", dialers)} tried to"));
         }
 
         return _verdicts;
     }
 
+    private async Task PreloadAsync(PreloadedKeys preloaded, SizeCheck size)
+    {
+        await preloaded.WriteAsync();
+        await size.MeasureBaselineAsync();
+        var room = Math.Max(MinRoomBytes, size.Baseline / 8);
+        await _cluster.RunAsync("quota", $"{(size.Baseline + room) >> 10}k");
+
+        // The reported size can lag behind the number of keys.
+        await size.MeasureBaselineAsync();
+    }
+
     private async Task RunRoundsAsync()
     {
-        foreach (var (index, roundPlan) in plan.Rounds.Index())
+        using var stop = new CancellationTokenSource();
+        var readiness = new ReadinessCheck(_cluster, keys).RunAsync(_verdicts, stop.Token);
+        try
         {
-            sandbox.Log($"ROUND {index + 1}: {roundPlan}");
-            await using var round = new Round(_cluster, index + 1);
-            await new RoundRunner(round, roundPlan, _verdicts).RunAsync();
+            foreach (var (number, roundPlan) in plan.Rounds.Index())
+            {
+                sandbox.Log($"ROUND {number}: {roundPlan}");
+                await using var round = new Round(_cluster, number, _verdicts);
+                await new RoundRunner(round, roundPlan).RunAsync();
+            }
+        }
+        finally
+        {
+            await stop.CancelAsync();
+            await readiness;
         }
     }
 
-    private async Task CheckSizeAsync(SizeCheck size)
+    private async Task CheckFinalStateAsync(PreloadedKeys preloaded, SizeCheck size)
     {
         await using var client = _cluster.Connect(_cluster.Listed[0]);
-        await sandbox.ExpectAsync("all keys are deleted or have expired", () => SizeCheck.EmptyAsync(client));
+        await sandbox.RetryAsync("the preloaded keys are read", () => preloaded.VerifyAsync(client));
+        await sandbox.ExpectAsync("all other keys are deleted or have expired", () => SizeCheck.EmptyAsync(client));
         if (plan.Topology.Protocol == "wpaxos")
         {
             // Deleted keys are reclaimed when they take a share of the quota, and now a single one does.

@@ -13,7 +13,7 @@ internal static class HealthCheck
             null => Task.CompletedTask,
         }));
 
-    public static Task RunStatusAsync(ClusterUnderTest cluster) => !IsCertain(cluster)
+    public static Task RunStatusAsync(ClusterUnderTest cluster) => !cluster.IsCertain
         ? Task.CompletedTask
         : cluster.UntilAsync(
             $"paxi status --check reports {(cluster.HasQuorum ? "a" : "no")} quorum",
@@ -26,14 +26,7 @@ internal static class HealthCheck
         NodeState.DiskHung when replica.Disk.HasBlocked => false,
         NodeState.Isolated => false,
         NodeState.Intact when cluster.HasQuorum => true,
-
-        // With fz = 0, a zone can still commit its own keys.
-        NodeState.Intact when IsCertain(cluster) && cluster.Topology is not { HasTotalOrder: false, Fz: 0 } => false,
+        NodeState.Intact when cluster.IsCertain && !cluster.Topology.HasIndependentZones => false,
         _ => null,
     };
-
-    /// <summary>The model does not know how far a procedure is, and an idle replica cannot notice its disk.</summary>
-    private static bool IsCertain(ClusterUnderTest cluster) => !cluster.All.Any(replica => replica
-        is { IsChanging: true } or { State: NodeState.Arriving }
-        or { State: NodeState.DiskHung, Disk.HasBlocked: false });
 }

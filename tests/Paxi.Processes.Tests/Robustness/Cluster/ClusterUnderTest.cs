@@ -29,7 +29,7 @@ internal sealed class ClusterUnderTest : IRestCluster
               election-timeout = 1s
               client.timeout = 4s
               sessions.result-retention = 5s
-              store.quota = 2m
+              store.reclaim-bytes = {{topology.ReclaimBytes}}
               snapshot { every-slots = {{snapshotSlots}}, retain-slots = {{snapshotSlots / 10}} }
             }
             """;
@@ -49,9 +49,24 @@ internal sealed class ClusterUnderTest : IRestCluster
 
     public IReadOnlyList<Replica> Intact => [.. Listed.Where(replica => replica.State == NodeState.Intact)];
 
-    public bool HasQuorum => QuorumModel.HasQuorum(
-        Topology,
-        [.. All.Select(replica => new Voter(replica.Zone, replica.State == NodeState.Intact, replica.IsChanging))]);
+    /// <summary>With a cut link, each of its ends must form a quorum with the intact replicas.</summary>
+    public bool HasQuorum => All.Where(replica => replica.State == NodeState.LinkCut).DefaultIfEmpty().All(end =>
+        QuorumModel.HasQuorum(Topology, [.. All.Select(replica =>
+            new Voter(replica.Zone, replica.State == NodeState.Intact || replica == end, replica.IsChanging))]));
+
+    /// <summary>
+    /// Whether the replicas must agree with <see cref="HasQuorum"/>. The model does not know how far a procedure is or
+    /// which end of a cut link takes part, and an idle replica cannot notice its disk.
+    /// </summary>
+    public bool IsCertain => !All.Any(replica => replica
+        is { IsChanging: true } or { State: NodeState.Arriving or NodeState.LinkCut }
+        or { State: NodeState.DiskHung, Disk.HasBlocked: false });
+
+    /// <summary>Whether the cluster must serve without any further step of a procedure.</summary>
+    public bool MustServe => HasQuorum && IsCertain && !IsChangingRules;
+
+    /// <summary>Whether <c>paxi placement apply</c> has begun and may have to be repeated.</summary>
+    public bool IsChangingRules { get; set; }
 
     /// <summary>Whether the test has filled the store, so that ordinary writes may be refused.</summary>
     public bool IsFull { get; set; }

@@ -28,7 +28,7 @@ internal sealed class Disk(Sandbox sandbox, string name)
     /// <summary>Whether a sync has been blocked. Before that, the node cannot know that its disk hangs.</summary>
     public bool HasBlocked => Directory.Exists(Blocked);
 
-    private string Hung => sandbox.PathOf($"{name}.hung");
+    private string Hung => sandbox.PathOf($"{Sandbox.Data}/{name}.hung");
 
     private string Blocked => Path.Combine(Hung, "blocked");
 

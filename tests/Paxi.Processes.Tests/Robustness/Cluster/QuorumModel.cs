@@ -9,6 +9,9 @@ internal enum NodeState
     Isolated,
     DiskHung,
 
+    /// <summary>It cannot reach the other replica that has this state.</summary>
+    LinkCut,
+
     /// <summary>It replaces a voter or has moved, and the procedure is not complete.</summary>
     Arriving,
 }

@@ -2,11 +2,13 @@ using System.Globalization;
 
 namespace Paxi.Processes.Tests.Robustness;
 
-/// <summary>The addresses and the data directory of a replica.</summary>
-internal sealed record Machine(string Address, string HttpAddress, string Data)
+/// <summary>The host, the addresses and the data directory of a replica.</summary>
+internal sealed record Machine(Host Host, string Address, string HttpAddress, string Data)
 {
-    public static Machine New(Sandbox sandbox) =>
-        new(Sandbox.NewAddress(), Sandbox.NewAddress(), sandbox.NewDataDirectory());
+    public static Machine New(Sandbox sandbox, string owner) => On(sandbox, sandbox.Network.AddHost(owner));
+
+    public static Machine On(Sandbox sandbox, Host host) =>
+        new(host, host.NewAddress(), host.NewAddress(), sandbox.NewDataDirectory());
 
     /// <summary>The lines of a configuration file that place a replica here.</summary>
     public string Settings(string id) => $"""
@@ -25,16 +27,27 @@ internal sealed class Replica(Sandbox sandbox, string id, string[] options)
 
     public string Id => id;
 
-    public int Zone => int.Parse(id.Split('.')[0], CultureInfo.InvariantCulture);
+    public int Zone => Topology.ZoneOf(id);
 
-    public Machine Machine { get; set; } = Machine.New(sandbox);
+    public Machine Machine { get; set; } = Machine.New(sandbox, id);
 
     public Disk Disk { get; } = new(sandbox, id);
 
     /// <summary>The options of its next start, which say where its configuration comes from.</summary>
     public string[] Options { get; set; } = options;
 
-    public NodeState State { get; set; } = NodeState.Down;
+    public NodeState State
+    {
+        get;
+        set => (field, IsIsolatedSinceStart) = (value, false);
+    } = NodeState.Down;
+
+    public bool IsRunning => State is not (NodeState.Down or NodeState.Paused);
+
+    public bool IsIsolatedSinceStart { get; private set; }
+
+    /// <summary>The number of processes that it has had.</summary>
+    public int Starts { get; private set; }
 
     /// <summary>Whether a membership change may have added or removed its vote.</summary>
     public bool IsChanging { get; set; }
@@ -46,9 +59,12 @@ internal sealed class Replica(Sandbox sandbox, string id, string[] options)
     public void Start(NodeState state = NodeState.Intact)
     {
         sandbox.Log($"start {id} at {Machine.Address}");
+        Starts++;
         State = state;
+        IsIsolatedSinceStart = state == NodeState.Isolated;
         _process = sandbox.Start(
-            id, ["server", "--id", id, "--data", Machine.Data, "--log-time", "always", .. Options], Disk.Variables);
+            id, ["server", "--id", id, "--data", Machine.Data, "--log-time", "always", .. Options],
+            Machine.Host, Disk.Variables);
     }
 
     /// <summary>A node with <c>--join</c> may exit while too few voters answer. An operator then tries again.</summary>
@@ -85,6 +101,23 @@ internal sealed class Replica(Sandbox sandbox, string id, string[] options)
         return response.IsSuccessStatusCode ? body : throw new HttpRequestException(body, null, response.StatusCode);
     }
 
+    /// <summary>Returns the header <c>Paxi-Voter</c> of <c>/health</c>, or null if there is none.</summary>
+    /// <exception cref="HttpRequestException">The replica is not healthy.</exception>
+    public async Task<string?> RequestVoterHeaderAsync()
+    {
+        using var response = await Http.GetAsync(new Uri(Rest, "/health"));
+        var headers = response.EnsureSuccessStatusCode().Headers;
+        return headers.TryGetValues("Paxi-Voter", out var values) ? values.Single() : null;
+    }
+
+    /// <exception cref="HttpRequestException">The replica does not report the metric.</exception>
+    public async Task<double> MetricAsync(string name)
+    {
+        var line = (await RequestAsync("/metrics")).Split('\n').FirstOrDefault(line => line.Split('{', ' ')[0] == name)
+            ?? throw new HttpRequestException($"{id} does not report {name}");
+        return double.Parse(line.Split(' ')[^1], CultureInfo.InvariantCulture);
+    }
+
     /// <summary>Returns the response to a GET, or the reason why there is none.</summary>
     public async Task<string> DescribeAsync(string path)
     {
@@ -98,13 +131,27 @@ internal sealed class Replica(Sandbox sandbox, string id, string[] options)
         }
     }
 
+    public Task UntilAnswersAsync() => sandbox.RetryAsync($"{id} reports its status", () => RequestAsync("/status"));
+
     public Task UntilHealthyAsync() => sandbox.RetryAsync($"{id} is healthy", () => RequestAsync("/health"));
 
-    public Task UntilVotesAsync() => sandbox.ExpectAsync($"the new {id} becomes a voter", async () =>
+    public Task UntilVotesAsync()
     {
-        StartAgainIfRefused();
-        return HasLogged($"{id} votes:") ? null : $"no vote, and /health says: {await DescribeAsync("/health")}";
-    });
+        var (copied, setbacks) = (0.0, 0);
+        return sandbox.ExpectAsync($"the new {id} becomes a voter", async () =>
+        {
+            StartAgainIfRefused();
+            if (HasLogged($"{id} votes:"))
+            {
+                return null;
+            }
+
+            var keys = await MetricAsync("paxi_keys");
+            (copied, setbacks) = (keys, setbacks + (keys < copied / 2 ? 1 : 0));
+            return $"no vote, {keys} keys, the copy began again {setbacks} times, "
+                + $"and /health says: {await DescribeAsync("/health")}";
+        });
+    }
 
     /// <summary>Lets a procedure get under way: waits until the node has started or exited, but not for long.</summary>
     public Task LetStartAsync() => sandbox.PollAsync(

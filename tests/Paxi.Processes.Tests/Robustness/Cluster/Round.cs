@@ -4,11 +4,13 @@ namespace Paxi.Processes.Tests.Robustness;
 
 /// <summary>What the events, workloads and checks of one round share.</summary>
 /// <remarks>Each round has new clients, so that it can use their features for the first time.</remarks>
-internal sealed class Round(ClusterUnderTest cluster, int number) : IAsyncDisposable
+internal sealed class Round(ClusterUnderTest cluster, int number, Verdicts verdicts) : IAsyncDisposable
 {
     public ClusterUnderTest Cluster => cluster;
 
     public Sandbox Sandbox => cluster.Sandbox;
+
+    public Verdicts Verdicts => verdicts;
 
     public int Number => number;
 

@@ -1,32 +1,29 @@
 using System.Diagnostics;
 using System.Net.Sockets;
 using Paxi.Actors.Clients;
-using Paxi.TestKit;
 
 namespace Paxi.Processes.Tests.Robustness;
 
 /// <summary>A condition did not hold in time.</summary>
 internal sealed class ExpectationException(string message) : Exception(message);
 
-/// <summary>The directory, addresses, processes and timeline of one seed. Disposal kills the processes.</summary>
+/// <summary>The directory, network, processes and timeline of one seed. Disposal kills the processes.</summary>
 /// <param name="program">The paxi.dll under test.</param>
 /// <param name="timeout">The limit of each wait.</param>
-internal sealed class Sandbox(string directory, string program, TimeSpan timeout) : IAsyncDisposable
+internal sealed class Sandbox(string directory, string program, TimeSpan timeout, INetwork network) : IAsyncDisposable
 {
-    /// <summary>With its own loopback address, a run cannot reach another run through a port that is reused.</summary>
-    private static readonly string Host = $"127.{1 + (Environment.ProcessId >> 16)}."
-        + $"{(Environment.ProcessId >> 8) & 255}.{Environment.ProcessId & 255}";
+    /// <summary>Names in the seed's directory.</summary>
+    public const string Data = "data", Timeline = "timeline.log";
 
     private readonly Stopwatch _clock = Stopwatch.StartNew();
     private readonly List<(string Name, string Header, PaxiProcess Process)> _processes = [];
+    private bool _isDisposed;
 
     public TimeSpan Now => _clock.Elapsed;
 
     public TimeSpan Timeout => timeout;
 
-    public string TimelineFile => PathOf("timeline.log");
-
-    public static string NewAddress() => $"{Host}:{FreePorts.Take(1)[0]}";
+    public INetwork Network => network;
 
     /// <summary>Whether a request may end with this exception during an outage.</summary>
     public static bool IsOutage(Exception fault) => fault
@@ -34,22 +31,27 @@ internal sealed class Sandbox(string directory, string program, TimeSpan timeout
 
     public string PathOf(string name) => Path.Combine(directory, name);
 
-    public string NewDataDirectory() => Directory.CreateDirectory(PathOf($"data/{Guid.NewGuid():N}")).FullName;
+    public string NewDataDirectory() => Directory.CreateDirectory(PathOf($"{Data}/{Guid.NewGuid():N}")).FullName;
 
     public void Log(string text)
     {
         lock (_clock)
         {
-            File.AppendAllText(TimelineFile, $"{DateTime.UtcNow:HH:mm:ss.f} {Now.TotalSeconds,6:0.0} s  {text}\n");
+            File.AppendAllText(PathOf(Timeline), $"{DateTime.UtcNow:HH:mm:ss.f} {Now.TotalSeconds,6:0.0} s  {text}\n");
         }
     }
 
     /// <summary>Starts <c>paxi</c>. Its output is saved in <c>NAME.log</c> when the seed ends.</summary>
-    public PaxiProcess Start(string name, string[] arguments, params (string, string)[] variables)
+    /// <param name="host">Null for the host of the clients.</param>
+    public PaxiProcess Start(string name, string[] arguments, Host? host = null, params (string, string)[] variables)
     {
-        var process = PaxiProcess.StartProgram(program, arguments, variables);
-        _processes.Add((name, $"----- {DateTime.UtcNow:HH:mm:ss.f} paxi {string.Join(' ', arguments)}", process));
-        return process;
+        lock (_processes)
+        {
+            ObjectDisposedException.ThrowIf(_isDisposed, this);
+            var process = PaxiProcess.StartThrough(host?.Launcher ?? [], program, arguments, variables);
+            _processes.Add((name, $"----- {DateTime.UtcNow:HH:mm:ss.f} paxi {string.Join(' ', arguments)}", process));
+            return process;
+        }
     }
 
     /// <summary>Runs a subcommand of <c>paxi</c>, and returns its exit status.</summary>
@@ -111,10 +113,17 @@ internal sealed class Sandbox(string directory, string program, TimeSpan timeout
 
     public async ValueTask DisposeAsync()
     {
+        lock (_processes)
+        {
+            _isDisposed = true;
+        }
+
         await Task.WhenAll(_processes.Select(started => started.Process.DisposeAsync().AsTask()));
         foreach (var (name, header, process) in _processes)
         {
             await File.AppendAllLinesAsync(PathOf($"{name}.log"), [header, .. process.Lines]);
         }
+
+        Array.ForEach(Directory.GetDirectories(PathOf(Data)), data => Directory.Delete(data, recursive: true));
     }
 }

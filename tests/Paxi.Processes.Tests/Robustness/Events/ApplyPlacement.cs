@@ -8,6 +8,7 @@ internal sealed class ApplyPlacement() : ClusterEvent("apply a placement")
     public override async Task BeginAsync(Round round)
     {
         await File.WriteAllTextAsync(FileOf(round), PlacementRules.Of(round.Cluster.Topology, round.Number));
+        round.Cluster.IsChangingRules = true;
         _attempt = round.Sandbox.Start(
             "commands", ["placement", "apply", FileOf(round), "--at", round.Cluster.Contacts()]);
     }
@@ -19,7 +20,7 @@ internal sealed class ApplyPlacement() : ClusterEvent("apply a placement")
             await round.Cluster.RunAsync("placement", "apply", FileOf(round));
         }
 
-        _attempt = null;
+        (_attempt, round.Cluster.IsChangingRules) = (null, false);
     }
 
     private static string FileOf(Round round) => round.Sandbox.PathOf($"round{round.Number}.hocon");

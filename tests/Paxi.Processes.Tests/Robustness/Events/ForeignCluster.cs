@@ -13,8 +13,11 @@ internal sealed class ForeignCluster(int size, int zone, string? displaced) : Cl
 
     public override async Task PrepareAsync(Round round)
     {
-        _machines = [.. Enumerable.Range(0, size).Select(_ => Machine.New(round.Sandbox))];
-        var all = round.Sandbox.Start("foreign", ["up", .. Configure(round)]);
+        var host = displaced is null
+            ? round.Sandbox.Network.AddHost($"{zone}.0")
+            : round.Cluster[displaced].Machine.Host;
+        _machines = [.. Enumerable.Range(0, size).Select(_ => Machine.On(round.Sandbox, host))];
+        var all = round.Sandbox.Start("foreign", ["up", .. Configure(round)], host);
         await round.Sandbox.UntilAsync("the foreign cluster is bootstrapped", () => Task.FromResult(IsReady(all)));
         await all.KillAsync();
     }
@@ -35,8 +38,8 @@ internal sealed class ForeignCluster(int size, int zone, string? displaced) : Cl
         }
 
         var options = Configure(round);
-        _processes.AddRange(Enumerable.Range(0, majority)
-            .Select(index => round.Sandbox.Start("foreign", ["server", "--id", Id(index), .. options])));
+        _processes.AddRange(Enumerable.Range(0, majority).Select(index =>
+            round.Sandbox.Start("foreign", ["server", "--id", Id(index), .. options], _machines[index].Host)));
 
         // Only the cluster under test is checked, so the round continues even if this one does not become ready.
         await round.Sandbox.PollAsync(

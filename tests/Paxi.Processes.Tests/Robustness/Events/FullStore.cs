@@ -20,7 +20,7 @@ internal sealed class FullStore() : ClusterEvent("fill the store")
             return;
         }
 
-        for (var bytes = 1 << 16; bytes > 0; bytes /= 16)
+        for (var bytes = 1 << 18; bytes > 0; bytes /= 8)
         {
             await round.Sandbox.ExpectAsync("the quota refuses a write", () => FillAsync(round, bytes));
         }

@@ -1,19 +1,32 @@
 namespace Paxi.Processes.Tests.Robustness;
 
-/// <summary>All replicas crash at once and restart. Other faults stay in force.</summary>
-internal sealed class KillAll() : ClusterEvent("kill and restart all")
+/// <summary>All replicas crash at once and restart, as in a power cut. Other faults stay in force.</summary>
+/// <param name="late">A replica that stays down until the event ends, or null.</param>
+internal sealed class KillAll(string? late)
+    : ClusterEvent(late is null ? "kill and restart all" : $"kill all and restart all but {late}")
 {
     public override async Task BeginAsync(Round round)
     {
-        var running = round.Cluster.All.Where(replica => replica.State != NodeState.Down).ToList();
-        await Task.WhenAll(running.Select(replica => replica.Process.KillAsync()));
-        foreach (var replica in running)
+        var victims = round.Cluster.All.Where(replica => replica.State != NodeState.Down)
+            .ToDictionary(replica => replica, replica => replica.State);
+        await Task.WhenAll(victims.Keys.Select(replica => replica.KillAsync()));
+        foreach (var (replica, state) in victims.Where(victim => victim.Key.Id != late))
         {
-            replica.Start(replica.State);
-            if (replica.State == NodeState.Paused)
+            replica.Start(state);
+            if (state == NodeState.Paused)
             {
                 replica.Process.Pause();
             }
         }
+    }
+
+    public override Task EndAsync(Round round)
+    {
+        if (late is not null)
+        {
+            round.Cluster[late].Start();
+        }
+
+        return Task.CompletedTask;
     }
 }

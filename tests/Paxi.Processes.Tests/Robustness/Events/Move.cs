@@ -11,7 +11,7 @@ internal sealed class Move(string id, TimeSpan? abandonAfter) : ClusterEvent($"m
         var (cluster, replica) = (round.Cluster, round.Cluster[id]);
         var original = replica.Machine;
         await replica.StopAsync();
-        replica.Machine = Machine.New(round.Sandbox);
+        replica.Machine = Machine.New(round.Sandbox, id);
         await ExternalProgram.RunAsync("cp", "-R", Path.Combine(original.Data, id), replica.Machine.Data);
         replica.Options = cluster.JoinOptions(replica);
         replica.Start(NodeState.Arriving);
@@ -26,7 +26,7 @@ internal sealed class Move(string id, TimeSpan? abandonAfter) : ClusterEvent($"m
         await replica.KillAsync();
 
         // If too few voters ran to record the move, the original is still valid. Otherwise only the copy surely is.
-        var running = cluster.Listed.Count(other => other.State is not (NodeState.Down or NodeState.Paused));
+        var running = cluster.Listed.Count(other => other.IsRunning);
         replica.Machine = 2 * running < cluster.Count ? original : original with { Data = replica.Machine.Data };
         round.Sandbox.Log($"{id} returns with the {(replica.Machine == original ? "original" : "copy")}");
         replica.Options = cluster.FileOptions;

@@ -1,33 +1,32 @@
 namespace Paxi.Processes.Tests.Robustness;
 
-/// <summary>The links between one replica and all others drop every message. Clients still reach it.</summary>
-internal sealed class Partition(string id) : ClusterEvent($"isolate {id}"), IDisposable
+/// <summary>Which packets of a replica are lost.</summary>
+internal enum Isolation
 {
-    private Timer? _renewal;
+    /// <summary>Those to and from other replicas.</summary>
+    Peers,
 
-    public override Task BeginAsync(Round round)
+    /// <summary>Those from other replicas.</summary>
+    Inbound,
+
+    /// <summary>Those to other replicas.</summary>
+    Outbound,
+
+    /// <summary>All, including those of clients.</summary>
+    Total,
+}
+
+/// <summary>One replica is cut off from all others.</summary>
+internal sealed class Partition(string id, Isolation isolation)
+    : NetworkFault($"isolate {id} ({isolation.ToString().ToLowerInvariant()})", NodeState.Isolated, id)
+{
+    public override bool Drops(string from, string to) => isolation switch
     {
-        round.Cluster[id].State = NodeState.Isolated;
+        not Isolation.Total when from == Router.Clients || to == Router.Clients => false,
+        Isolation.Inbound => to == Ids[0],
+        Isolation.Outbound => from == Ids[0],
+        _ => from == Ids[0] || to == Ids[0],
+    };
 
-        // A replica forgets an injected fault when it restarts, so the fault is short and is renewed.
-        _renewal = new Timer(_ => Inject(round.Cluster), null, TimeSpan.Zero, TimeSpan.FromSeconds(1));
-        return Task.CompletedTask;
-    }
-
-    public override Task EndAsync(Round round)
-    {
-        Dispose();
-        round.Cluster[id].State = NodeState.Intact;
-        return Task.CompletedTask;
-    }
-
-    public void Dispose() => _renewal?.Dispose();
-
-    private void Inject(ClusterUnderTest cluster)
-    {
-        foreach (var replica in cluster.All.Where(replica => replica.State is not (NodeState.Down or NodeState.Paused)))
-        {
-            _ = replica.DescribeAsync($"/partition?ids={id}&t=4");
-        }
-    }
+    protected override string Injection(Replica replica) => $"/partition?ids={Ids[0]}";
 }

@@ -39,8 +39,9 @@ internal sealed class Replace(string id, bool keepsAddress, TimeSpan? abandonAft
 
     private void StartEmpty(Round round, Replica replica)
     {
-        var empty = Machine.New(round.Sandbox);
-        replica.Machine = keepsAddress ? replica.Machine with { Data = empty.Data } : empty;
+        replica.Machine = keepsAddress
+            ? replica.Machine with { Data = round.Sandbox.NewDataDirectory() }
+            : Machine.New(round.Sandbox, id);
         replica.Options = keepsAddress
             ? [.. round.Cluster.FileOptions, "--join", round.Cluster.Contacts(except: replica)]
             : round.Cluster.JoinOptions(replica);

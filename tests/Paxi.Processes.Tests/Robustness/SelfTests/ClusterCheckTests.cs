@@ -13,10 +13,11 @@ public sealed class ClusterCheckTests : IDisposable
     private readonly HttpListener _server = new();
     private readonly ClusterUnderTest _cluster;
     private (int Status, string Body) _response = (200, "ok");
+    private string _voterHeader = "true";
 
     public ClusterCheckTests()
     {
-        var sandbox = new Sandbox(_directory.FullName, "paxi.dll", timeout: TimeSpan.Zero);
+        var sandbox = new Sandbox(_directory.FullName, "paxi.dll", timeout: TimeSpan.Zero, new LoopbackNetwork());
         _cluster = new ClusterUnderTest(sandbox, new Topology("paxos", 1, 3), snapshotSlots: 200);
         foreach (var replica in _cluster.Listed)
         {
@@ -67,6 +68,40 @@ public sealed class ClusterCheckTests : IDisposable
         Assert.NotNull(await size.FindGrowthAsync());
     }
 
+    [LinuxFact]
+    public async Task A_healthy_replica_must_vote_and_have_every_key()
+    {
+        var (check, replica) = (new ReadinessCheck(_cluster, keys: 100), _cluster["1.1"]);
+        _response = (200, "paxi_keys 100");
+        Assert.Null(await check.FindLackAsync(replica));
+        _response = (200, "paxi_keys 99");
+        Assert.Equal("has 99 of 100 keys", await check.FindLackAsync(replica));
+        _voterHeader = "false";
+        Assert.Equal("has no vote", await check.FindLackAsync(replica));
+        _response = (503, "catching up");
+        await Assert.ThrowsAsync<HttpRequestException>(() => check.FindLackAsync(replica));
+    }
+
+    [LinuxFact]
+    public void An_outage_may_exceed_15_seconds_only_on_an_overloaded_machine()
+    {
+        var verdicts = new Verdicts(_cluster.Sandbox);
+        verdicts.AddOutage("a kill", TimeSpan.FromSeconds(15), OutageCheck.LimitAt(0.1));
+        verdicts.AddOutage("a kill", TimeSpan.FromSeconds(30), OutageCheck.LimitAt(2));
+        Assert.True(verdicts.HasPassed);
+        verdicts.AddOutage("a kill", TimeSpan.FromSeconds(16), OutageCheck.LimitAt(1));
+        Assert.False(verdicts.HasPassed);
+    }
+
+    [LinuxFact]
+    public void The_ends_of_a_cut_link_need_a_third_replica_for_a_quorum()
+    {
+        _cluster["1.1"].State = _cluster["1.2"].State = NodeState.LinkCut;
+        Assert.True(_cluster.HasQuorum);
+        _cluster["1.3"].State = NodeState.Down;
+        Assert.False(_cluster.HasQuorum);
+    }
+
     public void Dispose()
     {
         _server.Close();
@@ -79,6 +114,7 @@ public sealed class ClusterCheckTests : IDisposable
         {
             var response = (await _server.GetContextAsync()).Response;
             (response.StatusCode, response.KeepAlive) = (_response.Status, false);
+            response.Headers["Paxi-Voter"] = _voterHeader;
             response.Close(Encoding.UTF8.GetBytes(_response.Body), willBlock: true);
         }
     }

@@ -38,9 +38,10 @@ public sealed class ModelTests
     [Fact]
     public void Plans_overlap_two_or_three_events_and_use_every_kind()
     {
-        var rounds = Enumerable.Range(1, 100).SelectMany(seed => Plan.Of(seed).Rounds).ToList();
+        var rounds = Enumerable.Range(1, 100).SelectMany(seed => Plan.Of(seed).Rounds[1..]).ToList();
         Assert.All(rounds, round => Assert.InRange(round.Events.Count(step => step is not ApplyPlacement), 2, 3));
         Assert.Empty(typeof(Plan).Assembly.GetTypes().Where(type => type.IsSubclassOf(typeof(ClusterEvent)))
+            .Where(type => !type.IsAbstract)
             .Except(rounds.SelectMany(round => round.Events).Select(step => step.GetType())));
     }
 }

@@ -1,0 +1,21 @@
+using Paxi.TestKit;
+
+namespace Paxi.Processes.Tests.Robustness;
+
+/// <summary>A place where processes run.</summary>
+/// <param name="Name">Its host name or IP address.</param>
+/// <param name="Launcher">The words before a command that make it run there.</param>
+internal sealed record Host(string Name, string[] Launcher)
+{
+    public string NewAddress() => $"{Name}:{FreePorts.Take(1)[0]}";
+}
+
+/// <summary>The hosts of one seed.</summary>
+internal interface INetwork
+{
+    /// <summary>Null if the test has no control over the packets.</summary>
+    Router? Router { get; }
+
+    /// <param name="owner">The ID of the replica that runs there, by which delays and cuts apply.</param>
+    Host AddHost(string owner);
+}

@@ -1,0 +1,97 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+
+namespace Paxi.Processes.Tests.Robustness;
+
+/// <summary>Selects directed links by the owners of their ends: replica IDs or <see cref="Router.Clients"/>.</summary>
+internal delegate bool LinkFilter(string from, string to);
+
+/// <summary>
+/// Carries the IPv4 packets of one /24 subnet, and delays or drops them. Like a firewall, it lets nobody open a
+/// connection to the clients. It runs in user space because not every kernel has netem.
+/// </summary>
+/// <param name="isWideArea">The links that have the round trip. The others have no delay.</param>
+internal sealed class Router(TimeSpan roundTrip, LinkFilter isWideArea)
+{
+    public const string Clients = "clients";
+
+    /// <summary>Jumbo frames save processor time.</summary>
+    public const int MaxPacketBytes = 9000;
+
+    private const int MaxDelayedPackets = 4096;
+
+    /// <summary>Offsets in the IPv4 header. Of an address, only the last byte matters.</summary>
+    private const int ProtocolAt = 9, DestinationAt = 19;
+
+    private const int Tcp = 6, TcpFlagsAt = 13, Syn = 0x02, Ack = 0x10;
+
+    private readonly ConcurrentDictionary<byte, Port> _ports = [];
+    private readonly ConcurrentDictionary<string, bool> _dialers = [];
+    private volatile LinkFilter[] _cuts = [];
+
+    /// <summary>The owners of the hosts that have tried to open a connection to a client.</summary>
+    public IEnumerable<string> Dialers => _dialers.Keys.Order();
+
+    /// <summary>Serves a host until the process exits.</summary>
+    /// <param name="number">The last byte of its address.</param>
+    public void Attach(byte number, string owner, Stream device)
+    {
+        var port = _ports[number] = new Port(owner, device, new(MaxDelayedPackets));
+        new Thread(() => Forward(port)) { IsBackground = true }.Start();
+        new Thread(() => DeliverDelayed(port)) { IsBackground = true }.Start();
+    }
+
+    public void Cut(LinkFilter links) => _cuts = [.. _cuts, links];
+
+    public void Heal(LinkFilter links) => _cuts = [.. _cuts.Where(cut => cut != links)];
+
+    /// <summary>Decides whether a packet arrives, and records an attempt to dial a client.</summary>
+    public bool Admit(string from, string to, ReadOnlySpan<byte> packet)
+    {
+        var headerBytes = 4 * (packet[0] & 15);
+        if (to == Clients && packet[ProtocolAt] == Tcp && (packet[headerBytes + TcpFlagsAt] & (Syn | Ack)) == Syn)
+        {
+            _dialers[from] = true;
+            return false;
+        }
+
+        return !_cuts.Any(cut => cut(from, to));
+    }
+
+    private void Forward(Port from)
+    {
+        var buffer = new byte[MaxPacketBytes];
+        while (buffer.AsSpan(0, from.Device.Read(buffer)) is { IsEmpty: false } packet)
+        {
+            if (packet[0] >> 4 != 4 || !_ports.TryGetValue(packet[DestinationAt], out var to)
+                || !Admit(from.Owner, to.Owner, packet))
+            {
+                continue;
+            }
+
+            if (isWideArea(from.Owner, to.Owner))
+            {
+                _ = to.Delayed.TryAdd((Stopwatch.GetTimestamp(), packet.ToArray()));
+            }
+            else
+            {
+                to.Device.Write(packet);
+            }
+        }
+    }
+
+    private void DeliverDelayed(Port to)
+    {
+        foreach (var (sent, packet) in to.Delayed.GetConsumingEnumerable())
+        {
+            if ((roundTrip / 2) - Stopwatch.GetElapsedTime(sent) is { TotalMilliseconds: >= 1 } rest)
+            {
+                Thread.Sleep(rest);
+            }
+
+            to.Device.Write(packet);
+        }
+    }
+
+    private sealed record Port(string Owner, Stream Device, BlockingCollection<(long Sent, byte[] Packet)> Delayed);
+}
