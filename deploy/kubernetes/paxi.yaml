@@ -24,8 +24,8 @@ data:
         "1.3" = "http://paxi-2.paxi.${NAMESPACE}.svc:2379"
       }
     }
-    # A new pod has a new IP address, and DNS may still have the old one.
-    akka.remote.dot-netty.tcp.hostname = 0.0.0.0
+    # A new pod has a new IP address, and DNS may still have the old one. "::" includes IPv4.
+    akka.remote.dot-netty.tcp.hostname = "::"
 ---
 # A pod with an empty volume joins through a ready pod. A pod with a journal starts even if none is ready.
 apiVersion: v1

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using Paxi.Actors.Configuration;
+using Paxi.Remoting.Transport;
 
 namespace Paxi.Actors.Clients;
 
@@ -10,25 +11,22 @@ internal static class LocalHost
 {
     /// <summary>
     /// The local address on the route to the first routable replica. The host name of a replica that is down may not
-    /// resolve.
+    /// resolve, so a slow lookup does not delay the next one.
     /// </summary>
     /// <exception cref="ConfigurationException">No replica is routable. The message describes the first.</exception>
     public static string Towards(IEnumerable<ReplicaAddress> replicas)
     {
-        ConfigurationException? first = null;
+        List<Task<string>> routes = [];
         foreach (var replica in replicas)
         {
-            try
+            routes.Add(TowardsAsync(replica));
+            if (FirstFound(routes, NameResolver.SlowAfter) is { } found)
             {
-                return Towards(replica);
-            }
-            catch (ConfigurationException fault)
-            {
-                first ??= fault;
+                return found;
             }
         }
 
-        throw first!;
+        return FirstFound(routes, Timeout.InfiniteTimeSpan) ?? routes[0].GetAwaiter().GetResult();
     }
 
     /// <summary>
@@ -68,19 +66,31 @@ internal static class LocalHost
         }
     }
 
+    /// <summary>Returns null when all have failed, or when none completes within the timeout.</summary>
+    private static string? FirstFound(List<Task<string>> routes, TimeSpan timeout)
+    {
+        while (routes.Where(static route => route.Exception is null).ToArray() is { Length: > 0 } open
+            && Task.WaitAny(open, timeout) is >= 0 and var index)
+        {
+            if (open[index].IsCompletedSuccessfully)
+            {
+                return open[index].Result;
+            }
+        }
+
+        return null;
+    }
+
     /// <summary>The local address on the route to the replica. No packet is sent.</summary>
     /// <exception cref="ConfigurationException">There is no route, or the host is unknown.</exception>
-    private static string Towards(ReplicaAddress replica)
+    private static async Task<string> TowardsAsync(ReplicaAddress replica)
     {
-        var (host, port) = (replica.Remote.Host.Trim('[', ']'), replica.Remote.Port!.Value);
         try
         {
             // Prefer IPv4, as a replica does when it binds: localhost is 127.0.0.1 even if ::1 is listed first.
-            var found = Dns.GetHostAddresses(host);
+            var found = await NameResolver.Shared.ResolveAsync(replica.Remote.Host).ConfigureAwait(false);
             var target = Array.Find(found, static one => one.AddressFamily == AddressFamily.InterNetwork) ?? found[0];
-            using var socket = new Socket(target.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
-            socket.Connect(target, port);
-            return ((IPEndPoint)socket.LocalEndPoint!).Address.ToString();
+            return LocalRoute.SourceFor(new IPEndPoint(target, replica.Remote.Port!.Value)).ToString();
         }
         catch (SocketException fault)
         {

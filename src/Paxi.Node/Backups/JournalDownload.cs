@@ -25,7 +25,7 @@ internal static class JournalDownload
             replica.Rest ?? throw new IOException("it has no http-address; stop it and use --data"),
             JournalEndpoint.Target);
         using var http = RestClient.Create(
-            new SocketsHttpHandler { ConnectTimeout = ReplicaApi.CallTimeout }, settings.Access, settings.Tls);
+            new SocketsHttpHandler(), settings.Access, settings.Tls, connectTimeout: ReplicaApi.CallTimeout);
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         timeout.CancelAfter(Timeout);
         JournalCopy? copy = null;

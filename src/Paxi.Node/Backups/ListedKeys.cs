@@ -33,7 +33,7 @@ internal sealed class ListedKeys : IDisposable
     public static async Task<ListedKeys> FetchAsync(PaxiSettings settings, CancellationToken cancellation)
     {
         using var http = RestClient.Create(
-            new SocketsHttpHandler { ConnectTimeout = ReplicaApi.CallTimeout }, settings.Access, settings.Tls);
+            new SocketsHttpHandler(), settings.Access, settings.Tls, connectTimeout: ReplicaApi.CallTimeout);
         for (var attempt = 1; ; attempt++)
         {
             var keys = new ListedKeys(settings);

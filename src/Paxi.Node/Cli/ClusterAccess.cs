@@ -25,10 +25,13 @@ internal interface IClusterAccess : IAsyncDisposable
     /// <exception cref="PaxiFailedException">Nobody listens at the addresses of the cluster.</exception>
     Task<IPaxiClient> ConnectAsync(ReplicaId? first, CancellationToken cancellation);
 
+    /// <summary>Creates a <see cref="Rest"/> with one timeout for the lookup, the connection and the answer.</summary>
+    ReplicaApi CreateRest(TimeSpan timeout) => new(CreateHttpClient(), timeout);
+
     /// <summary>Creates a client for REST answers that are too long for <see cref="Rest"/>.</summary>
     HttpClient CreateHttpClient() =>
         RestClient.Create(
-            new SocketsHttpHandler { ConnectTimeout = ReplicaApi.CallTimeout }, Settings.Access, Settings.Tls);
+            new SocketsHttpHandler(), Settings.Access, Settings.Tls, connectTimeout: ReplicaApi.CallTimeout);
 }
 
 /// <summary>Opens what is asked for, when it is asked for, and keeps it until the end: a <c>status</c> starts no actor system.</summary>
@@ -48,10 +51,12 @@ internal sealed class ClusterAccess(PaxiSettings settings, ReplicaId? nearest = 
     public bool IsForwarded { get; init; }
 
     public ReplicaApi Rest => _rest ??= IsForwarded
-        ? throw new ConfigurationException(
-            $"this command needs the replicas' REST addresses, so it cannot use {Settings.Source}; "
-            + "run it on the cluster's network")
-        : new ReplicaApi(((IClusterAccess)this).CreateHttpClient());
+        ? throw NoRest()
+        : new ReplicaApi(((IClusterAccess)this).CreateHttpClient()) { ResolvesFirst = true };
+
+    public ReplicaApi CreateRest(TimeSpan timeout) => IsForwarded
+        ? throw NoRest()
+        : new ReplicaApi(RestClient.Create(new SocketsHttpHandler(), Settings.Access, Settings.Tls), timeout);
 
     public async Task<Reply> SendAsync(Command command, ReplicaId? first, CancellationToken cancellation)
     {
@@ -94,4 +99,8 @@ internal sealed class ClusterAccess(PaxiSettings settings, ReplicaId? nearest = 
             await client.DisposeAsync();
         }
     }
+
+    private ConfigurationException NoRest() => new(
+        $"this command needs the replicas' REST addresses, so it cannot use {Settings.Source}; "
+        + "run it on the cluster's network");
 }

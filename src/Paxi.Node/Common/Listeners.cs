@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net.Sockets;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
+using Paxi.Remoting.Transport;
 
 namespace Paxi.Node.Cli;
 
@@ -20,22 +21,27 @@ internal static class Listeners
     /// Returns null as soon as one address does not refuse a connection. Otherwise it returns a one-line error.
     /// </summary>
     /// <param name="settings">Where the replicas should be.</param>
-    /// <param name="first">The replica to try first. If it listens, no other is tried.</param>
+    /// <param name="first">The replica to try first. If it accepts at once, no other is tried.</param>
     /// <param name="cancellation">Ends the wait with null, because a caller that cancels needs no reason.</param>
     public static async Task<string?> FindNobodyAsync(
         PaxiSettings settings, ReplicaId first, CancellationToken cancellation)
     {
         var nearest = settings.Find(first);
-        if (await MayListenAsync(nearest, cancellation))
+        var atNearest = MayListenAsync(nearest, cancellation);
+        await Task.WhenAny(atNearest, Task.Delay(NameResolver.SlowAfter, cancellation));
+        if (atNearest.IsCompleted && await atNearest)
         {
             return null;
         }
 
         var others = settings.Replicas.Where(replica => replica.Id != first).ToArray();
-        if ((await Task.WhenAll(
-            others.Select(replica => MayListenAsync(replica, cancellation)))).Any(static may => may))
+        await foreach (var mayListen in Task.WhenEach(
+            others.Select(replica => MayListenAsync(replica, cancellation)).Append(atNearest)))
         {
-            return null;
+            if (await mayListen)
+            {
+                return null;
+            }
         }
 
         var rest = others.Length switch
@@ -59,7 +65,8 @@ internal static class Listeners
         using var socket = new TcpClient();
         try
         {
-            await socket.ConnectAsync(replica.Remote.Host.Trim('[', ']'), replica.Remote.Port!.Value, timeout.Token);
+            var found = await NameResolver.Shared.ResolveAsync(replica.Remote.Host, timeout.Token);
+            await socket.ConnectAsync(found, replica.Remote.Port!.Value, timeout.Token);
             return true;
         }
         catch (OperationCanceledException)

@@ -3,6 +3,8 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Remoting;
+using Paxi.Remoting.Transport;
 
 namespace Paxi.Node.Configuration;
 
@@ -36,7 +38,7 @@ internal static class PortCheck
             if (attempt == 0)
             {
                 report($"warning: the host name {host} of replica {replica.Id} does not resolve yet; waiting up to "
-                    + $"{limit.TotalSeconds:0} s. Check paxi.address, or set {HostKey} = 0.0.0.0 to start without it");
+                    + $"{limit.TotalSeconds:0} s. Check paxi.address, or set {HostKey} = \"::\" to start without it");
             }
 
             await Task.Delay(NameInterval, cancellation);
@@ -90,7 +92,7 @@ internal static class PortCheck
     public static string RemotingHost(PaxiSettings settings, ReplicaAddress replica) =>
         settings.Akka.IsEmpty
             ? Bare(replica.Remote.Host)
-            : Bare(settings.Akka.GetString(HostKey, replica.Remote.Host));
+            : SocketSettings.Supported(Bare(settings.Akka.GetString(HostKey, replica.Remote.Host)));
 
     /// <summary>And at which port: within a container it may be another than the one that is published.</summary>
     /// <exception cref="ConfigurationException">The file's is no port.</exception>
@@ -143,7 +145,7 @@ internal static class PortCheck
     {
         try
         {
-            return IPAddress.TryParse(host, out _) || (await Dns.GetHostAddressesAsync(host, cancellation)).Length > 0;
+            return (await NameResolver.Shared.ResolveAsync(host, cancellation)).Length > 0;
         }
         catch (SocketException)
         {
@@ -153,14 +155,9 @@ internal static class PortCheck
 
     private static IPAddress Resolve(string key, string host, string source)
     {
-        if (IPAddress.TryParse(host, out var ip))
-        {
-            return ip;
-        }
-
         try
         {
-            var found = Dns.GetHostAddresses(host);
+            var found = NameResolver.Shared.ResolveAsync(host).GetAwaiter().GetResult();
             return found.FirstOrDefault(address => address.AddressFamily == AddressFamily.InterNetwork) ?? found[0];
         }
         catch (SocketException fault)

@@ -5,6 +5,7 @@ using Google.Protobuf;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Security;
 using Paxi.Remoting.Discovery;
+using Paxi.Remoting.Transport;
 
 namespace Paxi.Node.Configuration;
 
@@ -40,7 +41,8 @@ internal static class ProtocolProbe
         Contact contact, TlsFiles? tls, CancellationToken cancellation)
     {
         using var client = new TcpClient();
-        await client.ConnectAsync(contact.Host.Trim('[', ']'), contact.Port, cancellation);
+        var found = await NameResolver.Shared.ResolveAsync(contact.Host, cancellation);
+        await client.ConnectAsync(found, contact.Port, cancellation);
         var local = (IPEndPoint)client.Client.LocalEndPoint!;
         var here = (local.Address.IsIPv4MappedToIPv6 ? local.Address.MapToIPv4() : local.Address).ToString();
         await using Stream stream = tls is null ? client.GetStream()

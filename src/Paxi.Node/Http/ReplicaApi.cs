@@ -8,6 +8,7 @@ using System.Text;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Node.Configuration;
+using Paxi.Remoting.Transport;
 
 namespace Paxi.Node.Cli;
 
@@ -27,6 +28,9 @@ internal sealed record RestAnswer(ReplicaId Id, string? Body, string? Problem)
 
     /// <summary>The request timed out.</summary>
     public bool IsLate { get; init; }
+
+    /// <summary>No name server answered, so the request was not sent.</summary>
+    public bool IsLookupLate { get; init; }
 
     /// <summary>The request may have arrived, and its outcome is unknown.</summary>
     public bool IsUndecided { get; init; }
@@ -48,8 +52,13 @@ internal sealed class ReplicaApi : IDisposable
     /// </summary>
     public static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(3);
 
+    /// <summary>Enough for a resolver that waits 5 s for each of two name servers that are down.</summary>
+    private static readonly TimeSpan LookupTimeout = TimeSpan.FromSeconds(12);
+
     /// <summary>Enough for a history of the largest values, in base64.</summary>
     private const int MaxBodyBytes = 32 << 20;
+
+    private const string NoNameServer = "no answer from DNS";
 
     private readonly HttpClient _client;
 
@@ -57,6 +66,9 @@ internal sealed class ReplicaApi : IDisposable
     /// <param name="timeout">Null for <see cref="CallTimeout"/>.</param>
     public ReplicaApi(HttpClient client, TimeSpan? timeout = null) =>
         (_client, client.Timeout, client.MaxResponseContentBufferSize) = (client, timeout ?? CallTimeout, MaxBodyBytes);
+
+    /// <summary>Whether the timeout of a call starts only when the host name is resolved.</summary>
+    public bool ResolvesFirst { get; init; }
 
     /// <summary>Asks one replica after another, until one does not forbid the request.</summary>
     public static async Task<RestAnswer> AskUntilAllowedAsync(
@@ -108,6 +120,12 @@ internal sealed class ReplicaApi : IDisposable
 
         try
         {
+            if (ResolvesFirst)
+            {
+                await NameResolver.Shared.ResolveAsync(replica.Rest.IdnHost, cancellation)
+                    .WaitAsync(LookupTimeout, cancellation);
+            }
+
             using var response = await send(replica.Rest);
             var body = await response.Content.ReadAsStringAsync(cancellation);
             return response.IsSuccessStatusCode
@@ -123,6 +141,10 @@ internal sealed class ReplicaApi : IDisposable
                     IsUndecided = response.StatusCode >= HttpStatusCode.InternalServerError,
                 };
         }
+        catch (TimeoutException)
+        {
+            return new RestAnswer(replica.Id, null, NoNameServer) { IsLookupLate = true };
+        }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
             return new RestAnswer(replica.Id, null, string.Create(
@@ -137,6 +159,8 @@ internal sealed class ReplicaApi : IDisposable
             // A replica that dies just after HttpClient has connected causes a bare SocketException.
             return new RestAnswer(replica.Id, null, Reason(problem))
             {
+                IsLate = SocketFault(problem)?.SocketErrorCode is SocketError.TimedOut,
+                IsLookupLate = SocketFault(problem)?.SocketErrorCode is SocketError.TryAgain,
                 IsUndecided = problem.InnerException is IOException
                     && problem is not HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError },
             };
@@ -144,6 +168,9 @@ internal sealed class ReplicaApi : IDisposable
     }
 
     public void Dispose() => _client.Dispose();
+
+    private static SocketException? SocketFault(Exception problem) =>
+        problem as SocketException ?? problem.InnerException as SocketException;
 
     private static string Refusal(HttpStatusCode status, string body)
     {
@@ -155,11 +182,13 @@ internal sealed class ReplicaApi : IDisposable
 
     /// <summary>A short reason why the connection failed.</summary>
     public static string Reason(Exception problem) =>
-        (problem as SocketException ?? problem.InnerException as SocketException) is { } socket
+        SocketFault(problem) is { } socket
             ? socket.SocketErrorCode switch
             {
                 SocketError.ConnectionRefused => "connection refused",
-                SocketError.HostNotFound or SocketError.TryAgain or SocketError.NoData => "unknown host",
+                SocketError.HostNotFound or SocketError.NoData => "unknown host",
+                SocketError.TryAgain => NoNameServer,
+                SocketError.TimedOut => "no answer in time",
                 SocketError.HostUnreachable or SocketError.NetworkUnreachable => "unreachable",
                 _ => socket.SocketErrorCode.ToString(),
             }

@@ -6,6 +6,7 @@ using System.Security.Authentication;
 using System.Text;
 using Paxi.Actors.Security;
 using Paxi.Node.Cli;
+using Paxi.Remoting.Transport;
 
 namespace Paxi.Node.Configuration;
 
@@ -21,17 +22,16 @@ internal static class RestClient
 
     /// <param name="handler">A handler with the caller's limits, which the client then owns.</param>
     /// <param name="tls">Null to trust the system's certificate authorities and present no certificate.</param>
-    public static HttpClient Create(SocketsHttpHandler handler, AccessRules access, TlsFiles? tls)
+    /// <param name="connectTimeout">Starts when the host name is resolved. Null for none.</param>
+    public static HttpClient Create(
+        SocketsHttpHandler handler, AccessRules access, TlsFiles? tls, TimeSpan? connectTimeout = null)
     {
         handler.AllowAutoRedirect = false;
         // Replicas are contacted directly, as by Akka.Remote. A proxy from the environment would also be used for
         // loopback, and could read the token.
         handler.UseProxy = false;
-        if (tls is not null)
-        {
-            handler.ConnectCallback = (context, cancellation) => ConnectAsync(context, tls, cancellation);
-        }
-
+        handler.ConnectCallback = (context, cancellation) =>
+            ConnectAsync(context, tls, connectTimeout ?? Timeout.InfiniteTimeSpan, cancellation);
         var client = new HttpClient(handler);
         client.DefaultRequestHeaders.Authorization = access.OwnToken is { } token
             ? new AuthenticationHeaderValue("Bearer", token)
@@ -82,16 +82,24 @@ internal static class RestClient
     /// The handler uses a TLS stream as it is. Its own TLS options would stay those of the first connection forever.
     /// </summary>
     private static async ValueTask<Stream> ConnectAsync(
-        SocketsHttpConnectionContext context, TlsFiles tls, CancellationToken cancellation)
+        SocketsHttpConnectionContext context, TlsFiles? tls, TimeSpan timeout, CancellationToken cancellation)
     {
+        var found = await NameResolver.Shared.ResolveAsync(context.DnsEndPoint.Host, cancellation);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        deadline.CancelAfter(timeout);
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         try
         {
-            await socket.ConnectAsync(context.DnsEndPoint, cancellation);
+            await socket.ConnectAsync(found, context.DnsEndPoint.Port, deadline.Token);
             var plain = new NetworkStream(socket, ownsSocket: true);
-            return context.InitialRequestMessage.RequestUri!.Scheme == Uri.UriSchemeHttps
-                ? await SecureAsync(plain, context.DnsEndPoint.Host, tls, cancellation)
+            return tls is not null && context.InitialRequestMessage.RequestUri!.Scheme == Uri.UriSchemeHttps
+                ? await SecureAsync(plain, context.DnsEndPoint.Host, tls, deadline.Token)
                 : plain;
+        }
+        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+        {
+            socket.Dispose();
+            throw new SocketException((int)SocketError.TimedOut);
         }
         catch
         {

@@ -24,6 +24,9 @@ internal sealed class ClusterIds : IExtension
     /// <summary>Whether the system is a node of the program <c>paxi</c>, and so has no application's traffic.</summary>
     public bool IsNode { get; set; }
 
+    /// <summary>Whether the system is a node, or an application's system with an embedded replica.</summary>
+    public bool HostsReplica => IsNode || Volatile.Read(ref _ownAddresses) != 0;
+
     /// <summary>The cluster ID of the system's replica; 0 while it has none.</summary>
     public ulong Own => Volatile.Read(ref _own);
 

@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using Akka.Actor;
+using Paxi.Remoting.Transport;
 
 namespace Paxi.Actors.Remoting;
 
@@ -23,7 +24,8 @@ internal static class PortProbe
         using var timeout = new CancellationTokenSource(s_timeout);
         try
         {
-            await client.ConnectAsync(address.Host.Trim('[', ']'), address.Port ?? 0, timeout.Token);
+            var found = await NameResolver.Shared.ResolveAsync(address.Host, timeout.Token);
+            await client.ConnectAsync(found, address.Port ?? 0, timeout.Token);
             return false;
         }
         catch (SocketException fault)

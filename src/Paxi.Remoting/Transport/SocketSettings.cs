@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Akka.Configuration;
+using Paxi.Remoting.Transport;
 
 namespace Paxi.Actors.Remoting;
 
@@ -19,7 +20,7 @@ internal sealed class SocketSettings
     /// <exception cref="ConfigurationException">A value is invalid.</exception>
     public SocketSettings(Config config)
     {
-        Host = config.GetString("hostname") is { Length: > 0 } host ? host : IPAddress.Any.ToString();
+        Host = config.GetString("hostname") is { Length: > 0 } host ? Supported(host) : IPAddress.Any.ToString();
         Port = config.GetInt("port");
         PublicHost = Bracketed(config.GetString("public-hostname") is { Length: > 0 } publicHost ? publicHost : Host);
         PublicPort = config.GetInt("public-port") is > 0 and var publicPort ? publicPort : null;
@@ -42,6 +43,10 @@ internal sealed class SocketSettings
 
     /// <summary>The host name that peers use.</summary>
     public string PublicHost { get; }
+
+    /// <summary>Whether the resolver chooses the listening address, from the name that peers use.</summary>
+    public bool ListensAtOwnName =>
+        Host.Equals(PublicHost, StringComparison.OrdinalIgnoreCase) && !IPAddress.TryParse(Host, out _);
 
     /// <summary>The port that peers use, or null if it is the listening port.</summary>
     public int? PublicPort { get; }
@@ -89,17 +94,14 @@ internal sealed class SocketSettings
     /// <exception cref="SocketException">The name is not known.</exception>
     public async Task<(IPEndPoint Place, IPEndPoint? Other)> ResolveAsync(string host, int port)
     {
-        if (IPAddress.TryParse(host.Trim('[', ']'), out var literal))
-        {
-            return (new IPEndPoint(literal, port), null);
-        }
-
-        var found = await Dns.GetHostAddressesAsync(host).ConfigureAwait(false);
-        var address = Array.Find(found, one => one.AddressFamily == Family) ?? found.FirstOrDefault()
-            ?? throw new SocketException((int)SocketError.HostNotFound);
+        var found = await NameResolver.Shared.ResolveAsync(host).ConfigureAwait(false);
+        var address = Array.Find(found, one => one.AddressFamily == Family) ?? found[0];
         var other = Array.Find(found, one => one.AddressFamily != address.AddressFamily);
         return (new IPEndPoint(address, port), other is null ? null : new IPEndPoint(other, port));
     }
+
+    /// <summary>The host to listen at. On a machine without IPv6, all addresses means all IPv4 addresses.</summary>
+    public static string Supported(string host) => host is "::" or "[::]" && !Socket.OSSupportsIPv6 ? "0.0.0.0" : host;
 
     /// <summary>Formats a host for use in an address: an IPv6 literal is put in brackets.</summary>
     public static string Bracketed(string host) =>

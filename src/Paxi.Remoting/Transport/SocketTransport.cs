@@ -54,7 +54,7 @@ public sealed partial class SocketTransport : Transport
     private readonly CancellationTokenSource _shutdown = new();
     private ICancelable? _silenceChecks;
     private ICancelable? _rereading;
-    private Socket? _listener;
+    private ListeningSockets? _listeners;
     private Address? _address;
     private volatile bool _isShutDown;
 
@@ -110,25 +110,11 @@ public sealed partial class SocketTransport : Transport
     public override async Task<(Address, TaskCompletionSource<IAssociationEventListener>)> Listen()
     {
         var (place, _) = await _settings.ResolveAsync(_settings.Host, _settings.Port).ConfigureAwait(false);
-        var listener = new Socket(place.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-        try
-        {
-            _settings.Apply(listener);
-            if (place.Address.Equals(IPAddress.IPv6Any))
-            {
-                listener.DualMode = true;
-            }
-
-            listener.Bind(place);
-            listener.Listen(_settings.Backlog);
-        }
-        catch
-        {
-            listener.Dispose();
-            throw;
-        }
-
-        _listener = listener;
+        var ready = new TaskCompletionSource<IAssociationEventListener>(
+            TaskCreationOptions.RunContinuationsAsynchronously);
+        _listeners = new ListeningSockets(_settings, place, _warnings, listener => _ = ready.Task.ContinueWith(
+            task => AcceptAsync(listener, task.Result), CancellationToken.None,
+            TaskContinuationOptions.OnlyOnRanToCompletion, TaskScheduler.Default));
         RetryGates.Watch(System);
         if (OperatingSystem.IsLinux())
         {
@@ -145,13 +131,8 @@ public sealed partial class SocketTransport : Transport
                 () => ThreadPool.QueueUserWorkItem(static files => files.Current(), files, preferLocal: false));
         }
 
-        var port = _settings.PublicPort ?? ((IPEndPoint)listener.LocalEndPoint!).Port;
+        var port = _settings.PublicPort ?? _listeners.First.Port;
         _address = new Address(SchemeIdentifier, System.Name, _settings.PublicHost, port);
-        var ready = new TaskCompletionSource<IAssociationEventListener>(
-            TaskCreationOptions.RunContinuationsAsynchronously);
-        _ = ready.Task.ContinueWith(
-            task => AcceptAsync(listener, task.Result), CancellationToken.None,
-            TaskContinuationOptions.OnlyOnRanToCompletion, TaskScheduler.Default);
         return (_address, ready);
     }
 
@@ -177,9 +158,8 @@ public sealed partial class SocketTransport : Transport
         AssociationHandle? connection = null;
         try
         {
-            var socket = await DialAsync(
-                () => _settings.ResolveAsync(route.Host, route.Port ?? 0), ResolveInterval,
-                timeout.Token).ConfigureAwait(false);
+            var socket = await DialAsync(() => ResolveAsync(route), ResolveInterval, timeout.Token)
+                .ConfigureAwait(false);
             _access.NoteDialled(route, fault: null);
             return connection = await AuthenticateOutboundAsync(
                 socket, remoteAddress, route, null, handoffs, slot, timeout.Token).ConfigureAwait(false);
@@ -211,13 +191,24 @@ public sealed partial class SocketTransport : Transport
         _silenceChecks?.Cancel();
         _rereading?.Cancel();
         _ = _shutdown.CancelAsync();
-        _listener?.Dispose();
+        _listeners?.Dispose();
         foreach (var connection in _connections.Keys)
         {
             connection.Close(DisassociateInfo.Shutdown);
         }
 
         return Task.FromResult(true);
+    }
+
+    private async Task<(IPEndPoint Place, IPEndPoint? Other)> ResolveAsync(Address peer)
+    {
+        var found = await _settings.ResolveAsync(peer.Host, peer.Port ?? 0).ConfigureAwait(false);
+        if (_clusters.HostsReplica && _trust.MayHostReplica(peer))
+        {
+            _listeners?.OnDialling(found.Place, mayListen: _clusters.IsNode);
+        }
+
+        return found;
     }
 
     private void EndSilent()

@@ -163,7 +163,7 @@ internal sealed class LocalPods(ControlPlane api, string space) : IAsyncDisposab
             .SingleOrDefault(word);
 
         string Local(string text) => Regex.Replace(
-            text.Replace("0.0.0.0", "127.0.0.1", StringComparison.Ordinal),
+            text.Replace("\"::\"", "127.0.0.1", StringComparison.Ordinal),
             $@"(paxi-(\d)\.{spec["subdomain"]}\.{space}\.svc|paxi-client|localhost):(\d+)",
             match => AddressOf(match.Groups[1].Value switch
             {

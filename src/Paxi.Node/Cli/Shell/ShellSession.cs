@@ -183,6 +183,8 @@ internal sealed class ShellSession
 
         public ReplicaApi Rest => cluster.Rest;
 
+        public ReplicaApi CreateRest(TimeSpan timeout) => cluster.CreateRest(timeout);
+
         public Task<Reply> SendAsync(Actors.Clients.Command command, ReplicaId? first, CancellationToken cancellation) =>
             cluster.SendAsync(command, first, cancellation);
 
