@@ -131,6 +131,9 @@ internal sealed record ClusterStatus(
     /// <summary>Whether the replicas without a REST address were asked too.</summary>
     public bool AskedAll { get; init; }
 
+    /// <summary>Whether most requests timed out, which may be a fault of the asking machine.</summary>
+    public bool TimedOut { get; init; }
+
     /// <summary>The replica that knows the newest epoch; null if none reports an epoch.</summary>
     public ReplicaLine? NewestEpoch =>
         Replicas.Where(replica => replica.Epoch is not null).MaxBy(replica => replica.Epoch);
@@ -169,7 +172,11 @@ internal sealed record ClusterStatus(
     /// <param name="answers">Their answers to <c>/status</c>, in the same order.</param>
     public static ClusterStatus Combine(
         string algorithm, ImmutableArray<ReplicaAddress> replicas, ImmutableArray<RestAnswer> answers) =>
-        Of(algorithm, replicas, [.. answers.Select(Read)]);
+        Of(algorithm, replicas, [.. answers.Select(Read)]) with
+        {
+            TimedOut = 2 * answers.Count(static answer => answer.IsLate || answer.IsLookupLate)
+                > replicas.Count(static replica => replica.Rest is not null),
+        };
 
     public static ClusterStatus Of(
         string algorithm, ImmutableArray<ReplicaAddress> replicas,

@@ -56,7 +56,9 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
     {
         if (status.NewestEpoch is not { } newest)
         {
-            return new(false, "no running replica answers");
+            return status.TimedOut
+                ? Unknown("no replica answered in time; check this machine's network and DNS, or raise --timeout")
+                : new(false, "no running replica answers");
         }
 
         if (status.Replicas.Select(static replica => replica.Deployment).OfType<string>().Distinct().Count() > 1)

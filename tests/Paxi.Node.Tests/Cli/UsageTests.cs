@@ -43,7 +43,7 @@ public sealed class UsageTests : CommandLineSpec
     [InlineData("check", "paxi check: FILE is missing: the history, as JSON Lines or in the original Paxi's CSV format (key,input,output,start,end); see paxi check --help")]
     [InlineData("gte k", "paxi: there is no command 'gte'; did you mean get?; see paxi --help")]
     [InlineData("--id 1.1 get k", "paxi: put the command before '--id'; see paxi --help")]
-    [InlineData("status --ballot", "paxi status: there is no option '--ballot'; it takes --id, --check, --config, --at, --json, --token-file, --authority, --certificate, --key, --help; see paxi status --help")]
+    [InlineData("status --ballot", "paxi status: there is no option '--ballot'; it takes --id, --check, --timeout, --config, --at, --json, --token-file, --authority, --certificate, --key, --help; see paxi status --help")]
     [InlineData("put k --jsno", "paxi put: there is no option '--jsno'; did you mean --json?; put a separate -- before a value that begins with --; see paxi put --help")]
     public async Task OneLine(string line, string error) =>
         Assert.Equal(error, await ErrorOfAsync(line.Split(' ')));

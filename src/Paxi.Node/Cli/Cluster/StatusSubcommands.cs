@@ -17,6 +17,7 @@ internal static class StatusSubcommands
     {
         var id = Inputs.Id("show only this replica, with the details of each of its roles");
         var (config, json) = (Inputs.Config(), Inputs.Json());
+        var timeout = Inputs.Timeout("seconds to wait for each replica (default: 3 after its name is resolved)");
         var check = new Option<bool>("--check")
         {
             Description = "fail unless enough voters are running and connected to read and write every key",
@@ -35,7 +36,7 @@ internal static class StatusSubcommands
                 + "1 it has none or the replica of --id is not healthy, 3 that cannot be determined.",
             ],
         };
-        foreach (var option in (Option[])[id, check, config, json])
+        foreach (var option in (Option[])[id, check, timeout, config, json])
         {
             verb.Add(option);
         }
@@ -43,7 +44,8 @@ internal static class StatusSubcommands
         verb.RunsOnCluster(context, config, async (parsed, cluster, cancellation) =>
         {
             var only = parsed.GetValue(id);
-            var all = await ClusterStatus.ReadAsync(cluster.Settings, cluster.Rest, cancellation);
+            using var rest = parsed.GetValue(timeout) is { } limit ? cluster.CreateRest(limit) : null;
+            var all = await ClusterStatus.ReadAsync(cluster.Settings, rest ?? cluster.Rest, cancellation);
             var quorum = parsed.GetValue(check) ? QuorumCheck.Of(all, cluster.Settings.Section) : null;
             var status = all;
             if (only is { } one)
