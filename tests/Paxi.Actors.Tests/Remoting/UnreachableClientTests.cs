@@ -157,7 +157,7 @@ public sealed class UnreachableClientTests : IAsyncLifetime, IDisposable
         return _systems[^1];
     }
 
-    private IPaxiClient ClientIn(ActorSystem system) => PaxiClient.Start(
+    private PaxiClient ClientIn(ActorSystem system) => PaxiClient.Start(
         system,
         PaxiClient.SettingsOf(_replica.Settings, _replica.Id) with { Timeout = SecureNode.Patience },
         new AkkaTransport(system, _replica.Settings));
