@@ -86,8 +86,11 @@ public sealed class ReadinessTests : IDisposable
 
         _cluster.Node(s_last).Restart();
         Run(5);
-        AssertAllReady();
         Write(s_last, "local/key");
+
+        // It first tries to decide its stored votes for keys that need the other zones.
+        UntilReady(s_last);
+        Throughout(4, AssertAllReady);
     }
 
     [Theory]
