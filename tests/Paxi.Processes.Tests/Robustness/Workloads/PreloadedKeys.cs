@@ -15,9 +15,12 @@ internal sealed class PreloadedKeys(ClusterUnderTest cluster, int count)
         await using var client = cluster.Connect(cluster.Listed[0]);
         foreach (var chunk in Enumerable.Range(0, count).Chunk(Concurrency))
         {
-            await cluster.Sandbox.RetryAsync(
-                $"{chunk[^1] + 1} keys are preloaded",
-                () => Task.WhenAll(chunk.Select(number => client.SetAsync(Key(number), $"{number}"))));
+            // Only failed writes are repeated, because a slow machine may never finish a whole chunk within a timeout.
+            var writes = new Task?[chunk.Length];
+            await cluster.Sandbox.RetryAsync($"{chunk[^1] + 1} keys are preloaded", () => Task.WhenAll(
+                chunk.Select((number, index) => writes[index] is { IsCompletedSuccessfully: true } done
+                    ? done
+                    : writes[index] = client.SetAsync(Key(number), $"{number}"))));
         }
 
         await Task.WhenAll(cluster.Listed.Select(replica => cluster.UntilAsync(
