@@ -194,7 +194,8 @@ internal sealed class MembershipChanger(
     /// <returns>Whether a rollback must be proposed. The reply then follows with the next epoch.</returns>
     public bool OnTimer()
     {
-        if (state.Current.IsJoint && _change?.AdvancedAt + options.ChangeTimeout - host.Now is { Ticks: > 0 } rest)
+        if (state.Current.IsJoint && _change?.AdvancedAt + options.ChangeTimeout - host.Now is { Ticks: > 0 } rest
+            && rules.AreNewVotersHeardSince(host.Now - (options.ChangeTimeout / 2)))
         {
             host.StartTimer(Timer, ChangeTimedOut.Instance, rest);
             return false;

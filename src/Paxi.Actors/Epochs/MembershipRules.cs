@@ -96,6 +96,10 @@ internal sealed class MembershipRules(
         && (!peers.IsSynced(voter, state.Current.Number)
             || (state.Current.Identity is not null && journals.JournalOf(voter) == 0));
 
+    /// <summary>Whether all replicas that the joint epoch adds have sent a heartbeat since that time.</summary>
+    public bool AreNewVotersHeardSince(TimeSpan since) =>
+        state.Current.Voters.Except(state.Current.Before).All(voter => peers.IsHeardSince(voter, since));
+
     /// <summary>Whether the joint epoch may end. The comment in EpochMessages.cs explains the conditions.</summary>
     public bool CanLeaveJointEpoch()
     {

@@ -13,8 +13,8 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
     /// <summary>The election timeouts that a replica allows for its connections to other zones after a start.</summary>
     private const int ConnectTimeouts = 4;
 
-    /// <summary>The further election timeouts that it allows for the recovered votes of its peers.</summary>
-    private const int SettleTimeouts = 16;
+    /// <summary>The election timeouts that it allows a peer for its recovered votes, from the first contact.</summary>
+    private const int SettleTimeouts = 60;
 
     /// <summary>The last resort, for tables that are never seen to be equal.</summary>
     private static readonly TimeSpan LongestDifference = TimeSpan.FromSeconds(30);
@@ -48,9 +48,9 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
     /// After a restart of all replicas, a write may exist only in another replica's votes, and is in no table until it
     /// is decided again. A peer that has caught up has waited for those votes already.
     /// </summary>
-    public bool HavePeersSettled(TimeSpan now) => now > _connectedBy + (SettleTimeouts * options.ElectionTimeout)
-        || Array.Exists(_peers, static peer => peer is { IsCompared: true, HasCaughtUp: true })
-        || !Array.Exists(_peers, static peer => peer is { IsReachable: true, HasSettled: false });
+    public bool HavePeersSettled(TimeSpan now) =>
+        Array.Exists(_peers, static peer => peer is { IsCompared: true, HasCaughtUp: true })
+        || !Array.Exists(_peers, peer => peer is { IsReachable: true, HasSettled: false } && now <= peer.SettledBy);
 
     public void Want(ReplicaId id) => Find(id).IsWanted = true;
 
@@ -58,9 +58,10 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
 
     public void SetReachable(ReplicaId id, bool isReachable) => Find(id).IsReachable = isReachable;
 
-    public void SetCaughtUp(AnnouncementsChecked result)
+    public void SetCaughtUp(AnnouncementsChecked result, TimeSpan now)
     {
         var peer = Find(result.Announced.From);
+        peer.SettledBy ??= now + (SettleTimeouts * options.ElectionTimeout);
         peer.HasCaughtUp = result.Announced.HasCaughtUp || (peer.HasCaughtUp && !result.IsNewStart);
         peer.HasSettled = result.Announced.HasSettled || (peer.HasSettled == true && !result.IsNewStart);
     }
@@ -147,6 +148,8 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
 
         /// <summary>Null until it says so, which a replica of an earlier release never does.</summary>
         public bool? HasSettled { get; set; }
+
+        public TimeSpan? SettledBy { get; set; }
 
         public bool IsWanted { get; set; } = true;
 

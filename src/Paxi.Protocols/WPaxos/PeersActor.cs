@@ -27,7 +27,7 @@ internal sealed class PeersActor : RoleActor
     private TableKnown _own = new(0, 0, HasCaughtUp: false, Dropped: 0, HasSettled: false);
     private AnnouncedHere? _announced;
     private bool _hearsQuorum = true;
-    private bool _hearsAnyQuorum = true;
+    private VoteSet _reached;
     private bool _hasCaughtUp;
     private bool _isStopping;
     private long _refused;
@@ -82,7 +82,7 @@ internal sealed class PeersActor : RoleActor
                 break;
             case AnnouncementsChecked result when Find(result.Announced.From) is { } peer:
                 peer.AnnouncedAt = Now;
-                _comparisons.SetCaughtUp(result);
+                _comparisons.SetCaughtUp(result, Now);
                 _gaps.OnChecked(result, Now);
                 break;
             case RecentSlots answer:
@@ -205,7 +205,7 @@ internal sealed class PeersActor : RoleActor
     }
 
     private void AskLearner() => _context.Role(WPaxosRoles.Learner)
-        .Tell(new TableQuery(_comparisons.HasCompared, _comparisons.HavePeersSettled(Now), _hearsAnyQuorum), Self);
+        .Tell(new TableQuery(_comparisons.HasCompared, _comparisons.HavePeersSettled(Now), _reached), Self);
 
     private void OnTableKnown(TableKnown known)
     {
@@ -254,7 +254,7 @@ internal sealed class PeersActor : RoleActor
 
         var groups = _context.KeyQuorums.Groups;
         var served = groups.Count(group => group.Quorums.IsPhase2Quorum(reached));
-        (_hearsQuorum, _hearsAnyQuorum) = (served == groups.Length, served > 0);
+        (_hearsQuorum, _reached) = (served == groups.Length, reached);
         var canVote = CanVote;
         var beat = new Beat(_context.Self, _own.Objects, _own.Digest);
         IWireMessage heartbeat = _hearsQuorum ? beat : new PartialBeat(beat, reached);

@@ -47,6 +47,21 @@ public sealed class LargeStoreTests : IDisposable
     }
 
     [Fact]
+    public void Keys_whose_zone_is_down_do_not_keep_the_others_from_recovering()
+    {
+        Start(keys: 0, "placement = [{ prefix = \"a/\", zones = [1, 2], fz = 1 }]");
+        Write(300, name => $"a/{name}", valueBytes: 100_000);
+        Write(1000, name => $"other/{name}", valueBytes: 8);
+        Array.ForEach(["1.1", "2.1", "3.1"], id => _cluster.Node(id).Crash());
+        Array.ForEach(["2.1", "3.1"], id => _cluster.Node(id).Start());
+        Within(3, () => Figure("3.1", "learner", "objects") >= 1000);
+        Within(8, () => IsReady("2.1") && IsReady("3.1"));
+
+        _cluster.Node("1.1").Start();
+        Within(5, () => Figure("3.1", "learner", "objects") == 1300);
+    }
+
+    [Fact]
     public void Many_changed_keys_get_a_checkpoint_soon()
     {
         Start(keys: 2500);
@@ -146,7 +161,7 @@ public sealed class LargeStoreTests : IDisposable
     private void Write(int count, Func<int, string> keyOf, int valueBytes)
     {
         var (client, open) = (_cluster.ClientAt("1.1"), 0);
-        foreach (var names in Enumerable.Range(0, count).Chunk(250))
+        foreach (var names in Enumerable.Range(0, count).Chunk(Math.Min(250, 4_000_000 / valueBytes)))
         {
             open = names.Length;
             foreach (var name in names)

@@ -88,6 +88,16 @@ public sealed class SyncTests() : RoleSpec("sync", protocol: WPaxosProtocol.WPax
         Assert.Empty(Told<Adopt>());
     }
 
+    [Fact]
+    public void The_progress_of_a_replica_that_keeps_restarting_stops_counting()
+    {
+        Array.ForEach([1, 1, 2, 3, 3], round => Receive(new CopyAdvanced(Second, round)));
+        Assert.Equal(5, Told<SyncAdvanced>().Count);
+        Receive(new CopyAdvanced(Second, 4));
+        Receive(new CopyAdvanced(Third, 4));
+        Assert.Equal(Third, Assert.Single(Told<SyncAdvanced>()).Replica);
+    }
+
     private List<ReplicaId> SentTo => [.. new[] { Second, Third, s_fourth }.Where(to => Sent<HoldingsRequest>(to).Count > 0)];
 
     private long Round() => _round ??= Sent<HoldingsRequest>()[0].Round;

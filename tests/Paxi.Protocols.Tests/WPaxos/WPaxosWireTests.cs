@@ -148,7 +148,7 @@ public sealed class WPaxosWireTests : IDisposable
             new ObjectState(s_from, places[0], new byte[] { 4, 5 }),
             new BulkStateRequest(s_from, 3, places),
             new BulkStates(s_from, 3, 2, [new ObjectState(s_from, places[0], new byte[] { 4, 5 })]),
-            new CopyAdvanced(s_from),
+            new CopyAdvanced(s_from, 7),
             new Beat(s_from, 8, ulong.MaxValue),
             new NoQuorum(s_from, HearsYou: true),
             new PartialBeat(new Beat(s_from, 3, ulong.MaxValue), new(5)),

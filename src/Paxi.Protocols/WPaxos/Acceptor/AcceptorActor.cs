@@ -182,7 +182,7 @@ internal sealed class AcceptorActor : RoleActor
                 OnCheckpointed(checkpointed.Places);
                 break;
             case HoldingsRequest { Index: >= 0, After: >= 0 } request:
-                _sweep.OnHoldingsRequest(request);
+                NonVoterCopies.Report(_context, request.From);
                 _context.Links.Send(request.From, _reader.ReadHoldings(request, ChunkBytes));
                 break;
             case Adopt adopt:

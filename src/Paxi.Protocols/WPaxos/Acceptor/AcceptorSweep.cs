@@ -25,14 +25,6 @@ internal sealed class AcceptorSweep(ReplicaContext context, AcceptorTable table)
         TellLearner(query with { Unwritten = new DeadKeysKnown(table.UndecidedRowBytes, keys) });
     }
 
-    public void OnHoldingsRequest(HoldingsRequest request)
-    {
-        if (context.Quorums.IndexOf(request.From) < 0)
-        {
-            context.FindRole(WPaxosRoles.Sweeper)?.Tell(new NonVoterCopies(request.From), ActorRefs.NoSender);
-        }
-    }
-
     public void OnFreeze(Freeze freeze)
     {
         freeze = freeze with

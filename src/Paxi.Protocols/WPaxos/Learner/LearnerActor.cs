@@ -193,7 +193,7 @@ internal sealed class LearnerActor : RoleActor
                 _reader.OnStatesQuery(query, Sender, Self);
                 break;
             case DeadKeysQuery query:
-                _sweep.OnQuery(query, !_hasCaughtUp && _comparer.IsRunning, Now);
+                _sweep.OnQuery(query, isCatchingUp: !_hasCaughtUp, Now);
                 break;
             case Freeze freeze:
                 _sweep.OnFreeze(freeze);
@@ -219,6 +219,7 @@ internal sealed class LearnerActor : RoleActor
         {
             case StateRequest request:
                 // The request may come from a replica that is not a member yet.
+                NonVoterCopies.Report(_context, request.From);
                 _reader.OnStateRequest(request);
                 break;
             case ObjectState state when IsMember(state.From):
@@ -426,7 +427,12 @@ internal sealed class LearnerActor : RoleActor
 
     private void OnTableQuery(TableQuery query)
     {
-        if (query.HasCompared && !_hasCaughtUp && _recovered.TrySettle(query.HasQuorum, Now) && query.HavePeersSettled)
+        if (query.HasCompared)
+        {
+            _recovered.Settle(query.Reached, Now);
+        }
+
+        if (query.HasCompared && !_hasCaughtUp && _recovered.AreSettled && query.HavePeersSettled)
         {
             _changes.HasCaughtUp = _hasCaughtUp = true;
         }

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Paxi.Actors;
+using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 
@@ -22,11 +23,17 @@ internal sealed class RecoveredVotes(ReplicaContext context, WPaxosOptions optio
 
     private readonly Queue<OpenObject> _waiting = new();
     private readonly List<OpenObject> _settling = [];
+
+    /// <summary>The objects whose quorums are out of reach. They are tried again when that may have changed.</summary>
+    private readonly List<OpenObject> _blocked = [];
+    private VoteSet _reached;
     private TimeSpan? _progressAt;
+    private bool _hasTimedOut;
 
-    public bool AreSettled => Count == 0;
+    /// <summary>True if all votes are executed, or the rest cannot be decided, as while a zone is down.</summary>
+    public bool AreSettled => Count == 0 || _hasTimedOut;
 
-    private int Count => _waiting.Count + _settling.Count;
+    private int Count => _waiting.Count + _settling.Count + _blocked.Count;
 
     /// <summary>Call it after the checkpoints are in the table.</summary>
     public void Load()
@@ -39,25 +46,36 @@ internal sealed class RecoveredVotes(ReplicaContext context, WPaxosOptions optio
     }
 
     /// <summary>Has the next objects settled. Call it with each heartbeat, after the tables are compared.</summary>
-    /// <param name="hasQuorum">Whether any key can be decided. The time without a quorum does not count.</param>
-    /// <returns>True if all votes are executed, or the rest cannot be decided, as while a zone is down.</returns>
-    public bool TrySettle(bool hasQuorum, TimeSpan now)
+    /// <param name="reached">The members with which this replica exchanges messages.</param>
+    public void Settle(VoteSet reached, TimeSpan now)
     {
+        if (Count == 0)
+        {
+            return;
+        }
+
+        if (reached != _reached)
+        {
+            _reached = reached;
+            _blocked.ForEach(_waiting.Enqueue);
+            _blocked.Clear();
+            _progressAt = _hasTimedOut ? now : _progressAt;
+        }
+
         var before = Count;
         _settling.RemoveAll(open => !IsOpen(open.Last));
         _settling.FindAll(open => open.Deadline <= now).ForEach(_waiting.Enqueue);
         _settling.RemoveAll(open => open.Deadline <= now);
         SettleNext(now);
+        var hasQuorum = context.KeyQuorums.Groups.Any(group => group.Quorums.IsPhase2Quorum(reached));
         _progressAt = Count < before || !hasQuorum ? now : _progressAt ?? now;
-        if (Count > 0 && now - _progressAt <= ElectionTimeoutsWithoutProgress * options.ElectionTimeout)
+        if (now - _progressAt > ElectionTimeoutsWithoutProgress * options.ElectionTimeout)
         {
-            return false;
+            _hasTimedOut = true;
+            _settling.Clear();
+            _waiting.Clear();
+            _waiting.TrimExcess();
         }
-
-        _settling.Clear();
-        _waiting.Clear();
-        _waiting.TrimExcess();
-        return true;
     }
 
     private void SettleNext(TimeSpan now)
@@ -66,7 +84,17 @@ internal sealed class RecoveredVotes(ReplicaContext context, WPaxosOptions optio
         var bytes = _settling.Sum(static open => open.Bytes);
         while (_settling.Count < MaxSettling && bytes < MaxSettlingBytes && _waiting.TryDequeue(out var open))
         {
-            if (IsOpen(open.Last))
+            if (!IsOpen(open.Last))
+            {
+                continue;
+            }
+
+            var quorums = context.KeyQuorums.Of(open.Last.Object).Quorums;
+            if (!quorums.IsPhase1Quorum(_reached) || !quorums.IsPhase2Quorum(_reached))
+            {
+                _blocked.Add(open);
+            }
+            else
             {
                 _settling.Add(open with { Deadline = now + (ElectionTimeoutsToSettle * options.ElectionTimeout) });
                 next.Add((open.Last.Object, open.Last.Ballot));

@@ -89,8 +89,8 @@ internal sealed record AnnouncementsChecked(Announced Announced, bool IsIntact, 
 /// <summary>Peers → learner: answer with <see cref="TableKnown"/>.</summary>
 /// <param name="HasCompared">Whether the comparisons that follow a start have ended.</param>
 /// <param name="HavePeersSettled">Whether the votes that peers have recovered need no longer be waited for.</param>
-/// <param name="HasQuorum">Whether the replica exchanges messages with a phase-2 quorum of any key.</param>
-internal sealed record TableQuery(bool HasCompared, bool HavePeersSettled, bool HasQuorum)
+/// <param name="Reached">The members with which the replica exchanges messages.</param>
+internal sealed record TableQuery(bool HasCompared, bool HavePeersSettled, VoteSet Reached)
     : INoSerializationVerificationNeeded;
 
 /// <summary>Learner → peers: the content of the next heartbeat (<see cref="Beat"/>), and its progress.</summary>

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Quorums;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 
@@ -70,8 +71,18 @@ internal sealed record ErasedSessionsKnown(ReplicaId From, ErasedSessions Sessio
 
 // Between the roles.
 
-/// <summary>Acceptor → sweeper: a replica without a vote copies the table. A sweep would make it start again.</summary>
-internal sealed record NonVoterCopies(ReplicaId Replica) : INoSerializationVerificationNeeded;
+/// <summary>A role → sweeper: a replica without a vote copies the keys. A sweep would make it start again.</summary>
+internal sealed record NonVoterCopies(ReplicaId Replica) : INoSerializationVerificationNeeded
+{
+    /// <summary>Call this for each request that may be part of a copy.</summary>
+    public static void Report(ReplicaContext context, ReplicaId requester)
+    {
+        if (context.Quorums.IndexOf(requester) < 0)
+        {
+            context.FindRole(WPaxosRoles.Sweeper)?.Tell(new NonVoterCopies(requester), ActorRefs.NoSender);
+        }
+    }
+}
 
 /// <summary>Sweeper → acceptor → learner: answered with <see cref="DeadKeysKnown"/>.</summary>
 /// <param name="Wanted">Which keys to list.</param>
@@ -92,7 +103,7 @@ internal enum DeadKeyAge
 }
 
 /// <param name="Bytes">About what all dead keys count towards the quota, whether or not they are listed.</param>
-/// <param name="IsCatchingUp">Whether the comparison after a start is running, which a sweep would restart.</param>
+/// <param name="IsCatchingUp">Whether the learner is catching up after a start, which a sweep would restart.</param>
 internal sealed record DeadKeysKnown(long Bytes, IReadOnlyList<DeadKey> Keys, bool IsCatchingUp = false)
     : INoSerializationVerificationNeeded;
 

@@ -88,7 +88,8 @@ public sealed record Holdings(
 /// <summary>
 /// Sync → sync of all members: a large copy has made progress. Sweeps and the timeout of a change wait for it.
 /// </summary>
-internal sealed record CopyAdvanced(ReplicaId From) : IWireMessage;
+/// <param name="Round">As in <see cref="HoldingsRequest"/>.</param>
+internal sealed record CopyAdvanced(ReplicaId From, long Round) : IWireMessage;
 
 // Between the roles.
 

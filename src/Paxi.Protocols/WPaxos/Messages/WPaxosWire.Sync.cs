@@ -15,8 +15,9 @@ internal static partial class WPaxosWire
             writer.VarInt(message.After);
         }, static (ref reader, from) => new(from, reader.VarInt(), reader.VarInt(), reader.VarInt()));
         registry.Register(FirstTag + 21, WPaxosRoles.Sync, WriteHoldings, ReadHoldings);
-        registry.Register<CopyAdvanced>(
-            FirstTag + 39, WPaxosRoles.Sync, static (_, _) => { }, static (ref _, from) => new(from));
+        registry.Register<CopyAdvanced>(FirstTag + 39, WPaxosRoles.Sync,
+            static (message, writer) => writer.VarInt(message.Round),
+            static (ref reader, from) => new(from, reader.VarInt()));
         registry.Register<BulkStateRequest>(FirstTag + 40, WPaxosRoles.Learner, static (message, writer) =>
         {
             writer.VarInt(message.Number);

@@ -134,7 +134,9 @@ internal sealed class SweeperActor : RoleActor
                 Leave();
                 break;
             case ErasedSessionsRequest request when _sessions is not null:
-                OnSessionsRequest(request.From, _sessions);
+                // This is the first step of a copy. Frequent sweeps would otherwise never let it take the next.
+                NonVoterCopies.Report(_context, request.From);
+                _context.Links.Send(request.From, new ErasedSessionsKnown(_context.Self, _sessions));
                 break;
             case ErasedSessionsKnown known when _sessions is null && IsVoter(known.From):
                 _sessions = known.Sessions;
@@ -168,16 +170,6 @@ internal sealed class SweeperActor : RoleActor
         ("silent", _context.Quorums.Show(_silent)));
 
     private bool IsVoter(ReplicaId replica) => _context.Quorums.IndexOf(replica) >= 0;
-
-    /// <summary>This is the first step of a copy. Frequent sweeps would otherwise never let it take the next.</summary>
-    private void OnSessionsRequest(ReplicaId from, ErasedSessions sessions)
-    {
-        _context.Links.Send(from, new ErasedSessionsKnown(_context.Self, sessions));
-        if (!IsVoter(from))
-        {
-            _copies.OnRequest(from, Now);
-        }
-    }
 
     private void OnTick()
     {

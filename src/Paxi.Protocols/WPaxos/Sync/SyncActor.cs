@@ -21,6 +21,9 @@ internal sealed class SyncActor : RoleActor
     /// <summary>Progress is reported after this many bytes, and at most once per retransmit interval.</summary>
     private const int ProgressBytes = 64 << 10;
 
+    /// <summary>Each start reads the tables again, so a replica that keeps failing would advance forever.</summary>
+    private const int MaxStartsPerCopy = 3;
+
     private readonly ReplicaContext _context;
     private readonly WPaxosOptions _options;
     private readonly ImmutableArray<KeyGroup> _groups;
@@ -29,6 +32,9 @@ internal sealed class SyncActor : RoleActor
 
     /// <summary>While a lost zone is removed, the voters that must all be read. Otherwise null.</summary>
     private readonly VoteSet? _survivors;
+
+    /// <summary>For each replica that has reported progress in this epoch, its last start and their number.</summary>
+    private readonly Dictionary<ReplicaId, (long Round, int Count)> _starts = [];
 
     private TimeSpan _startedAt;
     private VoteSet _done;
@@ -197,12 +203,20 @@ internal sealed class SyncActor : RoleActor
         _unreportedBytes = 0;
         foreach (var member in _context.Members)
         {
-            _context.Links.Send(member, new CopyAdvanced(_context.Self));
+            _context.Links.Send(member, new CopyAdvanced(_context.Self, _round));
         }
     }
 
     private void OnCopyAdvanced(CopyAdvanced copy)
     {
+        var last = _starts.GetValueOrDefault(copy.From);
+        var starts = last.Count + (last.Round == copy.Round ? 0 : 1);
+        _starts[copy.From] = (copy.Round, starts);
+        if (starts > MaxStartsPerCopy)
+        {
+            return;
+        }
+
         _context.Role(KernelRoles.Epochs).Tell(new SyncAdvanced(copy.From), Self);
         _context.FindRole(WPaxosRoles.Sweeper)?.Tell(copy, Self);
     }

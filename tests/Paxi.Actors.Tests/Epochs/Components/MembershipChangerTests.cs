@@ -48,7 +48,7 @@ public sealed class MembershipChangerTests : EpochComponentSpec
     {
         BeginAddingD();
         Enter(Current.ToJoint([A, B, C, D]));
-        Assert.True(Parts.Changer.OnTimeout());
+        Assert.True(Parts.Changer.OnTimer());
         var rollback = Parts.Changer.NextEpoch()!;
         Assert.Equal(EpochOf(3, [A, B, C]), rollback);
         Assert.Empty(_outcomes);
