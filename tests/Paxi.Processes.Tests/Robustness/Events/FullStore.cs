@@ -5,6 +5,8 @@ namespace Paxi.Processes.Tests.Robustness;
 /// <summary>Ordinary writes use up the quota. At the end, their keys are deleted.</summary>
 internal sealed class FullStore() : ClusterEvent("fill the store")
 {
+    private const int LargestBytes = 1 << 18, SizeRatio = 8;
+
     private int _keys;
     private bool _hasEnded;
 
@@ -20,10 +22,7 @@ internal sealed class FullStore() : ClusterEvent("fill the store")
             return;
         }
 
-        for (var bytes = 1 << 18; bytes > 0; bytes /= 8)
-        {
-            await round.Sandbox.ExpectAsync("the quota refuses a write", () => FillAsync(round, bytes));
-        }
+        await round.Sandbox.ExpectAsync("the quota refuses a write", () => FillAsync(round));
 
         // The lock of the workload may fit into the room that its previous holder has freed. This one does not.
         await round.Sandbox.RetryAsync("a new lock is acquired in the full store", async () =>
@@ -42,13 +41,27 @@ internal sealed class FullStore() : ClusterEvent("fill the store")
 
     private static string Key(Round round, int key) => round.Key($"filler/{key}");
 
-    private async Task<string?> FillAsync(Round round, int bytes)
+    /// <summary>Values shrink after a refusal, and grow again if room appears, as it does after a sweep.</summary>
+    private async Task<string?> FillAsync(Round round)
     {
-        for (; _keys < 1000; _keys++)
+        for (var (bytes, accepted) = (LargestBytes, 0); _keys < 1000;)
         {
-            if (await round.Client.SendAsync(new Set(Key(round, _keys), new byte[bytes])) is { Error: { } error })
+            if (await round.Client.SendAsync(new Set(Key(round, _keys), new byte[bytes])) is not { Error: { } error })
             {
-                return error.Contains("store is full", StringComparison.Ordinal) ? null : error;
+                _keys++;
+                bytes = ++accepted > SizeRatio ? Math.Min(bytes * SizeRatio, LargestBytes) : bytes;
+            }
+            else if (!error.Contains("store is full", StringComparison.Ordinal))
+            {
+                return error;
+            }
+            else if (bytes == 1)
+            {
+                return null;
+            }
+            else
+            {
+                (bytes, accepted) = (bytes / SizeRatio, 0);
             }
         }
 
