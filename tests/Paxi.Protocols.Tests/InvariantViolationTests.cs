@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.Paxos;
@@ -44,8 +45,8 @@ public sealed class InvariantViolationTests : IDisposable
             + "replace the replica.";
         Assert.Equal(Expected, Assert.Single(_cluster.World.Failures).Message);
 
-        // PAXI_EXIT_ON_FAILURE ends the process only in the state Failed.
-        Assert.Equal((ReplicaState.Failed, Expected), (Status.State, Status.Reason));
+        // The state Failed would make a service manager restart the process.
+        Assert.Equal((ReplicaState.Stopped, Expected), (Status.State, Status.Reason));
     }
 
     [Fact]
@@ -55,7 +56,7 @@ public sealed class InvariantViolationTests : IDisposable
         Throw("acceptor", Violation(typeof(PaxosProtocol)));
         Run(3);
 
-        Assert.Equal(ReplicaState.Failed, Status.State);
+        Assert.Equal(ReplicaState.Stopped, Status.State);
         Assert.Contains(Rule, Status.Reason, StringComparison.Ordinal);
     }
 
@@ -67,8 +68,7 @@ public sealed class InvariantViolationTests : IDisposable
         Run(3);
         Assert.Equal(Outcome.Done, _cluster.AddClient().Execute(new Set("k", "v"u8.ToArray())).Outcome);
 
-        _cluster.Node(s_replica).Crash();
-        _cluster.Node(s_replica).Restart();
+        Tell("/user/replica", new InjectFault(new CrashFault(TimeSpan.FromSeconds(1))));
         Run(3);
         Assert.Equal("v"u8.ToArray(), _cluster.AddClient([s_replica]).Execute(new Get("k")).Value?.ToArray());
         Assert.NotNull(_cluster.OwnerOf(s_replica, new ObjectKey("k"))?.Owner);

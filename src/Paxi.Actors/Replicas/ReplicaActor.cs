@@ -28,7 +28,7 @@ namespace Paxi.Actors.Replicas;
 /// Running         a new epoch, or the denial of its vote     ChangingEpoch, or AwaitingVote
 /// ChangingEpoch   the old roles to stop, and their writes    Running; AwaitingVote if its vote is denied
 ///                 or the writes of IProtocol.PrepareJournal
-/// Stopping        all children to stop                       Stopped; Failed after a violated invariant
+/// Stopping        all children to stop                       Stopped
 /// Stopped         the pause before a restart, if any         OpeningJournal
 /// Failed          the time to retry, if any                  OpeningJournal
 ///
@@ -550,8 +550,8 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
     }
 
     /// <summary>
-    /// The roles do not restart: the journal may hold the wrong state, and they would vote with it or fail again.
-    /// Nothing is stored, so an operator or a service manager can start the process again.
+    /// The roles do not restart: the journal may hold the wrong state, and they would vote with it or fail again. As
+    /// after a divergence, the process keeps running. Nothing is stored, so an operator can start the replica again.
     /// </summary>
     private void OnInvariantViolated(InvariantViolated violated)
     {
@@ -619,9 +619,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
             _tracked.Commit([], static _ => { });
         }
 
-        Enter(stopping.IsAfterViolation && _tracked.StopReason is null
-            ? new Failed(stopping.Reason, Retries: false)
-            : new Stopped(stopping.Reason, stopping.RestartAfter));
+        Enter(new Stopped(stopping.Reason, stopping.RestartAfter));
     }
 
     // Requests.
