@@ -316,8 +316,8 @@ internal sealed class PeersActor : RoleActor
         }
     }
 
-    /// <summary>This is true for as long as the replica serves no watches.</summary>
-    private bool IsCatchingUp() => !_hasCaughtUp && _context.Quorums.IndexOf(_context.Self) >= 0;
+    /// <summary>This is true while the replica serves no watches, or copies many keys that it has missed.</summary>
+    private bool IsCatchingUp() => (!_hasCaughtUp || _own.IsFarBehind) && _context.Quorums.IndexOf(_context.Self) >= 0;
 
     protected override RoleStatus Status() => StatusOf(WPaxosRoles.Peers,
         ("suspected", string.Join(",", _peers.Where(static peer => peer is { IsSuspected: true }).Select(static peer => peer!.Id.ToString()))),

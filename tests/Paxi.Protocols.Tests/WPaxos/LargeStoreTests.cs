@@ -62,6 +62,22 @@ public sealed class LargeStoreTests : IDisposable
     }
 
     [Fact]
+    public void A_replica_is_not_ready_while_it_copies_what_it_missed_in_a_partition()
+    {
+        Start(keys: 0);
+        _cluster.Network.CutOneWay(["1.1", "2.1"], ["3.1"]);
+        Pass(1);
+        Write(5000, name => $"key/{name}", valueBytes: 1000);
+        Pass(1);
+        UseLongLinks(bytesPerSecond: 1_000_000);
+        _cluster.Network.Heal();
+        Within(20, () => Figure("3.1", "learner", "objects") > 2500);
+        Assert.False(IsReady("3.1"));
+        Within(20, () => IsReady("3.1"));
+        Assert.Equal(5000, Figure("3.1", "learner", "objects"));
+    }
+
+    [Fact]
     public void Many_changed_keys_get_a_checkpoint_soon()
     {
         Start(keys: 2500);

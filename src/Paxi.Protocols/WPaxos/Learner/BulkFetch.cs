@@ -6,8 +6,8 @@ namespace Paxi.Protocols.WPaxos.Learner;
 
 /// <summary>
 /// Fetches the states of many objects from the replicas that have listed them, with several answers of a bounded size
-/// in flight. What a replica does not send is left to <see cref="StateFetch"/>, which also asks the others. The callers
-/// bound the queues, because they list more objects only when earlier ones have arrived.
+/// in flight. What a replica does not send is left to <see cref="StateFetch"/>, which also asks the others. An object
+/// is queued at most once for each replica, and copies list more objects only when earlier ones have arrived.
 /// </summary>
 internal sealed class BulkFetch(ReplicaContext context, WPaxosOptions options, LearnerTable table, StateFetch fetch)
 {

@@ -62,6 +62,10 @@ internal sealed class LearnerActor : RoleActor
     private int _expectedResults;
     private bool _isHandlingMessage;
     private bool _hasCaughtUp;
+
+    /// <summary>True from when more objects are missing than load explains, until all have arrived.</summary>
+    private bool _isFarBehind;
+
     private long _commands;
     private long _restored;
     private long _refused;
@@ -437,15 +441,23 @@ internal sealed class LearnerActor : RoleActor
             _changes.HasCaughtUp = _hasCaughtUp = true;
         }
 
+        _isFarBehind = _bulk.Count >= BulkFetch.MaxPerRequest
+            || (_isFarBehind && (_bulk.Count > 0 || _comparer.IsRunning));
         _checkpointer.RewriteIfDue(Now);
         Sender.Tell(Summary(), Self);
     }
 
     private TableKnown Summary() =>
-        new(_table.Objects, _table.Digest, _hasCaughtUp, _fetch.Dropped, _recovered.AreSettled);
+        new(_table.Objects, _table.Digest, _hasCaughtUp, _fetch.Dropped, _recovered.AreSettled, _isFarBehind);
 
     private void OnMissing(Missing missing)
     {
+        if (missing is { IsWaitedFor: true, Places.Count: > 8 * StateFetch.MaxPerRequest })
+        {
+            FetchInBulk(missing.Peer, missing.Places);
+            return;
+        }
+
         foreach (var place in missing.Places)
         {
             if (place.Slot > _table.Executed(place.Object))
@@ -463,10 +475,15 @@ internal sealed class LearnerActor : RoleActor
 
     private void OnCover(Cover cover)
     {
-        _bulk.Want(cover.Peer, [.. cover.Places.Where(place => _table.Executed(place.Object) < place.Slot)], Now);
+        FetchInBulk(cover.Peer, cover.Places);
+        _checkpointer.OnCover(cover);
+    }
+
+    private void FetchInBulk(ReplicaId peer, IReadOnlyList<Place> places)
+    {
+        _bulk.Want(peer, [.. places.Where(place => _table.Executed(place.Object) < place.Slot)], Now);
         TickIfBusy();
         AskNow();
-        _checkpointer.OnCover(cover);
     }
 
     private void Want(ObjectKey key, long slot, ReplicaId peer, TimeSpan after)
