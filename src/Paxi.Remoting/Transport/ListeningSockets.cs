@@ -45,7 +45,8 @@ internal sealed class ListeningSockets : IDisposable
             return;
         }
 
-        if (mayListen && First.Address.Equals(DebianOwnAddress))
+        // A different public port shows that a proxy is meant to be the only way in.
+        if (mayListen && (_settings.PublicPort ?? First.Port) == First.Port && First.Address.Equals(DebianOwnAddress))
         {
             Add(new IPEndPoint(source, First.Port));
             return;

@@ -5,6 +5,7 @@ using Akka.Configuration;
 using Akka.Remote;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Links;
 using Paxi.Actors.Remoting;
 using Paxi.Actors.Store;
@@ -95,6 +96,15 @@ public sealed class UnreachableClientTests : IAsyncLifetime, IDisposable
         }
 
         Assert.False(_announced.Pending());
+    }
+
+    [Fact]
+    public async Task A_client_of_another_machine_does_not_become_local_through_a_proxy()
+    {
+        StartReplica(Node);
+        var sender = await SenderAsync(StartSystem("shop", $"{TransportCheck.Section}.public-hostname = shop.invalid"));
+
+        Assert.False(MemberChangeAccess.Local.Allows(sender.Path.Address.Host, _replica.Address.Host));
     }
 
     [Fact]
