@@ -134,6 +134,9 @@ internal sealed record ClusterStatus(
     /// <summary>Whether most requests timed out, which may be a fault of the asking machine.</summary>
     public bool TimedOut { get; init; }
 
+    /// <summary>The replicas that were not asked, because the name server did not answer.</summary>
+    public IReadOnlyList<ReplicaId> Unresolved { get; init; } = [];
+
     /// <summary>The replica that knows the newest epoch; null if none reports an epoch.</summary>
     public ReplicaLine? NewestEpoch =>
         Replicas.Where(replica => replica.Epoch is not null).MaxBy(replica => replica.Epoch);
@@ -176,6 +179,7 @@ internal sealed record ClusterStatus(
         {
             TimedOut = 2 * answers.Count(static answer => answer.IsLate || answer.IsLookupLate)
                 > replicas.Count(static replica => replica.Rest is not null),
+            Unresolved = [.. replicas.Where((_, index) => answers[index].IsLookupLate).Select(static one => one.Id)],
         };
 
     public static ClusterStatus Of(

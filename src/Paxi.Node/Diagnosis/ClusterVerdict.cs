@@ -55,7 +55,9 @@ internal sealed record ClusterVerdict(Severity Severity, string Title, string Ca
                 new(Severity.Warning, "Degraded", quorum.Describe(link), CheckNetwork),
             { Missing.Count: 0 } when FindUnready(status) is { Health: { } problem } unready => new(
                 Severity.Warning, "Degraded", $"{unready.Id} is not ready: {ValueText.Escape(problem.Message)}",
-                "Do not stop another replica until it is ready."),
+                problem.Kind == ProblemKind.NoVote
+                    ? "Wait until it votes before you stop another replica. If it was removed, stop it."
+                    : "Do not stop another replica until it is ready."),
             { Missing.Count: 0 } => new(Severity.Healthy, "Healthy", cause, ""),
             { Critical.Count: 0 } => new(Severity.Warning, "Degraded", cause, repair),
             _ => new(Severity.Warning, "No fault tolerance left", cause, repair),

@@ -123,6 +123,9 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
         var unasked = voters.Except(asked).ToArray();
         var result = unasked.Length > 0 && IsEnough([.. available, .. unasked])
             ? Unknown($"the configuration has no http-address for {string.Join(", ", unasked)}")
+            : status.Unresolved.Intersect(voters).ToArray() is [_, ..] unresolved
+                && IsEnough([.. available, .. unresolved])
+            ? Unknown($"the name server does not answer for {string.Join(", ", unresolved)}; check this machine's DNS")
             : rules.Length > 1 ? Lacking(rules, views, count)
             : new(false, count);
         return result with { CutLinks = cutLinks, CutOff = cutOff };

@@ -86,6 +86,7 @@ public sealed partial class MonitoringTests
         await cluster.PutAsync(1, "b", "2");
         await UntilAsync(cluster, "paxi_revision", 3);
         await UntilAsync(cluster, "paxi_voters_reachable", 3);
+        await UntilAsync(cluster, "paxi_ready", 1);
 
         var text = await cluster.GetAsync(1, "metrics");
         string[] pages = ["operations/monitor.md", "monitor/dashboard.json", "monitor/alerts.yml"];
