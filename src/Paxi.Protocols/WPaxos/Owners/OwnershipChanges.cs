@@ -20,6 +20,9 @@ internal sealed class OwnershipChanges(
     /// </summary>
     private const int OthersShare = 16;
 
+    /// <summary>The objects of one report that get that chance. Steals slow an overloaded owner further.</summary>
+    private const int MaxChances = 64;
+
     /// <summary>
     /// How many times a replica takes an object back for one request. Two replicas that each have a duplicate at the
     /// hop limit would otherwise do so forever, long after the client has given up.
@@ -210,6 +213,8 @@ internal sealed class OwnershipChanges(
             return;
         }
 
+        var chances = unsettled.AreRecovered ? 0 : MaxChances;
+
         // Without a quorum nothing can be settled, and an owner that can still commit would lose the object.
         foreach (var (key, reported) in unsettled.Objects.Where(open => router.VotersOf(open.Object).CanPrepare))
         {
@@ -219,7 +224,7 @@ internal sealed class OwnershipChanges(
             // slow links.
             if (routes.Settler(key, ballot) is var settler
                 && (settler == router.Self || unsettled.AreOverlooked
-                    || (!unsettled.AreRecovered && router.Random.Next(OthersShare) == 0)))
+                    || (chances-- > 0 && router.Random.Next(OthersShare) == 0)))
             {
                 owners.TakeOver(key);
             }
