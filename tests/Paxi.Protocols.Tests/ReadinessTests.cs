@@ -3,6 +3,7 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
+using Paxi.Core.Status;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 using Xunit;

@@ -1,4 +1,5 @@
 using Akka.Event;
+using Paxi.Core.Status;
 
 namespace Paxi.Actors.Journal;
 

@@ -1,6 +1,7 @@
 using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
 using Paxi.Actors.OwnMachines;
+using Paxi.Core.Status;
 
 namespace Paxi.Actors.Replicas;
 

@@ -1,4 +1,6 @@
-namespace Paxi.Actors.Replicas;
+using Paxi.Actors.Replicas;
+
+namespace Paxi.Core.Status;
 
 /// <summary>The reasons for which a replica is not ready.</summary>
 internal enum ProblemKind

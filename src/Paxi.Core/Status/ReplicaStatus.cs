@@ -1,4 +1,5 @@
 using Paxi.Actors.Wire;
+using Paxi.Core.Status;
 
 namespace Paxi.Actors.Replicas;
 

@@ -5,6 +5,7 @@ using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
+using Paxi.Core.Status;
 using Paxi.Node.Cli;
 using Paxi.Node.Rest;
 

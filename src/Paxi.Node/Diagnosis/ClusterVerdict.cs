@@ -1,5 +1,6 @@
 using Paxi.Actors.Quotas;
 using Paxi.Actors.Replicas;
+using Paxi.Core.Status;
 using Paxi.Node.Cli;
 
 namespace Paxi.Node.Diagnosis;

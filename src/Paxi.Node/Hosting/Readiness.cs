@@ -3,6 +3,7 @@ using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
+using Paxi.Core.Status;
 using Paxi.Node.Monitoring;
 
 namespace Paxi.Node.Hosting;

@@ -3,6 +3,7 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
+using Paxi.Core.Status;
 
 namespace Paxi.Node.Hosting;
 

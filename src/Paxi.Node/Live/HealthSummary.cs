@@ -2,6 +2,7 @@ using System.Text.Json;
 using Akka.Configuration;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
+using Paxi.Core.Status;
 using Paxi.Node.Diagnosis;
 using Paxi.Node.Rest;
 

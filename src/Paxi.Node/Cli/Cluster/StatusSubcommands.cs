@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
+using Paxi.Core.Status;
 using Paxi.Node.Diagnosis;
 using Paxi.Node.Rest;
 

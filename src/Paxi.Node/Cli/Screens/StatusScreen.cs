@@ -1,5 +1,6 @@
 using System.Globalization;
 using Paxi.Actors.Replicas;
+using Paxi.Core.Status;
 using Paxi.Node.Diagnosis;
 
 namespace Paxi.Node.Cli;
