@@ -19,8 +19,9 @@ public sealed class ReplicaBackupTests : IDisposable
 
     public static TheoryData<string> Algorithms => [.. ProtocolList.All.Select(static protocol => protocol.Name)];
 
+    /// <summary>The samples in subfolders have another layout, and tests of their own.</summary>
     public static TheoryData<string> Samples =>
-        [.. Directory.GetFiles(Released(), "*.tar.gz", SearchOption.AllDirectories)
+        [.. Directory.GetDirectories(Released()).SelectMany(static release => Directory.GetFiles(release, "*.tar.gz"))
             .Select(static file => Path.GetRelativePath(Released(), file)).Order()];
 
     private string Backup => Path.Combine(_folder, "keys.backup");
