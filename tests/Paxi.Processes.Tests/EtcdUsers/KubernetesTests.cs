@@ -107,6 +107,7 @@ public sealed class KubernetesTests(MigratedKubernetes kubernetes) : IClassFixtu
         await pods.ApplyAsync("paxi.yaml");
         await Api.UntilAsync("the budget covers three pods", async () => (int?)(await Api.GetAsync(
             "/apis/policy/v1/namespaces/store/poddisruptionbudgets/paxi"))["status"]!["expectedPods"] == 3);
+        await Api.UntilCountAsync("/api/v1/namespaces/store/pods", 3);
         await pods.StartAsync(0, 1, 2);
         await pods.ExecAsync(0, "put", "greeting", "hello", "--timeout=120");
         await Api.DeleteAsync("/api/v1/namespaces/store/configmaps/paxi-bootstrap");
