@@ -84,6 +84,7 @@ internal sealed class ClusterBootstrap(
             {
                 Identity = journals.NewCluster(since: 1, present),
                 Placement = state.Current.Placement,
+                Level = present.Min(voter => journals.LevelOf(voter, _startedAt) ?? 0),
             };
     }
 

@@ -121,6 +121,11 @@ internal sealed class EpochHeartbeats(
                 host.Send(to, journal.Summary());
             }
 
+            if (options.SupportedLevel > (HasVote ? state.Current.Level : 0))
+            {
+                host.Send(to, new LevelSupported(state.Self, (byte)options.SupportedLevel));
+            }
+
             host.Send(to, journal.Identity() with { Asks = wantsReply });
         }
     }

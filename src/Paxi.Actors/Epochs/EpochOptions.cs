@@ -23,6 +23,9 @@ public sealed record EpochOptions
     /// <summary>Whether a replica with an empty journal may bootstrap a cluster with other empty replicas.</summary>
     internal bool MayBootstrap { get; init; } = true;
 
+    /// <summary>The highest <see cref="Epoch.Level"/> that this replica supports; 0 if its protocol has none.</summary>
+    internal int SupportedLevel { get; init; }
+
     /// <summary>Whether replicas may ask for votes, for themselves.</summary>
     public bool TakesRequests { get; init; } = true;
 

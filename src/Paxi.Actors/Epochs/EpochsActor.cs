@@ -151,6 +151,9 @@ public sealed class EpochsActor : UntypedActor, IWithTimers
                 _parts.Support.OnSupported(supported);
                 _parts.Planner.Advance();
                 break;
+            case LevelSupported supported:
+                _parts.Journals.Note(supported);
+                break;
             case JournalSummary summary:
                 _parts.Conflicts.OnSummary(summary);
                 break;

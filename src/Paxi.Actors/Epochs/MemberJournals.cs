@@ -11,18 +11,30 @@ internal sealed class MemberJournals(
 
     private readonly SortedDictionary<ReplicaId, Report> _reports = [];
 
+    /// <summary>A level counts only for the identity that follows it, because a peer may be downgraded.</summary>
+    private readonly Dictionary<ReplicaId, int> _announcedLevels = [];
+
     /// <summary>The last identity that each peer has reported, however old it is.</summary>
     public IEnumerable<EpochIdentity> Identities => _reports.Values.Select(static report => report.Identity);
+
+    public void Note(LevelSupported supported) => _announcedLevels[supported.From] = supported.Level;
 
     /// <returns>Whether this is the first report of that peer.</returns>
     public bool Note(EpochIdentity identity)
     {
         var isFirst = !_reports.ContainsKey(identity.From);
+        _announcedLevels.Remove(identity.From, out var level);
 
         // The preceding heartbeat, in the same envelope, has shown whether the peer takes part in an epoch.
-        _reports[identity.From] = new Report(identity, host.Now, peers.NumberOf(identity.From) > 0);
+        _reports[identity.From] = new Report(identity, host.Now, peers.NumberOf(identity.From) > 0, level);
         return isFirst;
     }
+
+    /// <summary>The level in a replica's last report; null if it has sent none since that time.</summary>
+    public int? LevelOf(ReplicaId replica, TimeSpan since) =>
+        replica == state.Self ? options.SupportedLevel
+        : _reports.TryGetValue(replica, out var report) && report.At >= since ? report.Level
+        : null;
 
     /// <summary>The journal that a replica reported recently; 0 for none, and for one of another cluster.</summary>
     public ulong JournalOf(ReplicaId replica)
@@ -93,5 +105,5 @@ internal sealed class MemberJournals(
             : null;
     }
 
-    private readonly record struct Report(EpochIdentity Identity, TimeSpan At, bool TakesPart);
+    private readonly record struct Report(EpochIdentity Identity, TimeSpan At, bool TakesPart, int Level);
 }

@@ -328,7 +328,10 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         }
 
         var (context, links) = _contexts.CreateForEpochs(startup, journal);
-        var options = EpochOptions.Create(_start.Settings, _start.Protocol.LeavesOutAfter(_start.Settings));
+        var options = EpochOptions.Create(_start.Settings, _start.Protocol.LeavesOutAfter(_start.Settings)) with
+        {
+            SupportedLevel = _start.Protocol.Promises.PlacementRules ? _start.SupportedLevel : 0,
+        };
         var epochs = StartChild(EpochsActor.Props(context, options, _start.Rules), KernelRoles.Epochs);
         context.Add(KernelRoles.Epochs, epochs);
         links.Attach(context);

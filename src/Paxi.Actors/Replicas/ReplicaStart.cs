@@ -56,6 +56,9 @@ public sealed record ReplicaStart
     /// </summary>
     internal bool SendsKeepalives { get => field || Transport is AkkaTransport; init; }
 
+    /// <summary>The highest <see cref="Epoch.Level"/> that the replica offers. Only the simulator lowers it.</summary>
+    internal int SupportedLevel { get; init; } = Epoch.NewestLevel;
+
     /// <summary>What all replicas must have alike.</summary>
     public AgreedSettings Agreed => field ??= AgreedSettings.Of(Protocol, Settings);
 

@@ -25,6 +25,7 @@ public sealed partial class WireRegistry
         if (protocol.Promises.PlacementRules)
         {
             PlacementSupported.Register(registry, RangeWire.FreeTag(registry));
+            LevelSupported.Register(registry, RangeWire.FreeTag(registry));
         }
 
         return registry;

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using System.Globalization;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Wire;
@@ -12,10 +13,17 @@ namespace Paxi.Actors.Epochs;
 /// </summary>
 public sealed record Epoch
 {
+    /// <summary>The highest <see cref="Level"/> that this release supports.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const int NewestLevel = 5;
+
     private const int MinVoterBytes = 4;
 
     /// <summary>The format of an epoch with a placement. The format without one has no number.</summary>
     private const byte PlacementFormat = 2;
+
+    /// <summary>The format of an epoch with a <see cref="Level"/>.</summary>
+    private const byte LevelFormat = 3;
 
     /// <exception cref="ArgumentException">
     /// There are no voters, a voter is listed twice, or the number is below 1.
@@ -66,6 +74,13 @@ public sealed record Epoch
 
     /// <summary>How often the logs of keys were discarded, and what remains of them.</summary>
     public KeyGeneration Generation { get; init; } = KeyGeneration.First;
+
+    /// <summary>
+    /// The formats that the protocol may use because every voter supports them: 5 for those of release 0.5.0, and 0
+    /// for only earlier ones. It never falls, and is always 0 in a protocol without placement rules.
+    /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int Level { get; init; }
 
     /// <summary>
     /// Whether a membership change is in progress, so that a quorum needs both the old and the new voters.
@@ -152,7 +167,8 @@ public sealed record Epoch
     public bool Equals(Epoch? other) =>
         other is not null && Number == other.Number && Voters.SequenceEqual(other.Voters)
         && Before.SequenceEqual(other.Before) && Identity == other.Identity && Lineup == other.Lineup
-        && Placement == other.Placement && PlacementBefore == other.PlacementBefore && Generation == other.Generation;
+        && Placement == other.Placement && PlacementBefore == other.PlacementBefore && Generation == other.Generation
+        && Level == other.Level;
 
     public override int GetHashCode() => HashCode.Combine(Number, Voters.Length, Before.Length);
 
@@ -172,6 +188,7 @@ public sealed record Epoch
             Lineup = Lineup,
             Placement = Placement,
             Generation = Generation,
+            Level = Level,
         };
 
     /// <summary>Whether both epochs can be of one cluster. Epochs of release 0.1.0 have no cluster ID.</summary>
@@ -179,20 +196,28 @@ public sealed record Epoch
         earlier.Identity is { } own ? own.Id == Identity?.Id : Identity is null || earlier.Number < Identity.Since;
 
     /// <summary>
-    /// Earlier releases refuse an epoch with a placement, because it has no voters where they expect them.
+    /// Earlier releases refuse an epoch of a later format, whose header begins with an empty list of voters.
     /// <code>
-    /// epoch := number, [0, format u8, placement, 0 | 1 placement-before, generation], voters, before,
-    ///          [identity, [in-sync set]]
+    /// epoch := number, [0, header], voters, before, [identity, [in-sync set]]
+    /// header := 2, placement, 0 | 1 placement-before, generation
+    ///         | 3, level u8, sweep ID u64, 0 | 1 placement, 0 | 1 placement-before, generation
     /// </code>
     /// </summary>
     internal void Write(WireWriter writer)
     {
         writer.VarInt(Number);
-        if (Placement is not null)
+        if (Level > 0 || Placement is not null)
         {
             Write(writer, []);
-            writer.Byte(PlacementFormat);
-            Placement.Write(writer);
+            writer.Byte(Level > 0 ? LevelFormat : PlacementFormat);
+            if (Level > 0)
+            {
+                writer.Byte(checked((byte)Level));
+                writer.UInt64(Generation.SweepId);
+                writer.Bool(Placement is not null);
+            }
+
+            Placement?.Write(writer);
             writer.Bool(PlacementBefore is not null);
             PlacementBefore?.Write(writer);
             Generation.Write(writer);
@@ -214,13 +239,19 @@ public sealed record Epoch
         var number = reader.VarInt();
         var voters = ReadIds(ref reader);
         var (placement, placementBefore, generation) = (default(Placement), default(Placement), KeyGeneration.First);
+        var level = 0;
         if (voters.IsEmpty)
         {
-            placement = reader.Byte() is var format && format == PlacementFormat
-                ? Placement.Read(ref reader)
-                : throw new WireFormatException($"the epoch has the unknown format {format}; upgrade this replica");
+            (level, var sweepId, var hasPlacement) = reader.Byte() switch
+            {
+                PlacementFormat => (0, 0UL, true),
+                LevelFormat => (ReadLevel(ref reader), reader.UInt64(), reader.Bool()),
+                var format =>
+                    throw new WireFormatException($"the epoch has the unknown format {format}; upgrade this replica"),
+            };
+            placement = hasPlacement ? Placement.Read(ref reader) : null;
             placementBefore = reader.Bool() ? Placement.Read(ref reader) : null;
-            generation = KeyGeneration.Read(ref reader);
+            generation = KeyGeneration.Read(ref reader) with { SweepId = sweepId };
             voters = ReadIds(ref reader);
         }
 
@@ -236,6 +267,7 @@ public sealed record Epoch
                 Placement = placement,
                 PlacementBefore = placementBefore,
                 Generation = generation,
+                Level = level,
             };
         }
         catch (ArgumentException fault)
@@ -265,6 +297,10 @@ public sealed record Epoch
             ? ids.ToImmutable()
             : throw new WireFormatException($"an epoch of {ids.Count} voters");
     }
+
+    private static int ReadLevel(ref WireReader reader) => reader.Byte() is var level && level is > 0 and <= NewestLevel
+        ? level
+        : throw new WireFormatException($"the epoch has the unknown level {level}; upgrade this replica");
 
     /// <summary>
     /// Removing a voter clears <see cref="Lineup.HasSecondCopy"/>, because it may hold part of that copy.

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Paxi.Actors.Wire;
 using Paxi.Core.Epochs;
 
@@ -5,7 +6,7 @@ namespace Paxi.Actors.Epochs;
 
 /// <summary>
 /// Counts the epochs in which the logs of some keys were discarded, and keeps the numbers that must not repeat after
-/// that. Only an epoch with a <see cref="Placement"/> has another generation than the first.
+/// that. Only an epoch with a <see cref="Placement"/> or a level has another generation than the first.
 /// </summary>
 public sealed record KeyGeneration
 {
@@ -17,6 +18,13 @@ public sealed record KeyGeneration
 
     /// <summary>The last epoch that erased deleted keys; 0 if there was none.</summary>
     public long SweptEpoch { get; init; }
+
+    /// <summary>
+    /// The sweep that <see cref="SweptEpoch"/> committed. It must be 0 while <see cref="Epoch.Level"/> is 0, because
+    /// such an epoch does not store it.
+    /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public ulong SweepId { get; init; }
 
     /// <summary>The revisions of a new key are above this one.</summary>
     public long RevisionFloor { get; init; }

@@ -37,6 +37,12 @@ public sealed record ClusterOptions
     public bool IsNew { get; init; }
 
     /// <summary>
+    /// Whether the first epoch on the disks has level 0, as in a cluster whose upgrade is not finished. It has no
+    /// effect with <see cref="IsNew"/>.
+    /// </summary>
+    internal bool StartsAtLevelZero { get; init; }
+
+    /// <summary>
     /// The content of a section <c>paxi</c>, in HOCON; keys that it lacks have their defaults
     /// (<see cref="Reference"/>).
     /// </summary>

@@ -156,6 +156,9 @@ public sealed class SimulatedCluster : IDisposable
     /// <summary>Sets <see cref="ReplicaStart.SendsKeepalives"/> for the replicas that start from now on.</summary>
     internal bool SendsKeepalives { get; set; }
 
+    /// <summary>Replicas that offer no <see cref="Epoch.Level"/> from their next start, like release 0.4.0.</summary>
+    internal HashSet<ReplicaId> NotUpgraded { get; } = [];
+
     public CheckSuite Checks { get; }
 
     /// <summary>The checks of the protocol's invariants, and of those in the options.</summary>
@@ -275,6 +278,7 @@ public sealed class SimulatedCluster : IDisposable
         var epoch = ReplicaStart.ConfiguredEpoch(Protocol, Replicas, Settings) with
         {
             Identity = new DeploymentIdentity(cluster, 1, journals),
+            Level = Protocol.Promises.PlacementRules && !_options.StartsAtLevelZero ? Epoch.NewestLevel : 0,
         };
         foreach (var (id, journal) in journals)
         {
@@ -649,6 +653,7 @@ public sealed class SimulatedCluster : IDisposable
         Self = node.Id,
         Joins = Joining.Contains(node.Id),
         SendsKeepalives = SendsKeepalives,
+        SupportedLevel = NotUpgraded.Contains(node.Id) ? 0 : Epoch.NewestLevel,
         Address = Addresses.TryGetValue(node.Id, out var address) ? address : null,
         Protocol = Protocol,
         Quorums = Files.TryGetValue(node.Id, out var file) ? Protocol.CreateQuorums(file, Settings) : Quorums,

@@ -36,6 +36,31 @@ public sealed class StoredFormatTests
         Assert.Equal(s_epoch, EpochJournal.Decided(Epoch).Value.ToArray());
     }
 
+    [Theory]
+    [InlineData("00", false)]
+    [InlineData("01 01 00 01 0363612f 01 01 00", true)]
+    public void An_epoch_of_format_3_is_read_and_written_unchanged(string placement, bool hasPlacement)
+    {
+        var bytes = Bytes(
+            "09 00 03 05 0700000000000000 " // epoch 9 in format 3, at level 5, after the sweep with ID 7
+            + $"{placement} 00 "            // no earlier placement
+            + "02 05 10 20 00 00 00 "       // the generation, without a lost zone
+            + "02 01000100 02000200 00");   // the voters
+
+        var epoch = Decode(bytes);
+
+        Assert.Equal((5, 7UL, 5), (epoch.Level, epoch.Generation.SweepId, epoch.Generation.SweptEpoch));
+        Assert.Equal(hasPlacement ? Epoch.Placement : null, epoch.Placement);
+        Assert.Equal(bytes, EpochJournal.Decided(epoch).Value.ToArray());
+        Assert.Equal(5, epoch.ToJoint(epoch.Voters).ToFinal().ToJoint(epoch.Voters).ToAborted().Level);
+    }
+
+    [Theory]
+    [InlineData("09 00 04", "unknown format 4; upgrade")]
+    [InlineData("09 00 03 06", "unknown level 6; upgrade")]
+    public void An_epoch_of_a_later_release_asks_for_an_upgrade(string bytes, string error) => Assert.Contains(
+        error, Assert.Throws<WireFormatException>(() => Decode(Bytes(bytes))).Message, StringComparison.Ordinal);
+
     [Fact]
     public void The_lost_journals_of_a_zone_are_followed_by_its_number()
     {

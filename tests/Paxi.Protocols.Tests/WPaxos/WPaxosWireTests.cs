@@ -154,6 +154,7 @@ public sealed class WPaxosWireTests : IDisposable
             new PartialBeat(new Beat(s_from, 3, ulong.MaxValue), new(5)),
             new BeatDeferred(s_from, uint.MaxValue),
             new PlacementSupported(s_from, WantsReply: true),
+            new LevelSupported(s_from, 5),
             new Demand(s_from, PerSecond: 70_000),
             new LockUsageNote(s_from, 1L << 40),
             new RangeQuestion(s_from, ulong.MaxValue, new ScanKeys(KeyRange.Prefix("x")) { Limit = 7, KeysOnly = true }),
