@@ -49,7 +49,7 @@ internal sealed class LossPlanner(
 {
     /// <summary>
     /// How far the floors are ahead of the time in microseconds, which grows faster than any revision. The margin is
-    /// for clocks that are ahead. It must soon pass, because a restore from a backup relies on the clocks alone.
+    /// for clocks that are ahead. It must soon pass, because an earlier backup does not have these floors.
     /// </summary>
     private const long Margin = TimeSpan.MicrosecondsPerDay;
 
@@ -80,6 +80,7 @@ internal sealed class LossPlanner(
         loss = !loss.RestoresAny ? loss : loss with
         {
             ClosedFor = request.LockTimeToLive,
+            KeepsHeldLocks = epoch.Level > 0,
             RevisionFloor = revision == 0 && settings.GetString("store.revisions") == "off"
                 ? 0
                 : Math.Max(Math.Max(revision, wallTime), settings.GetLong(StoreBodies.RevisionFloorSetting)) + Margin,
@@ -110,6 +111,10 @@ internal sealed class LossPlanner(
         {
             var joint = JointEpoch(new RemoveLostZone(query.Zone, TimeSpan.Zero));
             var lines = joint.KeyQuorums(quorumsOf).Groups.Select(group => Describe(group, joint));
+            lines = joint.Generation.PendingLoss is { RestoresAny: true, KeepsHeldLocks: false }
+                ? lines.Append("The upgrade from 0.4.0 is not finished, so the removal also releases the locks that "
+                    + "the survivors know. --lock-ttl must cover them too.")
+                : lines;
             return new LossReport(string.Join('\n', lines.Prepend(DescribeSilence(query.Zone, joint))));
         }
         catch (ArgumentException obstacle)

@@ -192,7 +192,7 @@ public sealed class ReplicatedObjects : ObjectStates
     public override void RaiseAbove(ZoneLoss loss, ObjectKey key)
     {
         ArgumentNullException.ThrowIfNull(loss);
-        _store?.RaiseToFloors(key, new(loss.RevisionFloor, loss.FenceFloor));
+        _store?.RaiseToFloors(key, loss);
     }
 
     public override int ResultBytes(ObjectKey key) => _objects.GetValueOrDefault(key) switch

@@ -56,13 +56,14 @@ internal sealed class LockView(KeyLock keys, LockClock clock, LockSighting? know
     /// Takes the result of a read in mode <see cref="ReadMode.Any"/>, unless it is older than the view.
     /// </summary>
     /// <returns>
-    /// False if the key holds something else than a record, which a linearizable read should confirm.
+    /// False if a linearizable read should confirm it: the key holds something else than a record, or a held record
+    /// has vanished. Either the replica is behind, or the lock was released and then erased.
     /// </returns>
     public bool TakeStale(ConditionalResult result)
     {
         if (KeyLock.Found(result) is not { } bytes)
         {
-            return true;
+            return Record is not { IsHeld: true };
         }
 
         var record = LockRecord.Parse(bytes);

@@ -86,6 +86,13 @@ internal sealed record LockRecord(
 
     public byte[] ToBytes() => [.. Encoding.ASCII.GetBytes(Header()), .. Value.Span];
 
+    /// <summary>
+    /// The same state under a fence that no client has, above both the floor and this fence. If it is held, nobody can
+    /// renew it or write under it, and it expires only after the real holder has stopped relying on the lock.
+    /// </summary>
+    public LockRecord Above(long floor) =>
+        this with { Fence = Math.Min(Math.Max(Fence, floor) + 1, long.MaxValue - 1), Holder = 0 };
+
     /// <summary>What the release of this holder writes.</summary>
     public LockRecord Released() => this with { IsHeld = false, Write = 0, Value = default };
 

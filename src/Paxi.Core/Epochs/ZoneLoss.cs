@@ -36,6 +36,12 @@ public sealed record ZoneLoss
     /// <summary>Above every fencing token that the zone may have granted.</summary>
     internal long FenceFloor { get; init; }
 
+    /// <summary>
+    /// Whether a lock that may outlast <see cref="ClosedFor"/> stays held. Release 0.4.0 releases every lock. The
+    /// choice is stored here because replicas may rewrite their keys in different epochs, and must all agree.
+    /// </summary>
+    internal bool KeepsHeldLocks { get; init; }
+
     internal bool RestoresAny => _groups.Any(static group => group.IsRestored);
 
     /// <summary>Whether acknowledged writes of the key may be lost, so that its log cannot simply continue.</summary>
@@ -43,6 +49,7 @@ public sealed record ZoneLoss
         _groups.LastOrDefault(group => key.Span.StartsWith(group.Prefix.Span)).IsRestored;
 
     public bool Equals(ZoneLoss? other) => other is not null && _groups.SequenceEqual(other._groups)
+        && KeepsHeldLocks == other.KeepsHeldLocks
         && (Zone, JointEpoch, ClosedFor, RevisionFloor, FenceFloor)
             == (other.Zone, other.JointEpoch, other.ClosedFor, other.RevisionFloor, other.FenceFloor);
 
@@ -50,12 +57,13 @@ public sealed record ZoneLoss
 
     /// <summary>
     /// <code>
-    /// loss := 0 | 1 zone, joint epoch, count, (prefix, restored){count}, ticks closed, revision floor, fence floor
+    /// loss := 0 | form, zone, joint epoch, count, (prefix, restored){count}, ticks closed, revision floor, fence floor
+    /// form := 1 | 2        2 keeps held locks
     /// </code>
     /// </summary>
     internal static void Write(ZoneLoss? loss, WireWriter writer)
     {
-        writer.Bool(loss is not null);
+        writer.Byte(loss switch { null => 0, { KeepsHeldLocks: false } => 1, _ => 2 });
         if (loss is null)
         {
             return;
@@ -78,9 +86,11 @@ public sealed record ZoneLoss
     /// <exception cref="WireFormatException">The bytes are not valid.</exception>
     internal static ZoneLoss? Read(ref WireReader reader)
     {
-        if (!reader.Bool())
+        var form = reader.Byte();
+        if (form is not (1 or 2))
         {
-            return null;
+            return form == 0 ? null
+                : throw new WireFormatException($"a lost zone has the unknown form {form}; upgrade this replica");
         }
 
         var (zone, jointEpoch, groups) = (reader.VarInt(), reader.VarInt(), new (string, bool)[reader.Count(2)]);
@@ -95,6 +105,7 @@ public sealed record ZoneLoss
             : new ZoneLoss((ushort)zone, jointEpoch, groups)
             {
                 ClosedFor = closedFor,
+                KeepsHeldLocks = form == 2,
                 RevisionFloor = reader.VarInt(),
                 FenceFloor = reader.VarInt(),
             };

@@ -1,9 +1,9 @@
 using System.Buffers;
 using System.Text.Unicode;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
 using Paxi.KeyValue.Execution;
 
 namespace Paxi.Actors.StateMachines;
@@ -96,20 +96,25 @@ public sealed partial class KeyValueStore : IObjectStateMachine
     /// <summary>The numbers of a key where each key has its own log; see <see cref="KeyRevisions.Of"/>.</summary>
     internal KeyFacts RevisionOf(ObjectKey key) => _keyRevisions.Of(key.Span, _keys.Find(key.Span, out _) >= 0);
 
-    /// <summary>Gives a key whose last writes may be lost a revision above theirs, and releases a lock.</summary>
-    internal void RaiseToFloors(ObjectKey key, CreationFloors floors)
+    /// <summary>Gives a key whose last writes may be lost a revision above theirs, and a lock a fence.</summary>
+    internal void RaiseToFloors(ObjectKey key, ZoneLoss loss)
     {
         var (record, number) = (RecordOf(key), _keys.Find(key.Span, out var versions));
         if (number >= 0 && LockWrites.IsStateKey(key.Span)
-            && LockRecord.ParseHeader(versions.Newest, out _) is { } last)
+            && LockRecord.Parse(versions.Newest.ToArray()) is { } last)
         {
-            _keys.Add(number, LockRecord.AtFloor(Math.Max(last.Fence, floors.Fence)).ToBytes(), 1);
+            // Nobody could renew the lock while the key was closed.
+            var left = Math.Ceiling((last.TimeToLive - loss.ClosedFor).TotalMilliseconds);
+            var next = loss.KeepsHeldLocks && last.IsHeld && left > 0
+                ? last.Above(loss.FenceFloor) with { TimeToLive = TimeSpan.FromMilliseconds((long)left) }
+                : LockRecord.AtFloor(Math.Max(last.Fence, loss.FenceFloor));
+            _keys.Add(number, next.ToBytes(), 1);
         }
 
-        if (record.Facts.Mod < floors.Revision && (number >= 0 || record.Facts.Mod > 0))
+        if (record.Facts.Mod < loss.RevisionFloor && (number >= 0 || record.Facts.Mod > 0))
         {
-            var facts = record.Facts.Mod > 0 ? record.Facts : new KeyFacts(floors.Revision, 0, 1, 0);
-            _keyRevisions.Replace(key.Bytes, record with { Facts = facts with { Mod = floors.Revision } });
+            var facts = record.Facts.Mod > 0 ? record.Facts : new KeyFacts(loss.RevisionFloor, 0, 1, 0);
+            _keyRevisions.Replace(key.Bytes, record with { Facts = facts with { Mod = loss.RevisionFloor } });
         }
     }
 

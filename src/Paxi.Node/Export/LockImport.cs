@@ -2,6 +2,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
+using Paxi.Client.KeyLocks;
 
 namespace Paxi.Node.Export;
 
@@ -11,9 +12,10 @@ namespace Paxi.Node.Export;
 /// held, because its holder may still be running, and the replicas expire it.
 /// </summary>
 /// <param name="send">May repeat a command.</param>
-internal sealed class LockImport(Func<Command, Task<Reply>> send)
+/// <param name="raisedFloor">See <see cref="RecordImport"/>.</param>
+internal sealed class LockImport(Func<Command, Task<Reply>> send, long raisedFloor = 0)
 {
-    private static readonly Reply Unchanged = new() { Outcome = Outcome.Done };
+    private static readonly Reply Done = new() { Outcome = Outcome.Done };
 
     private long _skipped;
 
@@ -36,6 +38,14 @@ internal sealed class LockImport(Func<Command, Task<Reply>> send)
             return Skip();
         }
 
+        if (isState && LockRecord.Parse(entry.Value) is { } record
+            && await WriteRecordAsync(entry.Key, record)
+                is { Store: not StoreRefusal { Fault: StoreFault.NoOrder or StoreFault.NotBegun } } reply)
+        {
+            return reply;
+        }
+
+        // It is no record, or the store offers no conditions, and therefore has no fence floor.
         var read = await send(new Get(entry.Key) { Mode = ReadMode.Log });
         if (read is { Outcome: Outcome.Done, Value: { } stored } && !(isState && Follows(entry.Value, stored)))
         {
@@ -58,10 +68,25 @@ internal sealed class LockImport(Func<Command, Task<Reply>> send)
     private static bool Follows(byte[] value, ReadOnlyMemory<byte> stored) =>
         LockRecord.Parse(stored) is { IsHeld: false } released && LockRecord.Parse(value)?.IsAfter(released) == true;
 
+    private async Task<Reply> WriteRecordAsync(string key, LockRecord record)
+    {
+        var import = new RecordImport(new KeyLock(key[..^LockWrites.StateSuffix.Length]), record, raisedFloor);
+        foreach (var step in import.Steps())
+        {
+            var reply = step.Replies[0] = await send(step.Commands[0]);
+            if (reply.Outcome != Outcome.Done)
+            {
+                return StoreBodies.IsReadOnly(step.Commands[0]) ? reply with { Outcome = Outcome.Failed } : reply;
+            }
+        }
+
+        return import.IsWritten ? Done : Skip();
+    }
+
     private Reply Skip()
     {
         Interlocked.Increment(ref _skipped);
-        return Unchanged;
+        return Done;
     }
 
     /// <summary>Whether the protocol has no compare-and-set, so that the key is ordinary data there.</summary>

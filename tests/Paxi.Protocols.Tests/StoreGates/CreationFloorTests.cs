@@ -5,6 +5,7 @@ using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
+using Paxi.Client.KeyLocks;
 using Paxi.Core.Commands;
 using Paxi.Tests;
 using Xunit;
@@ -64,6 +65,30 @@ public sealed class CreationFloorTests
         5001, Acquire("job", ClockAt(10), new(LockRecord.AtFloor(5000) with { Holder = 7, Version = 1 }, 0)));
 
     [Fact]
+    public void A_waiter_does_not_wait_for_a_held_record_that_was_released_and_erased() =>
+        Assert.Equal(5001, Acquire("job", ClockAt(10), new(Held(5000), 0), LockWait.UntilAcquired));
+
+    [Theory]
+    [InlineData(4000, 0, false, false, 5001)]
+    [InlineData(5000, 0, false, false, 5001)]
+    [InlineData(5001, 0, true, true, 0)]
+    [InlineData(4000, 5000, true, false, 0)]
+    public void An_import_revives_no_holder_at_or_below_the_floor(
+        long fence, long raisedFloor, bool isWritten, bool mayWrite, long nextFence)
+    {
+        var keys = new KeyLock("job");
+        var import = new RecordImport(keys, Held(fence), raisedFloor);
+        foreach (var step in import.Steps())
+        {
+            step.Replies[0] = Execute(step.Commands[0]);
+        }
+
+        var guarded = Execute(new Conditional([keys.IsHeld(Held(fence))], [new Put("data", default)], []));
+        Assert.Equal((isWritten, mayWrite), (import.IsWritten, ((ConditionalResult)guarded.Store!).Succeeded));
+        Assert.Equal(nextFence, Acquire("job", ClockAt(10), wait: LockWait.Never));
+    }
+
+    [Fact]
     public void An_abandoned_acquisition_leaves_no_lower_fence()
     {
         Execute(new KeyLock("job").Abandon(null, LockRecord.AtFloor(10) with { IsHeld = true, Version = 1 }));
@@ -83,13 +108,16 @@ public sealed class CreationFloorTests
         Assert.Null(keys.Take(absent, areCurrent: true));
     }
 
+    private static LockRecord Held(long fence) =>
+        LockRecord.AtFloor(fence) with { IsHeld = true, Holder = 7, Write = 1, Version = 1 };
+
     private static LockClock ClockAt(long microseconds) =>
         new(static () => 0, () => DateTimeOffset.UnixEpoch.AddMicroseconds(microseconds));
 
-    private long Acquire(string name, LockClock clock, LockSighting? known = null)
+    private long Acquire(string name, LockClock clock, LockSighting? known = null, LockWait wait = LockWait.ForTheDead)
     {
         var acquisition = new LockAcquisition(
-            new LockView(new KeyLock(name), clock, known), 1, TimeSpan.FromSeconds(10), default, LockWait.ForTheDead);
+            new LockView(new KeyLock(name), clock, known), 1, TimeSpan.FromSeconds(10), default, wait);
         foreach (var step in acquisition.Steps().Take(20))
         {
             _writes += step.Commands.Count(static command => !StoreBodies.IsReadOnly(command));

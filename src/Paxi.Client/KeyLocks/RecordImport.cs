@@ -1,0 +1,41 @@
+using Paxi.Actors.Commands;
+using Paxi.Actors.Store;
+
+namespace Paxi.Client.KeyLocks;
+
+/// <summary>
+/// Writes a saved record of a lock where the key is absent, or holds an earlier record that is released. An absent key
+/// may have been erased after later holders. So the write has the form of an acquisition, which the store checks
+/// against its fence floor.
+/// </summary>
+/// <param name="raisedFloor">
+/// The fence floor that a restore has set, or 0. The record is moved above it, so that a held lock stays held.
+/// </param>
+internal sealed class RecordImport(KeyLock keys, LockRecord saved, long raisedFloor = 0)
+{
+    /// <summary>A sweep can cause one more. A lock that changes more often is in use, and is left alone.</summary>
+    private const int MaxWrites = 3;
+
+    public bool IsWritten { get; private set; }
+
+    /// <summary>Each step has one command, which may be repeated. They end at the first that is not done.</summary>
+    public IEnumerable<LockStep> Steps()
+    {
+        var record = saved.Fence > raisedFloor ? saved : saved.Above(raisedFloor);
+        var step = LockStep.Send(keys.ReadState(ReadMode.Log));
+        yield return step;
+        for (var writes = 0; step.Result is { } result; writes++)
+        {
+            var found = KeyLock.Found(result);
+            var stored = found is { } bytes ? LockRecord.Parse(bytes) : null;
+            IsWritten = writes > 0 && (result.Succeeded || record.IsSameWrite(stored));
+            var mayReplace = found is null || (stored is { IsHeld: false } && saved.IsAfter(stored));
+            if (IsWritten || !mayReplace || writes == MaxWrites)
+            {
+                yield break;
+            }
+
+            yield return step = LockStep.Send(keys.Replace(stored, record));
+        }
+    }
+}
