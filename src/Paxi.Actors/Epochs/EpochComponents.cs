@@ -52,8 +52,10 @@ internal sealed class EpochComponents
 
         Voter = new(host, state, acceptor, Proposer, Peers, Heartbeats, Bootstrap, Leases);
         Sweep = new(state);
+        Floors = new(host, state);
         Planner = new(
-            state, options, acceptor, Proposer, Journals, Liveness, InSync, Changer, Replacement, Bootstrap, Sweep);
+            state, options, acceptor, Proposer, Journals, Liveness, InSync, Changer, Replacement, Bootstrap, Sweep,
+            Floors);
         Learner = new(
             host, state, store, changesMembers, Journal, Peers, acceptor, Proposer, Liveness, Leases, Heartbeats, roles,
             Conflicts, Removal, Changer, Replacement);
@@ -98,6 +100,8 @@ internal sealed class EpochComponents
     public EpochVoter Voter { get; }
 
     public SweepEnding Sweep { get; }
+
+    public FloorRaising Floors { get; }
 
     public EpochPlanner Planner { get; }
 

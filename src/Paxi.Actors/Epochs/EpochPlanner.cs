@@ -7,7 +7,7 @@ namespace Paxi.Actors.Epochs;
 internal sealed class EpochPlanner(
     IEpochState state, EpochOptions options, EpochAcceptor acceptor, EpochProposer proposer, MemberJournals journals,
     VoterLiveness liveness, InSyncSet inSync, MembershipChanger changer, VoterReplacement replacement,
-    ClusterBootstrap bootstrap, SweepEnding sweep)
+    ClusterBootstrap bootstrap, SweepEnding sweep, FloorRaising floors)
 {
     /// <summary>
     /// A replica that has voted for an epoch grants no leases to the replicas that it drops, so it must be decided.
@@ -40,7 +40,7 @@ internal sealed class EpochPlanner(
                 ProposeOrSchedule(isFirst: changer.IsActive);
             }
         }
-        else if (changer.IsActive || sweep.NextEpoch() is not null)
+        else if (changer.IsActive || sweep.NextEpoch() is not null || floors.NextEpoch() is not null)
         {
             Propose();
         }
@@ -94,5 +94,5 @@ internal sealed class EpochPlanner(
     private Epoch? NextEpoch() =>
         state.IsNew ? bootstrap.FirstEpoch()
         : state.Current.IsJoint || changer.IsActive ? changer.NextEpoch()
-        : journals.NextEpoch() ?? inSync.NextEpoch() ?? Undecided;
+        : floors.NextEpoch() ?? journals.NextEpoch() ?? inSync.NextEpoch() ?? Undecided;
 }

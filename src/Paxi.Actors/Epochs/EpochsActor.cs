@@ -80,6 +80,10 @@ public sealed class EpochsActor : UntypedActor, IWithTimers
                 _parts.Sweep.OnRequest(end);
                 _parts.Planner.Advance();
                 break;
+            case RaiseFloors floors:
+                _parts.Floors.OnRequest(floors);
+                _parts.Planner.Advance();
+                break;
             case LeaseWanted wanted:
                 _parts.Leases.Acquire(wanted.Number, ReplyToSender());
                 break;

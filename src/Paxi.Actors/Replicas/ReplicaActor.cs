@@ -658,6 +658,9 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
             case ChangeMembers or ChangePlacement or RemoveLostZone or LossQuery:
                 OnChangeRequest(message);
                 break;
+            case RaiseFloors:
+                (_phase as WithEpochs)?.Epochs.Forward(message);
+                break;
             case OwnerQuery:
                 ForwardOrAnswer(message, KernelRoles.Gateway, new OwnerAnswer(null, Ballot.Zero));
                 break;

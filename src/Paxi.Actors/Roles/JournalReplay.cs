@@ -27,7 +27,8 @@ public sealed class JournalReplay
             .Select(static setting => setting.Split('=', 2))
             .Select(static pair => $"{pair[0]} = {SettingsLoader.Quote(pair[^1])}");
         Settings = Reference.Section(ConfigurationFactory.ParseString(string.Join('\n', lines)));
-        ClusterId = EpochJournal.Find(journal)?.Identity?.ToString();
+        Epoch = EpochJournal.Find(journal);
+        ClusterId = Epoch?.Identity?.ToString();
     }
 
     /// <summary>The journal to read.</summary>
@@ -59,6 +60,13 @@ public sealed class JournalReplay
 
     /// <summary>The revision of the result; 0 for a store without revisions.</summary>
     public long Revision => _stores is [var only] ? only.Notification.Revision : 0;
+
+    /// <summary>The newest epoch in the journal; null if it has none.</summary>
+    internal Epoch? Epoch { get; }
+
+    /// <summary>The highest revision of a key with a value, where each key has its own revisions.</summary>
+    internal long HighestKeyRevision => _stores
+        .SelectMany(static store => store.Keys().Select(key => store.RevisionOf(key).Mod)).DefaultIfEmpty().Max();
 
     /// <summary>Replays a journal that nobody writes to meanwhile.</summary>
     /// <exception cref="JournalException">It is damaged, or holds another state machine than the store.</exception>

@@ -28,6 +28,9 @@ internal sealed class ListedKeys : IDisposable
 
     private ListedKeys(PaxiSettings settings) => _all = [.. settings.Replicas.Select(static replica => new KeyList(replica))];
 
+    /// <summary>The highest revision of the keys that have been read.</summary>
+    public long HighestRevision { get; private set; }
+
     /// <exception cref="PaxiFailedException">Too few replicas have listed theirs.</exception>
     /// <exception cref="DeniedException">The caller may not read.</exception>
     public static async Task<ListedKeys> FetchAsync(PaxiSettings settings, CancellationToken cancellation)
@@ -79,6 +82,7 @@ internal sealed class ListedKeys : IDisposable
 
             if (await read is { } entry)
             {
+                HighestRevision = Math.Max(HighestRevision, entry.Revision);
                 yield return entry;
             }
         }
@@ -94,7 +98,11 @@ internal sealed class ListedKeys : IDisposable
             if (reply.Store is ConditionalResult { Results: [ScanResult scan] })
             {
                 return scan.Entries is [var entry]
-                    ? new ExportedKey(get.Key, entry.Value.ToArray(), entry.Lease != 0) { Lease = entry.Lease }
+                    ? new ExportedKey(get.Key, entry.Value.ToArray(), entry.Lease != 0)
+                    {
+                        Lease = entry.Lease,
+                        Revision = entry.ModRevision,
+                    }
                     : null;
             }
 

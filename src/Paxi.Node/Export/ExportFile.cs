@@ -20,10 +20,12 @@ internal static class ExportFile
     /// <summary>Keys that are of no one instant; the header has revision 0.</summary>
     public static Task<ExportSummary> WriteAsync(
         IAsyncEnumerable<ExportedKey> entries, Stream to, bool isSealed, CancellationToken cancellation) =>
-        WriteAsync(entries, 0, to, isSealed, cancellation);
+        WriteAsync(entries, 0, to, isSealed, origin: null, cancellation);
 
+    /// <param name="origin">Is called after the last key.</param>
     public static async Task<ExportSummary> WriteAsync(
-        IAsyncEnumerable<ExportedKey> entries, long revision, Stream to, bool isSealed, CancellationToken cancellation)
+        IAsyncEnumerable<ExportedKey> entries, long revision, Stream to, bool isSealed,
+        Func<Task<BackupOrigin?>>? origin, CancellationToken cancellation)
     {
         var file = new ExportWriter(to, revision, isSealed);
         await foreach (var entry in entries.WithCancellation(cancellation))
@@ -31,7 +33,7 @@ internal static class ExportFile
             await file.AddAsync(entry.Key, entry.Value, entry.Lease, cancellation);
         }
 
-        return await file.EndAsync(cancellation);
+        return await file.EndAsync(origin is null ? null : await origin(), cancellation);
     }
 
     /// <summary>What stands between so many bytes and their checksum.</summary>
@@ -47,4 +49,7 @@ internal sealed record ExportSummary(long Revision, long Keys, long Leased)
 
     /// <summary>Whether a reader has found and verified one.</summary>
     public bool HasChecksum { get; init; }
+
+    /// <summary>What a reader has found in the last line.</summary>
+    public BackupOrigin? Origin { get; init; }
 }

@@ -15,20 +15,24 @@ internal sealed class ExportReader(Stream source)
     private const string HeaderForm = """an export begins with a line such as {"paxi_export":1,"revision":7}""";
 
     private ExportSummary _summary = new(0, 0, 0);
+    private BackupOrigin? _origin;
 
     /// <summary>Whether the error says that the file does not begin like an export.</summary>
     public static bool IsUnknownFormat(Exception problem) =>
         problem is InvalidDataException && problem.Message.EndsWith(HeaderForm, StringComparison.Ordinal);
 
     /// <summary>Reads all and keeps nothing.</summary>
-    public ExportSummary Check()
+    public ExportSummary Check() => Check(inspect: null);
+
+    /// <param name="inspect">Sees each key.</param>
+    public ExportSummary Check(Action<ExportedKey>? inspect)
     {
-        foreach (var _ in Entries())
+        foreach (var entry in Entries())
         {
-            // Reading checks it.
+            inspect?.Invoke(entry);
         }
 
-        return _summary;
+        return _summary with { Origin = _origin };
     }
 
     /// <summary>The checksum is verified after the last key.</summary>
@@ -92,11 +96,20 @@ internal sealed class ExportReader(Stream source)
         ? throw new FormatException($"it has format {format}, and this version reads {ExportFile.Format}")
         : (Number(line, "revision"), Find(line, "checksum") is not null);
 
+    private static BackupOrigin ReadOrigin(JsonElement origin) =>
+        origin.ValueKind != JsonValueKind.Object
+            ? throw new FormatException($"\"origin\" is {KindOf(origin)}; it must be an object")
+        : Number(origin, "format") is var format and not BackupOrigin.Format
+            ? throw new FormatException($"\"origin\" has format {format}, and this version reads {BackupOrigin.Format}")
+        : new(Number(origin, "time"), Number(origin, "revision"), Number(origin, "fence"),
+            Find(origin, "placement")?.Clone());
+
     /// <returns>Null for the last line.</returns>
-    private static ExportedKey? ReadEntry(JsonElement line, long before)
+    private ExportedKey? ReadEntry(JsonElement line, long before)
     {
         if ((Find(line, "key") ?? Find(line, "key_base64")) is null && Find(line, "end") is not null)
         {
+            _origin = Find(line, "origin") is { } origin ? ReadOrigin(origin) : null;
             return Number(line, "count") is var count && count == before
                 ? null
                 : throw new FormatException($"\"count\" is {count}, but the number of keys in the file is {before}");
@@ -205,4 +218,7 @@ internal sealed record ExportedKey(string Key, byte[] Value, bool IsLeased)
 {
     /// <summary>The ID of the lease, for a writer; a reader leaves it 0.</summary>
     public long Lease { get; init; }
+
+    /// <summary>The revision of its last write, if a backup knows it. The file does not store it.</summary>
+    public long Revision { get; init; }
 }

@@ -3,6 +3,9 @@ namespace Paxi.Node.Export;
 /// <summary>A file or pipe with an export, which is read twice: to check it, and to write its keys.</summary>
 internal sealed class ExportSource(FileStream file) : IDisposable
 {
+    /// <summary>Complete after <see cref="Check()"/>.</summary>
+    public ExportNeeds Needs { get; } = new();
+
     /// <summary>A pipe is copied to a temporary file.</summary>
     /// <param name="path"><c>-</c> for <paramref name="input"/>.</param>
     public static ExportSource Open(string path, Stream input)
@@ -23,7 +26,7 @@ internal sealed class ExportSource(FileStream file) : IDisposable
     public ExportSummary Check()
     {
         file.Position = 0;
-        return Check(file);
+        return Check(file, Needs.Add);
     }
 
     public IEnumerable<ExportedKey> Entries()
@@ -38,9 +41,9 @@ internal sealed class ExportSource(FileStream file) : IDisposable
 
     public void Dispose() => file.Dispose();
 
-    public static ExportSummary Check(Stream stored)
+    public static ExportSummary Check(Stream stored, Action<ExportedKey>? inspect = null)
     {
         using var text = ExportEncodings.Decode(stored);
-        return new ExportReader(text).Check();
+        return new ExportReader(text).Check(inspect);
     }
 }

@@ -67,12 +67,13 @@ internal sealed class ExportWriter
         return _unwritten.WrittenCount < FlushBytes ? Task.CompletedTask : WriteAsync(cancellation);
     }
 
-    public async Task<ExportSummary> EndAsync(CancellationToken cancellation)
+    public async Task<ExportSummary> EndAsync(BackupOrigin? origin, CancellationToken cancellation)
     {
         Line(json =>
         {
             json.WriteBoolean("end", true);
             json.WriteNumber("count", _count);
+            origin?.Write(json);
         });
         await WriteAsync(cancellation);
         await _to.FlushAsync(cancellation);

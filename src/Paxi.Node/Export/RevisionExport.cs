@@ -42,7 +42,7 @@ internal sealed class RevisionExport(IPaxiClient client, FrozenSource frozen, St
             await ScanAsync(rest, problem, cancellation);
         }
 
-        return await _file!.EndAsync(cancellation);
+        return await _file!.EndAsync(origin: null, cancellation);
     }
 
     private static PaxiFailedException Failed(string error) =>

@@ -28,6 +28,7 @@ internal sealed class MembersEndpoint(ReplicaAccess access, MemberChangeAccess c
     /// <summary>Whether a request for it changes the voters, the leader or the placement.</summary>
     public static bool Changes(RestPath path) => Serves(path.Segment)
         && (path.Parameter("add") ?? path.Parameter("remove") ?? path.Parameter(LeaderTransfer.Parameter)
+            ?? path.Parameter(FloorsEndpoint.Parameter)
             ?? path.Parameter(PlacementEndpoint.Parameter) ?? path.Parameter("accept-loss")) is not null;
 
     /// <summary>Why <c>paxi.epochs.changes</c> forbids changes by this caller; null if it allows them.</summary>

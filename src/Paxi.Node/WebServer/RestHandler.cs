@@ -17,7 +17,7 @@ namespace Paxi.Node.Rest;
 internal sealed class RestHandler(
     KeyValueEndpoint store, AdminEndpoint admin, MembersEndpoint members, OwnerEndpoint owner, StatusEndpoint status,
     BrowserGuard browserGuard, KeysEndpoint lists, QuotaEndpoint quota, PlacementEndpoint placement,
-    AccessGuard? accessGuard)
+    FloorsEndpoint floors, AccessGuard? accessGuard)
 {
     /// <param name="access">The replica that serves the requests.</param>
     /// <param name="settings">The settings of the cluster.</param>
@@ -41,6 +41,7 @@ internal sealed class RestHandler(
         new KeysEndpoint(access),
         new QuotaEndpoint(access, MemberChanges.Read(settings.Section)),
         new PlacementEndpoint(access, settings.Section),
+        new FloorsEndpoint(access, settings.Section),
         security.Guard);
 
     /// <summary>Set by a node before the first request.</summary>
@@ -136,6 +137,7 @@ internal sealed class RestHandler(
                 ClusterInfo.HandleAsync(context),
             Route.Members or Route.ChangeMembers when PlacementEndpoint.Serves(path) =>
                 placement.HandleAsync(context, path),
+            Route.Members or Route.ChangeMembers when FloorsEndpoint.Serves(path) => floors.HandleAsync(context, path),
             Route.Members or Route.ChangeMembers => members.HandleAsync(context, path),
             Route.ChangeQuota => quota.HandleAsync(context, path),
             Route.Keys => lists.HandleAsync(context, path),

@@ -48,9 +48,9 @@ public sealed class BackupTests
         await cluster.StartAsync(algorithm == "dynamo" ? [1, 2, 3] : [2, 3]);
         Assert.Equal("0 saved 303 keys, each as it was at some instant during the backup\n", await RunAsync(cluster, "backup", taken));
         var bytes = await File.ReadAllBytesAsync(taken);
-        Assert.Equal(File.ReadLines(given).Skip(1), File.ReadLines(taken).Skip(1).Take(keys.Length + 1));
+        Assert.Equal(File.ReadLines(given).Skip(1).SkipLast(1), File.ReadLines(taken).Skip(1).Take(keys.Length));
 
-        await File.WriteAllBytesAsync(taken, bytes[..(bytes.AsSpan().IndexOf("303}\n"u8) + 5)]);
+        await File.WriteAllBytesAsync(taken, bytes[..(bytes.AsSpan(..^32).LastIndexOf("}\n"u8) + 2)]);
         Assert.Matches("^2 .*it is truncated: the checksum is missing", await RunAsync(cluster, "restore", taken, "--overwrite"));
 
         bytes[bytes.AsSpan().IndexOf("k200"u8)] = (byte)'x';
@@ -59,14 +59,15 @@ public sealed class BackupTests
     }
 
     [Theory]
-    [InlineData(0, "warning: .* store.revision-floor = [0-9]{16} ", "\"mod_revision\":3[,}]")]
-    [InlineData(9_000_000_000, "^0 restored 1 key\n$", "\"mod_revision\":9000000002[,}]")]
+    [InlineData("wpaxos", 0, "^0 restored 1 key\n$", "\"mod_revision\":[0-9]{16}[,}]")]
+    [InlineData("m2paxos", 0, "warning: .* store.revision-floor = [0-9]{16} ", "\"mod_revision\":3[,}]")]
+    [InlineData("m2paxos", 9_000_000_000, "^0 restored 1 key\n$", "\"mod_revision\":9000000002[,}]")]
     [Trait("Category", "processes")]
     public async Task Revisions_of_keys_continue_above_the_floor_or_the_restore_warns(
-        long floor, string restored, string entry)
+        string algorithm, long floor, string restored, string entry)
     {
         await using var cluster = new TestCluster(
-            3, $"algorithm = wpaxos\nclient.timeout = 30s\njournal = memory\nstore.revision-floor = {floor}");
+            3, $"algorithm = {algorithm}\nclient.timeout = 30s\njournal = memory\nstore.revision-floor = {floor}");
         var file = Path.Combine(cluster.Directory, "keys.backup");
         await using (var stream = File.Create(file))
         {
@@ -78,6 +79,40 @@ public sealed class BackupTests
         Assert.Matches(restored, await RunAsync(cluster, "restore", file));
         Assert.StartsWith("0 ", await RunAsync(cluster, "put", "k", "v", "--ttl", "600"), StringComparison.Ordinal);
         Assert.Matches(entry, await RunAsync(cluster, "get", "k", "--prefix", "--json"));
+    }
+
+    [Fact]
+    [Trait("Category", "processes")]
+    public async Task A_backup_of_wpaxos_carries_its_floors_and_rules()
+    {
+        await using var cluster = new TestCluster(3, "algorithm = wpaxos\nclient.timeout = 30s\nstore.quota = 1m");
+        var (file, rules) = (Path.Combine(cluster.Directory, "file"), Path.Combine(cluster.Directory, "rules"));
+        await cluster.StartAsync(1, 2, 3);
+        await using (var stream = File.Create(file))
+        {
+            ExportedKey[] keys = [new("a", new byte[600_000], false), new("b", new byte[600_000], false)];
+            await ExportFile.WriteAsync(keys.ToAsyncEnumerable(), stream, isSealed: false, CancellationToken.None);
+        }
+
+        Assert.Matches("^1 .*without effect.*paxi quota SIZE", await RunAsync(cluster, "restore", file));
+
+        await File.WriteAllTextAsync(file, Cli.BackupOriginTests.Sample);
+        var restored = await RunAsync(cluster, "restore", file);
+        Assert.Matches("^0 restored 2 keys\nwarning: The cluster keeps its placement.*\n.*ca/", restored);
+        Assert.Matches("\"mod_revision\":7[0-9]{16}[,}]", await RunAsync(cluster, "get", "k", "--prefix", "--json"));
+        Assert.Matches(" 008[0-9]{16} held 0{16} ", await RunAsync(cluster, "get", "job/.lock/state"));
+
+        await File.WriteAllTextAsync(rules, restored.Split('\n')[^2]);
+        Assert.StartsWith("0 ", await RunAsync(cluster, "placement", "apply", rules), StringComparison.Ordinal);
+        foreach (var options in (string[][])[[], ["--read", "any"]])
+        {
+            Assert.StartsWith("0 ", await RunAsync(cluster, ["backup", file, .. options]), StringComparison.Ordinal);
+            Assert.Matches(
+                "\"revision\":7[0-9]{16},\"fence\":8[0-9]{16},\"placement\".*ca/",
+                await RunAsync(cluster, "restore", file, "--verify", "--json"));
+        }
+
+        Assert.Equal("0 restored 1 key; skipped 1 of locks\n", await RunAsync(cluster, "restore", file, "--overwrite"));
     }
 
     [Theory]
@@ -245,7 +280,8 @@ public sealed class BackupTests
         using var output = new MemoryStream();
         using var error = new StringWriter();
         var context = new CliContext(output, error, Stream.Null, false, static () => 80) { OpenCluster = _ => new ClusterAccess(cluster.Settings) };
-        var status = await PaxiCommandLine.RunAsync([.. arguments, "--id", "1.2"], context);
+        var status = await PaxiCommandLine.RunAsync(
+            arguments is ["placement", ..] ? arguments : [.. arguments, "--id", "1.2"], context);
         return $"{status} {Encoding.UTF8.GetString(output.ToArray())}{error}";
     }
 }

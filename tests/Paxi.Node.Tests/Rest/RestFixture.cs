@@ -113,7 +113,8 @@ public sealed class RestFixture : IAsyncLifetime
             new KeyValueEndpoint(client, read, hasSlots: true), new AdminEndpoint(access, client), new MembersEndpoint(access, admin ? MemberChangeAccess.On : MemberChangeAccess.Local), new OwnerEndpoint(access),
             new StatusEndpoint(access), new BrowserGuard(["replica-1.example"]), new KeysEndpoint(access),
             new QuotaEndpoint(access, admin ? MemberChangeAccess.On : MemberChangeAccess.Off),
-            new PlacementEndpoint(access, Actors.Configuration.Reference.Section()), security.Guard)
+            new PlacementEndpoint(access, Actors.Configuration.Reference.Section()),
+            new FloorsEndpoint(access, Actors.Configuration.Reference.Section()), security.Guard)
         {
             Page = new PageEndpoint(_replica!, _ => Task.FromResult<AdminEndpoint?>(new(access, client))),
             Browse = new BrowseEndpoint(access with { Algorithm = "paxos" }, async (_, cancellation) =>

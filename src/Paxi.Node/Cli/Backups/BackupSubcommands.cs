@@ -7,6 +7,7 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Store;
 using Paxi.Node.Cli;
+using Paxi.Node.Cli.Backups;
 using Paxi.Node.Cli.Coordination;
 using Paxi.Node.Export;
 
@@ -47,7 +48,8 @@ internal static class BackupSubcommands
         common.AddTo(verb, read, data);
         verb.RunsOnCluster(context, common.Config, (parsed, cluster, cancellation) => parsed.GetValue(read) is null
             ? StoreCall.RunAsync(context, common, parsed, cluster,
-                call => BackupAsync(call, cluster, common.IdOf(parsed), Target(parsed), cancellation), cancellation)
+                call => BackupAsync(context, call, cluster, common.IdOf(parsed), Target(parsed), cancellation),
+                cancellation)
             : OfReplica(parsed, cancellation).FromRunningAsync(cluster, common.FirstOf(parsed, cluster)));
         var onCluster = (AsynchronousCommandLineAction)verb.Action!;
         verb.SetAction((parsed, cancellation) =>
@@ -103,6 +105,8 @@ internal static class BackupSubcommands
                 + "A lock that is held or has been used since is not changed.",
                 "If the protocol has a total order, new revisions and fencing tokens are higher than those of "
                 + "the old cluster, and every running watch fails.",
+                "With wpaxos, they are higher too. Placement rules that differ from those of the backup are reported, "
+                + "and not changed.",
                 "A snapshot or db file of etcd 3.4 to 3.7 is an exception: its revisions and leases are restored.",
                 "Exit status: 0 success, 1 failed or the cluster already has keys, 2 the file is truncated or damaged, "
                 + "3 unknown whether the last keys were written.",
@@ -117,7 +121,7 @@ internal static class BackupSubcommands
             {
                 using var input = await Files.LoadAsync(() => new RestoreInput(path, context.Input), cancellation);
                 var restore = await Files.LoadAsync(
-                    () => Prepare(context, cluster.Settings, input, cancellation), cancellation);
+                    () => Prepare(context, cluster, input, cancellation), cancellation);
                 return await StoreCall.RunAsync(context, common, parsed, cluster, async call =>
                     !parsed.GetValue(overwrite) && await AnyKeyAsync(call, cluster.Settings, cancellation) is { } key
                         ? call.NotDone(Outcome.Failed, "failed, without effect",
@@ -144,7 +148,7 @@ internal static class BackupSubcommands
 
     /// <summary>Checks the whole file, and returns the function that writes it to a cluster.</summary>
     private static Func<StoreCall, Task<int>> Prepare(
-        CliContext context, PaxiSettings settings, RestoreInput input, CancellationToken cancellation)
+        CliContext context, IClusterAccess cluster, RestoreInput input, CancellationToken cancellation)
     {
         if (input.IsOfEtcd)
         {
@@ -154,11 +158,9 @@ internal static class BackupSubcommands
 
         var source = input.OpenExport();
         var summary = source.Check();
-        return call =>
-        {
-            RevisionBump.WarnWithoutFloor(context, settings);
-            return RestoreAsync(context, call, source, summary, cancellation);
-        };
+        var preparation = new RestorePreparation(context, cluster, summary, source.Needs);
+        return async call =>
+            await RestoreAsync(call, source, summary, await preparation.RunAsync(call, cancellation), cancellation);
     }
 
     private static UsageException Refusal(string path, Exception problem) => ExportSubcommands.Refusal(
@@ -171,6 +173,7 @@ internal static class BackupSubcommands
         CliContext context, StoreCall call, string path, CancellationToken cancellation)
     {
         ExportSummary summary;
+        SavedPlacement? placement;
         try
         {
             using var input = await Files.LoadAsync(() => new RestoreInput(path, context.Input), cancellation);
@@ -181,6 +184,7 @@ internal static class BackupSubcommands
             }
 
             summary = await Files.LoadAsync(input.VerifyExport, cancellation);
+            placement = SavedPlacement.Of(summary);
         }
         catch (Exception problem) when (problem is InvalidDataException || Files.IsOfThePath(problem))
         {
@@ -189,17 +193,20 @@ internal static class BackupSubcommands
 
         var revision = summary.Revision == 0 ? "" : $" at revision {summary.Revision}";
         var checksum = summary.HasChecksum ? "the checksum is correct" : "the file is complete, but has no checksum";
-        return call.Done($"{checksum}: {Keys(summary.Keys)}{revision}{BackupFile.Leased(summary)}", json =>
+        var rules = placement is null ? "" : $"; saved with {placement.Settings}";
+        return call.Done($"{checksum}: {Keys(summary.Keys)}{revision}{BackupFile.Leased(summary)}{rules}", json =>
         {
             json.WriteNumber("keys", summary.Keys);
             json.WriteNumber("leased", summary.Leased);
             json.WriteNumber("revision", summary.Revision);
             json.WriteBoolean("checksum", summary.HasChecksum);
+            summary.Origin?.Write(json);
         });
     }
 
     private static async Task<int> BackupAsync(
-        StoreCall call, IClusterAccess cluster, ReplicaId? first, BackupFile target, CancellationToken cancellation)
+        CliContext context, StoreCall call, IClusterAccess cluster, ReplicaId? first, BackupFile target,
+        CancellationToken cancellation)
     {
         var hasQuorum = false;
         try
@@ -211,7 +218,8 @@ internal static class BackupSubcommands
             var summary = await target.WriteAsync(file => listed is null
                 ? new RevisionExport(call.Client, frozen.ReadAsync, file, isSealed: true).WriteAsync(scan, cancellation)
                 : ExportFile.WriteAsync(
-                    listed.ReadAsync(call.Client, call.Timeout, cancellation), file, isSealed: true, cancellation),
+                    listed.ReadAsync(call.Client, call.Timeout, cancellation), revision: 0, file, isSealed: true,
+                    () => OriginAsync(listed.HighestRevision), cancellation),
                 cancellation);
             var when = listed is null
                 ? $"all at revision {summary.Revision}"
@@ -233,6 +241,18 @@ internal static class BackupSubcommands
         catch (Exception problem) when (Files.IsOfThePath(problem))
         {
             return call.NotDone(Outcome.Failed, "not written", $"{target}: {Files.Reason(problem)}");
+        }
+
+        async Task<BackupOrigin?> OriginAsync(long revision)
+        {
+            var origin = (await ClusterFloors.ReadAsync(cluster, cancellation)).ToOrigin(revision);
+            if (origin is null && KnownProtocols.Named(cluster.Settings.Algorithm) is { Promises.PlacementRules: true })
+            {
+                context.Error.WriteLine("warning: The backup has no floors and no placement rules, because no replica "
+                    + "reported them. Replicas of release 0.4.0 or earlier cannot.");
+            }
+
+            return origin;
         }
     }
 
@@ -278,10 +298,9 @@ internal static class BackupSubcommands
 
     /// <summary>Uses basic writes, which every protocol supports.</summary>
     private static async Task<int> RestoreAsync(
-        CliContext context, StoreCall call, ExportSource source, ExportSummary summary, CancellationToken cancellation)
+        StoreCall call, ExportSource source, ExportSummary summary, long fenceFloor, CancellationToken cancellation)
     {
-        await RevisionBump.BeforeRestoreAsync(context, call, summary.Revision, cancellation);
-        var (written, locks) = (0L, new LockImport(SendAsync));
+        var (written, locks) = (0L, new LockImport(SendAsync, fenceFloor));
         try
         {
             var entries = source.Entries().Where(static entry => !entry.IsLeased);

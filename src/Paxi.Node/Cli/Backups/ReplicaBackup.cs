@@ -3,6 +3,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Node.Cli;
+using Paxi.Node.Cli.Backups;
 using Paxi.Node.Cli.Coordination;
 using Paxi.Node.Export;
 using Paxi.Protocols;
@@ -118,7 +119,8 @@ internal sealed class ReplicaBackup(
         try
         {
             summary = await target.WriteAsync(file => ExportFile.WriteAsync(
-                entries.ToAsyncEnumerable(), replay.Revision, file, isSealed: true, cancellation), cancellation);
+                entries.ToAsyncEnumerable(), replay.Revision, file, isSealed: true,
+                () => Task.FromResult(ClusterFloors.OriginOf(replay)), cancellation), cancellation);
         }
         catch (Exception problem) when (Files.IsOfThePath(problem))
         {

@@ -51,7 +51,7 @@ internal static class RevisionBump
         return verb;
     }
 
-    /// <summary>Where each key has its own revisions, only a setting of the replicas can keep them rising.</summary>
+    /// <summary>If the cluster stores no floors, only a setting can keep the revisions of its keys rising.</summary>
     public static void WarnWithoutFloor(CliContext context, PaxiSettings settings)
     {
         if (KnownProtocols.Named(settings.Algorithm) is { Promises.HasKeyLogs: true }
@@ -103,9 +103,12 @@ internal static class RevisionBump
     /// </summary>
     /// <param name="seen">The highest revision that is known to have been used.</param>
     internal static long Target(long seen, DateTimeOffset now) =>
-        (now - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond is var clock && clock > seen
+        Microseconds(now) is var clock && clock > seen
             ? clock
             : Math.Min(seen, long.MaxValue - Margin) + Margin;
+
+    internal static long Microseconds(DateTimeOffset time) =>
+        (time - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
 
     private static async Task<long> BumpAsync(StoreCall call, long seen, bool expiresLeases)
     {

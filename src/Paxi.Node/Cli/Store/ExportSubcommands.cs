@@ -97,6 +97,11 @@ internal static class ExportSubcommands
         return verb;
     }
 
+    /// <summary>Asks the cluster, because the configuration of the command may name another protocol.</summary>
+    public static async Task<bool> HasNoOrderAsync(StoreCall call, CancellationToken cancellation) =>
+        (await call.Client.SendAsync(new GetStoreStatus { Mode = ReadMode.Any, Timeout = call.Timeout }, cancellation))
+        .Store is StoreRefusal { Fault: StoreFault.NoOrder };
+
     /// <summary>The error for a file that cannot be read.</summary>
     public static UsageException Refusal(string path, Exception problem) => new(
         problem is TemporaryFileException ? problem.Message
@@ -144,10 +149,14 @@ internal static class ExportSubcommands
             command => call.Client.SendAsync(command with { Timeout = call.Timeout }, cancellation));
         try
         {
+            var hasNoOrder = await HasNoOrderAsync(call, cancellation);
+            if (hasNoOrder && source.Needs.WhyTotalOrder is { } excess)
+            {
+                return call.NotDone(Outcome.Failed, "failed, without effect", excess);
+            }
+
             // Without a total order, a transaction acquires its keys one after another, which is slow between regions.
-            var status = await call.Client.SendAsync(
-                new GetStoreStatus { Mode = ReadMode.Any, Timeout = call.Timeout }, cancellation);
-            var keysInCommand = status.Store is StoreRefusal { Fault: StoreFault.NoOrder } ? 1 : KeysOfBatch;
+            var keysInCommand = hasNoOrder ? 1 : KeysOfBatch;
             foreach (var batch in Batches(source.Entries().Where(static entry => !entry.IsLeased)))
             {
                 var skipped = locks.Skipped;

@@ -1,0 +1,32 @@
+using System.Text.Json;
+
+namespace Paxi.Node.Export;
+
+/// <summary>
+/// What a backup of <c>wpaxos</c> saves besides its keys. It is in the last line, because a sweep during the backup may
+/// raise the floors. Earlier releases ignore it, so they can still restore the file.
+/// </summary>
+/// <param name="Time">When the backup ended, in microseconds since 1970.</param>
+/// <param name="Revision">The highest revision of a saved key, or the revision floor if that is higher.</param>
+/// <param name="Fence">The fence floor. The saved locks may have higher fences.</param>
+/// <param name="Placement">As the REST API shows it; null if it is not known.</param>
+internal sealed record BackupOrigin(long Time, long Revision, long Fence, JsonElement? Placement)
+{
+    public const int Format = 1;
+
+    public void Write(Utf8JsonWriter json)
+    {
+        json.WriteStartObject("origin");
+        json.WriteNumber("format", Format);
+        json.WriteNumber("time", Time);
+        json.WriteNumber("revision", Revision);
+        json.WriteNumber("fence", Fence);
+        if (Placement is { } placement)
+        {
+            json.WritePropertyName("placement");
+            placement.WriteTo(json);
+        }
+
+        json.WriteEndObject();
+    }
+}

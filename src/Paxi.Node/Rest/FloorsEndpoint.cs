@@ -1,0 +1,112 @@
+using System.Globalization;
+using System.Text.Json;
+using Akka.Actor;
+using Akka.Configuration;
+using Microsoft.AspNetCore.Http;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Revisions;
+using Paxi.Remoting.Configuration;
+
+namespace Paxi.Node.Rest;
+
+/// <summary>What a backup saves of one replica's epoch, and what a restore compares with it.</summary>
+/// <param name="Configured">The replica's <c>store.revision-floor</c>.</param>
+/// <param name="CanRaise">Whether this replica is a voter of an epoch that can store floors.</param>
+/// <param name="Placement">Null with <c>grid.rows = on</c>.</param>
+internal sealed record FloorsStatus(
+    long Epoch, long Revision, long Fence, long Configured, bool CanRaise, PlacementDocument? Placement)
+{
+    /// <summary>Null for another text, such as the list of voters with which earlier releases answer.</summary>
+    public static FloorsStatus? Parse(string? text)
+    {
+        try
+        {
+            return text is ['{', ..] ? JsonSerializer.Deserialize<FloorsStatus>(text, PlacementDocument.Json) : null;
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+}
+
+/// <summary>
+/// Shows and raises the floors of revisions and fencing tokens. Like a bump of the revision, raising them needs the
+/// permission <c>members</c>, and is not restricted by <c>epochs.changes</c>, because it changes no quorum.
+/// </summary>
+/// <param name="settings">The section <c>paxi</c>.</param>
+internal sealed class FloorsEndpoint(ReplicaAccess access, Config settings)
+{
+    public const string ReadPath = "/members?with=floors";
+    public const string Parameter = "floors";
+
+    private static readonly TimeSpan s_askTimeout = TimeSpan.FromSeconds(2);
+
+    public static bool Serves(RestPath path) => path.Parameter(Parameter) is not null
+        || (path.Parameter("with") == Parameter && !MembersEndpoint.Changes(path));
+
+    public static string PathOf(RaiseFloors floors) =>
+        FormattableString.Invariant($"/members?{Parameter}={floors.Revision},{floors.Fence}");
+
+    public Task HandleAsync(HttpContext context, RestPath path)
+    {
+        var wanted = path.Parameter(Parameter);
+        if (!Answers.Takes(context.Request.Method, changes: wanted is not null))
+        {
+            return Answers.NotAKeyAsync(context, path.Segment, changes: wanted is not null);
+        }
+
+        if (!KnownProtocols.Find(access.Algorithm).Promises.PlacementRules)
+        {
+            return Answers.TextAsync(context, StatusCodes.Status409Conflict,
+                $"the cluster runs {access.Algorithm}, which stores no floors; they need algorithm = wpaxos");
+        }
+
+        if (wanted is null)
+        {
+            return ShowAsync(context);
+        }
+
+        if (Array.ConvertAll(wanted.Split(','), Floor) is not [{ } revision, { } fence])
+        {
+            return Answers.TextAsync(context, StatusCodes.Status400BadRequest,
+                $"use /members?{Parameter}=REVISION,FENCE with numbers from 0 to {StoreLimits.MaxBumpedRevision}");
+        }
+
+        access.Replica.Tell(new RaiseFloors(revision, fence), ActorRefs.NoSender);
+        return Answers.TextAsync(context, StatusCodes.Status202Accepted, $"requested; {ReadPath} shows the result");
+    }
+
+    private static long? Floor(string text) =>
+        long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var floor)
+        && floor <= StoreLimits.MaxBumpedRevision ? floor : null;
+
+    private async Task ShowAsync(HttpContext context)
+    {
+        try
+        {
+            var answer = await access.Replica.Ask<PlacementAnswer>(
+                PlacementRequest.Instance, s_askTimeout, context.RequestAborted);
+            context.Response.ContentType = "application/json";
+            await JsonSerializer.SerializeAsync(
+                context.Response.Body, StatusOf(answer.Epoch), PlacementDocument.Json, context.RequestAborted);
+        }
+        catch (AskTimeoutException)
+        {
+            await Answers.TextAsync(
+                context, StatusCodes.Status503ServiceUnavailable, $"replica {access.Self} did not answer in time");
+        }
+    }
+
+    private FloorsStatus StatusOf(Epoch epoch)
+    {
+        var placement = (epoch.IsJoint ? epoch.PlacementBefore : epoch.Placement) is { } stored
+            ? PlacementDocument.Of(stored)
+            : settings.GetBoolean("grid.rows") ? null
+            : PlacementDocument.Of(PlacementSettings.Read(settings)) with { Rules = [] };
+        return new FloorsStatus(
+            epoch.Number, epoch.Generation.RevisionFloor, epoch.Generation.FenceFloor,
+            settings.GetLong(StoreBodies.RevisionFloorSetting),
+            RaiseFloors.IsPossibleIn(epoch) && epoch.Voters.Contains(access.Self), placement);
+    }
+}
