@@ -15,6 +15,7 @@ public sealed partial class CheckSuite
     private readonly Func<TimeSpan> _now;
     private Check[] _checks;
     private bool _hasVotes;
+    private string? _ended;
 
     /// <summary>A violation of the rules of Paxos that counts as soon as the protocol reports a vote.</summary>
     private Violation? _beforeVotes;
@@ -110,6 +111,21 @@ public sealed partial class CheckSuite
     {
         check.Attach(this);
         _checks = [.. _checks, check];
+    }
+
+    /// <summary>
+    /// Acknowledged writes were lost, so slots are decided again. The checks of consensus start anew. Those that
+    /// compare with all earlier executions end.
+    /// </summary>
+    /// <param name="kept">A check whose guarantee holds across the loss.</param>
+    /// <param name="ended">The name of a property that is reported from outside the suite, and ends too.</param>
+    internal void RestartAfterLoss(Check kept, string ended)
+    {
+        (_checks, _ended) = ([.. _checks.Where(check => check == kept || check is EpochCheck)], ended);
+        Add(new AgreementCheck());
+        Add(new OneValuePerBallotCheck());
+        Add(new OneLeaderPerBallotCheck());
+        Add(new PromiseCheck());
     }
 
     /// <exception cref="ViolationException">A property is broken.</exception>
@@ -368,5 +384,5 @@ public sealed partial class CheckSuite
 
     /// <summary>Reports a violation that the run itself found. Only the first report is kept.</summary>
     public void Report(string check, string source, string message) =>
-        Violation ??= new Violation(check, source, message, _now());
+        Violation ??= check == _ended ? null : new Violation(check, source, message, _now());
 }

@@ -6,6 +6,7 @@ using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
+using Paxi.Client.Sessions;
 using Paxi.TestKit.Checks;
 using Paxi.TestKit.Histories;
 using Paxi.TestKit.StoreRuns;
@@ -30,6 +31,7 @@ public sealed class SimulatedClient
     private readonly ReadMode _readMode;
     private readonly Stack<long> _free = new();
     private readonly WireWriter _body = new();
+    private readonly Random _leaseIds;
     private long _next;
 
     internal SimulatedClient(
@@ -38,6 +40,7 @@ public sealed class SimulatedClient
         (_cluster, _system, Number, _readMode) = (cluster, system, number, settings.ReadMode);
         Name = $"c{number}";
         _next = number * Numbers;
+        _leaseIds = cluster.World.Random.Fork($"leases of client {number}");
         var transport = cluster.Network.AttachClient(Name, system, zone);
         Actor = system.ActorSystem.ActorOf(
             ClientActor.Props(settings, transport, cluster.World.Random.Fork($"client {number}")), Name);
@@ -58,8 +61,17 @@ public sealed class SimulatedClient
     /// <param name="session">
     /// The client's number in the history, which has one command under way at most; null takes a free one.
     /// </param>
-    public void Send(Command command, Action<Reply> answered, long? session = null) =>
-        Send(command, null, answered, session);
+    public void Send(Command command, Action<Reply> answered, long? session = null)
+    {
+        if (ExpiringWrite.Of(command, _leaseIds) is { } write)
+        {
+            SendSteps(write, answered, session);
+        }
+        else
+        {
+            Send(command, null, answered, session);
+        }
+    }
 
     /// <summary>The same; a conditional that means the same goes in the command's place.</summary>
     internal void Send(Command command, Conditional? conditional, Action<Reply> answered, long? session)
@@ -139,6 +151,23 @@ public sealed class SimulatedClient
         _cluster.World.Run(() => reply is not null, within);
         return reply ?? throw new TimeoutException($"{command} has no answer at {_cluster.World.Now}");
     }
+
+    /// <summary>The checks must know each command, so the client actor is not left to make them.</summary>
+    private void SendSteps(ExpiringWrite write, Action<Reply> answered, long? session) => Send(write.Next, null, step =>
+    {
+        if (write.OnReply(step) is not { } reply)
+        {
+            SendSteps(write, answered, session);
+            return;
+        }
+
+        if (write.Cleanup is { } cleanup)
+        {
+            Send(cleanup, static _ => { });
+        }
+
+        answered(reply);
+    }, session);
 
     private void End(Operation? issued, int? token, ReadMode mode, UInt128 body, Reply reply)
     {

@@ -105,6 +105,15 @@ public sealed record FaultPlan(Conditions Conditions, ImmutableArray<FaultEvent>
     /// <summary>Whether clients read in the mode <c>leader</c>, also at the previous owners of keys.</summary>
     internal bool StressesLeases { get; init; }
 
+    /// <summary>Whether clients contend for locks, and import earlier records of them, in any workload.</summary>
+    internal bool UsesLocks { get; init; }
+
+    /// <summary>Whether clients use the times to live, revisions and watches of single keys, in any workload.</summary>
+    internal bool UsesKeyLeases { get; init; }
+
+    /// <summary>The zone that is lost and removed at the end of the run, or null.</summary>
+    internal ushort? LostZone { get; init; }
+
     /// <summary>What the run emphasizes.</summary>
     public RunFocus Focus { get; init; }
 
@@ -152,6 +161,9 @@ public sealed record FaultPlan(Conditions Conditions, ImmutableArray<FaultEvent>
             text.Append("degraded: ").Append(Degradation).Append('\n');
         }
 
+        text.Append(UsesLocks ? "more clients: locks and imports\n" : "");
+        text.Append(UsesKeyLeases ? "more clients: times to live, revisions and watches\n" : "");
+        text.Append(LostZone is { } zone ? FormattableString.Invariant($"lost at the end: zone {zone}\n") : "");
         return text.ToString();
     }
 

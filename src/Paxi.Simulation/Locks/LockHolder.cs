@@ -30,6 +30,9 @@ internal sealed class LockHolder
 
     public bool IsValid => _process.Clock.Now < _lostAt;
 
+    /// <summary>The record with which the lock was acquired.</summary>
+    public LockRecord Record => _tenure.First;
+
     private TimeSpan TimeToLive => _tenure.First.TimeToLive;
 
     /// <param name="ended">Gets whether the store has renewed the lock.</param>

@@ -13,6 +13,9 @@ internal sealed record LockBug
 
     public Func<Conditional, Reply, Reply> Reply { get; init; } = static (_, reply) => reply;
 
+    /// <summary>Changes the commands of imports.</summary>
+    public Func<Conditional, Conditional>? Import { get; init; }
+
     /// <summary>Multiplies the speed of every other user's clock.</summary>
     public double ClockFactor { get; init; } = 1;
 }
@@ -30,6 +33,19 @@ internal sealed class LockProcess(
 
     public void Send(Conditional command, Action<Reply> answered) =>
         client.Send(bug?.Command(command) ?? command, reply => answered(bug?.Reply(command, reply) ?? reply));
+
+    /// <summary>The same client and clocks, with another bug.</summary>
+    public LockProcess With(LockBug other) => new(world, client, speed, wallOffset, other);
+
+    /// <summary>Waits for a lock, and reports its holder to the check.</summary>
+    public void Acquire(
+        string name, long id, TimeSpan timeToLive, KeyLockCheck check, int user, Action<LockHolder> acquired)
+    {
+        var acquisition = new LockAcquisition(
+            new LockView(new KeyLock(name), Clock), id, timeToLive, default, LockWait.UntilAcquired);
+        Run(acquisition.Steps(),
+            _ => acquired(new LockHolder(this, check, user, acquisition.Tenure!, acquisition.RenewedAt)));
+    }
 
     /// <param name="ended">Gets false if it was interrupted.</param>
     /// <param name="isInterrupted">Asked after each step.</param>

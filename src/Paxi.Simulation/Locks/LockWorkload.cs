@@ -2,47 +2,77 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
 using Paxi.Client.KeyLocks;
+using Paxi.Simulation.Locks;
 using Paxi.TestKit.Simulation;
 
 namespace Paxi.TestKit.StoreRuns;
 
 /// <summary>The users of locks in single keys, which a run has beside its ordinary clients.</summary>
-internal static class LockWorkload
+internal sealed class LockWorkload
 {
-    private const int Users = 5;
-
     /// <summary>Any two clocks then differ by less than the tenth of a time to live that a holder gives away.</summary>
     private const double MaxDrift = 0.045;
 
+    private readonly SimulatedCluster _cluster;
+    private readonly Func<int, SimulatedClient> _addClient;
+    private readonly LockBug? _bug;
+
     /// <param name="addClient">Makes the client of the user with that index.</param>
     /// <param name="isFar">Whether the links are as long as between regions.</param>
-    public static IEnumerable<IRunClient> Start(
-        SimulatedCluster cluster, SeededRandom random, Func<int, SimulatedClient> addClient, bool isFar, LockBug? bug)
+    public LockWorkload(SimulatedCluster cluster, Func<int, SimulatedClient> addClient, bool isFar, LockBug? bug)
     {
-        var check = new KeyLockCheck();
-        cluster.Checks.Add(check);
-        cluster.Ledger.ExecutedFirst += (_, body) =>
-        {
-            if (SingleKeys.IsAdmitted(body)
-                && StoreCommandReader.Read(StoreBodies.Unwrapped(body).ToArray()) is Conditional command)
-            {
-                cluster.Coverage["lock expiries"] += LockExpiry.IsOne(command) ? 1 : 0;
-                check.Executed(command, cluster.World.Now);
-            }
-        };
-        var scene = new LockScene(
-            check, cluster.Coverage, TimeSpan.FromSeconds(isFar ? 2 : 1), () => cluster.World.Now < FaultPlan.Horizon);
-        return [.. Enumerable.Range(0, Users).Select(StartUser)];
+        (_cluster, _addClient, _bug, TimeToLive) = (cluster, addClient, bug, TimeSpan.FromSeconds(isFar ? 2 : 1));
+        cluster.Checks.Add(Check);
+        cluster.Ledger.ExecutedFirst += OnExecuted;
+    }
 
-        LockUser StartUser(int index)
+    public KeyLockCheck Check { get; } = new();
+
+    public TimeSpan TimeToLive { get; }
+
+    /// <param name="imports">Whether there is also a <see cref="LockImporter"/>.</param>
+    /// <param name="mayBegin">Returns false when no further round may begin.</param>
+    public List<IRunClient> Start(SeededRandom random, int users, bool imports, Func<bool> mayBegin)
+    {
+        var scene = new LockScene(Check, _cluster.Coverage, TimeToLive, mayBegin);
+        var clients = new List<IRunClient>();
+        for (var index = 0; index < users; index++)
         {
             var own = random.Fork($"user {index}");
-            var speed = (1 + (MaxDrift * (own.Next(3) - 1))) * (index % 2 == 1 ? bug?.ClockFactor ?? 1 : 1);
-            var wallOffset = own.Next(2) == 0 ? TimeSpan.Zero : TimeSpan.FromMinutes(own.Next(-600, 600));
-            var process = new LockProcess(cluster.World, addClient(index), speed, wallOffset, bug);
-            var user = new LockUser(scene, process, own, index + 1);
+            var user = new LockUser(scene, AddProcess(index, own), own, index + 1);
+            clients.Add(user);
             user.Rest();
-            return user;
+        }
+
+        if (imports)
+        {
+            var own = random.Fork("importer");
+            var importer = new LockImporter(scene, AddProcess(users, own), own, users + 1, _bug);
+            clients.Add(importer);
+            importer.Begin();
+        }
+
+        return clients;
+    }
+
+    /// <summary>A client with clocks that are wrong within the limits.</summary>
+    public LockProcess AddProcess(int index, SeededRandom random)
+    {
+        var speed = (1 + (MaxDrift * (random.Next(3) - 1))) * (index % 2 == 1 ? _bug?.ClockFactor ?? 1 : 1);
+        var wallOffset = random.Next(2) == 0 ? TimeSpan.Zero : TimeSpan.FromMinutes(random.Next(-600, 600));
+        return new LockProcess(_cluster.World, _addClient(index), speed, wallOffset, _bug);
+    }
+
+    /// <summary>After writes were lost, the ledger no longer knows which execution of a slot is the first.</summary>
+    public void IgnoreLedger() => _cluster.Ledger.ExecutedFirst -= OnExecuted;
+
+    private void OnExecuted(UInt128 digest, byte[] body)
+    {
+        if (SingleKeys.IsAdmitted(body)
+            && StoreCommandReader.Read(StoreBodies.Unwrapped(body).ToArray()) is Conditional command)
+        {
+            _cluster.Coverage["lock expiries"] += LockExpiry.IsOne(command) ? 1 : 0;
+            Check.Executed(command, _cluster.World.Now);
         }
     }
 }

@@ -45,7 +45,7 @@ internal sealed class AvailabilityProbe(RunContext run, ProbeClients probes)
     /// </summary>
     public bool ReadLockKeys()
     {
-        if (run.Options.Workload != WorkloadKind.Locks || !run.Cluster.Protocol.Promises.HasKeyLogs)
+        if (!run.HasLocks || !run.Cluster.Protocol.Promises.HasKeyLogs)
         {
             return true;
         }

@@ -74,6 +74,11 @@ internal sealed class LivenessPhase(
         {
             RecoverFromDegradation();
         }
+
+        if (run.Plan.LostZone is { } zone && clients.Locks is { } locks && !run.IsOver)
+        {
+            new LostZonePhase(run, locks, zone).Run();
+        }
     }
 
     /// <summary>The replicas that were down, slow or cut off must serve again, and catch up.</summary>

@@ -15,7 +15,7 @@ internal sealed class LockExpiryProbe(RunContext run, ProbeClients probes)
     /// <summary>The users have ended. One more lock is abandoned, because they may have released theirs.</summary>
     public bool LocksExpire()
     {
-        if (run.Options.Workload != WorkloadKind.Locks)
+        if (!run.HasLocks)
         {
             return true;
         }

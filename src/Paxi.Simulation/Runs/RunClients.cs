@@ -19,6 +19,9 @@ internal sealed class RunClients(RunContext run, RollingUpgrade upgrade)
     /// <summary>The number of operations that clients have begun.</summary>
     public int Begun { get; private set; }
 
+    /// <summary>Null unless the run has locks in single keys.</summary>
+    public LockWorkload? Locks { get; private set; }
+
     public void Start(StoreContext? store, KeyStoreRun keys)
     {
         var random = new SeededRandom(run.Options.Seed).Fork("clients");
@@ -46,16 +49,19 @@ internal sealed class RunClients(RunContext run, RollingUpgrade upgrade)
                 });
         }
 
-        if (run.Options.Workload == WorkloadKind.Store && run.Cluster.Protocol.Promises.HasKeyLogs)
+        if (run.Plan.UsesKeyLeases
+            || (run.Options.Workload == WorkloadKind.Store && run.Cluster.Protocol.Promises.HasKeyLogs))
         {
             _clients.AddRange(keys.StartClients(actors, random.Fork("revisions"), MayBegin));
         }
 
-        if (run.Options.Workload == WorkloadKind.Locks)
+        if (run.HasLocks)
         {
-            _clients.AddRange(LockWorkload.Start(
-                run.Cluster, random.Fork("locks"), index => AddActor(index, isLocal: true), run.Plan.Conditions.IsFar,
-                run.Options.LockBug));
+            Locks = new LockWorkload(
+                run.Cluster, index => AddActor(index, isLocal: true), run.Plan.Conditions.IsFar, run.Options.LockBug);
+            _clients.AddRange(Locks.Start(
+                random.Fork("locks"), users: run.Options.Workload == WorkloadKind.Locks ? 5 : 3,
+                imports: run.Plan.UsesLocks, () => run.World.Now < FaultPlan.Horizon));
         }
 
         SimulatedClient AddActor(int index, bool isLocal)

@@ -38,6 +38,9 @@ internal sealed class RunContext(
 
     public SimulatedWorld World => Cluster.World;
 
+    /// <summary>Whether clients contend for locks in single keys.</summary>
+    public bool HasLocks => Options.Workload == WorkloadKind.Locks || Plan.UsesLocks;
+
     /// <summary>Whether a check or a role has failed.</summary>
     public bool IsOver => Cluster.Checks.Violation is not null || World.FailureCount > 0;
 

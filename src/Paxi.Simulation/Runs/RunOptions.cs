@@ -24,10 +24,14 @@ public sealed record FaultChoice(ImmutableArray<string> Families, bool IsSwarm)
     private static readonly FaultChoice[] s_widerSwarms =
         [.. s_onlyWhenNamed.Select(static family => new FaultChoice(Swarm.Families.Add(family), true))];
 
+    private static readonly FaultChoice s_placedLeases =
+        new([.. Swarm.Families, FaultPlan.Placements, FaultPlan.Leases], true);
+
     /// <summary>
     /// As <c>--faults</c> says it: <c>none</c>, <c>swarm</c>, <c>swarm,lasting</c>, <c>swarm,swap</c>,
     /// <c>swarm,corrupt</c>, <c>swarm,olddisk</c>, <c>swarm,dupdisk</c>, <c>swarm,degraded</c>, <c>swarm,large</c>,
-    /// <c>swarm,transfer</c>, <c>swarm,placement</c>, <c>swarm,leases</c>, or a comma-separated list of families.
+    /// <c>swarm,transfer</c>, <c>swarm,placement</c>, <c>swarm,leases</c>, <c>swarm,placement,leases</c>, or a
+    /// comma-separated list of families.
     /// </summary>
     /// <exception cref="ArgumentException">A name is unknown; one line that lists those there are.</exception>
     public static FaultChoice Parse(string text)
@@ -39,6 +43,8 @@ public sealed record FaultChoice(ImmutableArray<string> Families, bool IsSwarm)
                 return None;
             case "swarm":
                 return Swarm;
+            case "swarm,placement,leases" or "swarm,leases,placement":
+                return s_placedLeases;
             case var _ when Array.Find(s_widerSwarms, swarm => swarm.ToString() == text) is { } wider:
                 return wider;
         }
@@ -48,7 +54,8 @@ public sealed record FaultChoice(ImmutableArray<string> Families, bool IsSwarm)
         {
             throw new ArgumentException(whole == "none"
                 ? $"--faults {text}: none cannot be combined with other faults"
-                : $"--faults {text}: swarm can be followed by only one of {string.Join(", ", s_onlyWhenNamed)}");
+                : $"--faults {text}: swarm can be followed by only one of {string.Join(", ", s_onlyWhenNamed)}"
+                    + ", or by placement,leases");
         }
 
         var unknown = names.FirstOrDefault(name => !FaultPlan.Families.Contains(name));

@@ -90,6 +90,7 @@ internal static class RunPlanner
         plan = degradations.Extend(plan, replicas);
         plan = leases.Extend(plan, timeout);
         plan = new PlacementGenerator(random.Fork("placement"), sizes).Extend(plan, protocol, options);
+        plan = new KeyFeatureGenerator(random.Fork("key features"), options, protocol).Extend(plan, sizes);
         plan = options.Faults.IsSwarm ? WithSweeps(plan, protocol, random.Fork("sweeps")) : plan;
         return options.Faults.IsSwarm ? LimitBandwidth(plan, replicas.Length, random.Fork("bandwidth")) : plan;
     }
@@ -97,7 +98,7 @@ internal static class RunPlanner
     /// <summary>Lets some runs sweep as soon as any key is dead.</summary>
     private static FaultPlan WithSweeps(FaultPlan plan, IProtocol protocol, SeededRandom random) =>
         protocol is { Promises.PlacementRules: true, ChangesMembers: true }
-        && plan is { Focus: RunFocus.None, StressesLeases: false } && random.Next(4) == 0
+        && plan.Focus == RunFocus.None && random.Next(4) < (plan.UsesLocks ? 2 : 1)
             ? plan with { Settings = FaultPlanGenerator.With(plan.Settings, ReclaimBytes, "1") }
             : plan;
 

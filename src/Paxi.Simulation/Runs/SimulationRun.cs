@@ -58,8 +58,8 @@ public sealed class SimulationRun : IDisposable
         var workload = Workload
             .Draw(random.Fork("workload"), options.Operations, options.Clients, protocol.Promises, sizes.Length)
             .With(plan.Focus, random.Fork("focus"));
-        workload = plan.StressesLeases ? workload.WithLeasedReads() : workload;
         workload = RunPlanner.Sweeps(plan) ? workload.WithDeadKeys() : workload;
+        workload = plan.StressesLeases ? workload.WithLeasedReads() : workload;
         workload = plan.Conditions.Bandwidth is null ? workload : workload.OverLimitedLinks();
         workload = (plan.Conditions.IsFar ? workload.OverLongLinks() : workload) with
         {

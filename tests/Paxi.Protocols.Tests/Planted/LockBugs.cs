@@ -8,7 +8,7 @@ using Paxi.TestKit.StoreRuns;
 
 namespace Paxi.Protocols.Tests.Planted;
 
-/// <summary>Defects in how a replica counts the time to live of a lock.</summary>
+/// <summary>Defects in how a replica counts the time to live of a lock, and in the recovery of locks.</summary>
 internal static class LockBugs
 {
     public static ImmutableArray<PlantedBug> All { get; } =
@@ -18,7 +18,34 @@ internal static class LockBugs
             static record => record with { TimeToLive = record.TimeToLive * 0.8 }),
         Bug("lock never expires", "a replica sets no deadline for a held lock",
             "a lock that only its contenders can free", KeyLockCheck.Expires, static _ => null),
+        new("import ignores the fence floor", "an import writes the record of any absent lock",
+            "release 0.4.0, which took an erased lock for an unused one")
+        {
+            Protocol = WPaxosProtocol.WPaxos,
+            ChangesMembers = true,
+            Options = ThreeZones with { LockBug = new() { Import = static command => command with { Else = [] } } },
+            Plans = new("only seeds with locks and sweeps",
+                static plan => plan.UsesLocks && RunPlanner.Sweeps(plan) ? plan : null),
+            Seeds = 300,
+            Checks = [KeyLockCheck.GuardedWrites, KeyLockCheck.FencesGrow],
+        },
+        new("lost zone releases held locks", "the removal of a lost zone ignores the time to live of a held lock",
+            "release 0.4.0, which relied on --lock-ttl alone")
+        {
+            Protocol = WPaxosProtocol.WPaxos,
+            ChangesMembers = true,
+            Options = ThreeZones,
+            Plans = new("only seeds that lose a zone", static plan => plan.LostZone is null ? null : plan),
+            Seeds = 300,
+            Checks = [KeyLockCheck.OneHolder],
+            PreparesFor = static epoch => epoch.Generation.LastLoss is not { } loss ? epoch : epoch with
+            {
+                Generation = epoch.Generation with { LastLoss = loss with { KeepsHeldLocks = false } },
+            },
+        },
     ];
+
+    private static RunOptions ThreeZones => new() { Zones = 3, Nodes = 1, Operations = 40, Clients = 2 };
 
     private static PlantedBug Bug(
         string name, string what, string origin, string check, Func<LockRecord, LockRecord?> alter) =>

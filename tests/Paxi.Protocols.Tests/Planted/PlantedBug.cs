@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Akka.Actor;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Protocols.Paxos;
@@ -40,7 +41,13 @@ internal sealed record PlantedBug(string Name, string What, string Origin)
     public PlanChange? Plans { get; init; }
 
     /// <summary>The same runs of the correct code.</summary>
-    public PlantedBug Right => this with { Plants = ImmutableDictionary<string, Plant>.Empty, Quorums = null };
+    public PlantedBug Right => this with
+    {
+        Plants = ImmutableDictionary<string, Plant>.Empty,
+        Quorums = null,
+        PreparesFor = null,
+        Options = Options with { LockBug = null },
+    };
 
     /// <summary>The first seed that it is looked for with.</summary>
     public ulong FirstSeed { get; init; } = 1;
@@ -55,6 +62,9 @@ internal sealed record PlantedBug(string Name, string What, string Origin)
 
     /// <summary>The quorums that are wrong; null when they are right.</summary>
     public Func<QuorumSystem, QuorumSystem>? Quorums { get; init; }
+
+    /// <summary>Changes the epoch for which a replica prepares its journal; null when it is right.</summary>
+    public Func<Epoch, Epoch>? PreparesFor { get; init; }
 
     /// <summary>The run of a seed; null when the seed is not worth running.</summary>
     public RunReport? Run(ulong seed)

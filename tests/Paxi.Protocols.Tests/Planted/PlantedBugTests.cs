@@ -66,7 +66,9 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
     {
         Assert.Equal(PlantedBugs.All.Length, PlantedBugs.All.Select(bug => bug.Name).Distinct().Count());
         Assert.DoesNotContain(PlantedBugs.All, bug => bug.Name.Contains('|') || bug.Name.Contains('_') || bug.Checks.IsEmpty);
-        Assert.DoesNotContain(PlantedBugs.All, bug => bug.Plants.Count == 0 && bug.Quorums is null);
+        Assert.DoesNotContain(
+            PlantedBugs.All,
+            bug => bug is { Plants.Count: 0, Quorums: null, PreparesFor: null, Options.LockBug: null });
     }
 
     /// <summary>Each bug is looked for once, whichever test asks first.</summary>

@@ -73,7 +73,7 @@ internal sealed class PlantedProtocol : IProtocol
 
     public IReadOnlyList<JournalWrite> PrepareJournal(
         IJournalStore store, Epoch epoch, Func<ReplicaContext> context) =>
-        _right.PrepareJournal(store, epoch, context);
+        _right.PrepareJournal(store, _bug.PreparesFor?.Invoke(epoch) ?? epoch, context);
 
     public void Validate(ReplicaContext context) => _right.Validate(context);
 }

@@ -1,0 +1,43 @@
+using System.Collections.Immutable;
+using Akka.Configuration;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Replicas;
+using Paxi.TestKit.Simulation;
+
+namespace Paxi.Simulation.Runs;
+
+/// <summary>
+/// Adds locks, imports, times to live and a lost zone to some runs of the swarm, if the protocol can erase and lose
+/// keys. The floors that protect such keys matter only to these clients.
+/// </summary>
+/// <param name="random">A generator that nothing else uses, so that the rest of the plan does not change.</param>
+internal sealed class KeyFeatureGenerator(SeededRandom random, RunOptions options, IProtocol protocol)
+{
+    /// <summary>One in this many suitable runs has locks, and likewise times to live.</summary>
+    private const int Share = 3;
+
+    /// <param name="sizes">The replicas of each zone.</param>
+    public FaultPlan Extend(FaultPlan plan, ImmutableArray<int> sizes)
+    {
+        if (options is not { Faults.IsSwarm: true, StateMachine: null }
+            || protocol is not { Promises.PlacementRules: true, ChangesMembers: true })
+        {
+            return plan;
+        }
+
+        var settings = Reference.Section(
+            ConfigurationFactory.ParseString(plan.Settings + GivenSettings.Lines(options.Settings)));
+        var isSuitable = options.Workload == WorkloadKind.Keys && plan is { Focus: RunFocus.None, Degradation: null }
+            && settings.GetString("store.revisions") != "off";
+        var usesLocks = (random.Next(Share) == 0 && isSuitable) || options.Workload == WorkloadKind.Locks;
+        var zone = random.Next(sizes.Length);
+        var mayLose = usesLocks && plan.Lasting is null && 2 * sizes[zone] < sizes.Sum()
+            && !settings.GetBoolean("grid.rows");
+        return plan with
+        {
+            UsesLocks = usesLocks,
+            UsesKeyLeases = random.Next(Share) == 0 && isSuitable,
+            LostZone = mayLose ? (ushort)(zone + 1) : null,
+        };
+    }
+}
