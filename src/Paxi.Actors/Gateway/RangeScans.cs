@@ -5,6 +5,7 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
+using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Replicas;
 
@@ -47,7 +48,8 @@ internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IW
         }
         else if (_waiting.Count >= MaxWaiting)
         {
-            Refuse(caller, $"replica {context.Self} is overloaded with {MaxWaiting} waiting scans; retry later");
+            Refuse(caller,
+                $"replica {context.Self} is {FailureMarkers.Overloaded} with {MaxWaiting} waiting scans; retry later");
         }
         else
         {
@@ -220,8 +222,9 @@ internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IW
 
     private string Obstacle(Page page) =>
         page.IsLocal || !page.HasAnswerOf(context.Self)
-            ? $"the scan timed out at replica {context.Self}: {page.Refusal ?? "it is overloaded"}; retry later"
-            : "the scan timed out: it needs a phase-1 quorum, and there is no answer from "
+            ? $"the scan timed out at replica {context.Self}: "
+                + $"{page.Refusal ?? $"it is {FailureMarkers.Overloaded}"}; retry later"
+            : $"{FailureMarkers.ScanWithoutQuorum}, and there is no answer from "
                 + $"{string.Join(", ", Silent(page))} (down, out of reach, or of a release before 0.3.0)";
 
     private void Refuse(Caller caller, string reason) =>

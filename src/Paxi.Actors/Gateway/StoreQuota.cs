@@ -2,6 +2,7 @@ using System.Globalization;
 using Akka.Actor;
 using Akka.Configuration;
 using Paxi.Actors.Configuration;
+using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Quotas;
 
@@ -13,7 +14,7 @@ namespace Paxi.Actors.Quotas;
 internal static class StoreQuota
 {
     /// <summary>The start of every refusal, which tells it from other errors.</summary>
-    public const string Refusal = "the store is full";
+    public const string Refusal = FailureMarkers.StoreFull;
 
     /// <summary>For the runtime, the newest part of the log, results and network buffers.</summary>
     private const long ReservedBytes = 64 << 20;

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Paxi.Actors.OwnMachines;
 using Paxi.Actors.StateMachines;
+using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Versioning;
 
@@ -20,7 +21,7 @@ internal sealed class MachineGuard(IPartedStateMachine? bounded, MachineMonitor?
     private bool IsFull => bounded is not null && bounded.StateBytes >= bounded.MaxStateBytes;
 
     private string Bound => string.Create(CultureInfo.InvariantCulture,
-        $"the state machine has reached its {nameof(bounded.MaxStateBytes)}, {bounded!.MaxStateBytes}; "
+        $"{FailureMarkers.MachineFull}, {bounded!.MaxStateBytes}; "
         + $"it takes only commands that do not grow it");
 
     /// <summary>

@@ -217,7 +217,7 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
     {
         if (cancellation.IsCancellationRequested)
         {
-            return Task.FromResult(Replies.Failed(Replies.CancelledUnsent));
+            return Task.FromResult(Replies.Failed(Replies.CancelledUnsent, FailureKind.Cancelled));
         }
 
         if (ExpiringWrite.Of(command, SecureRandom.Instance) is { } write)

@@ -40,8 +40,9 @@ internal sealed class HeldKeyLock(KeyLockClient locks, LockTenure tenure, HeldLe
         }
         catch (Exception fault) when (fault is OperationCanceledException or PaxiFailedException)
         {
-            throw new PaxiUnknownOutcomeException(
-                doubt ?? Replies.Unknown($"a renewal may still write the value: {fault.Message}"));
+            throw new PaxiUnknownOutcomeException(doubt ?? Replies.Unknown(
+                $"a renewal may still write the value: {fault.Message}",
+                (fault as PaxiException)?.FailureKind ?? FailureKind.Cancelled));
         }
 
         if (!tenure.IsRenewed(result))

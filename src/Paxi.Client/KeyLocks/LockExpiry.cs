@@ -2,6 +2,7 @@ using System.Text;
 using Paxi.Actors;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
+using Paxi.Core.Commands;
 
 namespace Paxi.Client.KeyLocks;
 
@@ -15,7 +16,7 @@ internal static class LockExpiry
     /// A replica that expires locks has these words in its refusal of <see cref="KeyLock.AskAboutExpiry"/>. Clients
     /// look for them, so they must not change.
     /// </summary>
-    public const string Offer = "locks that expire";
+    public const string Offer = FailureMarkers.ExpiringLocks;
 
     /// <summary>More than follows the value of the put in the encoded command, plus that value.</summary>
     private const int TailBytes = 16;

@@ -1,6 +1,7 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Client.KeyLocks;
+using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Store;
 
@@ -79,7 +80,8 @@ internal sealed class LockView(KeyLock keys, LockClock clock, LockSighting? know
     /// <exception cref="PaxiFailedException">The key holds something else than a record.</exception>
     public void Take(ConditionalResult result) => Take(KeyLock.Found(result) is { } bytes
         ? LockRecord.Parse(bytes) ?? throw new PaxiFailedException(Replies.Failed(
-            $"the key '{keys.State}' holds a value that is not the state of a lock; delete it, or use another name"))
+            $"the key '{keys.State}' holds a value that is not the state of a lock; delete it, or use another name",
+            FailureKind.FailedPrecondition))
         : null);
 
     public void Take(LockRecord? record) =>
@@ -93,8 +95,7 @@ internal sealed class LockView(KeyLock keys, LockClock clock, LockSighting? know
         {
             var ask = LockStep.TrySend(keys.AskAboutExpiry());
             yield return ask;
-            MustOutwait = ask.Replies[0] is { Store: StoreRefusal { Fault: StoreFault.NoOrder }, Error: { } offers }
-                && !offers.Contains(LockExpiry.Offer, StringComparison.Ordinal);
+            MustOutwait = FailureMarkers.LacksExpiringLocks(ask.Replies[0]);
         }
     }
 

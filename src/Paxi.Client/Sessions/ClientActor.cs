@@ -150,7 +150,8 @@ public sealed class ClientActor : UntypedActor, IWithTimers
                 break;
             case not Reply when Sender is FutureActorRef<Reply> or FutureActorRef<object>:
                 Sender.Tell(Replies.Failed(
-                    $"invalid: {message.GetType().Name} is not a command; ask with one such as new Get(key)"));
+                    $"invalid: {message.GetType().Name} is not a command; ask with one such as new Get(key)",
+                    FailureKind.Invalid));
                 break;
             default:
                 Unhandled(message);
@@ -166,7 +167,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
     {
         foreach (var session in _sessions)
         {
-            session.Stop(Replies.Stopped);
+            session.Stop(Cause.Stopped);
         }
     }
 
@@ -192,7 +193,8 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         {
             // A restart of this actor would leave the sender without an answer, and end all other commands.
             Sender.Tell(Replies.Failed(
-                $"invalid: a key, a list or another part of this {command.GetType().Name} is null or malformed"));
+                $"invalid: a key, a list or another part of this {command.GetType().Name} is null or malformed",
+                FailureKind.Invalid));
             return;
         }
 
@@ -262,7 +264,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         if (isOverloaded)
         {
             _ended[(int)Outcome.Failed]++;
-            command.End(Replies.Failed(Replies.Overloaded));
+            command.End(Replies.Failed(Replies.Overloaded, FailureKind.Overloaded));
             return;
         }
 
@@ -365,7 +367,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         else
         {
             // The command is still in the intake.
-            command.End(Replies.Failed(Replies.CancelledUnsent));
+            command.End(Replies.Failed(Replies.CancelledUnsent, FailureKind.Cancelled));
         }
     }
 

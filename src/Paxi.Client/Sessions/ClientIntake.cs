@@ -50,7 +50,7 @@ internal sealed class ClientIntake(IActorRef client, bool yields = false)
     {
         if (Volatile.Read(ref _count) >= (command.Lane == ClientLane.Ordinary ? Capacity : Capacity + Reserve))
         {
-            command.End(Replies.Failed(Replies.Overloaded));
+            command.End(Replies.Failed(Replies.Overloaded, FailureKind.Overloaded));
             return;
         }
 
@@ -95,7 +95,7 @@ internal sealed class ClientIntake(IActorRef client, bool yields = false)
         _isClosed = true;
         while (_queue.TryDequeue(out var command))
         {
-            command.End(Replies.Failed($"{Replies.Stopped} before it was sent"));
+            command.End(Replies.Failed($"{Replies.Stopped} before it was sent", FailureKind.ClientStopped));
         }
     }
 

@@ -168,6 +168,7 @@ internal sealed class ClientSession
 
         _batching.OnReplies();
         _backoff.Reset();
+        _ledger.TimeoutKind = FailureKind.TimedOut;
         if (Mode is ReadMode.Log or ReadMode.Leader)
         {
             _replicas.OnAnswer(replies);
@@ -195,6 +196,13 @@ internal sealed class ClientSession
     /// </summary>
     public void OnRefusal(ClientRefusal refusal, long now)
     {
+        // A gateway holds a request while it waits for a leader, so its refusal often comes after the next attempt.
+        _ledger.TimeoutKind = refusal switch
+        {
+            { Reason: RefusalReason.Overloaded } => FailureKind.Overloaded,
+            { Reason: RefusalReason.NoLeader, Leader: null } when Mode != ReadMode.Any => FailureKind.NoQuorum,
+            _ => _ledger.TimeoutKind,
+        };
         var refused = _window.InFlight.Where(one => one.Request == refusal.Request && !one.WasRefused).ToList();
         if (refused.Count == 0)
         {
@@ -219,7 +227,7 @@ internal sealed class ClientSession
             foreach (var command in refused)
             {
                 _window.Remove(command);
-                _ledger.End(command, Replies.Failed(Replies.NotHeld));
+                _ledger.End(command, Replies.Failed(Replies.NotHeld, FailureKind.Unavailable));
             }
 
             Flush(now);
@@ -279,7 +287,7 @@ internal sealed class ClientSession
     public void Sweep(long now)
     {
         _queue.Expire(now);
-        _storeRetries.Expire(now, "timed out");
+        _storeRetries.Expire(now, Cause.TimedOut);
         foreach (var command in _window.InFlight)
         {
             if (command.Deadline <= now)
@@ -290,13 +298,13 @@ internal sealed class ClientSession
                     _replicas.OnUnanswered(now);
                 }
 
-                GiveUp(command, "timed out");
+                GiveUp(command, Cause.TimedOut);
             }
             else if (command.Command is Store.ReadChanges && command.Copies > 2 * _settings.Replicas.Length
                 && _sink.IsClusterReplaced)
             {
                 // The remaining addresses may still lead to its own cluster, so they were all asked first.
-                GiveUp(command, "the watch ended");
+                GiveUp(command, new Cause(FailureKind.ClusterReplaced, "the watch ended"));
             }
         }
 
@@ -319,7 +327,7 @@ internal sealed class ClientSession
 
         if (command.Sequence > 0)
         {
-            GiveUp(command, "cancelled");
+            GiveUp(command, Cause.Cancelled);
             if (_state is Expired && Outstanding == 0)
             {
                 WakeAt(0);
@@ -327,7 +335,7 @@ internal sealed class ClientSession
         }
         else if (command.IsParked)
         {
-            _ledger.Abandon(command, "cancelled");
+            _ledger.Abandon(command, Cause.Cancelled);
         }
         else
         {
@@ -336,7 +344,7 @@ internal sealed class ClientSession
     }
 
     /// <summary>Ends all commands. The session is not used afterwards.</summary>
-    public void Stop(string reason)
+    public void Stop(Cause reason)
     {
         foreach (var command in _window.InFlight.Where(static command => !command.IsOpening))
         {
@@ -480,7 +488,7 @@ internal sealed class ClientSession
         }
         else
         {
-            FailOpening($"no session was opened: status {(byte)status}");
+            FailOpening(new Cause(FailureKind.Unavailable, $"no session was opened: status {(byte)status}"));
         }
     }
 
@@ -493,18 +501,19 @@ internal sealed class ClientSession
         // The attempts of a continued command are counted from zero again, and this may be an earlier one.
         if (!command.IsOpening && !command.IsRead && (command.IsContinued || --command.Copies > 0))
         {
-            (command.Denial, command.RetryAt) = ($"one attempt was {error}", NeverAgain);
+            command.Obstacle = new Cause(FailureKind.PermissionDenied, $"one attempt was {error}");
+            command.RetryAt = NeverAgain;
             return;
         }
 
         _window.Remove(command);
         if (command.IsOpening)
         {
-            FailOpening(error, isFullMessage: true);
+            FailOpening(new Cause(FailureKind.PermissionDenied, error), isFullMessage: true);
         }
         else
         {
-            _ledger.End(command, Replies.Failed(error));
+            _ledger.End(command, Replies.Failed(error, FailureKind.PermissionDenied));
         }
     }
 
@@ -516,17 +525,17 @@ internal sealed class ClientSession
             : $"refused: this protocol has no {Mode.ToString().ToLowerInvariant()} reads; use the read mode log or any";
         if (command.IsOpening)
         {
-            FailOpening(error);
+            FailOpening(new Cause(FailureKind.Unsupported, error));
         }
         else
         {
             _ledger.End(command, command.IsRead || command.Copies == 1
-                ? Replies.Failed(error)
-                : Replies.Unknown($"{error}; an earlier attempt may have taken effect"));
+                ? Replies.Failed(error, FailureKind.Unsupported)
+                : Replies.Unknown($"{error}; an earlier attempt may have taken effect", FailureKind.Unsupported));
         }
     }
 
-    private void FailOpening(string reason, bool isFullMessage = false)
+    private void FailOpening(Cause reason, bool isFullMessage = false)
     {
         Close(floor: 0);
         _queue.EndAll(reason, isFullMessage);
@@ -567,7 +576,8 @@ internal sealed class ClientSession
             }
             else
             {
-                _ledger.End(command, Replies.Unknown("the session expired; an earlier attempt may have taken effect"));
+                _ledger.End(command, Replies.Unknown(
+                    "the session expired; an earlier attempt may have taken effect", FailureKind.ResultLost));
             }
         }
 
@@ -585,7 +595,7 @@ internal sealed class ClientSession
         }
         catch (InvalidOperationException fault)
         {
-            _queue.EndAll(fault.Message);
+            _queue.EndAll(new Cause(FailureKind.Unavailable, fault.Message));
         }
     }
 
@@ -694,7 +704,7 @@ internal sealed class ClientSession
     /// Gives up on a command in flight. The session's lowest outstanding number moves past it, so that a late duplicate
     /// has no effect.
     /// </summary>
-    private void GiveUp(PendingCommand command, string reason)
+    private void GiveUp(PendingCommand command, Cause reason)
     {
         _window.Remove(command);
         _ledger.Abandon(command, reason);

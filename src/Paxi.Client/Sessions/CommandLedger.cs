@@ -9,6 +9,9 @@ internal sealed class CommandLedger(IRequestSink sink)
     /// <summary>The total size of the commands that have not ended.</summary>
     public long Bytes { get; private set; }
 
+    /// <summary>The kind of a timeout. It is the reason of the last refusal, if no result has arrived since.</summary>
+    public FailureKind TimeoutKind { get; set; } = FailureKind.TimedOut;
+
     public void Add(PendingCommand command) => Bytes += command.Body.Length;
 
     /// <summary>Releases a command that moves to another session.</summary>
@@ -30,12 +33,16 @@ internal sealed class CommandLedger(IRequestSink sink)
     }
 
     /// <summary>Ends an unanswered command. It has failed if it was never sent, and is otherwise unknown.</summary>
-    public void Abandon(PendingCommand command, string reason)
+    public void Abandon(PendingCommand command, Cause reason)
     {
-        var why = (command.Denial ?? sink.ConnectionError) is { } error ? $"; {error}" : "";
+        var why = (command.Obstacle?.Text ?? sink.ConnectionError) is { } error ? $"; {error}" : "";
         why += sink.IsClusterReplaced ? $". {Actors.Remoting.ClusterPin.Replaced}" : "";
+        var kind = reason.Kind == FailureKind.ClientStopped ? reason.Kind
+            : sink.IsClusterReplaced ? FailureKind.ClusterReplaced
+            : reason.Kind == FailureKind.TimedOut ? command.Obstacle?.Kind ?? TimeoutKind
+            : reason.Kind;
         End(command, command.Copies == 0
-            ? Replies.Failed($"{reason} before it was sent{why}")
-            : Replies.Unknown($"{reason} before it was answered{why}"));
+            ? Replies.Failed($"{reason.Text} before it was sent{why}", kind)
+            : Replies.Unknown($"{reason.Text} before it was answered{why}", kind));
     }
 }

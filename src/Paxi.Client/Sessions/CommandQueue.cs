@@ -67,7 +67,7 @@ internal sealed class CommandQueue(CommandLedger ledger)
     /// <summary>Ends a command that is in this queue.</summary>
     public void Cancel(PendingCommand command)
     {
-        ledger.Abandon(command, "cancelled");
+        ledger.Abandon(command, Cause.Cancelled);
         _cancelled++;
         if (_cancelled > FewCancelled && _cancelled > _commands.Count / 2)
         {
@@ -87,7 +87,7 @@ internal sealed class CommandQueue(CommandLedger ledger)
             }
             else if (command.Deadline <= now)
             {
-                ledger.Abandon(command, "timed out");
+                ledger.Abandon(command, Cause.TimedOut);
             }
             else
             {
@@ -99,13 +99,13 @@ internal sealed class CommandQueue(CommandLedger ledger)
     /// <summary>Ends all commands.</summary>
     /// <param name="reason">Why they end.</param>
     /// <param name="isFullMessage">Whether the reason is the complete error for commands that were never sent.</param>
-    public void EndAll(string reason, bool isFullMessage = false)
+    public void EndAll(Cause reason, bool isFullMessage = false)
     {
         foreach (var command in _commands.Where(static command => !command.IsOver))
         {
             if (isFullMessage && command.Copies == 0)
             {
-                ledger.End(command, Replies.Failed(reason));
+                ledger.End(command, Replies.Failed(reason.Text, reason.Kind));
             }
             else
             {

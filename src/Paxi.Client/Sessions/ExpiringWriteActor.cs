@@ -36,5 +36,6 @@ internal sealed class ExpiringWriteActor(ExpiringWrite write, IActorRef asker) :
 
     /// <summary>Also runs when the client stops first. An unknown outcome ends the write in every step.</summary>
     protected override void PostStop() =>
-        asker.Tell(_result ?? write.OnReply(Replies.Unknown(Replies.Stopped)), ActorRefs.NoSender);
+        asker.Tell(
+            _result ?? write.OnReply(Replies.Unknown(Replies.Stopped, FailureKind.ClientStopped)), ActorRefs.NoSender);
 }

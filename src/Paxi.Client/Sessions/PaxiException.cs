@@ -11,6 +11,9 @@ public abstract class PaxiException : Exception
 
     /// <summary>The reply, with the outcome and the error message.</summary>
     public Reply Reply { get; }
+
+    /// <summary>Why the command did not succeed.</summary>
+    public FailureKind FailureKind => Reply.FailureKind;
 }
 
 /// <summary>The command had no effect and never will. It is safe to send it again.</summary>

@@ -5,6 +5,7 @@ using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.StoreGates;
 using Paxi.Actors.Wire;
+using Paxi.Client.Sessions;
 
 namespace Paxi.Actors.Clients;
 
@@ -105,8 +106,8 @@ internal sealed class PendingCommand
     /// <summary>The client's span for it, if that is sampled.</summary>
     public Activity? Span { get; set; }
 
-    /// <summary>The message of a replica that denied one of several attempts.</summary>
-    public string? Denial { get; set; }
+    /// <summary>What is known to keep it from completing. It is reported if the command is given up.</summary>
+    public Cause? Obstacle { get; set; }
 
     /// <summary>How often it was refused because revisions were not enabled.</summary>
     public byte Attempts { get; set; }

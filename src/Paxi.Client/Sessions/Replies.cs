@@ -5,6 +5,7 @@ using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.StoreGates;
 using Paxi.Actors.Wire;
+using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Clients;
 
@@ -18,7 +19,8 @@ internal static class Replies
     public const string Stopped = "the client stopped";
     public const string CancelledUnsent = "cancelled before it was sent";
 
-    public static Reply Failed(string error) => new() { Outcome = Outcome.Failed, Error = error };
+    public static Reply Failed(string error, FailureKind kind = FailureKind.Other) =>
+        new() { Outcome = Outcome.Failed, Error = error, FailureKind = kind };
 
     /// <summary>The reply for a refused command, or null if the reason names no <see cref="StoreFault"/>.</summary>
     public static Reply? Refused(Command? command, string reason) =>
@@ -28,43 +30,47 @@ internal static class Replies
 
     /// <summary>The reply for a command that cannot be encoded.</summary>
     public static Reply Unsendable(Command command, InvalidCommandException fault) =>
-        Refused(command, fault.Message) ?? Failed(fault.Message);
+        Refused(command, fault.Message) ?? Failed(fault.Message, FailureKind.Invalid);
 
-    public static Reply Unknown(string error) => new() { Outcome = Outcome.Unknown, Error = error };
+    public static Reply Unknown(string error, FailureKind kind = FailureKind.Other) =>
+        new() { Outcome = Outcome.Unknown, Error = error, FailureKind = kind };
 
     /// <summary>
     /// The reply for a final status. <see cref="CommandStatus.SessionExpired"/> is handled elsewhere.
     /// </summary>
     public static Reply Of(PendingCommand command, CommandStatus status, ReadOnlyMemory<byte> body, ClientReplies from)
     {
-        switch (status)
+        return status switch
         {
-            case CommandStatus.Done:
-                return Done(command, body, from);
-            case CommandStatus.Invalid when command.IsRead || !command.WasSentUnlike:
-                var reason = Encoding.UTF8.GetString(body.Span);
-                return Refused(command.Command, reason)
-                    ?? Failed(command.Command is SiblingCommand ? SiblingsCodec.Explain(reason) : $"invalid: {reason}");
-            case CommandStatus.Invalid:
-                // The session table rejects a number that is too far above the lowest one. Another attempt, with a
-                // higher lowest number, may have been accepted.
-                return Unknown($"one attempt was invalid: {Encoding.UTF8.GetString(body.Span)}");
-            case CommandStatus.Refused when command.IsRead || command.Copies == 1:
-                var refusal = Encoding.UTF8.GetString(body.Span);
-                return Refused(command.Command, refusal) ?? Failed($"refused: {refusal}");
-            case CommandStatus.Refused:
-                return Unknown(
-                    $"one attempt was refused, but another may take effect: {Encoding.UTF8.GetString(body.Span)}");
-            case CommandStatus.Disputed:
-                return Unknown(
-                    $"one replica refused it, and another may have executed it: {Encoding.UTF8.GetString(body.Span)}");
-            case CommandStatus.AlreadyAnswered:
-                return Unknown("an earlier attempt may have taken effect; the session no longer has its result");
-            case CommandStatus.ResultDropped:
-                return Unknown("it took effect once, but the replicas no longer keep its result");
-            default:
-                return Unknown($"the replica answered with status {(byte)status}");
-        }
+            CommandStatus.Done => Done(command, body, from),
+            CommandStatus.Invalid or CommandStatus.Refused or CommandStatus.Disputed =>
+                Rejected(command, status, Encoding.UTF8.GetString(body.Span)),
+            CommandStatus.AlreadyAnswered => Unknown(
+                "an earlier attempt may have taken effect; the session no longer has its result",
+                FailureKind.ResultLost),
+            CommandStatus.ResultDropped =>
+                Unknown("it took effect once, but the replicas no longer keep its result", FailureKind.ResultLost),
+            _ => Unknown($"the replica answered with status {(byte)status}"),
+        };
+    }
+
+    private static Reply Rejected(PendingCommand command, CommandStatus status, string reason)
+    {
+        var refused = Refused(command.Command, reason);
+        var kind = refused?.FailureKind ?? FailureMarkers.KindOf(command.Command, status, reason);
+        return status switch
+        {
+            CommandStatus.Invalid when command.IsRead || !command.WasSentUnlike => refused ?? Failed(
+                command.Command is SiblingCommand ? SiblingsCodec.Explain(reason) : $"invalid: {reason}", kind),
+
+            // The session table rejects a number that is too far above the lowest one. Another attempt, with a higher
+            // lowest number, may have been accepted.
+            CommandStatus.Invalid => Unknown($"one attempt was invalid: {reason}", kind),
+            CommandStatus.Refused when command.IsRead || command.Copies == 1 =>
+                refused ?? Failed($"refused: {reason}", kind),
+            CommandStatus.Refused => Unknown($"one attempt was refused, but another may take effect: {reason}", kind),
+            _ => Unknown($"one replica refused it, and another may have executed it: {reason}", kind),
+        };
     }
 
     private static Reply Done(PendingCommand command, ReadOnlyMemory<byte> body, ClientReplies from)
@@ -81,7 +87,7 @@ internal static class Replies
         }
         catch (WireFormatException fault)
         {
-            return Unknown($"it was executed, but the result cannot be read: {fault.Message}");
+            return Unknown($"it was executed, but the result cannot be read: {fault.Message}", FailureKind.ResultLost);
         }
     }
 }

@@ -20,6 +20,9 @@ internal sealed class StoreRetries(ClientSettings settings, IRequestSink sink, C
     /// </summary>
     private const int MaxAttempts = 8;
 
+    private static readonly Cause AwaitsRevisions =
+        new(FailureKind.Unavailable, "it was waiting for revisions to be enabled");
+
     /// <summary>Commands that are in neither the queue nor the window. Cancelled ones stay until a sweep.</summary>
     private readonly List<PendingCommand> _parked = [];
 
@@ -40,7 +43,8 @@ internal sealed class StoreRetries(ClientSettings settings, IRequestSink sink, C
                     + $"and replica {from.Leader} runs an earlier release; upgrade it";
             ledger.End(command, command.IsRead || command.Copies == 1
                 ? NotBegun(reason)
-                : Replies.Unknown($"one attempt was refused, but another may take effect: {reason}"));
+                : Replies.Unknown(
+                    $"one attempt was refused, but another may take effect: {reason}", FailureKind.Unavailable));
             return;
         }
 
@@ -63,7 +67,7 @@ internal sealed class StoreRetries(ClientSettings settings, IRequestSink sink, C
         }
         else
         {
-            (command.IsParked, command.Denial) = (true, "it was waiting for revisions to be enabled");
+            (command.IsParked, command.Obstacle) = (true, AwaitsRevisions);
             _parked.Add(command);
             sink.BeginRevisions();
         }
@@ -74,7 +78,7 @@ internal sealed class StoreRetries(ClientSettings settings, IRequestSink sink, C
     {
         foreach (var command in _parked.Where(static command => !command.IsOver))
         {
-            (command.IsParked, command.Denial) = (false, null);
+            (command.IsParked, command.Obstacle) = (false, null);
             if (begun.Outcome == Outcome.Failed)
             {
                 ledger.End(command, NotBegun(
@@ -90,7 +94,7 @@ internal sealed class StoreRetries(ClientSettings settings, IRequestSink sink, C
     }
 
     /// <summary>Ends the parked commands whose deadline is at or before the given time.</summary>
-    public void Expire(long time, string reason)
+    public void Expire(long time, Cause reason)
     {
         foreach (var command in _parked)
         {

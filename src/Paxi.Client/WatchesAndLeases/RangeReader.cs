@@ -55,7 +55,8 @@ internal sealed class RangeReader(StoreClient store)
 
         if (scan.Limit < 0)
         {
-            throw StoreClient.Fault(Replies.Failed("the limit and the revisions of a scan are 0 or more"));
+            throw StoreClient.Fault(
+                Replies.Failed("the limit and the revisions of a scan are 0 or more", FailureKind.Invalid));
         }
     }
 

@@ -58,16 +58,11 @@ internal sealed class StoreClient
     /// </summary>
     public bool IsTransient(Reply reply) => reply switch
     {
-        { Error: { } error } when error.EndsWith(Remoting.ClusterPin.Replaced, StringComparison.Ordinal) => false,
+        { FailureKind: FailureKind.ClusterReplaced } => false,
         { Outcome: Outcome.Unknown } => true,
         { Store: StoreRefusal { Fault: StoreFault.NotBegun } } => _hasSeenRevisions,
-        { Outcome: Outcome.Failed, Store: null, Error: { } error } =>
-            error.StartsWith("timed out", StringComparison.Ordinal)
-                || error.StartsWith(Replies.Overloaded, StringComparison.Ordinal)
-                || error.StartsWith(Replies.NotHeld, StringComparison.Ordinal)
-                || error.StartsWith("cancelled", StringComparison.Ordinal)
-                || error.StartsWith("no session", StringComparison.Ordinal),
-        _ => false,
+        _ => reply.FailureKind is FailureKind.TimedOut or FailureKind.Cancelled or FailureKind.Overloaded
+            or FailureKind.NoQuorum or FailureKind.Unavailable,
     };
 
     public static PaxiException Fault(Reply reply) => reply switch
@@ -90,7 +85,7 @@ internal sealed class StoreClient
         cancellation.ThrowIfCancellationRequested();
         if (_closed.IsCancellationRequested)
         {
-            throw new PaxiFailedException(Replies.Failed(Replies.Stopped));
+            throw new PaxiFailedException(Replies.Failed(Replies.Stopped, FailureKind.ClientStopped));
         }
     }
 
@@ -104,7 +99,7 @@ internal sealed class StoreClient
             _hasSeenRevisions = true;
         }
 
-        if (reply.Error?.StartsWith(Replies.Stopped, StringComparison.Ordinal) == true)
+        if (reply.FailureKind == FailureKind.ClientStopped)
         {
             Close();
         }
@@ -160,7 +155,7 @@ internal sealed class StoreClient
                 onUnknownOutcome?.Invoke(reply);
             }
 
-            if (!ended.IsCancellationRequested && !IsTransient(reply))
+            if (!ended.IsCancellationRequested && (!IsTransient(reply) || KeyCursor.IsRefusedScan(command, reply)))
             {
                 throw Fault(reply);
             }

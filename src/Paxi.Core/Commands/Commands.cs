@@ -107,6 +107,19 @@ public sealed record Reply : INoSerializationVerificationNeeded
     /// <summary>A one-line error message, or null if the command succeeded.</summary>
     public string? Error { get; init; }
 
+    /// <summary>
+    /// Why the command did not succeed, or <see cref="FailureKind.None"/> if it did. Use this for decisions, because
+    /// the wording of <see cref="Error"/> may change. With a <see cref="StoreRefusal"/>, it follows from the fault.
+    /// </summary>
+    public FailureKind FailureKind
+    {
+        get => Outcome == Outcome.Done ? FailureKind.None
+            : Store is StoreRefusal refusal ? FailureMarkers.KindOf(refusal.Fault)
+            : field == FailureKind.None ? FailureMarkers.KindOfReleased(Error ?? "")
+            : field;
+        init;
+    }
+
     /// <summary>The value that a get read or that a write replaced. Null if the key was absent.</summary>
     public ReadOnlyMemory<byte>? Value { get; init; }
 

@@ -93,6 +93,11 @@ internal sealed class CommonOptions(string? timeoutHelp = null)
         json.WriteKey("key", key);
         json.WriteString("outcome", reply.Outcome switch { Outcome.Done => "done", Outcome.Failed => "failed", _ => "unknown" });
         json.WriteString("error", reply.Error);
+        if (!isDone)
+        {
+            json.WriteString("failure", FailureNames.Of(reply.FailureKind));
+        }
+
         if (reply.IsValueKnown)
         {
             JsonLine.WriteValue(json, valueName, isDone ? reply.Value : null);

@@ -1,6 +1,6 @@
 using Paxi.Actors.Clients;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
+using Paxi.Core.Commands;
 
 namespace Paxi.Node.Etcd;
 
@@ -12,10 +12,7 @@ internal static class BulkDeletes
 {
     /// <summary>The command to send instead of the refused one; null if a bulk delete would not help.</summary>
     public static StoreOperation? Replace(Command command, Reply reply) =>
-        reply is { Outcome: Outcome.Failed, Store: StoreRefusal { Fault: StoreFault.TooLarge }, Error: { } line }
-        && (line.StartsWith(StoreRefusals.ManyDeleted, StringComparison.Ordinal)
-            || line.StartsWith(StoreRefusals.ManyVisited, StringComparison.Ordinal))
-        && command is StoreOperation operation && Deletes(operation)
+        FailureMarkers.HasTooManyKeys(reply) && command is StoreOperation operation && Deletes(operation)
             ? InBulk(operation)
             : null;
 

@@ -1,6 +1,5 @@
 using Grpc.Core;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Quotas;
 using Paxi.Actors.Store;
 
 namespace Paxi.Node.Etcd;
@@ -66,7 +65,7 @@ internal static class Errors
         // own time is up. Neither does after Unknown, and clientv3 takes the text for its ErrTimeout, which may have had an effect.
         { Outcome: not Outcome.Failed } => Of(isRepeatable ? StatusCode.Unavailable : StatusCode.Unknown, TimedOut),
         { Store: StoreRefusal refusal } => Of(refusal.Fault, reply.Error),
-        _ => OfFailure(reply.Error ?? ""),
+        _ => OfFailure(reply.FailureKind, reply.Error),
     };
 
     private static RpcException Of(StoreFault fault, string? line) => fault switch
@@ -85,11 +84,13 @@ internal static class Errors
     };
 
     /// <summary>It certainly had no effect; Unavailable where sending it again may help.</summary>
-    private static RpcException OfFailure(string line) =>
-        line.Contains("overloaded", StringComparison.Ordinal) ? TooManyRequests
-        : line.StartsWith($"refused: {StoreQuota.Refusal}", StringComparison.Ordinal) ? Of(StoreFault.Full, line)
-        : line.StartsWith("denied", StringComparison.Ordinal) ? PermissionDenied
-        : line.StartsWith("refused", StringComparison.Ordinal) ? Of(StatusCode.FailedPrecondition, $"paxi: {line}")
-        : line.StartsWith("invalid", StringComparison.Ordinal) ? Invalid($"paxi: {line}")
-        : Of(StatusCode.Unavailable, $"paxi: {line}");
+    private static RpcException OfFailure(FailureKind kind, string? line) => kind switch
+    {
+        FailureKind.Overloaded => TooManyRequests,
+        FailureKind.StoreFull => Of(StoreFault.Full, line),
+        FailureKind.PermissionDenied => PermissionDenied,
+        FailureKind.FailedPrecondition or FailureKind.Unsupported => Of(StatusCode.FailedPrecondition, $"paxi: {line}"),
+        FailureKind.Invalid => Invalid($"paxi: {line}"),
+        _ => Of(StatusCode.Unavailable, $"paxi: {line}"),
+    };
 }

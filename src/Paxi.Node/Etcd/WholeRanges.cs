@@ -1,6 +1,7 @@
 using Grpc.Core;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
+using Paxi.Core.Commands;
 
 namespace Paxi.Node.Etcd;
 
@@ -18,9 +19,7 @@ internal sealed class WholeRanges(Backend backend)
         IsCut(operation, result) ? AssembleAsync(operation, result, call) : new(result);
 
     /// <summary>Whether the store refused the command, without effect, because its result exceeds a page.</summary>
-    public bool IsResultTooLarge(Reply reply) => backend.HasTotalOrder
-        && reply is { Store: StoreRefusal { Fault: StoreFault.TooLarge }, Error: { } line }
-        && line.StartsWith(Actors.Revisions.StoreRefusals.LargeResult, StringComparison.Ordinal);
+    public bool IsResultTooLarge(Reply reply) => backend.HasTotalOrder && FailureMarkers.IsResultTooLarge(reply);
 
     /// <summary>Executes the operation without returning entries, and then reads them.</summary>
     /// <exception cref="RpcException">The operation has failed, or its entries cannot be read.</exception>

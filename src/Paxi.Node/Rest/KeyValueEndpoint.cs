@@ -7,6 +7,7 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Security;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
+using Paxi.Node.Common;
 using Paxi.Remoting.Security;
 
 namespace Paxi.Node.Rest;
@@ -212,14 +213,16 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
                 break;
             case Outcome.Failed:
                 headers["Outcome"] = "failed";
+                headers["Paxi-Failure"] = FailureNames.Of(reply.FailureKind);
                 var isCallers = meant is SiblingCommand
-                    ? reply.Error?.StartsWith("invalid", StringComparison.Ordinal) == true
+                    ? reply.FailureKind == FailureKind.Invalid
                     : reply.Store is StoreRefusal { Fault: StoreFault.TooLarge or StoreFault.NoOrder };
                 var code = isCallers ? StatusCodes.Status400BadRequest : StatusCodes.Status500InternalServerError;
                 await Answers.TextAsync(context, code, $"not done, without effect: {reply.Error}");
                 break;
             default:
                 headers["Outcome"] = "unknown";
+                headers["Paxi-Failure"] = FailureNames.Of(reply.FailureKind);
                 var what = command is Get ? "not answered" : "unknown whether it took effect or will";
                 await Answers.TextAsync(context, StatusCodes.Status500InternalServerError, $"{what}: {reply.Error}");
                 break;

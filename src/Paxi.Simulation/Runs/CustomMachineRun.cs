@@ -63,6 +63,8 @@ internal sealed class CustomMachineRun(RunContext run, ProbeClients probes)
             ?? generate(random);
 
         static bool IsRefused(Reply reply) =>
-            reply.Outcome == Outcome.Failed && reply.Error!.Split(':')[0] is "invalid" or "refused";
+            reply.Outcome == Outcome.Failed && reply.FailureKind
+                is FailureKind.Invalid or FailureKind.FailedPrecondition or FailureKind.StoreFull
+                or FailureKind.Unsupported;
     }
 }

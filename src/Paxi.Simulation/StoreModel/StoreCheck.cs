@@ -88,8 +88,7 @@ internal sealed partial class StoreCheck(StoreChoices choices, StoreBounds bound
             Spend(write);
         }
 
-        if (reply.Outcome == Outcome.Failed && reply.Error!.StartsWith("invalid", StringComparison.Ordinal)
-            && reply.Store is null)
+        if (reply is { Outcome: Outcome.Failed, FailureKind: FailureKind.Invalid, Store: null })
         {
             Violate($"{call}, but the command is valid");
         }

@@ -41,8 +41,8 @@ public sealed class SessionPartsTests
         var (ledger, window, command) = (new CommandLedger(_sink), new CommandWindow(2), Write());
         window.Add(command);
         Assert.Throws<InvalidOperationException>(window.Reset);
-        ledger.Abandon(command, "cancelled");
-        Assert.Throws<InvalidOperationException>(() => ledger.Abandon(command, "timed out"));
+        ledger.Abandon(command, Cause.Cancelled);
+        Assert.Throws<InvalidOperationException>(() => ledger.Abandon(command, Cause.TimedOut));
     }
 
     [Fact]

@@ -99,7 +99,7 @@ internal sealed class UnsteadyClient : IPaxiClient, IDisposable
         Sent.Enqueue(command);
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         return cancellation.IsCancellationRequested
-            ? Replies.Failed(Replies.CancelledUnsent)
+            ? Replies.Failed(Replies.CancelledUnsent, FailureKind.Cancelled)
             : await Network(command, () => Execute(command));
     }
 

@@ -254,7 +254,9 @@ public sealed class WatchTests : IDisposable
     public async Task A_watch_polls_while_no_replica_holds_its_reads()
     {
         _store.Network = (command, execute) =>
-            Task.FromResult(command.Mode == ReadMode.Any ? Replies.Failed(Replies.NotHeld) : execute());
+            Task.FromResult(command.Mode == ReadMode.Any
+                ? Replies.Failed(Replies.NotHeld, FailureKind.Unavailable)
+                : execute());
         await using var watch = await BeginAsync(KeyRange.All);
         await UnsteadyClient.UntilAsync(() => _store.Sent.Count(static command => command.Mode == ReadMode.Any) > 2);
         Assert.Equal(_store.Put("k"), Assert.Single((await NextAsync(watch)).Changes).Revision);
@@ -306,7 +308,7 @@ public sealed class WatchTests : IDisposable
 
         await using var watch = await BeginAsync(KeyRange.All);
         var next = NextAsync(watch);
-        _store.Network = static (_, _) => Task.FromResult(Replies.Failed($"{Replies.Stopped} before it was sent"));
+        _store.Network = static (_, _) => Task.FromResult(Replies.Failed("any text", FailureKind.ClientStopped));
         await Assert.ThrowsAsync<PaxiFailedException>(() => next);
     }
 

@@ -168,7 +168,9 @@ public sealed class StoreVerbTests : CommandLineSpec
         Cluster.Client = _ => Failed;
         var ran = await RunAsync(line);
         Assert.Equal((1, "", error), (ran.Status, ran.Out, ran.Error));
-        Assert.Equal("failed", (await RunAsync(line + " --json")).Json.GetProperty("outcome").GetString());
+        var json = (await RunAsync(line + " --json")).Json;
+        Assert.Equal("failed", json.GetProperty("outcome").GetString());
+        Assert.Equal("overloaded", json.GetProperty("failure").GetString());
     }
 
     [Theory]

@@ -207,6 +207,7 @@ public sealed class KeyValueTests(RestFixture server) : IClassFixture<RestFixtur
 
         Assert.Equal((500, "failed", "not done, without effect: overloaded\n"), (failed.Code, failed.Headers["Outcome"], failed.Body));
         Assert.Equal(("1.1", "3"), (failed.Headers["Id"], failed.Headers["Cid"]));
+        Assert.Equal(("overloaded", "other"), (failed.Headers["Paxi-Failure"], unknown.Headers["Paxi-Failure"]));
         Assert.Equal((500, "unknown", "unknown whether it took effect or will: no answer in 10 s\n"), (unknown.Code, unknown.Headers["Outcome"], unknown.Body));
     }
 

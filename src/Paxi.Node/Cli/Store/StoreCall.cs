@@ -3,6 +3,7 @@ using System.Text.Json;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
+using Paxi.Node.Common;
 
 namespace Paxi.Node.Cli.Coordination;
 
@@ -157,7 +158,7 @@ internal sealed class StoreCall
         var hasFailed = reply.Outcome == Outcome.Failed;
         var status = NotDone(reply.Outcome,
             hasFailed ? "failed, without effect" : Writes ? "unknown whether it took effect" : "not answered",
-            Why(reply));
+            Why(reply), json => json.WriteString("failure", FailureNames.Of(reply.FailureKind)));
         var changesNothing = hasFailed || _subcommand == "get";
         return _cancellation.IsCancellationRequested && changesNothing ? ExitStatus.Interrupted : status;
     }

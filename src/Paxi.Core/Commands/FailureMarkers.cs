@@ -1,0 +1,86 @@
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Revisions;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
+
+namespace Paxi.Core.Commands;
+
+/// <summary>
+/// Reads the <see cref="FailureKind"/> from the words that mark it in a replica's result. These markers and those of
+/// <see cref="StoreRefusals"/> are part of the wire format: released clients match them, and sessions store results
+/// that must be equal on replicas of different releases. No other code decides by the text of a reply.
+/// </summary>
+internal static class FailureMarkers
+{
+    /// <summary>Starts a refusal by the quota.</summary>
+    public const string StoreFull = "the store is full";
+
+    /// <summary>Starts a refusal by the size limit of a custom state machine.</summary>
+    public const string MachineFull = "the state machine has reached its MaxStateBytes";
+
+    /// <summary>Starts the refusal of a scan that too few replicas have answered.</summary>
+    public const string ScanWithoutQuorum = "the scan timed out: it needs a phase-1 quorum";
+
+    /// <summary>Occurs in the refusal of a scan for which the replica has no capacity.</summary>
+    public const string Overloaded = "overloaded";
+
+    /// <summary>Occurs in the list of what a protocol without a total order offers, if it expires locks.</summary>
+    public const string ExpiringLocks = "locks that expire";
+
+    /// <summary>The kind of an invalid or refused result that is not a <see cref="StoreRefusal"/>.</summary>
+    public static FailureKind KindOf(Command? command, CommandStatus status, string reason) => (status, command) switch
+    {
+        _ when Starts(reason, MachineFull) => FailureKind.StoreFull,
+        (CommandStatus.Refused, _) when Starts(reason, StoreFull) => FailureKind.StoreFull,
+        (CommandStatus.Refused, ScanKeys) => Starts(reason, ScanWithoutQuorum) ? FailureKind.NoQuorum
+            : reason.Contains(Overloaded, StringComparison.Ordinal) ? FailureKind.Overloaded
+            : FailureKind.Unavailable,
+        (CommandStatus.Refused, _) => FailureKind.FailedPrecondition,
+        _ => reason == SiblingsCodec.NoRoom ? FailureKind.Overloaded : FailureKind.Invalid,
+    };
+
+    public static FailureKind KindOf(StoreFault fault) => fault switch
+    {
+        StoreFault.NoOrder => FailureKind.Unsupported,
+        StoreFault.NotBegun => FailureKind.Unavailable,
+        StoreFault.DuplicateKey or StoreFault.TooLarge => FailureKind.Invalid,
+        StoreFault.Full => FailureKind.StoreFull,
+        StoreFault.Denied => FailureKind.PermissionDenied,
+        _ => FailureKind.FailedPrecondition,
+    };
+
+    /// <summary>
+    /// The kind of a reply that was created without one, for example by a fake client that was written for an earlier
+    /// release. These are the texts on which those releases acted.
+    /// </summary>
+    public static FailureKind KindOfReleased(string error) =>
+        Starts(error, "timed out") ? FailureKind.TimedOut
+        : Starts(error, "cancelled") ? FailureKind.Cancelled
+        : Starts(error, "the client stopped") ? FailureKind.ClientStopped
+        : Starts(error, Overloaded) ? FailureKind.Overloaded
+        : Starts(error, "no session") || Starts(error, "no replica holds the watch") ? FailureKind.Unavailable
+        : Starts(error, "denied") ? FailureKind.PermissionDenied
+        : Starts(error, $"refused: {StoreFull}") ? FailureKind.StoreFull
+        : Starts(error, "refused") ? FailureKind.FailedPrecondition
+        : Starts(error, "invalid") ? FailureKind.Invalid
+        : FailureKind.Other;
+
+    /// <summary>Whether the store has refused a command because its result would exceed a page.</summary>
+    public static bool IsResultTooLarge(Reply reply) => Exceeds(reply, StoreRefusals.LargeResult);
+
+    /// <summary>Whether the store has refused a command because it would delete or visit too many keys.</summary>
+    public static bool HasTooManyKeys(Reply reply) =>
+        Exceeds(reply, StoreRefusals.ManyDeleted) || Exceeds(reply, StoreRefusals.ManyVisited);
+
+    /// <summary>Whether the refusal comes from a release that does not expire the locks of single keys.</summary>
+    public static bool LacksExpiringLocks(Reply? reply) =>
+        reply is { Store: StoreRefusal { Fault: StoreFault.NoOrder }, Error: { } offers }
+        && !offers.Contains(ExpiringLocks, StringComparison.Ordinal);
+
+    private static bool Exceeds(Reply reply, string limit) =>
+        reply is { Outcome: Outcome.Failed, Store: StoreRefusal { Fault: StoreFault.TooLarge }, Error: { } line }
+        && Starts(line, limit);
+
+    private static bool Starts(string text, string marker) => text.StartsWith(marker, StringComparison.Ordinal);
+}
