@@ -149,6 +149,9 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
             case ReadsRefused refused:
                 _router.OnRefusedByRole(refused.Batch, refused.Reason, refused.Leader);
                 break;
+            case QuorumMissing missing:
+                _replies.Report(missing);
+                break;
             case PassOn passed:
                 _router.PassOn(passed);
                 break;

@@ -1,7 +1,10 @@
 using Akka.Actor;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Links;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Telemetry;
+using Paxi.Core.Requests;
 
 namespace Paxi.Actors.Replicas;
 
@@ -110,12 +113,54 @@ internal sealed class ReplyRouter(
         }
     }
 
+    /// <summary>Sends a <see cref="QuorumNotice"/>, unless the client has moved to another replica.</summary>
+    public void Report(QuorumMissing missing)
+    {
+        var (session, sequences) = (0UL, new List<long>());
+        for (var reader = new BatchReader(missing.Batch); reader.NextBlock();)
+        {
+            session = reader.Session;
+            while (reader.NextCommand())
+            {
+                sequences.Add(reader.Sequence);
+            }
+        }
+
+        if (_origins.Find(session) is not { Client: { } client } || ReferenceEquals(client, _gateway))
+        {
+            return;
+        }
+
+        if (missing.IsRefused)
+        {
+            served.Refuse(missing.Batch, RefusalReason.NoLeader);
+            Release(session, sequences);
+        }
+
+        var notice = new QuorumNotice(session, missing.IsRefused, missing.Reason, sequences);
+        transport.Reply(client, notice.ToReplies(context.Self));
+    }
+
     /// <summary>Notifies every session that its outstanding requests may be lost.</summary>
     public void Interrupt()
     {
         foreach (var (session, origin) in _origins.All)
         {
             Send(origin, new ClientInterrupted(session));
+        }
+    }
+
+    /// <summary>Stops counting refused commands as in flight, where they would use up the quota.</summary>
+    private void Release(ulong session, List<long> sequences)
+    {
+        var results = new ResultBlocks(sequences.Count);
+        results.Begin(session);
+        sequences.ForEach(sequence => results.Add(sequence, CommandStatus.Refused, []));
+        foreach (var block in results.ToBlocks())
+        {
+            var refusals = new ClientReplies(session, context.Self, 0, Ballot.Zero, 0, block.Count, block.Results);
+            Large.Release(refusals);
+            Answered?.Invoke(refusals);
         }
     }
 

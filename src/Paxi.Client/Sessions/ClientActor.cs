@@ -10,6 +10,7 @@ using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 using Paxi.Client.Members;
 using Paxi.Client.Sessions;
+using Paxi.Core.Requests;
 
 namespace Paxi.Actors.Clients;
 
@@ -37,6 +38,9 @@ namespace Paxi.Actors.Clients;
 // A refusal does not prove that an earlier attempt had no effect, so it never fails a command that was sent more than
 // once. A read that was sent and not answered is also unknown, although it changes nothing. That is how a history
 // records that it returned no value.
+//
+// If only some keys lack a quorum, the replica refuses their commands with a QuorumNotice. They move to a separate
+// session and are retried there until their deadline, so that they do not fill the window of the other commands.
 
 /// <summary>
 /// The actor behind a client. It keeps the session, follows leader hints, batches commands, retries them with the same
@@ -66,7 +70,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
     private readonly IClientTransport _transport;
     private readonly AkkaTransport? _remote;
     private readonly Random _random;
-    private readonly ClientSession?[,] _byLaneAndMode = new ClientSession?[5, 4];
+    private readonly ClientSession?[,] _byLaneAndMode = new ClientSession?[6, 4];
     private readonly List<ClientSession> _spares = [];
     private readonly long[] _ended = new long[3];
     private readonly ILoggingAdapter _log = Context.GetLogger();
@@ -228,7 +232,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         var commands = 0;
         foreach (var session in _sessions)
         {
-            commands += session.Waiting + session.Outstanding;
+            commands += session.IsDeferred ? 0 : session.Load;
         }
 
         return commands <= 1;
@@ -284,7 +288,10 @@ public sealed class ClientActor : UntypedActor, IWithTimers
             }
 
             var position = first is { } replica ? _settings.Replicas.IndexOf(replica) : 0;
-            session = new ClientSession(mode, _settings, _sink, _home, _random, position);
+            session = new ClientSession(mode, _settings, _sink, _home, _random, position)
+            {
+                IsDeferred = lane == ClientLane.Deferred,
+            };
             _sessions = [.. _byLaneAndMode.OfType<ClientSession>(), .. _spares];
         }
 
@@ -371,14 +378,18 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         }
     }
 
-    private bool IsOverloaded(PendingCommand command)
+    /// <summary>The deferred commands have the same limits as the others, but are counted separately.</summary>
+    private bool IsOverloaded(PendingCommand command, bool isDeferred = false)
     {
         var waiting = 0;
         var bytes = 0L;
         foreach (var session in _sessions)
         {
-            waiting += session.Waiting + session.Parked;
-            bytes += session.Bytes;
+            if (session.IsDeferred == isDeferred)
+            {
+                waiting += session.Waiting + session.Parked;
+                bytes += session.Bytes;
+            }
         }
 
         return waiting >= _settings.MaxWaiting || bytes + command.Body.Length > MaxPendingBytes;
@@ -388,12 +399,38 @@ public sealed class ClientActor : UntypedActor, IWithTimers
     {
         try
         {
-            Find(replies.Session)?.OnReplies(replies, now);
+            if (QuorumNotice.Read(replies) is not { } notice)
+            {
+                Find(replies.Session)?.OnReplies(replies, now);
+            }
+            else if (Find(notice.Session) is { } session)
+            {
+                Defer(session, notice, now);
+            }
         }
         catch (WireFormatException fault)
         {
             _log.Warning("a reply from replica {0} is malformed: {1}", replies.Leader, fault.Message);
         }
+    }
+
+    private void Defer(ClientSession session, QuorumNotice notice, long now)
+    {
+        var target = session.Target;
+        foreach (var command in session.OnQuorumNotice(notice, now))
+        {
+            if (IsOverloaded(command, isDeferred: true))
+            {
+                _ended[(int)Outcome.Failed]++;
+                command.End(Replies.Failed($"{notice.Reason}; too many commands wait already", FailureKind.NoQuorum));
+            }
+            else
+            {
+                SessionOf(ClientLane.Deferred, command.Mode, target).Add(command);
+            }
+        }
+
+        FlushAll(now);
     }
 
     /// <summary>Returns null for an earlier session, whose commands have all ended.</summary>

@@ -24,4 +24,7 @@ internal enum ClientLane : byte
     /// have their own session.
     /// </summary>
     Held,
+
+    /// <summary>Commands that a replica has refused because their keys lack a quorum. They are retried here.</summary>
+    Deferred,
 }

@@ -2,6 +2,7 @@ using System.Text;
 using Paxi.Actors.Commands;
 using Paxi.Actors.StoreGates;
 using Paxi.Client.Sessions;
+using Paxi.Core.Requests;
 
 namespace Paxi.Actors.Clients;
 
@@ -65,6 +66,9 @@ internal sealed class ClientSession
 
     public ReadMode Mode { get; }
 
+    /// <summary>Whether this is a session of <see cref="ClientLane.Deferred"/>.</summary>
+    public bool IsDeferred { get; init; }
+
     public ulong Id { get; private set; }
 
     public bool IsOpen => _state is Open;
@@ -77,6 +81,9 @@ internal sealed class ClientSession
 
     /// <summary>Commands that were sent and are not answered.</summary>
     public int Outstanding => _window.Count;
+
+    /// <summary>Commands that are queued, or whose reply is expected soon.</summary>
+    public int Load => Waiting + _window.Active;
 
     /// <summary>The total size of the session's commands, in bytes.</summary>
     public long Bytes => _ledger.Bytes;
@@ -238,6 +245,36 @@ internal sealed class ClientSession
         }
     }
 
+    /// <summary>
+    /// Records why commands are not answered, and gives up the sequence numbers of those that can move to another
+    /// session. A write can move only if its single attempt was refused. Any other write keeps its number, because it
+    /// could otherwise take effect twice.
+    /// </summary>
+    /// <returns>The commands that have left this session.</returns>
+    public List<PendingCommand> OnQuorumNotice(QuorumNotice notice, long now)
+    {
+        _replicas.OnQuorumNotice();
+        var obstacle = new Cause(FailureKind.NoQuorum, notice.Reason);
+        var moved = new List<PendingCommand>();
+        foreach (var sequence in notice.Sequences)
+        {
+            if (_window.Find(sequence) is not { IsOpening: false, RetryAt: not NeverAgain } command)
+            {
+                continue;
+            }
+
+            command.Obstacle = obstacle;
+            _window.MarkStalled(command);
+            if (notice.IsRefused && !IsDeferred && (command.IsRead || command is { Copies: 1, IsContinued: false }))
+            {
+                MoveOut(command, now);
+                moved.Add(command);
+            }
+        }
+
+        return moved;
+    }
+
     /// <summary>The commands in flight may be lost, but the replica is alive, so it gets them again at once.</summary>
     public void OnInterrupted(long now)
     {
@@ -355,6 +392,21 @@ internal sealed class ClientSession
         _storeRetries.Expire(long.MaxValue, reason);
     }
 
+    private void MoveOut(PendingCommand command, long now)
+    {
+        if (command.Copies == 1)
+        {
+            // The replica serves other keys, so the session stays with it or returns to it.
+            _replicas.OnResult(command.Request, CommandStatus.Done);
+            _replicas.OnServed(command.Target, command.SentAt);
+            _timer.OnHeard(now);
+        }
+
+        _window.Remove(command);
+        _ledger.Remove(command);
+        (command.Sequence, command.Request, command.Copies) = (0, 0, 0);
+    }
+
     private void SendOpening(Opening opening, long now)
     {
         _block.Add(opening.Command);
@@ -363,8 +415,8 @@ internal sealed class ClientSession
 
     private void SendOrDelay(long now)
     {
-        _batching.RecordLoad(Waiting + Outstanding);
-        if (_batching.ExpectsMore(_queue, Outstanding))
+        _batching.RecordLoad(Load);
+        if (_batching.ExpectsMore(_queue, _window.Active))
         {
             _batching.Start(now);
             WakeAt(_batching.Until);
@@ -686,6 +738,12 @@ internal sealed class ClientSession
     {
         foreach (var command in commands)
         {
+            if (_replicas.HasNoLeader && now - command.SentAt >= _timer.Timeout)
+            {
+                // Without a total order, later commands do not wait for this one, and neither should their batches.
+                _window.MarkStalled(command);
+            }
+
             if (!_block.HasRoomFor(command))
             {
                 SendBlock(target, _timer.ResendAfter, now);

@@ -25,13 +25,19 @@ internal sealed class CommandWindow(int limit)
 
     public int Count { get; private set; }
 
+    /// <summary>How many of the commands are not stalled.</summary>
+    public int Active { get; private set; }
+
     /// <summary>How many more commands fit.</summary>
     public long Room => limit - (Next - Lowest);
 
     public bool IsFull => Room <= 0 || _bytes >= MaxBytes;
 
-    /// <summary>The oldest command, if no number is left although at most an eighth of them are in flight.</summary>
-    public PendingCommand? Blocker => Room <= 0 && Count <= limit / 8 ? Find(Lowest) : null;
+    /// <summary>
+    /// The oldest command, if no number is left, and it lacks a quorum or at most an eighth of them are in flight.
+    /// </summary>
+    public PendingCommand? Blocker => Room <= 0 && Find(Lowest) is { } oldest
+        && (Count <= limit / 8 || oldest.Obstacle?.Kind == FailureKind.NoQuorum) ? oldest : null;
 
     /// <summary>The commands in ascending order. The current one may be removed during the enumeration.</summary>
     public IEnumerable<PendingCommand> InFlight
@@ -65,12 +71,21 @@ internal sealed class CommandWindow(int limit)
         _slots[Index(Next)] = command;
         Next++;
         Count++;
+        Active++;
+        command.IsStalled = false;
         _bytes += command.WindowBytes = command.Body.Length;
     }
 
     /// <summary>The command in flight with that number, or null.</summary>
     public PendingCommand? Find(long sequence) =>
         sequence >= Lowest && sequence < Next ? _slots[Index(sequence)] : null;
+
+    /// <summary>Notes that no reply to a command in flight is expected soon.</summary>
+    public void MarkStalled(PendingCommand command)
+    {
+        Active -= command.IsStalled ? 0 : 1;
+        command.IsStalled = true;
+    }
 
     /// <summary>Removes a command, and advances the lowest number to the oldest command still in flight.</summary>
     public void Remove(PendingCommand command)
@@ -82,6 +97,7 @@ internal sealed class CommandWindow(int limit)
 
         _slots[Index(command.Sequence)] = null;
         Count--;
+        Active -= command.IsStalled ? 0 : 1;
         _bytes -= command.WindowBytes;
         while (Lowest < Next && _slots[Index(Lowest)] is null)
         {

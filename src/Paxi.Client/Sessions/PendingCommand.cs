@@ -79,6 +79,9 @@ internal sealed class PendingCommand
     /// <summary>What it counts in the <see cref="CommandWindow"/>. Its body may grow while it is there.</summary>
     public int WindowBytes { get; set; }
 
+    /// <summary>Whether it is in the <see cref="CommandWindow"/>, and no reply is expected soon.</summary>
+    public bool IsStalled { get; set; }
+
     /// <summary>The number of the message in which it was last sent.</summary>
     public long Request { get; set; }
 

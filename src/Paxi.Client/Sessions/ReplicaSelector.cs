@@ -77,6 +77,9 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
     public void OnAnswer(ClientReplies from) =>
         HasNoLeader |= mode == ReadMode.Leader && from is { Slot: > 0, Executed: 0 };
 
+    /// <summary>Only a protocol without a leader has quorums that depend on the key.</summary>
+    public void OnQuorumNotice() => HasNoLeader = true;
+
     /// <summary>Continues at the replica that has served another session of the same read mode.</summary>
     public void ContinueFrom(ReplicaSelector other, long now)
     {

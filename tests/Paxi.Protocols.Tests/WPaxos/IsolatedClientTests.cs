@@ -53,10 +53,10 @@ public sealed class IsolatedClientTests : IDisposable
     }
 
     [Fact]
-    public void Four_sessions_fill_up_and_all_their_commands_complete_after_the_partition()
+    public void The_window_stays_free_and_all_commands_complete_after_the_partition()
     {
         Run(10, 400, 10, Write);
-        Assert.InRange(_local.Count, 3 * (64 + 10), 4 * (64 + 10));
+        Assert.Equal((400, 0), (_local.Count, _global.Count));
 
         _cluster.Network.Heal();
         Drain();

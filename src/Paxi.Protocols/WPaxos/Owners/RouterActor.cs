@@ -23,6 +23,7 @@ internal sealed class RouterActor : RoleActor
     private readonly ObjectSplitter _splitter;
     private readonly OwnerPool _owners;
     private readonly Routes _routes;
+    private readonly QuorumFilter _quorums;
     private readonly Announcer _announcer;
     private readonly OwnerLeases _leases;
     private readonly VoteRounds _votes;
@@ -45,6 +46,7 @@ internal sealed class RouterActor : RoleActor
         _splitter = new ObjectSplitter(context, (IObjectStateMachine)context.OwnStateMachine, Route);
         _owners = new OwnerPool(_router, Context, isPlaced: map is not null);
         _routes = new Routes(_router, _owners, map);
+        _quorums = new QuorumFilter(_router, _owners);
         _announcer = new Announcer(_router);
         _leases = new OwnerLeases(_router, _owners);
         _votes = new VoteRounds(_router, _owners, _announcer, _leases);
@@ -209,6 +211,7 @@ internal sealed class RouterActor : RoleActor
         if (_filter.Admit(propose) is { } admitted)
         {
             _splitter.Split(admitted);
+            _quorums.Report();
         }
     }
 
@@ -219,7 +222,7 @@ internal sealed class RouterActor : RoleActor
             _router.Demand?.Count();
         }
 
-        if (_filter.IsFrozen(part))
+        if (_quorums.Refuses(part, request) || _filter.IsFrozen(part))
         {
             _router.Counts.Dropped.Add(request.Batch.Count);
         }
