@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Akka.Actor;
+using static Paxi.Actors.Epochs.ChangePhase;
 
 namespace Paxi.Actors.Epochs;
 
@@ -18,13 +19,13 @@ internal sealed class MembershipChanger(
     /// <summary>The heartbeat intervals within which every voter must confirm that it supports a placement.</summary>
     private const int SupportIntervals = 8;
 
-    private Change? _change;
+    private RunningChange? _change;
 
     /// <summary>Whether this replica drives a change.</summary>
     public bool IsActive => _change is not null;
 
     /// <summary>Whether the joint epoch can end now, in one direction or the other.</summary>
-    public bool CanEndJointEpoch => rules.CanLeaveJointEpoch() || _change?.HasTimedOut == true;
+    public bool CanEndJointEpoch => rules.CanLeaveJointEpoch() || _change?.Phase is RollingBack;
 
     /// <param name="reply">Is called once, with the outcome.</param>
     /// <returns>False if the request was refused at once.</returns>
@@ -54,7 +55,7 @@ internal sealed class MembershipChanger(
             return TryBegin(epoch.Voters, placement, reply);
         }
 
-        Begin(new Change(reply, epoch, epoch.Voters, placement));
+        Begin(new RunningChange(reply, epoch, epoch.Voters, placement));
         return true;
     }
 
@@ -64,57 +65,49 @@ internal sealed class MembershipChanger(
     /// <returns>False if no change has begun.</returns>
     public bool TryBegin(RemoveLostZone request, Action<ChangeEnded> reply)
     {
-        var (epoch, error) = (state.Current, default(string));
+        var epoch = state.Current;
         var pending = epoch.Generation.PendingLoss ?? _change?.Loss;
         if (pending is { RestoresAny: true } && pending.Zone == request.Zone
             && pending.ClosedFor < request.LockTimeToLive)
         {
-            error = FormattableString.Invariant(
-                $"the removal has begun with a lock TTL of {pending.ClosedFor.TotalSeconds} s, which cannot be raised");
+            var seconds = Seconds(pending.ClosedFor);
+            return Refuse(reply, $"the removal has begun with a lock TTL of {seconds} s, which cannot be raised");
         }
-        else if (_change is { } running && running.Removal?.Zone == request.Zone)
+
+        if (_change is ZoneRemoval running && running.Request.Zone == request.Zone)
         {
             running.AddWaiter(reply);
             return false;
         }
-        else if (_change is { Removal: null } other && epoch.IsJoint
-            && epoch.Members.Any(member => member.Zone == request.Zone))
-        {
-            // That change may wait for the zone until its timeout, so it is rolled back now.
-            other.AddWaiter(_ => TryBegin(request, reply));
-            return OnTimeout();
-        }
-        else if (IsActive)
-        {
-            error = "the members are being changed already; one change at a time";
-        }
-        else if (epoch.Members.Any(member => member.Zone == request.Zone))
-        {
-            if (epoch.IsJoint && pending is null && epoch.Before.Contains(state.Self))
-            {
-                // That change may wait for the zone forever, and its driver may be lost too, so it is rolled back.
-                Begin(new Change(reply, epoch, epoch.Voters, epoch.Placement) { Removal = request });
-                return OnTimeout();
-            }
 
-            try
-            {
-                var joint = losses.JointEpoch(request);
-                Begin(new Change(reply, epoch, joint.Voters, joint.Placement)
-                {
-                    Removal = request,
-                    Loss = joint.Generation.PendingLoss,
-                });
-                return true;
-            }
-            catch (ArgumentException obstacle)
-            {
-                error = obstacle.Message;
-            }
+        var isMember = epoch.Members.Any(member => member.Zone == request.Zone);
+        if (isMember && epoch.IsJoint && pending is null && (IsActive || epoch.Before.Contains(state.Self)))
+        {
+            // That change may wait for the lost zone until its timeout.
+            RollBack(Await(_ => TryBegin(request, reply)));
+            return true;
         }
 
-        reply(new ChangeEnded(EpochView.Of(epoch), error));
-        return false;
+        if (IsActive)
+        {
+            return Refuse(reply, "the members are being changed already; one change at a time");
+        }
+
+        if (!isMember)
+        {
+            reply(new ChangeEnded(EpochView.Of(epoch), null));
+            return false;
+        }
+
+        try
+        {
+            Begin(new ZoneRemoval(reply, epoch, request, losses.JointEpoch(request)));
+            return true;
+        }
+        catch (ArgumentException obstacle)
+        {
+            return Refuse(reply, obstacle.Message);
+        }
     }
 
     /// <returns>Whether the notice may answer a probe for which the change waits.</returns>
@@ -128,10 +121,10 @@ internal sealed class MembershipChanger(
     public void BeforeProposal()
     {
         // With an in-sync set, the proposal may be about that set and predate the change.
-        if (_change is { } change && proposer.InPhase2 is { } proposed
-            && (!options.HasInSyncSet || (change.IsReady && proposed.IsJoint)))
+        if (_change is { Phase: CatchingUp or Probing } change && proposer.InPhase2 is { } proposed
+            && (!options.HasInSyncSet || (change.Phase is Probing && proposed.IsJoint)))
         {
-            change.IsProposed = true;
+            change.Phase = new Proposed((change.Phase as Probing)?.Identity);
         }
     }
 
@@ -142,7 +135,7 @@ internal sealed class MembershipChanger(
         if (epoch.IsJoint)
         {
             // The in-sync set cannot change in a joint epoch, so a change that waits for a repair is rolled back.
-            return _change?.HasTimedOut == true ? epoch.ToAborted()
+            return _change?.Phase is RollingBack ? epoch.ToAborted()
                 : !rules.CanLeaveJointEpoch() ? null
                 : inSync.LacksIntactCopy(epoch.Voters) ? epoch.ToAborted()
                 : epoch.ToFinal();
@@ -154,28 +147,12 @@ internal sealed class MembershipChanger(
             return null;
         }
 
-        // The new voters may need a long time to catch up, and other voters may fail in the meantime.
-        if (!change.IsProposed && inSync.NextEpoch() is { } inSyncChange)
+        return change.Phase switch
         {
-            return inSyncChange;
-        }
-
-        // A change that was proposed may be decided already, whoever is reachable now.
-        if (!(change.IsProposed || MayPropose(change)) || inSync.Validate(change.Voters) is not null)
-        {
-            return null;
-        }
-
-        if (change.KeepsVoters && change.Placement == epoch.Placement)
-        {
-            End(change, error: null);
-            return null;
-        }
-
-        return JointEpoch(change) with
-        {
-            Identity = change.Identity,
-            Lineup = options.HasInSyncSet ? inSync.Updated : null,
+            // The new voters may need a long time to catch up, and other voters may fail in the meantime.
+            CatchingUp or Probing => inSync.NextEpoch() ?? Prepare(change),
+            Proposed proposed => Proposal(change, proposed.Identity),
+            _ => null,
         };
     }
 
@@ -201,11 +178,6 @@ internal sealed class MembershipChanger(
             return false;
         }
 
-        return OnTimeout();
-    }
-
-    private bool OnTimeout()
-    {
         if (_change is not { } change)
         {
             return false;
@@ -213,14 +185,13 @@ internal sealed class MembershipChanger(
 
         if (state.Current.IsJoint)
         {
-            change.HasTimedOut = true;
-            proposer.Abandon();
+            RollBack(change);
             return true;
         }
 
-        var seconds = options.ChangeTimeout.TotalSeconds.ToString(CultureInfo.InvariantCulture);
+        var seconds = Seconds(options.ChangeTimeout);
         BeforeProposal();
-        var outcome = change.IsProposed ? ChangeEnded.MayComplete : change.Unchanged;
+        var outcome = change.Phase is Proposed ? ChangeEnded.MayComplete : change.Unchanged;
         End(change, $"not within {seconds} s: {rules.ExplainDelay(change.Voters)}; {outcome}");
         return false;
     }
@@ -234,30 +205,30 @@ internal sealed class MembershipChanger(
         }
 
         var epoch = state.Current;
-        if (options.HasInSyncSet && !epoch.IsJoint && !change.HasTimedOut
+        if (options.HasInSyncSet && !epoch.IsJoint && change.Phase is not RollingBack
             && epoch.Voters.SequenceEqual(change.Before.Voters))
         {
             // Only the in-sync set has changed, so the change starts over.
-            (change.IsProposed, change.IsReady) = (false, false);
+            change.Phase = new CatchingUp();
         }
-        else if (change.Removal is { } request && epoch.Number > change.Before.Number
-            && (change.Loss is null || epoch.Generation.SweptEpoch == epoch.Number))
+        else if (change is ZoneRemoval { Request: var request } && epoch.Number > change.Before.Number
+            && epoch.Generation.SweptEpoch == epoch.Number)
         {
-            // A rollback or a sweep came first, so the removal is planned again for this epoch.
+            // A sweep came first, so the removal is planned again for this epoch.
             Stop();
             TryBegin(request, change.Reply);
         }
         else if (epoch.Number == change.Before.Number + 1 && epoch.Generation.SweptEpoch == epoch.Number)
         {
             // A sweep came first, so the change starts over. The first sweep also gives the cluster a placement.
-            _change = new Change(change.Reply, epoch, change.Voters, change.Placement ?? epoch.Placement)
+            _change = new RunningChange(change.Reply, epoch, change.Voters, change.Placement ?? epoch.Placement)
             {
                 Since = host.Now,
             };
         }
-        else if (!epoch.Voters.SequenceEqual(change.Voters) || epoch.Placement != change.Placement)
+        else if (!change.LeadsTo(epoch))
         {
-            End(change, change.HasTimedOut && !epoch.IsJoint
+            End(change, change.Phase is RollingBack && !epoch.IsJoint
                 ? $"the new voters were not synced in time; {change.Unchanged}"
                 : $"another change came first: {epoch}");
         }
@@ -267,38 +238,65 @@ internal sealed class MembershipChanger(
         }
     }
 
+    private static string Seconds(TimeSpan time) => time.TotalSeconds.ToString(CultureInfo.InvariantCulture);
+
+    private bool Refuse(Action<ChangeEnded> reply, string reason)
+    {
+        reply(new ChangeEnded(EpochView.Of(state.Current), reason));
+        return false;
+    }
+
     private bool TryBegin(ImmutableArray<ReplicaId> voters, Placement? placement, Action<ChangeEnded> reply)
     {
         var epoch = state.Current;
-        var change = new Change(reply, epoch, voters, placement);
+        var change = new RunningChange(reply, epoch, voters, placement);
         var error = IsActive || epoch.IsJoint ? $"the members are being changed already ({epoch}); one change at a time"
             : !state.IsVoter ? $"replica {state.Self} is no voter; ask one of {string.Join(", ", epoch.Voters)}"
             : voters.IsEmpty ? "an epoch needs at least one voter"
             : rules.Validate(JointEpoch(change));
         if (error is not null)
         {
-            reply(new ChangeEnded(EpochView.Of(epoch), error));
-            return false;
+            return Refuse(reply, error);
         }
 
         Begin(change);
         return true;
     }
 
-    private void Begin(Change change)
+    private void Begin(RunningChange change)
     {
         (_change, change.Since) = (change, host.Now);
         host.StartTimer(Timer, ChangeTimedOut.Instance, options.ChangeTimeout + (change.Loss?.ClosedFor ?? default));
     }
 
-    private Epoch JointEpoch(Change change) => state.Current.ToJoint(change.Voters) with
+    /// <summary>Waits for the running change. Without one, it drives the change of the current joint epoch.</summary>
+    private RunningChange Await(Action<ChangeEnded> waiter)
+    {
+        if (_change is { } running)
+        {
+            running.AddWaiter(waiter);
+            return running;
+        }
+
+        var change = new RunningChange(waiter, state.Current, state.Current.Voters, state.Current.Placement);
+        Begin(change);
+        return change;
+    }
+
+    private void RollBack(RunningChange change)
+    {
+        change.Phase = new RollingBack();
+        proposer.Abandon();
+    }
+
+    private Epoch JointEpoch(RunningChange change) => state.Current.ToJoint(change.Voters) with
     {
         Placement = change.Placement,
         Generation = state.Current.Generation with { PendingLoss = change.Loss },
     };
 
     /// <summary>Ends the change if a voter does not confirm in time that it can enter its epochs.</summary>
-    private bool IsSupported(Change change)
+    private bool IsSupported(RunningChange change)
     {
         var unconfirmed = change.Placement is null ? [] : support.AskUnconfirmed(change.Since);
         unconfirmed = Array.FindAll(unconfirmed, voter => voter.Zone != change.Loss?.Zone);
@@ -315,28 +313,30 @@ internal sealed class MembershipChanger(
         return unconfirmed.Length == 0;
     }
 
-    private bool MayPropose(Change change)
+    /// <returns>The joint epoch if it may be proposed now.</returns>
+    private Epoch? Prepare(RunningChange change)
     {
         if (change.Voters.Any(rules.IsCatchingUp))
         {
             // A new voter that was ready may have restarted, perhaps with another journal.
-            change.IsReady = false;
+            change.Phase = new CatchingUp();
         }
-        else if (!change.IsReady)
+        else if (change.Phase is CatchingUp)
         {
-            (change.IsReady, change.Since) = (true, host.Now);
-            change.Identity =
-                state.Current.Identity is { } cluster ? journals.WithJournals(cluster, change.Voters) : null;
+            var identity = state.Current.Identity is { } cluster ? journals.WithJournals(cluster, change.Voters) : null;
+            (change.Phase, change.Since) = (new Probing(identity), host.Now);
         }
 
         if (!IsSupported(change))
         {
-            return false;
+            return null;
         }
 
         if (probe.Check(JointEpoch(change), change.Since, out var error))
         {
-            return change.IsReady && !inSync.LacksIntactCopy(change.Voters);
+            return change.Phase is Probing probing && !inSync.LacksIntactCopy(change.Voters)
+                ? Proposal(change, probing.Identity)
+                : null;
         }
 
         if (error is not null)
@@ -344,10 +344,27 @@ internal sealed class MembershipChanger(
             End(change, $"{error}; {change.Unchanged}");
         }
 
-        return false;
+        return null;
     }
 
-    private void End(Change change, string? error)
+    /// <summary>A request for the current placement needs no epoch, and ends here.</summary>
+    private Epoch? Proposal(RunningChange change, DeploymentIdentity? identity)
+    {
+        if (inSync.Validate(change.Voters) is not null)
+        {
+            return null;
+        }
+
+        if (change.KeepsVoters && change.Placement == state.Current.Placement)
+        {
+            End(change, error: null);
+            return null;
+        }
+
+        return JointEpoch(change) with { Identity = identity, Lineup = options.HasInSyncSet ? inSync.Updated : null };
+    }
+
+    private void End(RunningChange change, string? error)
     {
         Stop();
         var outcome = new ChangeEnded(EpochView.Of(state.Current), error);
@@ -372,65 +389,5 @@ internal sealed class MembershipChanger(
     public sealed record ChangeTimedOut : INoSerializationVerificationNeeded
     {
         public static readonly ChangeTimedOut Instance = new();
-    }
-
-    private sealed class Change(
-        Action<ChangeEnded> reply, Epoch before, ImmutableArray<ReplicaId> voters, Placement? placement)
-    {
-        private const int MaxWaiters = 16;
-
-        private readonly Queue<Action<ChangeEnded>> _waiters = new([reply]);
-
-        public Epoch Before => before;
-
-        public ImmutableArray<ReplicaId> Voters => voters;
-
-        public Placement? Placement => placement;
-
-        /// <summary>Null unless the change removes a lost zone.</summary>
-        public RemoveLostZone? Removal { get; init; }
-
-        /// <summary>The plan for that removal; null while another change is rolled back first.</summary>
-        public ZoneLoss? Loss { get; init; }
-
-        /// <summary>The end of an error message.</summary>
-        public string Unchanged => KeepsVoters ? "the placement is as before" : "the members are as before";
-
-        public bool KeepsVoters => Removal is null && voters.SequenceEqual(before.Voters);
-
-        /// <summary>When the change was requested, and later when the new voters had caught up.</summary>
-        public TimeSpan Since { get; set; }
-
-        /// <summary>When one of the voters last reported progress with its copy.</summary>
-        public TimeSpan? AdvancedAt { get; set; }
-
-        /// <summary>Whether the new voters have caught up.</summary>
-        public bool IsReady { get; set; }
-
-        /// <summary>Includes the journals that the new voters had reported when they had caught up.</summary>
-        public DeploymentIdentity? Identity { get; set; }
-
-        /// <summary>Whether any replica was asked to vote for the change.</summary>
-        public bool IsProposed { get; set; }
-
-        public bool HasTimedOut { get; set; }
-
-        /// <summary>Adds a repeated request. Beyond a limit, the oldest one gets no answer.</summary>
-        public void AddWaiter(Action<ChangeEnded> waiter)
-        {
-            _waiters.Enqueue(waiter);
-            if (_waiters.Count > MaxWaiters)
-            {
-                _waiters.Dequeue();
-            }
-        }
-
-        public void Reply(ChangeEnded outcome)
-        {
-            foreach (var waiter in _waiters)
-            {
-                waiter(outcome);
-            }
-        }
     }
 }

@@ -1,0 +1,66 @@
+using System.Collections.Immutable;
+
+namespace Paxi.Actors.Epochs;
+
+/// <summary>A change that this replica drives: its goal, its phase and the requests that wait for it.</summary>
+/// <param name="before">The epoch for which the change was planned.</param>
+internal class RunningChange(
+    Action<ChangeEnded> reply, Epoch before, ImmutableArray<ReplicaId> voters, Placement? placement)
+{
+    private const int MaxWaiters = 16;
+
+    private readonly Queue<Action<ChangeEnded>> _waiters = new([reply]);
+
+    public Epoch Before => before;
+
+    public ImmutableArray<ReplicaId> Voters => voters;
+
+    public Placement? Placement => placement;
+
+    /// <summary>Null unless the change removes a lost zone.</summary>
+    public virtual ZoneLoss? Loss => null;
+
+    public ChangePhase Phase { get; set; } = new ChangePhase.CatchingUp();
+
+    /// <summary>When the change was requested, and later when the new voters had caught up.</summary>
+    public TimeSpan Since { get; set; }
+
+    /// <summary>When one of the voters last reported progress with its copy.</summary>
+    public TimeSpan? AdvancedAt { get; set; }
+
+    public bool KeepsVoters => voters.SequenceEqual(before.IsJoint ? before.Before : before.Voters);
+
+    /// <summary>The end of an error message.</summary>
+    public string Unchanged => KeepsVoters ? "the placement is as before" : "the members are as before";
+
+    /// <summary>Whether this is the joint or the final epoch of the change.</summary>
+    public bool LeadsTo(Epoch epoch) => epoch.Voters.SequenceEqual(voters) && epoch.Placement == placement;
+
+    /// <summary>Adds a repeated request. Beyond a limit, the oldest one gets no answer.</summary>
+    public void AddWaiter(Action<ChangeEnded> waiter)
+    {
+        _waiters.Enqueue(waiter);
+        if (_waiters.Count > MaxWaiters)
+        {
+            _waiters.Dequeue();
+        }
+    }
+
+    public void Reply(ChangeEnded outcome)
+    {
+        foreach (var waiter in _waiters)
+        {
+            waiter(outcome);
+        }
+    }
+}
+
+/// <summary>A change that removes a lost zone.</summary>
+/// <param name="joint">The epoch that <see cref="LossPlanner"/> has planned for the request.</param>
+internal sealed class ZoneRemoval(Action<ChangeEnded> reply, Epoch before, RemoveLostZone request, Epoch joint)
+    : RunningChange(reply, before, joint.Voters, joint.Placement)
+{
+    public RemoveLostZone Request => request;
+
+    public override ZoneLoss? Loss => joint.Generation.PendingLoss;
+}
