@@ -68,18 +68,7 @@ public sealed class LostRegionTests(ITestOutputHelper output)
         PaxiProcess StartLeave(params string[] options) =>
             PaxiProcess.Start(["leave", "3", "--config", cluster.ConfigurationFile, .. options]);
 
-        // With --accept-loss, a refusal that a busy replica sends after 2 s leaves the outcome unknown (status 3).
-        async Task<string> LeaveAsync(int status, params string[] options)
-        {
-            for (var attempt = 1; ; attempt++)
-            {
-                await using var leave = StartLeave(options);
-                if (await leave.ExitStatusAsync(s_timeout) != 3 || attempt == 3 || options.Length == 0)
-                {
-                    return await ExpectAsync(status, leave);
-                }
-            }
-        }
+        Task<string> LeaveAsync(int status, params string[] options) => RunAsync(status, StartLeave(options));
 
         async Task AssertRestoredAsync(int index) => Assert.Equal(
             "announced",
@@ -88,14 +77,7 @@ public sealed class LostRegionTests(ITestOutputHelper output)
 
     private async Task<string> RunAsync(int expected, PaxiProcess command)
     {
-        await using (command)
-        {
-            return await ExpectAsync(expected, command);
-        }
-    }
-
-    private async Task<string> ExpectAsync(int expected, PaxiProcess command)
-    {
+        await using var owned = command;
         var status = await command.ExitStatusAsync(s_timeout);
         var printed = string.Join('\n', command.Errors.Concat(command.Output));
         output.WriteLine(printed);

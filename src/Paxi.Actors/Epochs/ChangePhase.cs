@@ -13,6 +13,9 @@ internal abstract record ChangePhase
     /// <summary>Votes were requested, so the joint epoch may be decided, whoever is reachable now.</summary>
     public sealed record Proposed(DeploymentIdentity? Identity) : ChangePhase;
 
+    /// <summary>The joint epoch is stored, and the voters copy the state of the old quorums.</summary>
+    public sealed record Joint : ChangePhase;
+
     /// <summary>The old configuration is proposed. Another member may still complete the change first.</summary>
-    public sealed record RollingBack : ChangePhase;
+    public sealed record RollingBack(string Reason) : ChangePhase;
 }

@@ -46,7 +46,9 @@ internal sealed class EpochComponents
         Bootstrap = new(host, state, options, Journal, Peers, Journals, Heartbeats, roles);
         Support = new(host, state, options);
         Losses = new(host, state, context.Settings, quorumsOf, Peers);
-        Changer = new(host, state, options, Journals, InSync, rules, probe, Support, Losses, Proposer, Removal);
+        Timeout = new(host, state, options, rules);
+        Changer = new(
+            host, state, options, Journals, InSync, rules, probe, Support, Losses, Proposer, Removal, Timeout);
         Replacement = new(host, state, options, changesMembers, Journal, report, roles, Changer);
         Eviction = new(host, state, options, Journals, Liveness, rules, context.Observer);
 
@@ -90,6 +92,8 @@ internal sealed class EpochComponents
     public VoterSupport Support { get; }
 
     public LossPlanner Losses { get; }
+
+    public JointTimeout Timeout { get; }
 
     public MembershipChanger Changer { get; }
 

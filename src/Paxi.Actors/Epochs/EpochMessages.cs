@@ -59,6 +59,7 @@ namespace Paxi.Actors.Epochs;
 // The replica that received the request proposes epoch n + 2 as soon as A and B hold. The other members do so after a
 // delay, so that the change completes even if that replica fails. If the new voters are not synced in time, it proposes
 // the old voters as epoch n + 2 instead. That needs no condition, because every joint quorum contains one of theirs.
+// Every member has such a timeout, so a change that cannot complete also ends without its driver (JointTimeout.cs).
 // The request is answered, and a removed replica may exit, only when a majority of the new voters has stored epoch
 // n + 2 (PendingRemoval.cs). A protocol with an in-sync replica set needs neither A nor B: its decisions involve
 // every member of that set, which keeps a complete member, and new voters join the set later (InSyncSet.cs).

@@ -26,6 +26,11 @@ internal sealed class EpochProposer(
     /// <summary>Starts phase 1 with a new ballot. <see cref="ProposalDue"/> follows unless it succeeds.</summary>
     public void Propose(Epoch wanted)
     {
+        if (!state.IsNew)
+        {
+            EpochInvariants.Check(state.Current, wanted);
+        }
+
         _highest = Ballot.Max(_highest, acceptor.Vote.Promised).Next(state.Self);
         _proposal = new EpochProposal(_highest, wanted, state.Majority);
         host.Send(state.Current.Members, new EpochPrepare(state.Self, wanted.Number, _highest));

@@ -52,6 +52,11 @@ internal sealed class EpochState : IEpochState
 
     public void Adopt(Epoch epoch)
     {
+        if (!IsNew)
+        {
+            EpochInvariants.Check(Current, epoch);
+        }
+
         (Current, Majority) = (epoch, epoch.Majority());
         _isSynced = IsNew && IsVoterOfFirstEpoch;
         (FirstStart, Past, _holdsEpoch) = (null, null, true);

@@ -54,6 +54,8 @@ public sealed class EpochsActor : UntypedActor, IWithTimers
         }
     }
 
+    protected override void PostStop() => _parts.Changer.GiveUp($"replica {_context.Self} has stopped");
+
     protected override void OnReceive(object message)
     {
         if (message is IWireMessage fromPeer && TryHandlePeerMessage(fromPeer))
@@ -74,7 +76,7 @@ public sealed class EpochsActor : UntypedActor, IWithTimers
                 _parts.Planner.Advance();
                 break;
             case SyncAdvanced progress:
-                _parts.Changer.OnSyncAdvanced(progress.Replica);
+                _parts.Timeout.OnSyncAdvanced(progress.Replica);
                 break;
             case EndSweep end:
                 _parts.Sweep.OnRequest(end);

@@ -9,15 +9,36 @@ namespace Paxi.Actors.Epochs;
 /// Drives one change of the voters or of the placement at a time: into the joint epoch, and from there to the new
 /// configuration or back to the old.
 /// </summary>
+/// <remarks>
+/// <code>
+/// phase                   event                                        next phase, or outcome
+/// none                    a valid request                              CatchingUp; in its joint epoch, Joint
+/// CatchingUp              the new voters have caught up                Probing
+/// Probing                 a new voter has restarted                    CatchingUp
+/// Probing                 a request for votes is not answered in time  Proposed
+/// CatchingUp, Probing     the probe fails, or the timeout              refused
+/// any before Joint        an epoch with the same voters is stored      CatchingUp
+/// any before Joint        the joint epoch is stored                    Joint
+/// Joint                   the timeout, or a request to roll back       RollingBack
+/// Proposed, RollingBack   the timeout                                  unknown
+/// any                     the final epoch is stored                    done
+/// any                     a rollback or another change is stored       refused
+/// any                     the replica stops                            unknown
+/// </code>
+/// A member that drives no change also ends a joint epoch, when it is complete or after <see cref="JointTimeout"/>.
+/// </remarks>
 internal sealed class MembershipChanger(
     IEpochHost host, IEpochState state, EpochOptions options, MemberJournals journals, InSyncSet inSync,
     MembershipRules rules, QuorumProbe probe, VoterSupport support, LossPlanner losses, EpochProposer proposer,
-    PendingRemoval removal)
+    PendingRemoval removal, JointTimeout timeout)
 {
     private const string Timer = "change-timeout";
 
     /// <summary>The heartbeat intervals within which every voter must confirm that it supports a placement.</summary>
     private const int SupportIntervals = 8;
+
+    /// <summary>How long a request waits for a rollback to be decided.</summary>
+    private static readonly TimeSpan s_rollbackTimeout = TimeSpan.FromSeconds(10);
 
     private RunningChange? _change;
 
@@ -25,7 +46,7 @@ internal sealed class MembershipChanger(
     public bool IsActive => _change is not null;
 
     /// <summary>Whether the joint epoch can end now, in one direction or the other.</summary>
-    public bool CanEndJointEpoch => rules.CanLeaveJointEpoch() || _change?.Phase is RollingBack;
+    public bool CanEndJointEpoch => rules.CanLeaveJointEpoch() || _change?.Phase is RollingBack || timeout.HasExpired;
 
     /// <param name="reply">Is called once, with the outcome.</param>
     /// <returns>False if the request was refused at once.</returns>
@@ -36,8 +57,8 @@ internal sealed class MembershipChanger(
     }
 
     /// <summary>
-    /// The request can be repeated at any voter. It then waits for the running change, and rolls it back after a
-    /// timeout. A request for the current placement succeeds when a majority has confirmed the epoch.
+    /// The request can be repeated at any voter, and then waits for the running change. A request for the placement
+    /// before that change rolls it back. One for the current placement succeeds when a majority confirms the epoch.
     /// </summary>
     /// <returns>False if no change has begun.</returns>
     public bool TryBegin(ChangePlacement request, Action<ChangeEnded> reply)
@@ -47,6 +68,12 @@ internal sealed class MembershipChanger(
         {
             running.AddWaiter(reply);
             return false;
+        }
+
+        if (state.IsVoter && placement == epoch.PlacementBefore && epoch.Voters.SequenceEqual(epoch.Before))
+        {
+            RollBack(Await(other => reply(OutcomeOfRollback(other, placement))), "the earlier rules were requested");
+            return true;
         }
 
         if (IsActive || !state.IsVoter || placement != epoch.Placement || placement == epoch.PlacementBefore
@@ -84,7 +111,10 @@ internal sealed class MembershipChanger(
         if (isMember && epoch.IsJoint && pending is null && (IsActive || epoch.Before.Contains(state.Self)))
         {
             // That change may wait for the lost zone until its timeout.
-            RollBack(Await(_ => TryBegin(request, reply)));
+            var other = Await(ended => _ = ended.Outcome == ChangeOutcome.Unknown
+                ? Refuse(reply, $"another change must end first: {ended.Reason}")
+                : TryBegin(request, reply));
+            RollBack(other, $"zone {request.Zone} is being removed as lost");
             return true;
         }
 
@@ -95,7 +125,7 @@ internal sealed class MembershipChanger(
 
         if (!isMember)
         {
-            reply(new ChangeEnded(EpochView.Of(epoch), null));
+            reply(ChangeEnded.Done(epoch));
             return false;
         }
 
@@ -120,11 +150,10 @@ internal sealed class MembershipChanger(
     /// <summary>Call this before a proposal is replaced, to record whether it may have decided the change.</summary>
     public void BeforeProposal()
     {
-        // With an in-sync set, the proposal may be about that set and predate the change.
-        if (_change is { Phase: CatchingUp or Probing } change && proposer.InPhase2 is { } proposed
-            && (!options.HasInSyncSet || (change.Phase is Probing && proposed.IsJoint)))
+        // A proposal of another kind of epoch may predate the change.
+        if (_change is { Phase: Probing probing } change && proposer.InPhase2 is { IsJoint: true })
         {
-            change.Phase = new Proposed((change.Phase as Probing)?.Identity);
+            change.Phase = new Proposed(probing.Identity);
         }
     }
 
@@ -136,7 +165,7 @@ internal sealed class MembershipChanger(
         {
             // The in-sync set cannot change in a joint epoch, so a change that waits for a repair is rolled back.
             return _change?.Phase is RollingBack ? epoch.ToAborted()
-                : !rules.CanLeaveJointEpoch() ? null
+                : !rules.CanLeaveJointEpoch() ? (timeout.HasExpired ? epoch.ToAborted() : null)
                 : inSync.LacksIntactCopy(epoch.Voters) ? epoch.ToAborted()
                 : epoch.ToFinal();
         }
@@ -156,85 +185,92 @@ internal sealed class MembershipChanger(
         };
     }
 
-    public void OnSyncAdvanced(ReplicaId replica)
-    {
-        if (_change is { } change && change.Voters.Contains(replica))
-        {
-            change.AdvancedAt = host.Now;
-        }
-    }
-
     /// <summary>
-    /// A rollback would make the next attempt read all keys again, so a joint epoch waits while a copy advances. Before
-    /// that epoch, a timeout loses nothing, and lets other changes take their turn.
+    /// Only a joint epoch waits for a copy that advances. Before it, a timeout loses nothing, and lets other changes
+    /// take their turn.
     /// </summary>
     /// <returns>Whether a rollback must be proposed. The reply then follows with the next epoch.</returns>
     public bool OnTimer()
     {
-        if (state.Current.IsJoint && _change?.AdvancedAt + options.ChangeTimeout - host.Now is { Ticks: > 0 } rest
-            && rules.AreNewVotersHeardSince(host.Now - (options.ChangeTimeout / 2)))
-        {
-            host.StartTimer(Timer, ChangeTimedOut.Instance, rest);
-            return false;
-        }
-
         if (_change is not { } change)
         {
             return false;
         }
 
-        if (state.Current.IsJoint)
+        BeforeProposal();
+        var (epoch, late) = (state.Current, $"not within {Seconds(options.ChangeTimeout)} s");
+        switch (change.Phase)
         {
-            RollBack(change);
-            return true;
+            case RollingBack rollback:
+                GiveUp($"{rollback.Reason}, and no majority of the old and the new voters has confirmed the rollback");
+                break;
+            case var _ when epoch.IsJoint && timeout.Extension is { } rest:
+                host.StartTimer(Timer, ChangeTimedOut.Instance, rest);
+                break;
+            case var _ when epoch.IsJoint:
+                RollBack(change, "the new voters were not synced in time");
+                return true;
+            case var _ when epoch != state.Durable:
+                GiveUp($"{late}: {state.Self} is still storing epoch {epoch.Number}");
+                break;
+            case CatchingUp or Probing:
+                Fail(change, $"{late}: {rules.ExplainDelay(change.Voters)}; {change.Unchanged}");
+                break;
+            default:
+                GiveUp($"{late}: {rules.ExplainDelay(change.Voters)}");
+                break;
         }
 
-        var seconds = Seconds(options.ChangeTimeout);
-        BeforeProposal();
-        var outcome = change.Phase is Proposed ? ChangeEnded.MayComplete : change.Unchanged;
-        End(change, $"not within {seconds} s: {rules.ExplainDelay(change.Voters)}; {outcome}");
         return false;
+    }
+
+    /// <summary>Stops driving the change, and reports its outcome as unknown.</summary>
+    public void GiveUp(string reason)
+    {
+        if (_change is { } change)
+        {
+            Stop();
+            change.Reply(ChangeEnded.Unknown(state.Current, reason));
+        }
     }
 
     /// <summary>Ends the change if the epoch that has just become durable settles it.</summary>
     public void OnEpochDurable()
     {
-        if (_change is not { } change)
+        timeout.OnEpochDurable();
+
+        // A request may have arrived while its own starting epoch was being stored.
+        if (_change is not { } change || state.Number == change.Before.Number)
         {
             return;
         }
 
         var epoch = state.Current;
-        if (options.HasInSyncSet && !epoch.IsJoint && change.Phase is not RollingBack
-            && epoch.Voters.SequenceEqual(change.Before.Voters))
+        if (options.HasInSyncSet && change.Phase is not RollingBack && change.IsUndoneIn(epoch))
         {
-            // Only the in-sync set has changed, so the change starts over.
+            // Only the in-sync set has changed.
             change.Phase = new CatchingUp();
         }
-        else if (change is ZoneRemoval { Request: var request } && epoch.Number > change.Before.Number
-            && epoch.Generation.SweptEpoch == epoch.Number)
+        else if (!epoch.IsJoint && !change.Before.IsJoint && epoch.Number == change.Before.Number + 1)
         {
-            // A sweep came first, so the removal is planned again for this epoch.
-            Stop();
-            TryBegin(request, change.Reply);
-        }
-        else if (epoch.Number == change.Before.Number + 1 && epoch.Generation.SweptEpoch == epoch.Number)
-        {
-            // A sweep came first, so the change starts over. The first sweep also gives the cluster a placement.
-            _change = new RunningChange(change.Reply, epoch, change.Voters, change.Placement ?? epoch.Placement)
-            {
-                Since = host.Now,
-            };
+            StartOver(change);
         }
         else if (!change.LeadsTo(epoch))
         {
-            End(change, change.Phase is RollingBack && !epoch.IsJoint
-                ? $"the new voters were not synced in time; {change.Unchanged}"
-                : $"another change came first: {epoch}");
+            Fail(change, (change.Phase, change.IsUndoneIn(epoch)) switch
+            {
+                (RollingBack rollback, true) => $"{rollback.Reason}; {change.Unchanged}",
+                (Joint, true) => $"the voters have rolled the change back; {change.Unchanged}",
+                _ => $"another change came first: {epoch}",
+            });
         }
         else if (!epoch.IsJoint)
         {
-            End(change, error: null);
+            Complete(change);
+        }
+        else if (change.Phase is not RollingBack)
+        {
+            change.Phase = new Joint();
         }
     }
 
@@ -242,7 +278,7 @@ internal sealed class MembershipChanger(
 
     private bool Refuse(Action<ChangeEnded> reply, string reason)
     {
-        reply(new ChangeEnded(EpochView.Of(state.Current), reason));
+        reply(ChangeEnded.Refused(state.Current, reason));
         return false;
     }
 
@@ -266,7 +302,26 @@ internal sealed class MembershipChanger(
     private void Begin(RunningChange change)
     {
         (_change, change.Since) = (change, host.Now);
-        host.StartTimer(Timer, ChangeTimedOut.Instance, options.ChangeTimeout + (change.Loss?.ClosedFor ?? default));
+        change.Phase = state.Current.IsJoint ? new Joint() : new CatchingUp();
+        host.StartTimer(Timer, ChangeTimedOut.Instance, timeout.For(change.Loss));
+    }
+
+    /// <summary>Plans the change again after an epoch that kept the voters, such as the end of a sweep.</summary>
+    private void StartOver(RunningChange change)
+    {
+        if (change is ZoneRemoval { Request: var request })
+        {
+            Stop();
+            TryBegin(request, change.Reply);
+            return;
+        }
+
+        // The first sweep also gives the cluster a placement.
+        probe.Stop();
+        _change = new(change.Reply, state.Current, change.Voters, change.Placement ?? state.Current.Placement)
+        {
+            Since = host.Now,
+        };
     }
 
     /// <summary>Waits for the running change. Without one, it drives the change of the current joint epoch.</summary>
@@ -283,11 +338,21 @@ internal sealed class MembershipChanger(
         return change;
     }
 
-    private void RollBack(RunningChange change)
+    private void RollBack(RunningChange change, string reason)
     {
-        change.Phase = new RollingBack();
-        proposer.Abandon();
+        if (change.Phase is not RollingBack)
+        {
+            change.Phase = new RollingBack(reason);
+            proposer.Abandon();
+            host.StartTimer(Timer, ChangeTimedOut.Instance, s_rollbackTimeout);
+        }
     }
+
+    /// <param name="other">The outcome of the change that was to be rolled back.</param>
+    private ChangeEnded OutcomeOfRollback(ChangeEnded other, Placement wanted) =>
+        other.Outcome == ChangeOutcome.Unknown ? other
+        : !state.Current.IsJoint && state.Current.Placement == wanted ? ChangeEnded.Done(state.Current)
+        : ChangeEnded.Refused(state.Current, "the change in progress was completed first; apply the rules again");
 
     private Epoch JointEpoch(RunningChange change) => state.Current.ToJoint(change.Voters) with
     {
@@ -305,7 +370,7 @@ internal sealed class MembershipChanger(
             var needs = change.Loss is null
                 ? "the first placement needs the agreement of every voter"
                 : "the removal needs the agreement of every survivor";
-            End(change, $"{needs}, and there is none from "
+            Fail(change, $"{needs}, and there is none from "
                 + $"{string.Join(", ", unconfirmed)} (down, unreachable, or of release 0.3.0 or earlier); "
                 + "start or upgrade those replicas, and try again");
         }
@@ -341,7 +406,7 @@ internal sealed class MembershipChanger(
 
         if (error is not null)
         {
-            End(change, $"{error}; {change.Unchanged}");
+            Fail(change, $"{error}; {change.Unchanged}");
         }
 
         return null;
@@ -357,25 +422,24 @@ internal sealed class MembershipChanger(
 
         if (change.KeepsVoters && change.Placement == state.Current.Placement)
         {
-            End(change, error: null);
+            Complete(change);
             return null;
         }
 
         return JointEpoch(change) with { Identity = identity, Lineup = options.HasInSyncSet ? inSync.Updated : null };
     }
 
-    private void End(RunningChange change, string? error)
+    private void Complete(RunningChange change)
     {
         Stop();
-        var outcome = new ChangeEnded(EpochView.Of(state.Current), error);
-        if (error is null)
-        {
-            removal.WhenConfirmed(() => change.Reply(outcome));
-        }
-        else
-        {
-            change.Reply(outcome);
-        }
+        var outcome = ChangeEnded.Done(state.Current);
+        removal.WhenConfirmed(() => change.Reply(outcome));
+    }
+
+    private void Fail(RunningChange change, string reason)
+    {
+        Stop();
+        Refuse(change.Reply, reason);
     }
 
     private void Stop()

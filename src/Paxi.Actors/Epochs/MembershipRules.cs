@@ -9,7 +9,7 @@ internal sealed class MembershipRules(
     IEpochState state, EpochOptions options, Func<ImmutableArray<ReplicaId>, QuorumSystem> quorumsOf,
     EpochPeers peers, MemberJournals journals, InSyncSet inSync)
 {
-    private (Epoch Joint, KeyGroup[] Groups)? _changing;
+    private (Epoch Joint, KeyGroup[] Groups)? _groups;
 
     /// <summary>Why the change with this joint epoch is impossible, in one line; null if it is possible.</summary>
     public string? Validate(Epoch joint)
@@ -46,7 +46,8 @@ internal sealed class MembershipRules(
     /// <remarks>
     /// Among both the old and the new voters they need a majority, which decides the epochs, and quorums of both
     /// phases. Those are also quorums of the joint epoch, of the new one, and of the old one if the change is rolled
-    /// back. Every other quorum then intersects them, which the end of the joint epoch requires.
+    /// back. Every other quorum then intersects them, which the end of the joint epoch requires. Each epoch also ends
+    /// all ownership, so any other keys that still have a phase-2 quorum need a phase-1 quorum to keep working.
     /// </remarks>
     public string? CheckQuorums(Epoch joint, ImmutableArray<ReplicaId> reachable)
     {
@@ -73,6 +74,16 @@ internal sealed class MembershipRules(
                 + (prefix.Length == 0 ? "" : $" for the prefix \"{prefix}\"");
         }
 
+        if (WithoutPhase1(joint, reachable)
+                .FirstOrDefault(group => group.Quorums.IsPhase2Quorum(group.Quorums.SetOf(reachable))) is { } working)
+        {
+            var keys = working.Prefix.Length == 0 ? "the keys without a rule" : $"the prefix \"{working.Prefix}\"";
+            var missing = joint.Members.Where((_, index) => working.Voters.Contains(index)).Except(reachable);
+            return $"the change would stop {keys}, whose owners cannot be elected again while "
+                + $"{string.Join(", ", missing.Select(Show))} cannot be reached; "
+                + "start those replicas first, or remove their zone with `paxi leave` if it is lost";
+        }
+
         return new[] { joint.Before, joint.Voters }
             .Where(members => 2 * members.Count(reachable.Contains) <= members.Length)
             .Select(members => Explain(QuorumSystem.Majority(members).Name, members)).FirstOrDefault();
@@ -87,6 +98,10 @@ internal sealed class MembershipRules(
 
         string Show(ReplicaId member) => journals.HasLost(member) ? $"{member} (whose journal is lost)" : $"{member}";
     }
+
+    /// <summary>Whether one more reachable replica could make <see cref="CheckQuorums"/> refuse the change.</summary>
+    public bool ReliesOnSilence(Epoch joint, ImmutableArray<ReplicaId> reachable) =>
+        joint.Generation.PendingLoss is not null || WithoutPhase1(joint, reachable).Any();
 
     /// <summary>
     /// Whether this is a new voter that has not reported its journal, or that it is synced in the current epoch. If the
@@ -131,19 +146,24 @@ internal sealed class MembershipRules(
             : $"{string.Join(", ", late)} {(late.Length == 1 ? "has" : "have")} not caught up";
     }
 
-    /// <summary>
-    /// The keys whose state must be transferred. Keys that keep their quorums impose no condition, so a zone that is
-    /// down does not prevent changes elsewhere. Neither does an in-sync set: it has enough complete members, and the
-    /// new voters join it later.
-    /// </summary>
-    private KeyGroup[] ChangingGroups(Epoch joint)
+    /// <summary>The keys that could get no new owner. A request that changes nothing needs no epoch.</summary>
+    private IEnumerable<KeyGroup> WithoutPhase1(Epoch joint, ImmutableArray<ReplicaId> reachable) =>
+        joint.Placement == joint.PlacementBefore && joint.Voters.SequenceEqual(joint.Before)
+            ? []
+            : Groups(joint).Where(group => !group.Quorums.IsPhase1Quorum(group.Quorums.SetOf(reachable)));
+
+    /// <summary>The keys whose state must be transferred.</summary>
+    private KeyGroup[] ChangingGroups(Epoch joint) => Array.FindAll(Groups(joint), static group => group.Changes);
+
+    /// <summary>With an in-sync set there are none: it has enough complete members, and new ones join later.</summary>
+    private KeyGroup[] Groups(Epoch joint)
     {
         // Every heartbeat asks for the same groups, which take long to create.
-        if (!options.HasInSyncSet && _changing?.Joint != joint)
+        if (!options.HasInSyncSet && _groups?.Joint != joint)
         {
-            _changing = (joint, [.. joint.KeyQuorums(quorumsOf).Groups.Where(static group => group.Changes)]);
+            _groups = (joint, [.. joint.KeyQuorums(quorumsOf).Groups]);
         }
 
-        return _changing?.Groups ?? [];
+        return _groups?.Groups ?? [];
     }
 }

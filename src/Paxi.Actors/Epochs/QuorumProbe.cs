@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+
 namespace Paxi.Actors.Epochs;
 
 /// <summary>Checks, before a membership change begins, that enough members are reachable to complete it.</summary>
@@ -48,11 +50,12 @@ internal sealed class QuorumProbe(
     {
         error = null;
         ReplicaId[] members = [.. joint.Before.Union(joint.Voters)];
-        var reachable = members.Where(member => HasAnswered(member, since) || rules.IsCatchingUp(member));
-        var obstacle = rules.CheckQuorums(joint, [.. reachable]);
+        ImmutableArray<ReplicaId> reachable =
+            [.. members.Where(member => HasAnswered(member, since) || rules.IsCatchingUp(member))];
+        var obstacle = rules.CheckQuorums(joint, reachable);
 
-        // Only its silence during all attempts shows that a zone is lost.
-        var awaitsSilence = joint.Generation.PendingLoss is not null && _passedFor != since
+        // Only its silence during all attempts shows that a zone is lost, or that a prefix has stopped already.
+        var awaitsSilence = rules.ReliesOnSilence(joint, reachable) && _passedFor != since
             && !(host.Now - _failingSince >= Attempts * Interval);
         if (obstacle is null && !awaitsSilence)
         {

@@ -25,16 +25,19 @@ internal class RunningChange(
     /// <summary>When the change was requested, and later when the new voters had caught up.</summary>
     public TimeSpan Since { get; set; }
 
-    /// <summary>When one of the voters last reported progress with its copy.</summary>
-    public TimeSpan? AdvancedAt { get; set; }
-
-    public bool KeepsVoters => voters.SequenceEqual(before.IsJoint ? before.Before : before.Voters);
+    public bool KeepsVoters => voters.SequenceEqual(OldVoters);
 
     /// <summary>The end of an error message.</summary>
     public string Unchanged => KeepsVoters ? "the placement is as before" : "the members are as before";
 
+    private ImmutableArray<ReplicaId> OldVoters => before.IsJoint ? before.Before : before.Voters;
+
     /// <summary>Whether this is the joint or the final epoch of the change.</summary>
     public bool LeadsTo(Epoch epoch) => epoch.Voters.SequenceEqual(voters) && epoch.Placement == placement;
+
+    /// <summary>Whether the epoch has the voters and the placement from before the change.</summary>
+    public bool IsUndoneIn(Epoch epoch) => !epoch.IsJoint && epoch.Voters.SequenceEqual(OldVoters)
+        && epoch.Placement == (before.IsJoint ? before.PlacementBefore : before.Placement);
 
     /// <summary>Adds a repeated request. Beyond a limit, the oldest one gets no answer.</summary>
     public void AddWaiter(Action<ChangeEnded> waiter)

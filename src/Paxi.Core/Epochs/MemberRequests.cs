@@ -12,8 +12,38 @@ public sealed record ChangeMembers(IReadOnlyList<ReplicaId> Add, IReadOnlyList<R
 /// <param name="Error">Null if the change has taken effect. Otherwise a one-line error message.</param>
 public sealed record ChangeEnded(EpochView Epoch, string? Error) : IColdMessage
 {
-    /// <summary>Ends the error of a proposal that timed out, which may be decided when other voters return.</summary>
-    internal const string MayComplete = "the change may still complete";
+    /// <summary>
+    /// Encodes an unknown outcome at the end of <see cref="Error"/>. It is part of the wire format, because earlier
+    /// releases cannot read this message with another field.
+    /// </summary>
+    private const string UnknownMarker = "; the change may still complete";
+
+    internal ChangeOutcome Outcome =>
+        Error is null ? ChangeOutcome.Done
+        : Error.EndsWith(UnknownMarker, StringComparison.Ordinal) ? ChangeOutcome.Unknown
+        : ChangeOutcome.Refused;
+
+    /// <summary>Why the change was refused, or why its outcome is unknown. It is empty if the change is done.</summary>
+    internal string Reason => Outcome == ChangeOutcome.Unknown ? Error![..^UnknownMarker.Length] : Error ?? "";
+
+    internal static ChangeEnded Done(Epoch epoch) => new(EpochView.Of(epoch), null);
+
+    internal static ChangeEnded Refused(Epoch epoch, string reason) => new(EpochView.Of(epoch), reason);
+
+    internal static ChangeEnded Unknown(Epoch epoch, string reason) => new(EpochView.Of(epoch), reason + UnknownMarker);
+}
+
+/// <summary>The result of a request to change the voters or the placement.</summary>
+internal enum ChangeOutcome
+{
+    /// <summary>The change has taken effect.</summary>
+    Done,
+
+    /// <summary>The change was not begun or was rolled back, and this request has no later effect.</summary>
+    Refused,
+
+    /// <summary>The change may have taken effect, or may do so later.</summary>
+    Unknown,
 }
 
 /// <summary>

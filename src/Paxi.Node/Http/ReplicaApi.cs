@@ -26,6 +26,9 @@ internal sealed record RestAnswer(ReplicaId Id, string? Body, string? Problem)
     /// <summary>The replica refuses the request in the cluster's current state. Nothing was done.</summary>
     public bool IsConflict { get; init; }
 
+    /// <summary>The replica has begun the work, and has responded before its end.</summary>
+    public bool IsInProgress { get; init; }
+
     /// <summary>The request timed out.</summary>
     public bool IsLate { get; init; }
 
@@ -130,6 +133,9 @@ internal sealed class ReplicaApi : IDisposable
             var body = await response.Content.ReadAsStringAsync(cancellation);
             return response.IsSuccessStatusCode
                 ? new RestAnswer(replica.Id, body, null)
+                {
+                    IsInProgress = response.StatusCode == HttpStatusCode.Accepted,
+                }
                 : RestClient.Denial(response, body) is { } denial ? new RestAnswer(replica.Id, null, denial)
                 {
                     IsDenied = true,

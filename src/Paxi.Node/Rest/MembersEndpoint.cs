@@ -15,7 +15,9 @@ namespace Paxi.Node.Rest;
 /// <param name="changes">Who may change the members.</param>
 internal sealed class MembersEndpoint(ReplicaAccess access, MemberChangeAccess changes)
 {
-    private const int MaxWaitSeconds = 3600;
+    public const int MaxWaitSeconds = 3600;
+
+    public static readonly string WaitUsage = $"use wait=S with 1 to {MaxWaitSeconds} seconds";
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
@@ -39,11 +41,19 @@ internal sealed class MembersEndpoint(ReplicaAccess access, MemberChangeAccess c
             ? $"a request through a proxy is not local (it has the header {header}): {changes.Refusal()}"
         : null;
 
-    /// <summary>The response to a change that ended with an error: 503 if it may still complete, or else 409.</summary>
-    public static (int Code, string Text) FailureOf(string error) =>
-        error.EndsWith(ChangeEnded.MayComplete, StringComparison.Ordinal)
-            ? (StatusCodes.Status503ServiceUnavailable, error[..^ChangeEnded.MayComplete.Length].TrimEnd(';', ' '))
-            : (StatusCodes.Status409Conflict, error);
+    /// <summary>The response to a change that has ended; null if it is done.</summary>
+    public static (int Code, string Text)? FailureOf(ChangeEnded ended) => ended.Outcome switch
+    {
+        ChangeOutcome.Done => null,
+        ChangeOutcome.Refused => (StatusCodes.Status409Conflict, ended.Reason),
+        _ => (StatusCodes.Status503ServiceUnavailable, ended.Reason),
+    };
+
+    /// <summary>How long to hold the request for a change; null if the parameter <c>wait</c> is invalid.</summary>
+    public static TimeSpan? WaitOf(RestPath path, TimeSpan byDefault) =>
+        path.Parameter("wait") is not { } wait ? byDefault
+        : Number(wait, MaxWaitSeconds) is int seconds and > 0 ? TimeSpan.FromSeconds(seconds)
+        : null;
 
     public async Task HandleAsync(HttpContext context, RestPath path)
     {
@@ -71,7 +81,7 @@ internal sealed class MembersEndpoint(ReplicaAccess access, MemberChangeAccess c
             if (!Changes(path))
             {
                 var view = await access.Replica.Ask<EpochView>(EpochRequest.Instance, Patience, context.RequestAborted);
-                await Answers.TextAsync(context, StatusCodes.Status200OK, view.ToEpoch().ToString());
+                await Answers.TextAsync(context, StatusCodes.Status200OK, MembersLine.Format(view.ToEpoch()));
                 return;
             }
 
@@ -126,22 +136,16 @@ internal sealed class MembersEndpoint(ReplicaAccess access, MemberChangeAccess c
             return;
         }
 
-        var wait = path.Parameter("wait");
-        var seconds = Number(wait, MaxWaitSeconds);
-        if (wait is not null && seconds is not > 0)
+        if (WaitOf(path, Patience) is not { } timeout)
         {
-            await Answers.TextAsync(
-                context, StatusCodes.Status400BadRequest, $"use wait=S with 1 to {MaxWaitSeconds} seconds");
+            await Answers.TextAsync(context, StatusCodes.Status400BadRequest, WaitUsage);
             return;
         }
 
         try
         {
-            var timeout = seconds is null ? Patience : TimeSpan.FromSeconds(seconds.Value);
             var ended = await access.Replica.Ask<ChangeEnded>(change, timeout, context.RequestAborted);
-            var (code, text) = ended.Error is { } error
-                ? FailureOf(error)
-                : (StatusCodes.Status200OK, ended.Epoch.ToEpoch().ToString());
+            var (code, text) = FailureOf(ended) ?? (StatusCodes.Status200OK, MembersLine.Format(ended.Epoch.ToEpoch()));
             await Answers.TextAsync(context, code, text);
         }
         catch (AskTimeoutException)

@@ -25,11 +25,11 @@ internal sealed class PlacementEndpoint(ReplicaAccess access, Config settings)
 
     private static readonly TimeSpan s_askTimeout = TimeSpan.FromSeconds(2);
 
+    /// <summary>How long a change and its rollback take at most, unless a copy keeps advancing.</summary>
+    private TimeSpan DefaultWait => EpochOptions.Create(settings).ChangeTimeout + TimeSpan.FromSeconds(10);
+
     public static bool Serves(RestPath path) => path.Parameter(Parameter) is not null
         || (path.Parameter("with") == Parameter && !MembersEndpoint.Changes(path));
-
-    /// <summary>How long a change may take, including its rollback.</summary>
-    public static TimeSpan TimeoutOf(Config paxi) => EpochOptions.Create(paxi).ChangeTimeout + TimeSpan.FromSeconds(10);
 
     public async Task HandleAsync(HttpContext context, RestPath path)
     {
@@ -44,7 +44,7 @@ internal sealed class PlacementEndpoint(ReplicaAccess access, Config settings)
         {
             var failure = FindUnsupported() is { } reason ? (StatusCodes.Status409Conflict, reason)
                 : basis is null ? null
-                : await ChangeAsync(context, basis);
+                : await ChangeAsync(context, path, basis);
             await (failure is var (code, text) ? Answers.TextAsync(context, code, text) : ShowAsync(context));
         }
         catch (AskTimeoutException)
@@ -76,11 +76,16 @@ internal sealed class PlacementEndpoint(ReplicaAccess access, Config settings)
     }
 
     /// <returns>Null if the change is complete.</returns>
-    private async Task<(int Code, string Text)?> ChangeAsync(HttpContext context, string basis)
+    private async Task<(int Code, string Text)?> ChangeAsync(HttpContext context, RestPath path, string basis)
     {
         if (MembersEndpoint.WhyForbidden(context, MemberChanges.Read(settings)) is { } refusal)
         {
             return (StatusCodes.Status403Forbidden, $"this counts as a membership change, and {refusal}");
+        }
+
+        if (MembersEndpoint.WaitOf(path, DefaultWait) is not { } timeout)
+        {
+            return (StatusCodes.Status400BadRequest, MembersEndpoint.WaitUsage);
         }
 
         Placement placement;
@@ -107,8 +112,8 @@ internal sealed class PlacementEndpoint(ReplicaAccess access, Config settings)
         }
 
         var ended = await access.Replica.Ask<ChangeEnded>(
-            new ChangePlacement(placement), TimeoutOf(settings), context.RequestAborted);
-        return ended.Error is { } error ? MembersEndpoint.FailureOf(error) : null;
+            new ChangePlacement(placement), timeout, context.RequestAborted);
+        return MembersEndpoint.FailureOf(ended);
     }
 
     private async Task<Epoch> EpochAsync(HttpContext context) =>

@@ -79,6 +79,10 @@ internal sealed class LivenessPhase(
         {
             new LostZonePhase(run, locks, zone).Run();
         }
+        else
+        {
+            new InterruptedChangeProbe(run).Run();
+        }
     }
 
     /// <summary>The replicas that were down, slow or cut off must serve again, and catch up.</summary>

@@ -1,4 +1,7 @@
 using System.Net;
+using Paxi.Actors;
+using Paxi.Node.Cli;
+using Paxi.Node.Rest;
 using Xunit;
 
 namespace Paxi.Node.Tests.Cli;
@@ -19,7 +22,7 @@ public sealed class MemberVerbTests : CommandLineSpec
 
         Assert.Equal((0, "epoch 3: 1.1, 1.2\n", ""), (ran.Status, ran.Out, ran.Error));
         Assert.Equal(
-            ["8181/members?remove=1.3&wait=70", "8182/members?remove=1.3&wait=70"],
+            ["8181/members?remove=1.3&wait=3600", "8182/members?remove=1.3&wait=3600"],
             Cluster.Requests.Where(static request => request.Contains('?')));
     }
 
@@ -44,21 +47,20 @@ public sealed class MemberVerbTests : CommandLineSpec
 
     [Theory]
     [InlineData(HttpStatusCode.OK, "epoch 3: 1.1, 1.2, 1.3", 0)]
-    [InlineData(HttpStatusCode.Conflict, "the new voters were not synced in time; the members are as before", 1)]
-    [InlineData(HttpStatusCode.Conflict, "the replica is not running", 3)]
-    public async Task The_removal_of_a_lost_zone_prints_its_report_and_asks_until_it_ends(
+    [InlineData(HttpStatusCode.Conflict, "zone 2 still answers", 1)]
+    [InlineData(HttpStatusCode.ServiceUnavailable, "the members are as before", 3)]
+    public async Task The_removal_of_a_lost_zone_prints_its_report_and_its_outcome(
         HttpStatusCode code, string last, int status)
     {
-        var requests = 0;
         Cluster.Replica = (_, path) => path switch
         {
             "/members?lost=2" => (HttpStatusCode.OK, "Zone 2 is silent.\n"),
-            "/members?accept-loss=2&lock-ttl=30" => ++requests < 3 ? (HttpStatusCode.Accepted, "wait") : (code, last),
+            "/members?accept-loss=2&lock-ttl=30&wait=3600" => (code, last),
             _ => (HttpStatusCode.OK, _epoch + ", 2.1\n"),
         };
         var ran = await RunAsync("leave 2 --accept-loss");
 
-        Assert.Equal((status, 3), (ran.Status, requests));
+        Assert.Equal(status, ran.Status);
         Assert.StartsWith("Zone 2 is silent.", ran.Error, StringComparison.Ordinal);
         Assert.Contains(last, ran.Out + ran.Error, StringComparison.Ordinal);
     }
@@ -87,6 +89,62 @@ public sealed class MemberVerbTests : CommandLineSpec
         Assert.Contains(message, ran.Error, StringComparison.Ordinal);
         Assert.DoesNotContain(Cluster.Requests, static path => path.Contains("accept", StringComparison.Ordinal));
     }
+
+    [Fact]
+    public async Task The_suggested_removal_waits_for_the_longest_default_lock()
+    {
+        Cluster.Replica = (_, path) => path switch
+        {
+            "/members" => (HttpStatusCode.OK, _epoch + ", 2.1"),
+            "/members?lost=2" => (HttpStatusCode.OK, "Any report."),
+            _ => (HttpStatusCode.Conflict, "2.1 is unreachable"),
+        };
+
+        Assert.Contains(
+            "`paxi leave 2 --accept-loss --lock-ttl 120`", (await RunAsync("leave 2")).Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_replica_that_does_not_hold_the_request_is_polled()
+    {
+        var epochs = new Queue<string>(["epoch 2: 1.1, 1.2, 1.3 and 1.1, 1.2 jointly", "epoch 3: 1.1, 1.2"]);
+        Cluster.Replica = (_, path) => path != "/members" ? (HttpStatusCode.Accepted, "in progress")
+            : (HttpStatusCode.OK, Cluster.Requests.Any(static sent => sent.Contains('?')) ? epochs.Dequeue() : _epoch);
+        var ran = await RunAsync("remove 1.3");
+
+        Assert.Equal((0, "epoch 3: 1.1, 1.2\n"), (ran.Status, ran.Out));
+    }
+
+    [Theory]
+    [InlineData("epoch 2: 1.1, 1.2 and 1.1 jointly", true)]
+    [InlineData("epoch 1: 1.1, 1.2", false)]
+    [InlineData(null, false)]
+    public async Task The_wait_outlasts_the_timeout_only_during_a_joint_epoch(string? members, bool waits)
+    {
+        var (driver, response, polls) = (new ReplicaId(1, 1), new TaskCompletionSource<RestAnswer>(), 0);
+        Cluster.Replica = (_, _) =>
+        {
+            if (++polls == 100)
+            {
+                response.SetResult(new RestAnswer(driver, "done", null));
+            }
+
+            return members is null ? null : (HttpStatusCode.OK, members);
+        };
+        var answer = await new ChangeRequest(Cluster, "remove=1.2") { PollInterval = TimeSpan.Zero }
+            .WaitAsync(driver, response.Task, TimeSpan.Zero, CancellationToken.None);
+
+        Assert.Equal((waits, !waits), (answer.Body == "done", answer.IsUndecided));
+    }
+
+    [Theory]
+    [InlineData("epoch 3: 1.1, 10.2", true)]
+    [InlineData("epoch 2: 1.1, 1.2 and 1.1, 2.1 jointly", true)]
+    [InlineData("epoch 0: 1.1", false)]
+    [InlineData("epoch 2: 1.1 and", false)]
+    [InlineData("Zone 3 was last heard by 1.1", false)]
+    public void The_line_of_the_members_keeps_its_released_format(string line, bool isValid) =>
+        Assert.Equal(isValid ? line : null, MembersLine.Parse(line) is { } epoch ? MembersLine.Format(epoch) : null);
 
     private (HttpStatusCode Status, string Body)? Take(string epoch)
     {

@@ -22,7 +22,8 @@ public sealed class PlacementVerbTests : CommandLineSpec
         ? (HttpStatusCode.OK, JsonSerializer.Serialize(_status, PlacementDocument.Json))
         : (_changeCode, "the reason");
 
-    private int ChangeRequests => Cluster.Requests.Count(static path => path.EndsWith("=3", StringComparison.Ordinal));
+    private int ChangeRequests =>
+        Cluster.Requests.Count(static path => path.Contains("placement=3", StringComparison.Ordinal));
 
     [Theory]
     [InlineData("ca/|1|0|zone 1|zone 1|zones 2,3,4|zones 2,3,4")]
@@ -110,11 +111,14 @@ public sealed class PlacementVerbTests : CommandLineSpec
         _status = _status with { Next = s_current with { Placement = s_current.Placement with { Fz = 1 } } };
 
         Assert.Contains("A change is in progress", (await RunAsync("placement")).Out, StringComparison.Ordinal);
-        Assert.Equal((1, 0), ((await ApplyAsync("grid.fz = 0")).Status, ChangeRequests));
+        Assert.Equal((1, 0), ((await ApplyAsync("grid.fz = 2")).Status, ChangeRequests));
 
         // The same change is requested again, to wait for its outcome.
         _changeCode = HttpStatusCode.ServiceUnavailable;
         Assert.Equal((3, 1), ((await ApplyAsync("grid.fz = 1")).Status, ChangeRequests));
+
+        // The old rules are requested too, to roll it back.
+        Assert.Equal((3, 2), ((await ApplyAsync("grid.fz = 0")).Status, ChangeRequests));
     }
 
     [Fact]

@@ -46,7 +46,7 @@ public sealed class ScriptTests : CommandLineSpec
 
     [Theory]
     [InlineData("remove 1.3", "/members", 130)]
-    [InlineData("remove 1.3", "/members?remove=1.3&wait=70", 3)]
+    [InlineData("remove 1.3", "/members?remove=1.3&wait=3600", 3)]
     [InlineData("crash 1.1 5", "/crash?t=5", 3)]
     public async Task Interrupted_is_undecided_once_a_change_was_asked_for(string line, string during, int status)
     {

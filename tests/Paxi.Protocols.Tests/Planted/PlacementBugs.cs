@@ -48,8 +48,43 @@ internal static class PlacementBugs
             Checks = [CheckNames.Linearizability],
             Plants = new Dictionary<string, Plant> { [WPaxosRoles.Learner] = s_ignoresRules },
         },
+        new("a joint epoch that outlives its driver", "the timeout of a joint epoch never expires at the other voters",
+            "release 0.4.0, in which only the driver of a change had a timeout")
+        {
+            Protocol = WPaxosProtocol.WPaxos,
+            Options = s_runs,
+            ChangesMembers = true,
+            Checks = [CheckNames.Liveness],
+            Plants = new Dictionary<string, Plant>
+            {
+                [WPaxosRoles.Sync] = static (right, context) => Props.Create(() => new EndlessSync(right, context)),
+            },
+        },
     ];
 
     private static ReplicaContext WithoutLinks(ReplicaContext context) =>
         context.Sending(static (_, _) => null);
+
+    /// <summary>Disables the timeout of a joint epoch by reporting progress all the time.</summary>
+    private sealed class EndlessSync(RoleDefinition right, ReplicaContext context)
+        : Interposer(right, context), IWithTimers
+    {
+        public ITimerScheduler Timers { get; set; } = null!;
+
+        protected override void OnReceive(object message)
+        {
+            if (message is SyncAdvanced)
+            {
+                Replica.Role(KernelRoles.Epochs).Tell(message, Self);
+                return;
+            }
+
+            if (message is RolesStarted && Replica.Epoch.IsJoint)
+            {
+                Timers.StartPeriodicTimer("progress", new SyncAdvanced(Replica.Self), TimeSpan.FromMilliseconds(250));
+            }
+
+            Pass(message);
+        }
+    }
 }

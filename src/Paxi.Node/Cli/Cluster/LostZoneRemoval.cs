@@ -1,6 +1,6 @@
-using System.Diagnostics;
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
+using Paxi.Node.Rest;
 
 namespace Paxi.Node.Cli;
 
@@ -10,10 +10,8 @@ namespace Paxi.Node.Cli;
 internal sealed class LostZoneRemoval(
     CliContext context, IClusterAccess cluster, int zone, IReadOnlyList<RestAnswer> answers, ReplicaId[] voters)
 {
-    private const string MayComplete = "the removal may still complete; repeat the command to continue";
-
-    /// <summary>The replicas roll the removal back after their own timeout, and then need time to say so.</summary>
-    private static readonly TimeSpan Margin = TimeSpan.FromSeconds(10);
+    /// <summary>The longest default TTL of any kind of lock, which is that of an Akka lease.</summary>
+    private const int SuggestedLockSeconds = 120;
 
     private IEnumerable<ReplicaId> Answering =>
         answers.Where(static answer => answer.Body is not null).Select(static answer => answer.Id).Intersect(voters);
@@ -29,14 +27,16 @@ internal sealed class LostZoneRemoval(
             && await ReportAsync(cancellation) is null)
         {
             context.Error.WriteLine($"If zone {zone} is lost for good, make sure that its replicas stay stopped, "
-                + $"and run `paxi leave {zone} --accept-loss`.");
+                + $"and run `paxi leave {zone} --accept-loss --lock-ttl {SuggestedLockSeconds}`.");
+            context.Error.WriteLine("That covers the default TTLs of all locks and leases. If you use a longer TTL, "
+                + "pass it instead, or a lock can get two holders.");
         }
     }
 
-    /// <param name="epoch">The line of the newest epoch.</param>
+    /// <param name="epoch">The newest epoch.</param>
     /// <param name="print">Prints the epoch without the zone.</param>
     /// <returns>The exit status.</returns>
-    public async Task<int> RunAsync(int lockSeconds, string epoch, Action<string> print, CancellationToken cancellation)
+    public async Task<int> RunAsync(int lockSeconds, Epoch epoch, Action<Epoch> print, CancellationToken cancellation)
     {
         if (!voters.Any(voter => voter.Zone == zone))
         {
@@ -64,49 +64,22 @@ internal sealed class LostZoneRemoval(
 
         context.Error.WriteLine($"Removing zone {zone}. If writes may be lost, this takes at least {lockSeconds} s, "
             + "so that their locks have ended (--lock-ttl).");
-        try
+        var query = FormattableString.Invariant($"accept-loss={zone}&lock-ttl={lockSeconds}");
+        var request = new ChangeRequest(cluster, query)
         {
-            return await RequestAsync(lockSeconds, print, cancellation);
-        }
-        catch (OperationCanceledException)
-        {
-            return End(ExitStatus.Undecided, $"interrupted; {MayComplete}");
-        }
+            Removed = Array.FindAll(voters, voter => voter.Zone == zone),
+            ExtraTime = TimeSpan.FromSeconds(lockSeconds),
+        };
+        var result = await request.SendAsync(Survivors, cancellation);
+
+        // Releases up to 0.3.0 ignore the parameters, and list the voters.
+        return result.Outcome == ChangeOutcome.Done
+            && MembersLine.Parse(result.Text)?.Members.Any(voter => voter.Zone == zone) == true
+            ? End(ExitStatus.Failed, NeedsUpgrade("a survivor"))
+            : result.Report(context, "leave", "repeat the command to continue", MembersLine.Parse, print);
     }
 
-    /// <summary>A replica holds each request for a moment, and then answers that the change is in progress.</summary>
-    private async Task<int> RequestAsync(int lockSeconds, Action<string> print, CancellationToken cancellation)
-    {
-        var path = FormattableString.Invariant($"/members?accept-loss={zone}&lock-ttl={lockSeconds}");
-        var timeout = EpochOptions.Create(cluster.Settings.Section).ChangeTimeout + TimeSpan.FromSeconds(lockSeconds);
-        var hasBegun = false;
-        for (var clock = Stopwatch.StartNew(); clock.Elapsed < timeout + Margin; hasBegun = true)
-        {
-            var answer = await MemberSubcommands.AskAsync(cluster, Survivors, path, cancellation);
-            if (answer.Body is { } line && line.StartsWith("epoch ", StringComparison.Ordinal))
-            {
-                if (MemberSubcommands.VotersOf(line).Any(voter => voter.Zone == zone))
-                {
-                    return End(ExitStatus.Failed, NeedsUpgrade(answer.Id));
-                }
-
-                print(line.Trim());
-                return ExitStatus.Good;
-            }
-
-            if (answer is { Problem: { } problem, IsLate: false })
-            {
-                // Once the request was taken, only the replica that drives the change can say that it was not made.
-                return answer.IsUndecided || (hasBegun && !problem.EndsWith("as before", StringComparison.Ordinal))
-                    ? End(ExitStatus.Undecided, $"{problem}; {MayComplete}")
-                    : End(ExitStatus.Failed, problem);
-            }
-        }
-
-        return End(ExitStatus.Undecided, $"timed out; {MayComplete}");
-    }
-
-    private static string NeedsUpgrade(ReplicaId replica) =>
+    private static string NeedsUpgrade(string replica) =>
         $"{replica} runs a release that cannot remove a lost zone; upgrade the surviving replicas first";
 
     /// <returns>Null if the report was printed; otherwise why there is none.</returns>
@@ -114,9 +87,9 @@ internal sealed class LostZoneRemoval(
     {
         var answer = await MemberSubcommands.AskAsync(
             cluster, Survivors, FormattableString.Invariant($"/members?lost={zone}"), cancellation);
-        if (answer.Body is not { } report || !report.StartsWith(LossReport.Start, StringComparison.Ordinal))
+        if (answer.Body is not { } report || MembersLine.Parse(report) is not null)
         {
-            return answer.Problem ?? NeedsUpgrade(answer.Id);
+            return answer.Problem ?? NeedsUpgrade($"{answer.Id}");
         }
 
         context.Error.WriteLine(report.TrimEnd());

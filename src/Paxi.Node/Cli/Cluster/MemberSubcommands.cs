@@ -1,8 +1,8 @@
 using System.CommandLine;
-using System.Diagnostics;
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
 using Paxi.Node.Common;
+using Paxi.Node.Rest;
 
 namespace Paxi.Node.Cli;
 
@@ -14,15 +14,6 @@ internal static class MemberSubcommands
 {
     /// <summary>Three times the default TTL of a lock.</summary>
     private const int DefaultLockSeconds = 30;
-
-    private const string MayComplete = "the change was requested and may still complete; run `paxi members` to check";
-
-    /// <summary>
-    /// How long to wait for a change. The replicas roll it back after their own timeout (epochs.change-timeout).
-    /// </summary>
-    private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(70);
-
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(300);
 
     private static readonly string[] s_notes =
     [
@@ -81,9 +72,9 @@ internal static class MemberSubcommands
         verb.Add(lockTtl);
         return Changes(context, verb, async (parsed, found, cancellation) =>
         {
-            var (left, voters) = (parsed.GetRequiredValue(zone), VotersOf(found.Epoch));
+            var (left, voters) = (parsed.GetRequiredValue(zone), found.Epoch.Members);
             ReplicaId[] members = [.. voters.Where(voter => voter.Zone == left)];
-            var lost = new LostZoneRemoval(context, found.Cluster, left, found.Answers, voters);
+            var lost = new LostZoneRemoval(context, found.Cluster, left, found.Answers, [.. voters]);
             if (parsed.GetValue(acceptLoss))
             {
                 return await lost.RunAsync(
@@ -118,7 +109,7 @@ internal static class MemberSubcommands
         verb.Add(id);
         return Changes(context, verb, (parsed, found, cancellation) =>
         {
-            var (removed, voters) = (parsed.GetRequiredValue(id), VotersOf(found.Epoch));
+            var (removed, voters) = (parsed.GetRequiredValue(id), found.Epoch.Members);
             return voters.Contains(removed)
                 ? RemoveAsync(context, verb, found, [removed], cancellation)
                 : throw new UsageException($"{removed} is not a voter; the voters are {string.Join(", ", voters)}");
@@ -150,52 +141,32 @@ internal static class MemberSubcommands
         CliContext context, Verb verb, Survey found, ReplicaId[] removed, CancellationToken cancellation)
     {
         var (cluster, answers, before, isJson) = found;
-        if (!VotersOf(before).Except(removed).Any())
+        if (!before.Members.Except(removed).Any())
         {
             throw new UsageException(
-                $"no voter would be left; the voters are {string.Join(", ", VotersOf(before))}");
+                $"no voter would be left; the voters are {string.Join(", ", before.Members)}");
         }
 
-        var staying = answers.Where(answer => answer.Body is not null && VotersOf(answer.Body).Contains(answer.Id)
-            && !removed.Contains(answer.Id)).ToArray();
+        var staying = answers
+            .Where(static answer => MembersLine.Parse(answer.Body)?.Members.Contains(answer.Id) == true)
+            .Select(static answer => answer.Id).Except(removed).ToArray();
         if (staying.Length == 0)
         {
             context.Error.WriteLine($"{context.NameOf(verb.Name)}: none of the remaining voters answers");
             return ExitStatus.Failed;
         }
 
-        cancellation.ThrowIfCancellationRequested();
-        try
-        {
-            // Only this response carries the reason for a refusal, so the replica must hold it until the change ends.
-            var clock = Stopwatch.StartNew();
-            using var api = new ReplicaApi(cluster.CreateHttpClient(), ChangeTimeout + ReplicaApi.CallTimeout);
-            var path = FormattableString.Invariant(
-                $"/members?remove={string.Join(',', removed)}&wait={ChangeTimeout.TotalSeconds}");
-            var answer = await ReplicaApi.AskUntilAllowedAsync(
-                [.. staying.Select(static voter => voter.Id)],
-                voter => api.GetAsync(cluster.Settings.Find(voter), path, cancellation));
-            if (answer.Problem is { } problem)
-            {
-                context.Error.WriteLine(
-                    $"{context.NameOf(verb.Name)}: {problem}{(answer.IsUndecided ? $"; {MayComplete}" : "")}");
-                return answer.IsUndecided ? ExitStatus.Undecided : ExitStatus.Failed;
-            }
-
-            return await WaitAsync(context, verb, cluster, answer.Id, removed, isJson, clock, cancellation);
-        }
-        catch (OperationCanceledException)
-        {
-            context.Error.WriteLine($"{context.NameOf(verb.Name)}: interrupted; {MayComplete}");
-            return ExitStatus.Undecided;
-        }
+        var request = new ChangeRequest(cluster, $"remove={string.Join(',', removed)}") { Removed = removed };
+        return (await request.SendAsync(staying, cancellation)).Report(
+            context, verb.Name, "run `paxi members` to check", MembersLine.Parse,
+            epoch => Print(context, epoch, isJson));
     }
 
-    private static void Print(CliContext context, string epoch, bool isJson)
+    private static void Print(CliContext context, Epoch epoch, bool isJson)
     {
         if (!isJson)
         {
-            context.Out.WriteLine(epoch);
+            context.Out.WriteLine(MembersLine.Format(epoch));
             return;
         }
 
@@ -203,10 +174,10 @@ internal static class MemberSubcommands
         {
             json.WriteString("outcome", "done");
             json.WriteNull("error");
-            json.WriteNumber("epoch", NumberOf(epoch));
-            json.WriteBoolean("joint", IsJoint(epoch));
+            json.WriteNumber("epoch", epoch.Number);
+            json.WriteBoolean("joint", epoch.IsJoint);
             json.WriteStartArray("voters");
-            foreach (var voter in VotersOf(epoch).Order())
+            foreach (var voter in epoch.Members)
             {
                 json.WriteStringValue(voter.ToString());
             }
@@ -214,8 +185,6 @@ internal static class MemberSubcommands
             json.WriteEndArray();
         });
     }
-
-    private static bool IsJoint(string line) => line.Contains("jointly", StringComparison.Ordinal);
 
     /// <summary>
     /// Sends the request to one replica after another until one does not forbid it. Each accepts it from its own
@@ -226,50 +195,10 @@ internal static class MemberSubcommands
         ReplicaApi.AskUntilAllowedAsync(
             replicas, replica => cluster.Rest.GetAsync(cluster.Settings.Find(replica), path, cancellation));
 
-    /// <summary>Polls the voters, because a replica of release 0.3.0 or earlier ignores <c>wait</c>.</summary>
-    private static async Task<int> WaitAsync(
-        CliContext context, Verb verb, IClusterAccess cluster, ReplicaId driver, ReplicaId[] removed, bool isJson,
-        Stopwatch clock, CancellationToken cancellation)
-    {
-        do
-        {
-            var answer = await cluster.Rest.GetAsync(cluster.Settings.Find(driver), "/members", cancellation);
-            if (answer.Body is { } now && !IsJoint(now) && !VotersOf(now).Intersect(removed).Any())
-            {
-                Print(context, now.Trim(), isJson);
-                return ExitStatus.Good;
-            }
-
-            await Task.Delay(Pause, cancellation);
-        }
-        while (clock.Elapsed < ChangeTimeout);
-
-        context.Error.WriteLine(
-            $"{context.NameOf(verb.Name)}: the membership change timed out after {ChangeTimeout.TotalSeconds} s "
-            + "and may still complete; run `paxi members` to check");
-        return ExitStatus.Undecided;
-    }
-
-    /// <summary>The line of the highest epoch among the answers.</summary>
-    private static string? Newest(IEnumerable<RestAnswer> answers) => answers
-        .Where(answer => answer.Body is not null)
-        .Select(answer => answer.Body!.Trim())
-        .OrderByDescending(NumberOf)
-        .FirstOrDefault();
-
-    private static long NumberOf(string line) =>
-        line.Split(' ', ':') is [_, var number, ..] && long.TryParse(number, out var value) ? value : 0;
-
-    /// <summary>
-    /// Parses a line such as "epoch 3: 1.1, 1.2". For a joint epoch, it returns the old and the new voters.
-    /// </summary>
-    public static ReplicaId[] VotersOf(string line) =>
-    [
-        .. line[(line.IndexOf(':') + 1)..].Split([' ', ',', ';', '\n'], StringSplitOptions.RemoveEmptyEntries)
-            .Select(word => ReplicaId.TryParse(word, out var id) ? id : default).Where(id => id != default).Distinct(),
-    ];
+    private static Epoch? Newest(IEnumerable<RestAnswer> answers) =>
+        answers.Select(static answer => MembersLine.Parse(answer.Body)).MaxBy(static epoch => epoch?.Number ?? 0);
 
     /// <summary>What a subcommand knows before it requests a change.</summary>
-    /// <param name="Epoch">The line of the newest epoch among the answers.</param>
-    private sealed record Survey(IClusterAccess Cluster, IReadOnlyList<RestAnswer> Answers, string Epoch, bool IsJson);
+    /// <param name="Epoch">The newest epoch among the answers.</param>
+    private sealed record Survey(IClusterAccess Cluster, IReadOnlyList<RestAnswer> Answers, Epoch Epoch, bool IsJson);
 }

@@ -20,7 +20,7 @@ internal sealed record ClusterPlacement(PlacementStatus Status, ReplicaId[] Driv
 
         // Earlier releases ignore the parameter, and list the voters.
         var outdated = answers
-            .Where(static answer => answer.Body?.StartsWith("epoch ", StringComparison.Ordinal) == true)
+            .Where(static answer => MembersLine.Parse(answer.Body) is not null)
             .Select(static answer => answer.Id).ToArray();
         var reports = answers.Where(static answer => answer.Body is not null)
             .Select(static answer => (answer.Id, Status: PlacementStatus.Parse(answer.Body!)))
@@ -45,23 +45,19 @@ internal sealed record ClusterPlacement(PlacementStatus Status, ReplicaId[] Driv
     }
 
     /// <summary>Why no change can begin now; null if one can be requested.</summary>
-    /// <param name="isRepeated">Whether the change in progress is the wanted one.</param>
-    public string? FindObstacle(bool isRepeated) => Outdated.Length > 0 ? UpgradeFirst(Outdated)
-        : Status.Next is not null && !isRepeated
+    /// <param name="endsChange">Whether the request repeats or rolls back the change in progress.</param>
+    public string? FindObstacle(bool endsChange) => Outdated.Length > 0 ? UpgradeFirst(Outdated)
+        : Status.Next is not null && !endsChange
             ? "another change is in progress; try again when `paxi placement` no longer shows it"
         : Drivers.Length == 0 ? "no voter answers; run `paxi status`"
         : null;
 
-    /// <summary>Waits for the outcome. A replica may accept the request only from its own machine.</summary>
-    public async Task<RestAnswer> ChangeAsync(IClusterAccess cluster, Placement wanted, CancellationToken cancellation)
-    {
-        var timeout = PlacementEndpoint.TimeoutOf(cluster.Settings.Section) + ReplicaApi.CallTimeout;
-        using var api = new ReplicaApi(cluster.CreateHttpClient(), timeout);
-        var path = $"/members?{PlacementEndpoint.Parameter}={Answers.Number(Status.Epoch)}";
-        var body = JsonSerializer.Serialize(PlacementDocument.Of(wanted), PlacementDocument.Json);
-        return await ReplicaApi.AskUntilAllowedAsync(
-            Drivers, driver => api.PostAsync(cluster.Settings.Find(driver), path, body, cancellation));
-    }
+    /// <summary>Requests the change, and waits for its outcome.</summary>
+    public Task<ChangeResult> ChangeAsync(IClusterAccess cluster, Placement wanted, CancellationToken cancellation) =>
+        new ChangeRequest(cluster, $"{PlacementEndpoint.Parameter}={Answers.Number(Status.Epoch)}")
+        {
+            Body = JsonSerializer.Serialize(PlacementDocument.Of(wanted), PlacementDocument.Json),
+        }.SendAsync(Drivers, cancellation);
 
     private static string UpgradeFirst(ReplicaId[] outdated) =>
         $"{string.Join(", ", outdated)} {(outdated.Length == 1 ? "runs" : "run")} an earlier release without placement "

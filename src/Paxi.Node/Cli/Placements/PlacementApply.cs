@@ -10,8 +10,6 @@ internal sealed class PlacementApply(CliContext context, IClusterAccess cluster,
 {
     public const string WeakerOption = "--allow-weaker";
 
-    private const string MayComplete = "the change may still complete; run `paxi placement` to check";
-
     public bool IsDryRun { get; init; }
 
     public bool AllowsWeaker { get; init; }
@@ -23,14 +21,18 @@ internal sealed class PlacementApply(CliContext context, IClusterAccess cluster,
         var found = await ClusterPlacement.ReadAsync(cluster, cancellation);
         var (voters, current) = found.Status.Current.Read();
         var wanted = file.ApplyTo(current, voters);
-        var isRepeated = found.Status.Next?.Read() is { } next
-            && next.Placement == wanted && next.Voters.SequenceEqual(voters);
-        if (found.FindObstacle(isRepeated) is { } obstacle)
+        var pending = found.Status.Next?.Read() is { } next && next.Voters.SequenceEqual(voters)
+            ? next.Placement
+            : null;
+        var rollsBack = pending is not null && found.Status.Stored && wanted == current;
+        if (found.FindObstacle(endsChange: rollsBack || wanted == pending) is { } obstacle)
         {
             return Fail(ExitStatus.Failed, obstacle);
         }
 
-        var changes = Describe(current, wanted, found.Status.Stored);
+        var changes = rollsBack
+            ? ["the change in progress is rolled back"]
+            : Describe(current, wanted, found.Status.Stored);
         if (!IsDryRun && changes.Count == 0 && 2 * found.Drivers.Length <= voters.Length)
         {
             return Fail(ExitStatus.Undecided, $"only a minority of the voters ({string.Join(", ", found.Drivers)}) "
@@ -42,18 +44,10 @@ internal sealed class PlacementApply(CliContext context, IClusterAccess cluster,
             return Report(found.Status, changes, IsDryRun ? PlacedVoters.Of(voters, wanted) : null);
         }
 
-        cancellation.ThrowIfCancellationRequested();
-        try
-        {
-            var answer = await found.ChangeAsync(cluster, wanted, cancellation);
-            return answer.Body is { } body && PlacementStatus.Parse(body) is { } status ? Report(status, changes, null)
-                : answer is { Problem: { } refusal, IsUndecided: false } ? Fail(ExitStatus.Failed, refusal)
-                : Fail(ExitStatus.Undecided, $"{answer.Problem ?? "the answer cannot be read"}; {MayComplete}");
-        }
-        catch (OperationCanceledException)
-        {
-            return Fail(ExitStatus.Undecided, $"interrupted; {MayComplete}");
-        }
+        var result = await found.ChangeAsync(cluster, wanted, cancellation);
+        return result.Report(
+            context, PlacementSubcommand.Name, "run `paxi placement` to check", PlacementStatus.Parse,
+            status => Report(status, changes, null));
     }
 
     /// <summary>A line for each difference; none if the cluster already has this placement.</summary>

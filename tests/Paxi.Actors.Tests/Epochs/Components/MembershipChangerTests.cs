@@ -57,6 +57,55 @@ public sealed class MembershipChangerTests : EpochComponentSpec
         Assert.EndsWith("the members are as before", Assert.Single(_outcomes).Error);
     }
 
+    [Fact]
+    public void A_rollback_that_is_not_decided_leaves_the_outcome_unknown()
+    {
+        BeginAddingD();
+        Enter(Current.ToJoint([A, B, C, D]));
+        Assert.True(Parts.Changer.OnTimer());
+        Assert.False(Parts.Changer.OnTimer());
+        Assert.Equal(ChangeOutcome.Unknown, Assert.Single(_outcomes).Outcome);
+    }
+
+    [Fact]
+    public void A_timeout_while_the_final_epoch_is_stored_is_no_refusal()
+    {
+        BeginAddingD();
+        Enter(Current.ToJoint([A, B, C, D]));
+        Parts.Learner.Learn(B, Current.ToFinal());
+        Parts.Changer.OnTimer();
+        Assert.Equal(ChangeOutcome.Unknown, Assert.Single(_outcomes).Outcome);
+    }
+
+    [Fact]
+    public void An_earlier_proposal_neither_skips_the_probe_nor_ends_the_change()
+    {
+        BeginAddingD();
+        var (earlier, ballot) = (Current.ToIdentified(Current.Identity!), Ballot.Zero.Next(A));
+        Parts.Proposer.Propose(earlier);
+        Parts.Proposer.OnPromise(new EpochPromise(A, 2, ballot, Ballot.Zero, null));
+        Parts.Proposer.OnPromise(new EpochPromise(B, 2, ballot, Ballot.Zero, null));
+        Assert.NotNull(Parts.Proposer.InPhase2);
+        Parts.Changer.BeforeProposal();
+        Assert.Null(Parts.Changer.NextEpoch());
+
+        Enter(earlier);
+        Assert.True(Parts.Changer.IsActive);
+    }
+
+    [Fact]
+    public void A_member_that_starts_in_a_joint_epoch_rolls_it_back_when_the_copy_has_stalled()
+    {
+        Start(epoch: EpochOf(1, [A, B, C]).ToJoint([A, B]));
+        Host.Pass(59);
+        Assert.False(Parts.Changer.CanEndJointEpoch);
+        Parts.Timeout.OnSyncAdvanced(B);
+        Host.Pass(59);
+        Assert.False(Parts.Changer.CanEndJointEpoch);
+        Host.Pass(2);
+        Assert.Equal(Current.ToAborted(), Parts.Changer.NextEpoch());
+    }
+
     private void BeginAddingD()
     {
         Start();

@@ -1,0 +1,38 @@
+namespace Paxi.Actors.Epochs;
+
+/// <summary>
+/// Decides when a joint epoch has lasted too long. Every member does this, because the replica that drives the change
+/// may fail. They need not agree: a rollback is always safe, and consensus chooses between it and the completion.
+/// </summary>
+internal sealed class JointTimeout(IEpochHost host, IEpochState state, EpochOptions options, MembershipRules rules)
+{
+    /// <summary>The last epoch that became durable, and when. After a restart, the time counts from there.</summary>
+    private (long Number, TimeSpan At) _entered = (state.Number, host.Now);
+
+    private TimeSpan? _advancedAt;
+
+    public bool HasExpired => state.Current is { IsJoint: true } epoch && epoch.Number == _entered.Number
+        && host.Now - _entered.At >= For(epoch.Generation.PendingLoss) && Extension is null;
+
+    /// <summary>
+    /// How much longer the joint epoch waits for a copy that advances; null if there is none. A rollback would make the
+    /// next attempt read all keys again.
+    /// </summary>
+    public TimeSpan? Extension => _advancedAt + options.ChangeTimeout - host.Now is { Ticks: > 0 } rest
+        && rules.AreNewVotersHeardSince(host.Now - (options.ChangeTimeout / 2))
+            ? rest
+            : null;
+
+    /// <summary>The timeout of a change. The removal of a lost zone also waits for that zone's locks to end.</summary>
+    public TimeSpan For(ZoneLoss? loss) => options.ChangeTimeout + (loss?.ClosedFor ?? TimeSpan.Zero);
+
+    public void OnEpochDurable() => _entered = (state.Number, host.Now);
+
+    public void OnSyncAdvanced(ReplicaId replica)
+    {
+        if (!state.Current.IsJoint || state.Current.Voters.Contains(replica))
+        {
+            _advancedAt = host.Now;
+        }
+    }
+}
