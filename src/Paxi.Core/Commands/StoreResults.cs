@@ -19,7 +19,7 @@ public sealed record StoreEntry(
 
 /// <summary>A change of one key in one revision: a watch event.</summary>
 /// <param name="Entry">The entry after the change, or null if the key was deleted or its lease expired.</param>
-/// <param name="Previous">The entry before the change, if it was requested. Null if the key was absent.</param>
+/// <param name="Previous">The entry before the change, if requested. Null if it was absent or is compacted.</param>
 public sealed record KeyChange(string Key, long Revision, StoreEntry? Entry, StoreEntry? Previous)
 {
     /// <summary>

@@ -31,8 +31,9 @@ internal static class ChangeReader
         budget.Add(chosen.Count);
         foreach (var number in chosen)
         {
-            changes[number].Write(budget.Result, read.WantsPrevious);
-            if (!read.WantsPrevious)
+            var hasPrevious = read.WantsPrevious && !store.History.HasCompactedBefore(changes.RevisionOf(number));
+            changes[number].Write(budget.Result, hasPrevious);
+            if (!hasPrevious)
             {
                 budget.Result.Bool(false);
             }

@@ -67,6 +67,21 @@ internal sealed class History(long maxBytes, long oldest)
         return first;
     }
 
+    /// <summary>Whether a value that was overwritten or deleted at this revision has been compacted.</summary>
+    public bool HasCompactedBefore(long revision) => Oldest > 1 && revision <= Oldest;
+
+    /// <summary>How many of a key's newest versions are not compacted, given its last change.</summary>
+    public int CountVersions(long last, int limit)
+    {
+        var count = 1;
+        for (; count < limit && last >= Changes.First && !HasCompactedBefore(Changes.RevisionOf(last)); count++)
+        {
+            last = Changes.EarlierThan(last);
+        }
+
+        return count;
+    }
+
     /// <summary>Compacts the revisions before the given one.</summary>
     public void Compact(long revision)
     {

@@ -24,6 +24,9 @@ internal sealed record ModelState
     /// <summary>The first revision that may be read.</summary>
     public long Oldest { get; init; }
 
+    /// <summary>Whether changes may be read from before <see cref="Oldest"/>.</summary>
+    public bool ServesCompacted { get; init; }
+
     public ImmutableSortedDictionary<long, ModelLease> Leases { get; init; } =
         ImmutableSortedDictionary<long, ModelLease>.Empty;
 

@@ -222,7 +222,7 @@ internal sealed class ModelStep
     private StoreResult Changes(ReadChanges read)
     {
         var from = read.FromRevision == 0 ? _state.Revision + 1 : read.FromRevision;
-        if (from < _state.Oldest)
+        if (from < _state.Oldest && !_state.ServesCompacted)
         {
             return Refuse(StoreFault.Compacted);
         }
@@ -230,9 +230,10 @@ internal sealed class ModelStep
         var reported = new List<KeyChange>();
         for (var revision = from; revision <= _state.Revision; revision++)
         {
+            var hasPrevious = read.WantsPrevious && revision > _state.Oldest;
             reported.AddRange(_state.At(revision).Changes
                 .Where(change => read.Ranges.Any(range => IsIn(range, change.Key)))
-                .Select(change => read.WantsPrevious ? change : change with { Previous = null }));
+                .Select(change => hasPrevious ? change : change with { Previous = null }));
         }
 
         return new ChangesResult(reported, Math.Max(from, _state.Revision + 1), NextIndex: 0);

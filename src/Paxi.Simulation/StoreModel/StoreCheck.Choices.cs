@@ -79,7 +79,9 @@ internal sealed partial class StoreCheck
     private ModelState ExpireLeases(ModelState state)
     {
         var ended = state.Leases.Keys.Except(choices.Leases()).ToArray();
-        var order = ended.Length > 1 ? choices.ExpiredFrom(state.Revision + 1) : [];
+        var order = ended.Length > 1
+            ? choices.ExpiredFrom(state.Revision + 1).ConvertAll(key => State.Keys.GetValueOrDefault(key)?.Lease ?? 0)
+            : [];
         foreach (var lease in ended.OrderBy(id => order.IndexOf(id)).ThenBy(BytesOf).Select(id => State.Leases[id]))
         {
             Expired++;

@@ -166,7 +166,7 @@ internal sealed partial class StoreCheck(StoreChoices choices, StoreBounds bound
 
             // A held read survives a compaction during its wait. Its changes must still be complete.
             var state = IsHeld(call.Command) && reply.Outcome == Outcome.Done
-                ? _states[place] with { Oldest = 1 }
+                ? _states[place] with { ServesCompacted = true }
                 : _states[place];
             expected = StoreText.Of(ModelStep.Do(state, call.Command).Reply);
             if (expected == answer)

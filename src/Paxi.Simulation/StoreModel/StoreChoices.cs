@@ -19,13 +19,13 @@ internal sealed class StoreChoices(IStateMachine reference)
     public IReadOnlyList<long> Leases() => Ask<LeasesResult>(new ListLeases()).Ids;
 
     /// <summary>
-    /// The leases of the keys that were deleted from that revision on, in order, as far as the history has them.
+    /// The keys that were deleted from that revision on, in order, as far as the history has them.
     /// </summary>
-    public List<long> ExpiredFrom(long revision) =>
+    public List<string> ExpiredFrom(long revision) =>
     [
         .. Ask<ChangesResult>(
-            new ReadChanges([KeyRange.All], Math.Max(revision, Status().OldestRevision)) { WantsPrevious = true })
-            .Changes.Select(static change => change.Previous?.Lease ?? 0),
+            new ReadChanges([KeyRange.All], Math.Max(revision, Status().OldestRevision)))
+            .Changes.Select(static change => change.Key),
     ];
 
     private T Ask<T>(StoreCommand command)

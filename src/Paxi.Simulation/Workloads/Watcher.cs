@@ -73,8 +73,11 @@ internal sealed class Watcher(StoreContext context, SimulatedClient client, Seed
         {
             var before = _copy.GetValueOrDefault(change.Key);
             var follows = change.Entry is { } entry ? entry.Version == (before?.Version ?? 0) + 1 : before is not null;
+
+            // The first revision may be the compacted one. StoreCheck verifies that against the model.
+            var isCompacted = change.Previous is null && change.Revision == page.Changes[0].Revision;
             if (change.Revision < least || !follows
-                || (poll.WantsPrevious && StoreText.Of(change.Previous) != StoreText.Of(before)))
+                || (poll.WantsPrevious && !isCompacted && StoreText.Of(change.Previous) != StoreText.Of(before)))
             {
                 Violate($"is at revision {least} with {StoreText.Of(before)}, and receives {StoreText.Of(change)}");
             }

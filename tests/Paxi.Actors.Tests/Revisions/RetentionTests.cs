@@ -179,12 +179,19 @@ public sealed class RetentionTests
 
             Assert.Equal(store.Snapshot(), twin.Snapshot());
             var retention = store.Do<RetentionResult>(new GetRetention());
-            var histories =
-                Enumerable.Range(0, 8).Select(key => store.Send(new GetHistory($"k{key}")).Versions!).ToArray();
+            var histories = Enumerable.Range(0, 8).Select(key => Stored($"k{key}")).ToArray();
             var old = histories.Sum(static all => all.Sum(Size) - (all.Count == 0 ? 0 : Size(all[^1])));
             Assert.Equal(old, retention.OldVersionBytes);
             Assert.InRange(old, 0, retention.MaxOldVersionBytes ?? long.MaxValue);
             Assert.All(histories, all => Assert.InRange(all.Count, 0, retention.MaxVersions));
+        }
+
+        // GetHistory omits the versions that are compacted.
+        IReadOnlyList<ReadOnlyMemory<byte>> Stored(string key)
+        {
+            var versions = new WireWriter();
+            store.VersionsOf(new ObjectKey(key)).Write(versions);
+            return KeyValueCodec.ReadResult(new GetHistory(key), versions.WrittenMemory).Versions!;
         }
 
         static long Size(ReadOnlyMemory<byte> value) => BufferWriting.SizeOfBytes(value.Length);

@@ -121,6 +121,9 @@ internal sealed class RevisionsModel(int maxVersions, long mostBytes)
         var found = Done() with { Value = held?.Entry.Value };
         switch (command)
         {
+            case GetHistory when held is not null && Oldest > 1:
+                var kept = 1 + _changes.Count(change => change.Key == key && change.Revision > Oldest);
+                return Done() with { Versions = [.. held.Versions.TakeLast(kept)] };
             case GetHistory:
                 return Done() with { Versions = held?.Versions ?? [] };
             case Set set:
@@ -157,7 +160,8 @@ internal sealed class RevisionsModel(int maxVersions, long mostBytes)
                 var changes = _changes.Where(change => change.Revision == from).Skip(read.FromIndex)
                     .Concat(_changes.Where(change => change.Revision > from))
                     .Where(change => read.Ranges.Any(range => range.Contains(Stores.Bytes(change.Key))))
-                    .Select(change => read.WantsPrevious ? change : change with { Previous = null });
+                    .Select(change =>
+                        read.WantsPrevious && change.Revision > Oldest ? change : change with { Previous = null });
                 return new ChangesResult([.. changes], Math.Max(from, Revision + 1), 0);
             case GetStoreStatus:
                 return new StoreStatus(Oldest, _keys.Count, _leases.Count, 0);

@@ -63,6 +63,28 @@ public sealed class RevisionsTests
         Assert.All(commands, command => Assert.Equal(Show(expected.Send(command)), Show(store.Send(command))));
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(10_000)]
+    public void No_read_returns_a_value_that_was_overwritten_up_to_the_compacted_revision(int size)
+    {
+        var store = Begun();
+        for (var version = 0; version < 4; version++)
+        {
+            store.Put("k", size + version);
+        }
+
+        Assert.Equal([0, 1, 2, 3], Versions());
+        store.Do<StoreResult>(new Compact(4));
+        Assert.Equal([2, 3], Versions());
+        store.ReadSnapshot(store.Snapshot());
+        Assert.Equal([2, 3], Versions());
+        var changes = store.Do<ChangesResult>(new ReadChanges([KeyRange.All], 4) { WantsPrevious = true }).Changes;
+        Assert.Equal([null, 2], changes.Select(change => change.Previous?.Value.Length - size));
+
+        IEnumerable<int> Versions() => store.Send(new GetHistory("k")).Versions!.Select(value => value.Length - size);
+    }
+
     [Fact]
     public void A_later_form_is_named() => Assert.Contains(
         "form 4",
