@@ -4,6 +4,12 @@ using Paxi.Node.Cli;
 using Paxi.Node.Cli.Processes;
 
 InheritedState.Capture();
+if (RawArguments.WereReplaced(args))
+{
+    await Console.Error.WriteLineAsync(RawArguments.Error);
+    return ExitStatus.Usage;
+}
+
 SocketDefaults.Prefer();
 RocksDbLibrary.IgnoreCurrentDirectory();
 if (args is [var subcommand, ..] && StoreSubcommands.Has(subcommand))
