@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Threading.Channels;
 using Grpc.Core;
 using Paxi.Actors.Store;
@@ -19,7 +20,12 @@ internal sealed class LeaseService(Backend backend) : Lease.LeaseBase
     /// <summary>The number of leases whose remaining time one call reads at once.</summary>
     private const int MaxLookups = 512;
 
+    private const int MaxRecentGrants = 4096;
+
     private static readonly WriteOptions Buffered = new(WriteFlags.BufferHint);
+
+    /// <summary>The leases of one tick expire together, so the store does not know which was granted first.</summary>
+    private readonly ConcurrentQueue<long> _recentGrants = new();
 
     private readonly Renewals _renewals = new(ids => backend.SendAsync(new RenewLeases(ids), null));
 
@@ -29,6 +35,12 @@ internal sealed class LeaseService(Backend backend) : Lease.LeaseBase
         var id = request.Id != 0 ? request.Id : LeaseRenewer.NewId();
         var grant = new GrantLease(TimeSpan.FromSeconds(seconds)) { Id = id };
         var lease = await backend.WriteAsync<LeaseResult>(grant, context);
+        _recentGrants.Enqueue(lease.Id);
+        if (_recentGrants.Count > MaxRecentGrants)
+        {
+            _recentGrants.TryDequeue(out _);
+        }
+
         return new LeaseTimeResponse { Header = backend.Header(lease.Revision), Id = lease.Id, Seconds = Seconds(lease.TimeToLive) };
     }
 
@@ -90,7 +102,9 @@ internal sealed class LeaseService(Backend backend) : Lease.LeaseBase
 
             if (!page.HasMore)
             {
-                var sorted = leases.Order().Select(static lease => new ListedLease { Id = lease.Id });
+                var grants = _recentGrants.Index().ToLookup(static grant => grant.Item, static grant => grant.Index);
+                var sorted = leases.OrderBy(lease => (lease.Remaining, grants[lease.Id].LastOrDefault(-1)))
+                    .Select(static lease => new ListedLease { Id = lease.Id });
                 return new LeaseLeasesResponse { Header = backend.Header(page.Revision), Leases = { sorted } };
             }
 
