@@ -43,19 +43,30 @@ public sealed class ServiceTests
     }
 
     [LinuxFact]
-    public async Task SIGHUP_stops_it_gracefully_and_is_logged()
+    public async Task SIGHUP_reloads_and_does_not_stop_it()
     {
         // The tests may run under nohup.
         InterruptSignal.StopIgnoring(signal: 1);
         await using var cluster = new ProcessCluster(1);
-        using var service = new Service(cluster, "server", "--id", "1.1");
+        using var service = new Service("exec \"$@\" >log", cluster, ["server", "--id", "1.1"]);
         await service.UntilToldAsync("READY=1");
 
         using var signal = Process.Start("/bin/sh", ["-c", $"kill -HUP {service.Id}"]);
 
-        await service.UntilToldAsync("STOPPING=1");
-        Assert.Equal(129, await service.ExitStatusAsync());
-        Assert.Contains("received SIGHUP", await service.Errors, StringComparison.Ordinal);
+        await cluster.UntilAsync("the reload is logged", async () =>
+            (await File.ReadAllTextAsync(Path.Combine(cluster.Directory, "log")))
+                .Contains("no access rules to reload", StringComparison.Ordinal));
+        await cluster.PutAsync(0, "k", "v");
+    }
+
+    [LinuxFact]
+    public async Task An_argument_that_is_not_UTF8_is_refused()
+    {
+        await using var cluster = new ProcessCluster(1);
+        using var put = new Service("exec \"$@\" \"$(printf 'k\\375')\" value", cluster, ["put"]);
+
+        Assert.Equal(2, await put.ExitStatusAsync());
+        Assert.Contains("not valid UTF-8", await put.Errors, StringComparison.Ordinal);
     }
 
     [LinuxFact]

@@ -23,6 +23,12 @@ internal sealed class HeldWatches(
     ReplicaContext context, StoreMonitor store, IWithTimers gateway, IActorContext actor, Action<IncomingBatch> pass,
     ReplyRouter replies, bool hasOneLog)
 {
+    /// <summary>The status key of the revision that every watch which keeps up has read.</summary>
+    public const string ReadRevision = "watch_revision";
+
+    /// <summary>The status key of the number of held reads. It is absent if the replica serves no watch.</summary>
+    public const string HeldReads = "watch_reads";
+
     private const int TicksPerPeerRound = 10;
 
     /// <summary>The feed is closed after so many ticks without a read.</summary>
@@ -40,6 +46,9 @@ internal sealed class HeldWatches(
     private readonly ITimeProvider _time = actor.System.Scheduler;
     private readonly HeldReadIndex _held = new();
 
+    /// <summary>The reads that were answered within <see cref="Compact.Grace"/>, and have no successor yet.</summary>
+    private readonly Dictionary<(ulong, int), (long From, TimeSpan At)> _answered = [];
+
     /// <summary>Null while the feed is closed. No read is held then.</summary>
     private OpenFeed? _feed;
     private long _ticks;
@@ -47,7 +56,12 @@ internal sealed class HeldWatches(
 
     /// <summary>The fields that it adds to the status of the gateway.</summary>
     public IEnumerable<KeyValuePair<string, string>> Status =>
-        _feed is null ? [] : [new("watch_reads", _held.Count.ToString(CultureInfo.InvariantCulture))];
+        _feed is null ? []
+        : !hasOneLog ? [Field(HeldReads, _held.Count)]
+        : [
+            Field(HeldReads, _held.Count),
+            Field(ReadRevision, _answered.Values.Select(static read => read.From).Append(_feed.Recent.End).Min() - 1),
+        ];
 
     private Random Random => field ??= context.Random("watches");
 
@@ -119,6 +133,9 @@ internal sealed class HeldWatches(
         store.Feed.Close(_self);
         _feed = null;
     }
+
+    private static KeyValuePair<string, string> Field(string name, long value) =>
+        new(name, value.ToString(CultureInfo.InvariantCulture));
 
     /// <summary>The only voter of a placement rule misses no change of its keys, even while it is cut off.</summary>
     private bool IsDecidedAlone(HeldRead held) => context.Epoch.HasPlacement && !context.IsDiskStalled
@@ -204,6 +221,7 @@ internal sealed class HeldWatches(
             Release(feed, other, feed.Recent.End);
         }
 
+        _answered.Remove(held.Id);
         if (from < feed.Recent.Start || !(feed.Pages?.Continues(held.Read, feed.Recent) ?? held.Read.FromIndex == 0))
         {
             Answer(feed, held, from);
@@ -244,6 +262,14 @@ internal sealed class HeldWatches(
 
     private void Tick(OpenFeed feed)
     {
+        foreach (var (id, read) in _answered)
+        {
+            if (_time.MonotonicClock - read.At > Compact.Grace)
+            {
+                _answered.Remove(id);
+            }
+        }
+
         // A stale replica must remember that it is, or it would take back the clients that probe it.
         if (++_ticks - _lastReadAt > (hasOneLog ? IdleTicks : IdleTicksPerKey) && _held.Count == 0
             && !feed.Peers.IsStale)
@@ -290,6 +316,7 @@ internal sealed class HeldWatches(
             return;
         }
 
+        _answered[held.Id] = (position, _time.MonotonicClock);
         if (position <= held.Read.FromRevision)
         {
             pass(held.Batch);

@@ -59,6 +59,11 @@ public sealed partial class PaxiExtension : IEmbeddedPaxi
 
     internal async Task<ReplicaStatus?> StatusAsync(CancellationToken cancellation)
     {
+        if (_whyExcluded is { } reason)
+        {
+            return new ReplicaStatus(_self!.Value, ReplicaState.Failed, reason, []);
+        }
+
         try
         {
             return Replica is { Replica: var replica } && !_system.WhenTerminated.IsCompleted

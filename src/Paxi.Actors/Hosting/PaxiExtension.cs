@@ -37,6 +37,7 @@ public sealed partial class PaxiExtension : IExtension
     private EmbeddedMember? _member;
     private ReplicaId? _self;
     private bool _needsLeader;
+    private volatile string? _whyExcluded;
 
     internal PaxiExtension(ExtendedActorSystem system)
     {
@@ -123,7 +124,20 @@ public sealed partial class PaxiExtension : IExtension
             _replica = Start(options, _settings.Value);
             (_self, _needsLeader) = (options.Self, options.Protocol.NeedsLeader);
             HandOverOnShutdown(_replica);
+            _ = StopIfExcludedAsync(_replica);
             return _replica;
+        }
+    }
+
+    /// <summary>Stops a replica without users that finds itself in a cluster with access control.</summary>
+    private async Task StopIfExcludedAsync(ReplicaHandle replica)
+    {
+        if (Security.RemoteAccess.Find(_system) is { } access)
+        {
+            _whyExcluded = await access.Control.Protection.Excluded.ConfigureAwait(false);
+            _system.Log.Log(Akka.Event.LogLevel.ErrorLevel, null, $"Paxi stops replica {_self}: {_whyExcluded}");
+            replica.Replica.Tell(PoisonPill.Instance, ActorRefs.NoSender);
+            replica.Links.Tell(PoisonPill.Instance, ActorRefs.NoSender);
         }
     }
 
@@ -163,6 +177,11 @@ public sealed partial class PaxiExtension : IExtension
         });
         var store = options.Store?.Invoke() ?? Open(options, settings, quorums);
         _system.RegisterOnTermination(store.Dispose);
+        if (options.Store is null && settings.Journal == JournalKind.Disk)
+        {
+            AccessMark.Enforce(Path.Combine(settings.DataDirectory, options.Self.ToString()), settings);
+        }
+
         if (options is { Joins: false, Protocol.Promises.PlacementRules: true } && EpochJournal.Find(store) is null)
         {
             Checked(settings, () => ConfiguredPlacement.ForBootstrap(options.Protocol, settings.Ids, settings.Section));

@@ -72,7 +72,8 @@ internal sealed class StatusCollector : UntypedActor
 
     private void Finish()
     {
-        var status = new ReplicaStatus(_id, _state, _reason, [.. _answers.OfType<RoleStatus>()]);
+        var access = Security.RemoteAccess.Find(Context.System)?.CompareRules()?.ToRole();
+        var status = new ReplicaStatus(_id, _state, _reason, [.. _answers.Append(access).OfType<RoleStatus>()]);
         _asker.Tell(_health?.FindProblem(status) is { } problem ? status with { Reason = problem } : status);
         Context.Stop(Self);
     }

@@ -4,7 +4,8 @@ using Paxi.Node.Hosting;
 namespace Paxi.Node.Cli;
 
 /// <summary>
-/// SIGHUP stops replicas gracefully, as SIGTERM does. Under <c>nohup</c> the runtime leaves the signal ignored.
+/// SIGHUP stops replicas only if their terminal has closed. Otherwise it just makes <see cref="NodeHost"/> reload the
+/// access rules. Under <c>nohup</c> the runtime leaves the signal ignored.
 /// </summary>
 internal static class Hangup
 {
@@ -13,7 +14,7 @@ internal static class Hangup
 
     private static readonly TimeSpan LogTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>128 + SIGHUP. It is not 0, so that a supervisor restarts a replica that was meant to reload.</summary>
+    /// <summary>128 + SIGHUP.</summary>
     private const int Status = 129;
 
     /// <param name="run">Runs the replicas until its token is cancelled, and returns the exit status.</param>
@@ -22,10 +23,14 @@ internal static class Hangup
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var received = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var hadTerminal = HasTerminal();
         using var registration = PosixSignalRegistration.Create(PosixSignal.SIGHUP, signal =>
         {
             signal.Cancel = true;
-            received.TrySetResult();
+            if (OperatingSystem.IsWindows() || (hadTerminal && !HasTerminal()))
+            {
+                received.TrySetResult();
+            }
         });
         var running = run(stop.Token);
         if (await Task.WhenAny(running, received.Task) == running)
@@ -35,12 +40,25 @@ internal static class Hangup
 
         // The output may be blocked, or gone with the terminal. That must not keep the replicas running.
         var logged = Task.Run(
-            () => output.Error("warning: received SIGHUP, stopping; certificates are reloaded without a signal"),
+            () => output.Error("warning: the terminal has closed (SIGHUP), stopping"),
             CancellationToken.None);
         await stop.CancelAsync();
         await Task.WhenAll(running, logged.WaitAsync(LogTimeout, CancellationToken.None))
             .WaitAsync(StopTimeout, CancellationToken.None)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return Status;
+    }
+
+    private static bool HasTerminal()
+    {
+        try
+        {
+            File.OpenHandle("/dev/tty", share: FileShare.ReadWrite).Dispose();
+            return true;
+        }
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
     }
 }

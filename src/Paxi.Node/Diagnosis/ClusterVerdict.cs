@@ -2,6 +2,7 @@ using Paxi.Actors.Quotas;
 using Paxi.Actors.Replicas;
 using Paxi.Core.Status;
 using Paxi.Node.Cli;
+using Paxi.Remoting.Security;
 
 namespace Paxi.Node.Diagnosis;
 
@@ -59,10 +60,30 @@ internal sealed record ClusterVerdict(Severity Severity, string Title, string Ca
                 problem.Kind == ProblemKind.NoVote
                     ? "Wait until it votes before you stop another replica. If it was removed, stop it."
                     : "Do not stop another replica until it is ready."),
-            { Missing.Count: 0 } => new(Severity.Healthy, "Healthy", cause, ""),
+            { Missing.Count: 0 } => OfAccessRules(status) ?? new(Severity.Healthy, "Healthy", cause, ""),
             { Critical.Count: 0 } => new(Severity.Warning, "Degraded", cause, repair),
             _ => new(Severity.Warning, "No fault tolerance left", cause, repair),
         };
+    }
+
+    /// <summary>Names the replicas that are open, or whose rules are not those of a majority; null for none.</summary>
+    public static ClusterVerdict? OfAccessRules(ClusterStatus status)
+    {
+        if (Replicas(static access => !access.IsOn) is { Length: > 0 } open)
+        {
+            return new(Severity.Warning, "Access control incomplete", $"every caller has full access through {open}",
+                "Restart each with the paxi.access of the other replicas.");
+        }
+
+        return Replicas(static access => access.Different > access.Same) is { Length: > 0 } odd
+            ? new(Severity.Warning, "Access rules differ", $"the users, tokens or permissions are different at {odd}",
+                "Compare paxi.access and its files, and check the logs for a failed reload.")
+            : null;
+
+        string Replicas(Func<AccessStatus, bool> matches) => string.Join(", ", status.Replicas
+            .Where(line => AccessStatus.Read(line.Status?.Roles.GetValueOrDefault(AccessStatus.Role)) is { } access
+                && matches(access))
+            .Select(static line => line.Id));
     }
 
     /// <summary>This includes a replica without a vote, which may be replacing a voter.</summary>

@@ -4,8 +4,8 @@ using Paxi.Node.Etcd.Messages;
 namespace Paxi.Node.Etcd;
 
 /// <summary>
-/// The service Auth, as far as tokens go. A user's password is its token of <c>paxi.access</c>, and that is what it gets back:
-/// so it holds at every replica and over restarts, and nothing is kept.
+/// The logins of the service Auth. The returned token depends only on the name and the password, so it is valid at
+/// every replica and across restarts.
 /// </summary>
 internal sealed class AuthService(Backend backend, CallGuard guard) : Auth.AuthBase
 {
@@ -17,8 +17,8 @@ internal sealed class AuthService(Backend backend, CallGuard guard) : Auth.AuthB
             throw Errors.NoAuthentication;
         }
 
-        guard.LogIn(context, request.Name, request.Password);
-        return new() { Header = await backend.CurrentHeaderAsync(context), Token = request.Password };
+        var token = guard.LogIn(context, request.Name, request.Password);
+        return new() { Header = await backend.CurrentHeaderAsync(context), Token = token };
     }
 
     public override async Task<AuthStatusResponse> AuthStatus(Nothing request, ServerCallContext context) =>

@@ -46,6 +46,9 @@ internal sealed class Backend(
 
     public required FrozenSource Frozen { get; init; }
 
+    /// <summary>Waits for the status of every voter.</summary>
+    public required Func<CancellationToken, Task<ReplicaStatus[]>> AskVoters { get; init; }
+
     public required ReplicaMetrics Metrics { get; init; }
 
     /// <summary>The limit for the keys and values of one response.</summary>

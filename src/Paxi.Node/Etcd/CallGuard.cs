@@ -2,7 +2,6 @@ using System.Net;
 using System.Security.Cryptography.X509Certificates;
 using Google.Protobuf;
 using Grpc.Core;
-using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Paxi.Actors.Security;
@@ -20,44 +19,48 @@ internal sealed class CallGuard(RestSecurity security)
 {
     private const string Bearer = "Bearer ";
 
-    /// <summary>One would be enough, but calls that start at the same time may each log in.</summary>
+    /// <summary>The limit of concurrent calls, such as logins and health watches, before a login succeeds.</summary>
     private const int MaxUnauthenticatedCalls = 64;
 
-    private readonly AccessRules _rules = security.Access;
+    private readonly AccessControl _access = security.Access;
 
-    public bool IsOn => _rules.IsOn;
+    public bool IsOn => _access.IsOn;
 
-    public bool OpensMemberList => _rules.OpensMemberList;
+    public bool OpensMemberList => _access.Rules.OpensMemberList;
 
-    /// <summary>Runs before the request is read.</summary>
-    /// <param name="isProbe">Whether it is a health check, which is never counted as a refusal.</param>
+    /// <summary>Runs before the request is read. The call is reset if its caller later loses a permission.</summary>
+    /// <param name="takesStream">Whether more requests follow, which must also see added permissions.</param>
     /// <returns>Null for a caller without any permission, if the call needs none.</returns>
     /// <exception cref="RpcException">The call is refused.</exception>
-    public Caller? Check(HttpContext http, MethodAccess needed, bool isProbe = false)
+    public Caller? Check(HttpContext http, MethodAccess needed, bool takesStream = false)
     {
-        var anyOf = needed.AnyOf;
         var peer = http.Features.GetRequiredFeature<ConnectionGuard.Peer>();
-        var caller = Identify(http.Request.Headers, peer);
+        var credential = CredentialOf(http.Request.Headers, peer);
+        var caller = _access.Rules.Identify(credential);
         if (caller is not null && needed.IsHeldBy(caller))
         {
-            peer.Admit();
+            peer.Admit(_access, credential, caller);
+            http.Response.RegisterForDispose(_access.Track(credential, caller, takesStream, http.Abort));
             return caller;
         }
 
-        if (peer.IsPending && peer.CountCall(isProbe) > MaxUnauthenticatedCalls)
+        if (caller is { Name: not Caller.AnonymousName })
         {
-            Report(peer, $"more than {MaxUnauthenticatedCalls} calls on an unauthenticated connection", "limit");
-            peer.Connection.Abort();
-            throw Errors.PermissionDenied;
+            peer.Admit(_access, credential, caller);
         }
 
-        if (isProbe && peer.IsPending)
+        if (needed.AnyOf != Rights.None)
         {
-            // The next probe reconnects. Otherwise the timeout for authentication could interrupt it.
-            peer.Connection.Features.GetRequiredFeature<IConnectionLifetimeNotificationFeature>().RequestClose();
+            throw Deny(peer, caller, Denial.OfAny(needed.AnyOf));
         }
 
-        return anyOf == Rights.None ? null : throw Deny(peer, caller, Denial.OfAny(anyOf));
+        if (peer.IsPending && peer.CountCall(http.Response) > MaxUnauthenticatedCalls)
+        {
+            Report(peer, $"more than {MaxUnauthenticatedCalls} open calls on an unauthenticated connection", "limit");
+            throw Errors.TooManyRequests;
+        }
+
+        return null;
     }
 
     /// <summary>Checks the keys that a request names.</summary>
@@ -76,30 +79,29 @@ internal sealed class CallGuard(RestSecurity security)
     public RpcException? Refusal(EtcdCall call, StoreCommand command) =>
         call.Access?.Check(command) is { } denial ? Deny(call.Connection!, call.Caller, denial) : null;
 
-    /// <exception cref="RpcException">The token is not that user's.</exception>
-    public void LogIn(ServerCallContext context, string name, string token)
+    /// <returns>The token for the user's further calls.</returns>
+    /// <exception cref="RpcException">The password is not that user's.</exception>
+    public string LogIn(ServerCallContext context, string name, string password)
     {
-        var peer = EtcdCall.Of(context).Connection!;
-        if (token.Length == 0 || _rules.Identify(token, null)?.Name != name)
+        var (peer, rules) = (EtcdCall.Of(context).Connection!, _access.Rules);
+        if (password.Length == 0 || rules.LogIn(name, password) is not { } token)
         {
-            Report(peer, "the password is not the token of that user", "token");
+            Report(peer, "the password is not a token or password of that user", "token");
             throw Errors.AuthenticationFailed;
         }
 
-        peer.Admit();
+        peer.Admit(_access, new Credential(token), rules.Identify(token, null)!);
+        return token;
     }
 
     private static X509Certificate2? CertificateOf(ConnectionGuard.Peer peer) =>
         peer.Connection.Features.Get<ITlsConnectionFeature>()?.ClientCertificate;
 
-    /// <summary>Null for a token that nobody has.</summary>
-    private Caller? Identify(IHeaderDictionary headers, ConnectionGuard.Peer peer)
+    private static Credential CredentialOf(IHeaderDictionary headers, ConnectionGuard.Peer peer)
     {
         var token = (string?)headers["token"] ?? headers.Authorization.ToString();
         token = token.StartsWith(Bearer, StringComparison.OrdinalIgnoreCase) ? token[Bearer.Length..].Trim() : token;
-        return token.Length > 0 ? _rules.Identify(token, null)
-            : CertificateOf(peer) is not { } certificate ? _rules.Anonymous
-            : peer.Holder ??= _rules.Identify(null, certificate);
+        return token.Length > 0 ? new Credential(token) : peer.Certificate;
     }
 
     /// <summary>Clients match the whole text of an error, so only the log names the missing permission.</summary>
@@ -107,13 +109,9 @@ internal sealed class CallGuard(RestSecurity security)
     {
         var reason = caller?.Explain(denial, CertificateOf(peer)?.Subject) ?? "the token belongs to no user";
         Report(peer, reason, caller is null ? "token" : "rights");
-        if (caller is null or { Name: Caller.AnonymousName })
-        {
-            return caller is null ? Errors.InvalidToken : Errors.NoUser;
-        }
-
-        peer.Admit();
-        return Errors.PermissionDenied;
+        return caller is null ? Errors.InvalidToken
+            : caller.Name == Caller.AnonymousName ? Errors.NoUser
+            : Errors.PermissionDenied;
     }
 
     private void Report(ConnectionGuard.Peer peer, string line, string kind) => security.Refused.Report(

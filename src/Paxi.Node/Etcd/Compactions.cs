@@ -1,17 +1,42 @@
+using System.Globalization;
 using Grpc.Core;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
+using Paxi.Actors.StoreGates;
 
 namespace Paxi.Node.Etcd;
 
 /// <summary>In etcd a compaction ends no watch that keeps up, and users compact up to the newest revision.</summary>
 internal static class Compactions
 {
+    /// <summary>The first pause also lets a watch that was just created reach its replica.</summary>
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
+
     /// <returns>The store's revision.</returns>
     /// <exception cref="RpcException">It is not done.</exception>
     public static async Task<long> DoAsync(Backend backend, long revision, ServerCallContext call)
     {
         var half = (EtcdCall.Of(call).TimeLeft / 2) ?? Compact.Grace;
-        await Task.Delay(TimeSpan.FromTicks(Math.Clamp(half.Ticks, 0, Compact.Grace.Ticks)), CancellationToken.None);
+        using var grace = new CancellationTokenSource(
+            TimeSpan.FromTicks(Math.Clamp(half.Ticks, 0, Compact.Grace.Ticks)));
+        await WaitForWatchesAsync(backend.AskVoters, revision, grace.Token)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return (await backend.WriteAsync<StoreResult>(new Compact(revision), call)).Revision;
+    }
+
+    /// <summary>Waits until each voter reports that it has no watches, or that they have read the revision.</summary>
+    public static async Task WaitForWatchesAsync(
+        Func<CancellationToken, Task<ReplicaStatus[]>> askVoters, long revision, CancellationToken cancellation)
+    {
+        do
+        {
+            await Task.Delay(PollInterval, cancellation);
+        }
+        while (!Array.TrueForAll(await askVoters(cancellation), HasRead));
+
+        bool HasRead(ReplicaStatus status) => status.Find(KernelRoles.Gateway, HeldWatches.ReadRevision) is { } read
+            ? long.Parse(read, CultureInfo.InvariantCulture) >= revision
+            : status.AcceptsRequests(needsLeader: false)
+                && status.Find(KernelRoles.Gateway, HeldWatches.HeldReads) is null;
     }
 }

@@ -26,6 +26,7 @@ internal sealed partial class Dispatcher : IDisposable
     public const int WaitingRequestBytes = 96 << 20;
 
     private const string Range = "/etcdserverpb.KV/Range";
+    private const string MemberList = "/etcdserverpb.Cluster/MemberList";
     private const string MoveLeader = "/etcdserverpb.Maintenance/MoveLeader";
 
     private readonly FrozenDictionary<string, (EtcdMethod Method, MethodAccess Access)> _methods;
@@ -62,7 +63,7 @@ internal sealed partial class Dispatcher : IDisposable
         ];
         _methods = Methods.ToFrozenDictionary(
             static method => method.Path,
-            method => (method, MethodAccess.Of(method.Descriptor, guard.OpensMemberList)),
+            static method => (method, MethodAccess.Of(method.Descriptor)),
             StringComparer.Ordinal);
     }
 
@@ -74,8 +75,11 @@ internal sealed partial class Dispatcher : IDisposable
     public EtcdCall Admit(HttpContext http, string path)
     {
         var isServed = _methods.TryGetValue(path, out var found);
-        var isProbe = isServed && found.Method.Descriptor.Service == Health.Descriptor;
-        var caller = _guard.IsOn ? _guard.Check(http, isServed ? found.Access : MethodAccess.AnyUser, isProbe) : null;
+        var needed = !isServed ? MethodAccess.AnyUser
+            : path == MemberList && _guard.OpensMemberList ? MethodAccess.Open
+            : found.Access;
+        var takesStream = isServed && found.Method.Descriptor.IsClientStreaming;
+        var caller = _guard.IsOn ? _guard.Check(http, needed, takesStream) : null;
         if (path == MoveLeader && LeaderTransfer.WhyForbidden(http, _changes) is { } refusal)
         {
             throw Errors.Of(StatusCode.PermissionDenied, $"paxi: {refusal}");

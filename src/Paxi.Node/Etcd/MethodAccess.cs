@@ -12,14 +12,18 @@ namespace Paxi.Node.Etcd;
 /// <param name="OnAnyKey">Whether a permission for only some keys counts.</param>
 internal readonly record struct MethodAccess(Rights AnyOf, bool OnAnyKey = false)
 {
-    public static MethodAccess AnyUser { get; } = new(Rights.All, OnAnyKey: true);
+    public static MethodAccess AnyUser { get; } = new(Rights.All | Rights.Monitor, OnAnyKey: true);
+
+    public static MethodAccess Open { get; } = new(Rights.None);
+
+    /// <summary>Whether any entry in <c>keys</c> suffices. The store checks such a user's access to a lease.</summary>
+    private bool IsForLease { get; init; }
 
     /// <summary>Only replicas may call a method that is not listed.</summary>
-    public static MethodAccess Of(MethodDescriptor method, bool opensMemberList) => method.Name switch
+    public static MethodAccess Of(MethodDescriptor method) => method.Name switch
     {
-        _ when method.Service == Health.Descriptor => new(Rights.None),
-        "Authenticate" => new(Rights.None),
-        "MemberList" when opensMemberList => new(Rights.None),
+        _ when method.Service == Health.Descriptor => Open,
+        "Authenticate" => Open,
         "MemberList" or "AuthStatus" => AnyUser,
         "MoveLeader" => new(Rights.Members),
         "HashKV" or "Snapshot" => new(Rights.Read),
@@ -27,13 +31,18 @@ internal readonly record struct MethodAccess(Rights AnyOf, bool OnAnyKey = false
         "Compact" => new(Rights.Write | Rights.Compact),
 
         // These reveal no key.
-        "Status" or "Alarm" => new(Rights.Read, OnAnyKey: true),
+        "Status" or "Alarm" => AnyUser,
+
+        // etcd's Go client holds a lease even to observe an election.
+        "LeaseGrant" or "LeaseRevoke" or "LeaseKeepAlive" => new(Rights.Write) { IsForLease = true },
+        "LeaseTimeToLive" => new(Rights.Read) { IsForLease = true },
 
         // The keys of these are checked by CommandOf, for each watcher, or by the store.
-        "Range" or "RangeStream" or "Txn" or "Watch" or "LeaseTimeToLive" or "LeaseLeases" or "Leader" or "Observe" =>
+        "Txn" => new(Rights.Read | Rights.Write, OnAnyKey: true),
+        "Range" or "RangeStream" or "Watch" or "LeaseLeases" or "Leader" or "Observe" =>
             new(Rights.Read, OnAnyKey: true),
-        "Put" or "DeleteRange" or "LeaseGrant" or "LeaseRevoke" or "LeaseKeepAlive" or "Lock" or "Unlock" or "Campaign"
-            or "Proclaim" or "Resign" => new(Rights.Write, OnAnyKey: true),
+        "Put" or "DeleteRange" or "Lock" or "Unlock" or "Campaign" or "Proclaim" or "Resign" =>
+            new(Rights.Write, OnAnyKey: true),
         _ => new(Rights.Replicate),
     };
 
@@ -58,7 +67,8 @@ internal readonly record struct MethodAccess(Rights AnyOf, bool OnAnyKey = false
     /// <summary>Whether the caller has one of the permissions, or any permission if none is needed.</summary>
     public bool IsHeldBy(Caller caller) => AnyOf == Rights.None
         ? AnyUser.IsHeldBy(caller)
-        : ((OnAnyKey ? caller.RightsOnAnyKey : caller.Rights) & AnyOf) != Rights.None;
+        : ((OnAnyKey ? caller.RightsOnAnyKey : caller.Rights) & AnyOf) != Rights.None
+            || (IsForLease && caller.HasKeyGrants);
 
     private static KeyRange QueueOf(ByteString name) => KeyRange.Prefix(Requests.Key(name) + '/');
 

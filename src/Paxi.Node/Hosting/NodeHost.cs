@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Net.Sockets;
+using System.Runtime.InteropServices;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Remoting;
@@ -84,6 +85,9 @@ public static class NodeHost
             {
                 ReplicasInProcess = replicas.Count,
             }).ToList();
+        var controls = nodes.ConvertAll(static node => node.Access);
+        using var reloads = PosixSignalRegistration.Create(PosixSignal.SIGHUP, _ =>
+            Task.Run(() => controls.ForEach(static control => control.Reload()), CancellationToken.None));
         using var starting = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         try
         {
@@ -259,6 +263,7 @@ public static class NodeHost
     /// join only once. The wait then starts again.
     /// </summary>
     /// <exception cref="TimeoutException">The actor system of such a node does not stop.</exception>
+    /// <exception cref="ConfigurationException">The cluster has access control, but a node has no users.</exception>
     private static async Task<T> WaitAndRejoinAsync<T>(
         List<ReplicaNode> nodes, PaxiSettings settings, NodeConsole output, Func<CancellationToken, Task<T>> wait,
         CancellationToken cancellation)
@@ -267,8 +272,14 @@ public static class NodeHost
         {
             using var watching = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
             var end = wait(watching.Token);
-            var first = await Task.WhenAny([end, .. nodes.Select(static node => node.Outside)]);
+            var excluded = Task.WhenAny(nodes.Select(static node => node.Access.Protection.Excluded)).Unwrap();
+            var first = await Task.WhenAny([excluded, end, .. nodes.Select(static node => node.Outside)]);
             await watching.CancelAsync();
+            if (first == excluded)
+            {
+                throw new ConfigurationException($"{await excluded} (--config FILE)");
+            }
+
             if (first == end)
             {
                 return await end;

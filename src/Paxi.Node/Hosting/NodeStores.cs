@@ -34,6 +34,7 @@ internal static class NodeStores
                 }
 
                 opened.Add(new RocksDbJournalStore(directory, agreed.Identity(replica.Id, deployment.Protocol.Name)));
+                AccessMark.Enforce(directory, settings);
             }
 
             return opened;

@@ -28,6 +28,7 @@ using Paxi.Node.Export;
 using Paxi.Node.Monitoring;
 using Paxi.Node.Rest;
 using Paxi.Remoting.Discovery;
+using Paxi.Remoting.Security;
 
 namespace Paxi.Node.Hosting;
 
@@ -76,10 +77,14 @@ internal sealed class ReplicaNode : IAsyncDisposable
     /// <param name="store">This node's from now on; closed when it stops.</param>
     /// <param name="arrival">Null for a node that goes by its configuration alone.</param>
     /// <param name="budget">Shared by the nodes of this process; null for no limit.</param>
+    /// <param name="access">That of the node which this one succeeds; null for the rules in the settings.</param>
     public ReplicaNode(
         Deployment deployment, ReplicaAddress self, IJournalStore store, Arrival? arrival, NodeConsole output,
-        ConnectionBudget? budget = null)
+        ConnectionBudget? budget = null, AccessControl? access = null)
     {
+        Access = access ?? new AccessControl(
+            deployment.Settings.Access,
+            line => output.Line($"{self.Id} {line}"), line => output.Error($"{self.Id} warning: {line}"));
         _budget = budget ?? ConnectionBudget.Unlimited;
         (_arrival, _first) = (arrival, arrival?.Epoch);
         _deployment = deployment;
@@ -115,7 +120,8 @@ internal sealed class ReplicaNode : IAsyncDisposable
             _keep(_roster.Now with { Epoch = handed.Epoch, Deployment = handed.Deployment });
         }
 
-        _security = RestSecurity.Of(deployment.Settings, self, line => output.Error($"{self.Id} warning: {line}"))
+        _security = RestSecurity
+            .Of(deployment.Settings, Access, self, line => output.Error($"{self.Id} warning: {line}"))
             .Within(_budget);
         if (PortCheck.RemotingPort(deployment.Settings, self) is var port && port != self.Remote.Port)
         {
@@ -133,6 +139,8 @@ internal sealed class ReplicaNode : IAsyncDisposable
     }
 
     public ReplicaId Id => _self.Id;
+
+    public AccessControl Access { get; }
 
     /// <summary>How many replicas share the memory of this process.</summary>
     public int ReplicasInProcess { get; init; } = 1;
@@ -229,7 +237,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
             Told = _arrival.Told is not null && _roster.Now is { Epoch: not null } now ? now : _arrival.Told,
         };
         var store = _store.IsVolatile ? _store : NodeStores.Open(_deployment, [_self])[0];
-        return new ReplicaNode(_deployment, _self, store, arrival, output, _budget)
+        return new ReplicaNode(_deployment, _self, store, arrival, output, _budget, Access)
         {
             _hadVote = _hadVote,
             ReplicasInProcess = ReplicasInProcess,
@@ -282,7 +290,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         {
             // Behind Akka: it starts when the client is there, and stops while that still answers.
             var security = RestSecurity
-                .OfEtcd(_deployment.Settings, _self, line => output.Error($"{_self.Id} warning: {line}"))
+                .OfEtcd(_deployment.Settings, Access, _self, line => output.Error($"{_self.Id} warning: {line}"))
                 .Within(_budget);
             builder.Services.AddHostedService(_ => new EtcdServer(PortCheck.RestEndPoint(etcd), security, log, _requests, () => _etcd!));
         }
@@ -314,7 +322,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
     {
         var settings = _deployment.Settings;
         var host = PortCheck.RemotingHost(settings, _self);
-        akka.AddSetup(_budget);
+        akka.AddSetup(_budget).AddSetup(Access);
         if (SystemConfiguration.TlsSetup(settings) is { } tls)
         {
             akka.AddSetup(tls);
@@ -417,6 +425,9 @@ internal sealed class ReplicaNode : IAsyncDisposable
             client, local, access, _deployment, () => _roster.Now, _position)
         {
             Frozen = frozen.ReadAsync,
+            AskVoters = cancellation => Task.WhenAll(Voters().Append(_self.Remote).Distinct().Select(voter => system
+                .ActorSelection($"{voter}/user/{ReplicaHandle.ReplicaName}")
+                .Ask<ReplicaStatus>(StatusRequest.Instance, StatusPatience, cancellation))),
             Metrics = metrics,
             MaxResponseBytes = LargeResponses.LimitFor(memoryBytes),
         };

@@ -8,7 +8,7 @@ namespace Paxi.Node.Rest;
 /// <summary>
 /// Authenticates a request by <c>Authorization: Bearer</c> or the connection's certificate, and sends denials.
 /// </summary>
-internal sealed class AccessGuard(AccessRules rules, Refused refused)
+internal sealed class AccessGuard(AccessControl access, Refused refused)
 {
     private const string Bearer = "Bearer ";
 
@@ -19,26 +19,15 @@ internal sealed class AccessGuard(AccessRules rules, Refused refused)
     private const int MaxDiscardedBytes = 2 << 20;
 
     /// <summary>Null for an unknown token.</summary>
-    public Caller? Identify(HttpContext context)
+    public Caller? Identify(HttpContext context) => access.Rules.Identify(CredentialOf(context));
+
+    /// <summary>Marks the connection as authenticated, and aborts the request if its caller is revoked.</summary>
+    public void Admit(HttpContext context, Caller caller)
     {
-        // Several headers are joined into an unknown token. Other schemes are left to a proxy.
-        var header = context.Request.Headers.Authorization.ToString();
-        if (header.StartsWith(Bearer, StringComparison.OrdinalIgnoreCase)
-            && header[Bearer.Length..].Trim() is { Length: > 0 } token)
-        {
-            return rules.Identify(token, null);
-        }
-
-        // A browser presents its certificate for any page's request, whereas only a client that knows a token sends it.
-        return context.Connection.ClientCertificate is not { } certificate
-            || BrowserGuard.IsForeignPage(context.Request) ? rules.Anonymous
-            : context.Features.Get<ConnectionGuard.Peer>() is { } peer
-                ? peer.Holder ??= rules.Identify(null, certificate)
-            : rules.Identify(null, certificate);
+        var credential = CredentialOf(context);
+        context.Features.GetRequiredFeature<ConnectionGuard.Peer>().Admit(access, credential, caller);
+        context.Response.RegisterForDispose(access.Track(credential, caller, needsExactRules: false, context.Abort));
     }
-
-    /// <summary>Marks the request's connection as authenticated.</summary>
-    public static void Admit(HttpContext context) => context.Features.Get<ConnectionGuard.Peer>()?.Admit();
 
     /// <summary>Closes the connection after this response.</summary>
     public static void Dismiss(HttpContext context)
@@ -77,10 +66,26 @@ internal sealed class AccessGuard(AccessRules rules, Refused refused)
         }
         else
         {
-            Admit(context);
+            Admit(context, caller!);
         }
 
         context.Response.Headers.WWWAuthenticate = challenge;
         return Answers.TextAsync(context, code, line);
+    }
+
+    private static Credential CredentialOf(HttpContext context)
+    {
+        // Several headers are joined into an unknown token. Other schemes are left to a proxy.
+        var header = context.Request.Headers.Authorization.ToString();
+        if (header.StartsWith(Bearer, StringComparison.OrdinalIgnoreCase)
+            && header[Bearer.Length..].Trim() is { Length: > 0 } token)
+        {
+            return new Credential(token);
+        }
+
+        // A browser presents its certificate for any page's request, whereas only a client that knows a token sends it.
+        return BrowserGuard.IsForeignPage(context.Request)
+            ? default
+            : context.Features.GetRequiredFeature<ConnectionGuard.Peer>().Certificate;
     }
 }

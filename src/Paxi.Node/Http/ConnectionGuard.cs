@@ -1,18 +1,25 @@
 using System.Net;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 using Paxi.Actors.Remoting;
 using Paxi.Actors.Security;
+using Paxi.Remoting.Security;
 
 namespace Paxi.Node.Rest;
 
 /// <summary>Limits how many connections of an HTTP port are unauthenticated, and for how long.</summary>
 /// <param name="expectsIdle">
-/// Whether clients connect before they have a call to make, as those of gRPC do. A connection that times out without a
-/// call is then closed without counting as a refusal.
+/// Whether valid clients keep connections on which they have not authenticated, as those of gRPC do. Such a connection
+/// has no timeout. Above the limit it is closed gracefully (GOAWAY), so that no call fails.
 /// </param>
 internal sealed class ConnectionGuard(RestLimits limits, Refused refused, bool expectsIdle)
 {
     private readonly ConnectionLimit _limit = new(limits.MaxUnauthenticated, limits.MaxUnauthenticated);
+
+    /// <summary>Those that were asked to close, which a client can delay with a call that does not end.</summary>
+    private readonly ConnectionLimit _closing = new(limits.MaxUnauthenticated, limits.MaxUnauthenticated);
 
     /// <summary>The name of a peer in the log.</summary>
     public static string Name(IPAddress? address) =>
@@ -22,70 +29,122 @@ internal sealed class ConnectionGuard(RestLimits limits, Refused refused, bool e
     public async Task ServeAsync(ConnectionContext connection, ConnectionDelegate next)
     {
         var address = (connection.RemoteEndPoint as IPEndPoint)?.Address;
-        using var slot = _limit.Take(address ?? IPAddress.None, () => Refuse(
-            $"more than {limits.MaxUnauthenticated} connections are not authenticated, and this address has the most "
-            + "of them"));
-        var peer = new Peer(connection, slot);
+        using var peer = new Peer(connection);
+        peer.CountIn(_limit.Take(address ?? IPAddress.None, Evict));
         connection.Features.Set(peer);
-        await using var timer = limits.Time.CreateTimer(_ => Expire(), null, limits.Timeout, Timeout.InfiniteTimeSpan);
+        await using var timer = expectsIdle
+            ? null
+            : limits.Time.CreateTimer(_ => Expire(), null, limits.Timeout, Timeout.InfiniteTimeSpan);
         await next(connection);
 
         void Expire()
         {
-            if (!slot.Release())
+            if (peer.Release())
             {
-                return;
-            }
-
-            if (expectsIdle && !peer.HasCalled)
-            {
+                Report($"its connection was not authenticated within {limits.Timeout.TotalSeconds:0} s");
                 connection.Abort();
+            }
+        }
+
+        void Evict()
+        {
+            Report($"more than {limits.MaxUnauthenticated} connections are not authenticated, and this address has "
+                + "the most of them");
+            if (expectsIdle)
+            {
+                peer.CountIn(_closing.Take(address ?? IPAddress.None, connection.Abort));
+                peer.RequestClose();
             }
             else
             {
-                Refuse($"its connection was not authenticated within {limits.Timeout.TotalSeconds:0} s");
+                connection.Abort();
             }
         }
 
-        void Refuse(string reason)
-        {
-            refused.Report(Name(address), reason, "limit");
-            connection.Abort();
-        }
+        void Report(string reason) => refused.Report(Name(address), reason, "limit");
     }
 
     /// <summary>A feature of a connection and of its requests.</summary>
-    internal sealed class Peer(ConnectionContext connection, ConnectionLimit.Slot slot)
+    internal sealed class Peer(ConnectionContext connection) : IDisposable
     {
+        private readonly Lock _lock = new();
+        private readonly IConnectionLifetimeNotificationFeature? _lifetime =
+            connection.Features.Get<IConnectionLifetimeNotificationFeature>();
+
+        /// <summary>Null once the connection was admitted or has ended.</summary>
+        private volatile List<ConnectionLimit.Slot>? _slots = [];
+        private (Credential Credential, IDisposable Admission)? _last;
+        private HashSet<string>? _names;
+        private bool _hasEnded;
         private int _calls;
 
         public ConnectionContext Connection => connection;
 
-        /// <summary>False once the connection was admitted or closed.</summary>
-        public bool IsPending => slot.IsHeld;
+        /// <summary>False once the connection was admitted or has ended.</summary>
+        public bool IsPending => _slots is not null;
 
-        /// <summary>The owner of the client certificate, once it has been looked up.</summary>
-        public Caller? Holder { get; set; }
+        /// <summary>The client's certificate, or no credential.</summary>
+        public Credential Certificate => new(null,
+            _names ??= Credential.Of(null, connection.Features.Get<ITlsConnectionFeature>()?.ClientCertificate).Names);
 
-        /// <summary>Whether it has made a call other than a health check.</summary>
-        public bool HasCalled { get; private set; }
-
-        /// <summary>Returns the number of calls that were counted, including this one.</summary>
-        public int CountCall(bool isProbe)
+        /// <summary>Counts a call until it ends, and returns the number of such calls.</summary>
+        public int CountCall(HttpResponse response)
         {
-            if (!isProbe)
-            {
-                HasCalled = true;
-            }
-
+            response.OnCompleted(() => Task.FromResult(Interlocked.Decrement(ref _calls)));
             return Interlocked.Increment(ref _calls);
         }
 
-        public void Admit()
+        /// <summary>
+        /// Marks the connection as authenticated. It is closed when its latest credential is revoked, but gracefully,
+        /// because it may carry the calls of other users.
+        /// </summary>
+        public void Admit(AccessControl access, Credential credential, Caller caller)
         {
-            if (IsPending)
+            lock (_lock)
             {
-                slot.Release();
+                if (!_hasEnded && _last?.Credential != credential)
+                {
+                    Release();
+                    _last?.Admission.Dispose();
+                    _last = (credential, access.Track(credential, caller, needsExactRules: false, RequestClose));
+                }
+            }
+        }
+
+        /// <summary>Holds the slot while the connection is unauthenticated.</summary>
+        public void CountIn(ConnectionLimit.Slot slot)
+        {
+            lock (_lock)
+            {
+                if (_slots is { } slots)
+                {
+                    slots.Add(slot);
+                    return;
+                }
+            }
+
+            slot.Release();
+        }
+
+        /// <summary>Returns false if the connection no longer counted towards a limit.</summary>
+        public bool Release()
+        {
+            lock (_lock)
+            {
+                (var slots, _slots) = (_slots, null);
+                return slots?.RemoveAll(static slot => slot.Release()) > 0;
+            }
+        }
+
+        public void RequestClose() => _lifetime?.RequestClose();
+
+        public void Dispose()
+        {
+            lock (_lock)
+            {
+                _hasEnded = true;
+                Release();
+                _last?.Admission.Dispose();
             }
         }
     }

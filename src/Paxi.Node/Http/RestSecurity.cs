@@ -1,13 +1,14 @@
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Remoting;
 using Paxi.Actors.Security;
+using Paxi.Remoting.Security;
 
 namespace Paxi.Node.Rest;
 
 /// <summary>The security settings of one REST or etcd port.</summary>
 /// <param name="Tls">Null for plain HTTP.</param>
 /// <param name="Refused">Counts and logs the refused callers.</param>
-internal sealed record RestSecurity(AccessRules Access, TlsFiles? Tls, Refused Refused)
+internal sealed record RestSecurity(AccessControl Access, TlsFiles? Tls, Refused Refused)
 {
     public RestLimits Limits { get; init; } = RestLimits.Default;
 
@@ -17,12 +18,14 @@ internal sealed record RestSecurity(AccessRules Access, TlsFiles? Tls, Refused R
     public AccessGuard? Guard => Access.IsOn ? new AccessGuard(Access, Refused) : null;
 
     /// <param name="warn">Takes a line for the log.</param>
-    public static RestSecurity Of(PaxiSettings settings, ReplicaAddress self, Action<string> warn) =>
-        new(settings.Access, IsHttps(self.Rest) ? settings.Tls : null, new Refused("rest", warn));
+    public static RestSecurity Of(
+        PaxiSettings settings, AccessControl access, ReplicaAddress self, Action<string> warn) =>
+        new(access, IsHttps(self.Rest) ? settings.Tls : null, new Refused("rest", warn));
 
     /// <inheritdoc cref="Of"/>
-    public static RestSecurity OfEtcd(PaxiSettings settings, ReplicaAddress self, Action<string> warn) =>
-        new(settings.Access, IsHttps(self.Etcd) ? settings.Tls : null, new Refused("etcd", warn));
+    public static RestSecurity OfEtcd(
+        PaxiSettings settings, AccessControl access, ReplicaAddress self, Action<string> warn) =>
+        new(access, IsHttps(self.Etcd) ? settings.Tls : null, new Refused("etcd", warn));
 
     /// <summary>Applies the process's budget, which unauthenticated connections must not be able to use up.</summary>
     public RestSecurity Within(ConnectionBudget budget) => this with

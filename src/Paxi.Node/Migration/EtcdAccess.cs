@@ -49,9 +49,10 @@ internal sealed class EtcdAccess
     /// <summary>The lines of the configuration, in visible ASCII characters.</summary>
     public IEnumerable<string> Configuration() =>
     [
+        "# For Patroni and etcdctl --cluster, add: paxi.access.open-member-list = on",
         "paxi.access.users {",
         "  # Add a user for the replicas, with may = [replicate].",
-        "  # etcd stores only hashes of passwords. Put each user's password into its token-file.",
+        "  # etcd stores only hashes of passwords. Put each user's password into its password-file.",
         "  # For a user that also logs in with a certificate, add: certificate = NAME",
         "  # Unlike in etcd, a certificate also matches by its DNS names, and case is ignored.",
         "  # Only root can compact here. For another user that compacts, such as Kubernetes, add: may = [compact]",
@@ -113,7 +114,7 @@ internal sealed class EtcdAccess
             // The name is part of the login, so only the operator can choose another.
             return
             [
-                $"# Left out: the user {Quote(user.Name)}. Rename it, using 1 to 64 letters, digits, - and _.",
+                $"# Left out: the user {Quote(user.Name)}. Rename it, using 1 to 64 letters, digits and . @ - _",
                 .. SectionOf(user with { Name = "NAME" }).Select(static line => $"# {line}"),
             ];
         }
@@ -127,7 +128,9 @@ internal sealed class EtcdAccess
     private IEnumerable<string> SectionOf(User user) =>
     [
         $"{Quote(user.Name)} {{",
-        user.HasPassword ? $"  token-file = \"secrets/{user.Name}.token\"" : $"  certificate = {Quote(user.Name)}",
+        user.HasPassword
+            ? $"  password-file = \"secrets/{user.Name}.password\""
+            : $"  certificate = {Quote(user.Name)}",
         .. (user.Roles.Contains(RootRole) ? ["may = [read, write, members]"] : PermissionsOf(user))
             .Select(static line => $"  {line}"),
         "}",

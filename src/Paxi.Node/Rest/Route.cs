@@ -65,9 +65,10 @@ internal static class Routes
         Route.Key => Answers.IsGetOrHead(method) ? Rights.Read : Rights.Write,
         // Its body tells which of the two.
         Route.Json => Rights.Read | Rights.Write,
-        Route.Health or Route.Status or Route.Owner or Route.History or Route.PageState => Rights.Read,
+        Route.Health or Route.Status => Rights.Read | Rights.Monitor,
+        Route.Owner or Route.History or Route.PageState => Rights.Read,
         // Every verb of paxi begins by asking who the replicas are.
-        Route.Members => Rights.All,
+        Route.Members => Rights.All | Rights.Monitor,
         Route.Keys or Route.Frozen or Route.PageKeys => Rights.Read,
         // A journal also has deleted values and the sessions of clients, which only replicas may see.
         Route.Journal => Rights.Replicate,

@@ -116,7 +116,7 @@ internal sealed class RestHandler(
             return route == Route.Page ? PageFiles.SendAsync(context, path) : status.ProbeAsync(context);
         }
 
-        AccessGuard.Admit(context);
+        access.Admit(context, caller!);
         var keys = caller!.May(Rights.Read | Rights.Write) ? store : store.For(caller, access);
         return ServeAsync(context, path, route, keys, caller);
     }

@@ -2,13 +2,13 @@ using System.Net;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
-using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Paxi.Actors.Security;
+using Paxi.Remoting.Security;
 
 namespace Paxi.Node.Rest;
 
@@ -102,14 +102,13 @@ internal static class RestServer
     }
 
     /// <summary>A user's certificate authenticates the connection before its first request.</summary>
-    private static void AdmitByCertificate(ConnectionContext connection, AccessRules rules)
+    private static void AdmitByCertificate(ConnectionContext connection, AccessControl access)
     {
         if (connection.Features.Get<ConnectionGuard.Peer>() is { } peer
-            && connection.Features.Get<ITlsConnectionFeature>()?.ClientCertificate is { } certificate
-            && rules.Identify(null, certificate)
-                is { Name: not Caller.AnonymousName, RightsOnAnyKey: not Rights.None })
+            && access.Rules.Identify(peer.Certificate)
+                is { Name: not Caller.AnonymousName, RightsOnAnyKey: not Rights.None } caller)
         {
-            peer.Admit();
+            peer.Admit(access, peer.Certificate, caller);
         }
     }
 }

@@ -12,7 +12,7 @@ public sealed class MachineSettings
     {
         (Section, Akka) = file is null ? (Config.Empty, Config.Empty) : SettingsLoader.Sections(file);
         (Overrides, Warnings) = (overrides, [.. file?.Warnings ?? []]);
-        Access = SettingsLoader.ReadAccess(Section, source, overrides);
+        Access = SettingsLoader.ReadAccess(Section, source, overrides, SettingsLoader.SectionReader(source, file));
         Tls = SettingsLoader.ReadTls(Section, overrides);
     }
 

@@ -26,7 +26,8 @@ internal static class SettingsLoader
             return CreateFromFile("no configuration file", replicas, Config.Empty, Config.Empty, overrides);
         }
 
-        return FromFile(path, Read(path), local, overrides);
+        var file = Read(path);
+        return FromFile(path, file, local, overrides, SectionReader(path, file));
     }
 
     /// <inheritdoc cref="PaxiSettings.Parse"/>
@@ -39,12 +40,18 @@ internal static class SettingsLoader
 
     /// <param name="local">The replicas that take the place of the file's; null for none.</param>
     private static PaxiSettings FromFile(
-        string path, HoconFile file, ImmutableArray<ReplicaAddress>? local, SettingsOverrides overrides)
+        string path, HoconFile file, ImmutableArray<ReplicaAddress>? local, SettingsOverrides overrides,
+        Func<Config>? readSection = null)
     {
         var (section, akka) = Sections(file);
         var listed = local is null ? ReplicaAddresses.Read(file) : ReplicaAddresses.Secured(local.Value, section, akka);
-        return CreateFromFile(path, listed, section, akka, overrides) with { Warnings = [.. file.Warnings] };
+        var access = ReadAccess(section, path, overrides, readSection);
+        return CreateFromFile(path, listed, section, akka, overrides, access) with { Warnings = [.. file.Warnings] };
     }
+
+    /// <summary>A function that reads the section <c>paxi</c> of the file again; null for a pipe.</summary>
+    public static Func<Config>? SectionReader(string path, HoconFile? file) =>
+        file is { IsRegular: true } ? () => Sections(Read(path)).Section : null;
 
     /// <summary>Reads and validates a file, except for its replica addresses.</summary>
     public static HoconFile Read(string path)
@@ -182,8 +189,9 @@ internal static class SettingsLoader
             Tls = TlsFiles.Of(section),
         };
 
-    public static AccessRules ReadAccess(Config section, string source, SettingsOverrides overrides) =>
-        new AccessSection(section, source)
+    public static AccessRules ReadAccess(
+        Config section, string source, SettingsOverrides overrides, Func<Config>? readSection = null) =>
+        new AccessSection(section, source, readSection)
             .Read(overrides.TokenFile, Environment.GetEnvironmentVariable(AccessRules.TokenVariable));
 
     /// <summary>The files of TLS that a section <c>paxi</c> and the command line name.</summary>

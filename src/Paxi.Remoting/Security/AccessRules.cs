@@ -1,9 +1,12 @@
+using System.Buffers.Binary;
 using System.Collections.Immutable;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Akka.Configuration;
 using Paxi.Actors.Configuration;
+using Paxi.Core.Commands;
+using Paxi.Remoting.Security;
 using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
 namespace Paxi.Actors.Security;
@@ -19,8 +22,6 @@ public sealed class AccessRules
 
     /// <summary>The maximum length of a token, which consists of visible ASCII characters.</summary>
     public const int MaxTokenLength = 1024;
-
-    private const string CommonName = "2.5.4.3";
 
     private readonly ImmutableArray<AccessUser> _users;
 
@@ -47,6 +48,11 @@ public sealed class AccessRules
 
     /// <summary>Whether etcd's <c>MemberList</c> needs no login.</summary>
     internal bool OpensMemberList { get; init; }
+
+    /// <summary>Reads the files of these rules again. It throws a <see cref="ConfigurationException"/>.</summary>
+    internal Func<AccessRules>? ReadAgain { get; init; }
+
+    internal bool AdmitsReplicas => _users.Any(static user => user.Caller.May(Rights.Replicate));
 
     /// <summary>
     /// Reads the rules from a section <c>paxi</c>, the files that it names, and <see cref="TokenVariable"/>.
@@ -83,10 +89,29 @@ public sealed class AccessRules
     /// The caller. Null for an unknown token, and <see cref="Anonymous"/> for a certificate that belongs to no user.
     /// </returns>
     public Caller? Identify(string? token, X509Certificate2? verifiedCertificate) =>
+        Identify(Credential.Of(token, verifiedCertificate));
+
+    internal Caller? Identify(Credential credential) =>
         !IsOn ? Anonymous
-        : !string.IsNullOrEmpty(token) ? ByToken(token)
-        : verifiedCertificate is null ? Anonymous
-        : ByCertificate(verifiedCertificate);
+        : !string.IsNullOrEmpty(credential.Token) ? ByToken(credential.Token)
+        : credential.Names is { } names ? ByCertificate(names)
+        : Anonymous;
+
+    /// <summary>The token for the login of an etcd client; null if the name or password is wrong.</summary>
+    internal string? LogIn(string name, string password) =>
+        new[] { password, TokenOfPassword(name, password) }.FirstOrDefault(token => ByToken(token)?.Name == name);
+
+    /// <summary>
+    /// A hash of the users, tokens and permissions, in any order. Passwords could be guessed from it, so only replicas
+    /// may see it.
+    /// </summary>
+    internal ulong SecretHash() => BinaryPrimitives.ReadUInt64LittleEndian(Digest(string.Join('\n', _users
+        .Select(static user => user.Describe()).Order(StringComparer.Ordinal)
+        .Append($"{Anonymous.Rights} {OpensMemberList}"))));
+
+    /// <summary>Unlike the password, this is unique to the user and fits into a header.</summary>
+    internal static string TokenOfPassword(string name, string password) =>
+        Convert.ToHexString(Digest($"{name}\n{password}"));
 
     internal static byte[] Digest(string token) => SHA256.HashData(Encoding.UTF8.GetBytes(token));
 
@@ -101,46 +126,36 @@ public sealed class AccessRules
         Caller? found = null;
         foreach (var user in _users)
         {
-            if (user.Digest is { } known && CryptographicOperations.FixedTimeEquals(known, digest))
+            foreach (var known in user.Digests)
             {
-                found = user.Caller;
+                found = CryptographicOperations.FixedTimeEquals(known, digest) ? user.Caller : found;
             }
         }
 
         return found;
     }
 
-    private Caller ByCertificate(X509Certificate2 certificate)
-    {
-        var names = NamesOf(certificate);
-        return _users.FirstOrDefault(user => user.Certificates.Any(names.Contains))?.Caller ?? Anonymous;
-    }
-
-    /// <summary>
-    /// GetNameInfo is not used, because without a common name it falls back to an organizational unit or a mail
-    /// address.
-    /// </summary>
-    private static HashSet<string> NamesOf(X509Certificate2 certificate)
-    {
-        try
-        {
-            var common = certificate.SubjectName.EnumerateRelativeDistinguishedNames()
-                .Where(static part => !part.HasMultipleElements && part.GetSingleElementType().Value == CommonName)
-                .Select(static part => part.GetSingleElementValue()).OfType<string>();
-            var alternative = certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>()
-                .SelectMany(static names => names.EnumerateDnsNames());
-            return new HashSet<string>(common.Concat(alternative), StringComparer.OrdinalIgnoreCase);
-        }
-        catch (CryptographicException)
-        {
-            return [];
-        }
-    }
+    private Caller ByCertificate(HashSet<string> names) =>
+        _users.FirstOrDefault(user => user.Certificates.Any(names.Contains))?.Caller ?? Anonymous;
 }
 
 /// <summary>An entry of <c>paxi.access.users</c>.</summary>
 /// <param name="Caller">The user's name and permissions.</param>
-/// <param name="Digest">The hash of the user's token, or null if it has none.</param>
+/// <param name="Digests">The hashes of the user's tokens.</param>
 /// <param name="Certificates">Common names and DNS names.</param>
 /// <param name="Fault">Why its token could not be read.</param>
-internal sealed record AccessUser(Caller Caller, byte[]? Digest, ImmutableArray<string> Certificates, string? Fault);
+internal sealed record AccessUser(
+    Caller Caller, ImmutableArray<byte[]> Digests, ImmutableArray<string> Certificates, string? Fault)
+{
+    /// <summary>The same text for equivalent entries.</summary>
+    public string Describe() => string.Join(
+        ';', Caller.Name, Caller.Rights.ToString(), Sorted(Digests.Select(Convert.ToHexString)),
+        Sorted(Certificates.Select(static name => name.ToUpperInvariant())),
+        Bounds(Caller.Keys.Readable), Bounds(Caller.Keys.Writable));
+
+    private static string Bounds(RangeSet keys) => Sorted(keys.Ranges.Select(static range =>
+        $"{Convert.ToHexString(range.Start.Span)}-{Convert.ToHexString(range.End.Span)}"));
+
+    private static string Sorted(IEnumerable<string> items) =>
+        string.Join(',', items.Distinct().Order(StringComparer.Ordinal));
+}

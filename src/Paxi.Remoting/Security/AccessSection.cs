@@ -13,14 +13,16 @@ namespace Paxi.Actors.Security;
 /// Reads and validates <c>paxi.access</c>. Error messages quote no value except file names, because any value may be a
 /// token.
 /// </summary>
-internal sealed partial class AccessSection(Config section, string source)
+/// <param name="readSection">Reads the section from its file again; null if that is not possible.</param>
+internal sealed partial class AccessSection(Config section, string source, Func<Config>? readSection = null)
 {
     public const int MaxUsers = 1024;
 
     private const string Root = "paxi.access";
 
     private static readonly string[] Keys = ["anonymous", "open-member-list", "token", "token-file", "users"];
-    private static readonly string[] UserKeys = ["token", "token-sha256", "token-file", "certificate", "may", "keys"];
+    private static readonly string[] UserKeys =
+        ["token", "token-sha256", "token-file", "password-file", "certificate", "may", "keys"];
 
     private static readonly Dictionary<string, Rights> Words = new(StringComparer.Ordinal)
     {
@@ -30,6 +32,7 @@ internal sealed partial class AccessSection(Config section, string source)
         ["faults"] = Rights.Faults,
         ["replicate"] = Rights.All,
         ["compact"] = Rights.Compact,
+        ["monitor"] = Rights.Monitor,
     };
 
     private static readonly string TokenForm =
@@ -59,10 +62,13 @@ internal sealed partial class AccessSection(Config section, string source)
         }
 
         ImmutableArray<AccessUser> users = [.. named.Select(user => User(user.Key, user.Value, anonymous))];
-        RequireDistinct(users, "token", static user => user.Digest is { } digest ? [Convert.ToHexString(digest)] : []);
+        RequireDistinct(users, "token", static user => user.Digests.Select(Convert.ToHexString));
         RequireDistinct(users, "certificate", static user => user.Certificates);
-        return new AccessRules(users, anonymous, OwnToken(access, tokenFile, variable))
+        var (own, isFromPipe) = OwnToken(access, tokenFile, variable);
+        return new AccessRules(users, anonymous, own)
         {
+            ReadAgain = () => new AccessSection(readSection?.Invoke() ?? section, source, readSection)
+                .Read(isFromPipe ? null : tokenFile, isFromPipe ? own : variable),
             OpensMemberList = Text(Root, access, "open-member-list")?.Trim() switch
             {
                 "on" or "true" or "yes" => true,
@@ -72,7 +78,8 @@ internal sealed partial class AccessSection(Config section, string source)
         };
     }
 
-    private string? OwnToken(Dictionary<string, HoconValue> access, string? tokenFile, string? variable)
+    private (string? Token, bool IsFromPipe) OwnToken(
+        Dictionary<string, HoconValue> access, string? tokenFile, string? variable)
     {
         var (token, file) = (Text(Root, access, "token"), Text(Root, access, "token-file"));
         if (token is not null && file is not null)
@@ -81,10 +88,16 @@ internal sealed partial class AccessSection(Config section, string source)
         }
 
         return tokenFile is not null ? FromFile("--token-file", tokenFile, "")
-            : !string.IsNullOrWhiteSpace(variable) ? Token(AccessRules.TokenVariable, variable.Trim(), "")
-            : token is not null ? Token($"{Root}.token", token, $" ({source})")
+            : !string.IsNullOrWhiteSpace(variable) ? (Token(AccessRules.TokenVariable, variable.Trim(), ""), false)
+            : token is not null ? (Token($"{Root}.token", token, $" ({source})"), false)
             : file is not null ? FromFile($"{Root}.token-file", file, $" ({source})")
-            : null;
+            : (null, false);
+
+        static (string?, bool) FromFile(string what, string path, string where)
+        {
+            var read = SecretFile.Read(what, path, where);
+            return (Token($"{what} {path}", read.Lines[0].Trim(), where), !read.IsRegular);
+        }
     }
 
     private AccessUser User(string name, HoconValue value, Rights anonymous)
@@ -92,19 +105,18 @@ internal sealed partial class AccessSection(Config section, string source)
         if (!IsName(name))
         {
             throw Wrong(
-                $"{Root}.users: a name must have 1 to 64 letters, digits, - and _, "
+                $"{Root}.users: a name must have 1 to 64 letters, digits and the characters . @ - _, "
                 + $"and must not be {Caller.AnonymousName}");
         }
 
         var path = $"{Root}.users.{name}";
         var user = Entries(path, value, UserKeys);
-        var (token, hex, file) =
-            (Text(path, user, "token"), Text(path, user, "token-sha256"), Text(path, user, "token-file"));
-        var certificates = List(path, user, "certificate");
-        var tokens = new[] { token, hex, file }.Count(static given => given is not null);
-        if (tokens > 1 || tokens + certificates.Length == 0)
+        var (tokens, hashes, files) = (Secrets("token"), Secrets("token-sha256"), Secrets("token-file"));
+        var (passwords, certificates) = (Secrets("password-file"), List(path, user, "certificate"));
+        var kinds = new[] { tokens, hashes, files }.Count(static given => !given.IsEmpty);
+        if (kinds > 1 || kinds + passwords.Length + certificates.Length == 0)
         {
-            throw Wrong($"{path} needs one of token, token-sha256 and token-file, or a certificate, or both");
+            throw Wrong($"{path} needs one of token, token-sha256 and token-file, a password-file or a certificate");
         }
 
         if (!user.ContainsKey("may") && !user.ContainsKey("keys"))
@@ -112,28 +124,40 @@ internal sealed partial class AccessSection(Config section, string source)
             throw Wrong($"{path}.may is missing; write may = [read, write] for all keys, or set keys");
         }
 
-        if (hex is not null && (hex.Length != 64 || !hex.All(char.IsAsciiHexDigit)))
+        if (hashes.Any(static hex => hex.Length != 64 || !hex.All(char.IsAsciiHexDigit)))
         {
             throw Wrong(
                 $"{path}.token-sha256: it must be 64 hexadecimal digits, as printed by printf %s TOKEN | sha256sum");
         }
 
-        var digest = hex is not null ? Convert.FromHexString(hex)
-            : token is not null ? AccessRules.Digest(Token($"{path}.token", token, $" ({source})"))
-            : null;
+        var where = $" ({source})";
+        ImmutableArray<byte[]> digests =
+        [
+            .. hashes.Select(static hex => Convert.FromHexString(hex)),
+            .. tokens.Select(token => AccessRules.Digest(Token($"{path}.token", token, where))),
+        ];
         var rights = RightsOf(path, user, "may");
         var caller = new Caller(name, rights | anonymous) { Keys = GrantsOf(path, user, rights) };
-        var made = new AccessUser(caller, digest, certificates, null);
+        var made = new AccessUser(caller, digests, certificates, null);
         try
         {
-            return file is null
-                ? made
-                : made with { Digest = AccessRules.Digest(FromFile($"{path}.token-file", file, $" ({source})")) };
+            var read = files.SelectMany(file => Lines("token-file", file)
+                    .Select(line => Token($"{path}.token-file {file}", line.Trim(), where)))
+                .Concat(passwords.SelectMany(file => Lines("password-file", file))
+                    .Select(password => AccessRules.TokenOfPassword(name, password)));
+            return made with { Digests = digests.AddRange(read.Select(AccessRules.Digest)) };
         }
         catch (ConfigurationException fault)
         {
             return made with { Fault = fault.Message };
         }
+
+        string[] Lines(string key, string file) => SecretFile.Read($"{path}.{key}", file, where).Lines;
+
+        ImmutableArray<string> Secrets(string key) =>
+            user.TryGetValue(key, out var one) && one.IsString() && string.IsNullOrEmpty(one.GetString()) ? []
+            : List(path, user, key) is { Length: <= SecretFile.MaxSecrets } list ? list
+            : throw Wrong($"{path}.{key}: a list can have two entries, the old one and the new one");
     }
 
     private KeyGrants GrantsOf(string path, Dictionary<string, HoconValue> user, Rights onAllKeys)
@@ -170,29 +194,6 @@ internal sealed partial class AccessSection(Config section, string source)
         text.Length is > 0 and <= AccessRules.MaxTokenLength && !text.AsSpan().ContainsAnyExceptInRange('!', '~')
             ? text
             : throw new ConfigurationException($"{what} does not contain a valid token: {TokenForm}{where}");
-
-    private static string FromFile(string what, string path, string where)
-    {
-        try
-        {
-            using var file = File.OpenRead(path);
-            var bytes = new byte[4 * AccessRules.MaxTokenLength];
-            var length = file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
-            return Token($"{what} {path}", TextFile.Decode(bytes[..length]).Trim(), where);
-        }
-        catch (TextException)
-        {
-            return Token($"{what} {path}", "", where);
-        }
-        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or ArgumentException)
-        {
-            // A missing file's name is not shown, because the user may have written the token itself there.
-            throw new ConfigurationException(
-                File.Exists(path)
-                    ? $"{what} {path} cannot be read{where}"
-                    : $"{what} does not name an existing file{where}");
-        }
-    }
 
     /// <summary>Without those that are null.</summary>
     /// <param name="known">Null where any key may be.</param>
@@ -248,6 +249,6 @@ internal sealed partial class AccessSection(Config section, string source)
 
     private ConfigurationException Wrong(string message) => new($"{message} ({source})");
 
-    [GeneratedRegex(@"^[A-Za-z0-9_-]{1,64}\z", RegexOptions.CultureInvariant)]
+    [GeneratedRegex(@"^[A-Za-z0-9.@_-]{1,64}\z", RegexOptions.CultureInvariant)]
     private static partial Regex NameForm();
 }

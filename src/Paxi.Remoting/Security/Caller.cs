@@ -23,7 +23,8 @@ public sealed record Caller(string Name, Rights Rights)
     internal Rights RightsOnAnyKey => Rights | Keys.OnAnyKey;
 
     /// <summary>Whether the caller has all of these permissions.</summary>
-    public bool May(Rights rights) => (Rights & rights) == rights;
+    public bool May(Rights rights) =>
+        ((Rights.HasFlag(Rights.Read) ? Rights | Rights.Monitor : Rights) & rights) == rights;
 
     /// <summary>The error message that names which of these permissions the caller lacks.</summary>
     public string Refusal(Rights needed) => Refusal(needed, null);
@@ -34,7 +35,7 @@ public sealed record Caller(string Name, Rights Rights)
     public string Refusal(Rights needed, string? subject) =>
         $"{Name} lacks the permission {(needed & ~Rights).ToString().ToLowerInvariant()}"
         + ((needed & ~Rights & Keys.OnAnyKey) != Rights.None ? " for all keys" : "")
-        + (Name != AnonymousName ? $" (paxi.access.users.{Name}.may)"
+        + (Name != AnonymousName ? $" (paxi.access.users.{Name}.{SettingFor(needed & ~Rights)})"
             : subject is null ? "; present the token or certificate of a user who has it"
             : $"; the certificate {Refused.Line(string.Concat(subject.Take(MaxSubjectLength)))} matches no user "
                 + "(paxi.access.users.*.certificate)");
@@ -46,4 +47,14 @@ public sealed record Caller(string Name, Rights Rights)
                 + $"{(range.IsSingle ? "the key" : "the range")} {Refused.Line(KeyEncoding.Show(range.ToString()))} "
                 + $"(paxi.access.users.{Name}.keys)"
             : Refusal(denial.Missing, subject);
+
+    /// <summary>Whether this is the same user, with at least the permissions of the other.</summary>
+    internal bool Includes(Caller other) => ReferenceEquals(this, other) || (Name == other.Name
+        && (May(Rights.Replicate) || (May(other.Rights)
+            && (May(Rights.Read) || other.Keys.Readable.Ranges.All(Keys.Readable.Covers))
+            && (May(Rights.Write) || other.Keys.Writable.Ranges.All(Keys.Writable.Covers)))));
+
+    /// <summary>Adding read or write to <c>may</c> would give a limited user all keys.</summary>
+    private string SettingFor(Rights missing) =>
+        HasKeyGrants && missing == (missing & (Rights.Read | Rights.Write) & ~Keys.OnAnyKey) ? "keys" : "may";
 }

@@ -10,8 +10,9 @@ namespace Paxi.Remoting.Security;
 /// <param name="Range">The keys for which it lacks them; null if they do not depend on keys.</param>
 internal readonly record struct Denial(Rights Missing, KeyRange? Range = null)
 {
-    /// <summary>Names the lowest of several permissions of which any one would suffice.</summary>
-    public static Denial OfAny(Rights anyOf) => new((Rights)((int)anyOf & -(int)anyOf));
+    /// <summary>Names the weakest of several permissions of which any one would suffice.</summary>
+    public static Denial OfAny(Rights anyOf) =>
+        new(anyOf == (Rights.Read | Rights.Monitor) ? Rights.Monitor : (Rights)((int)anyOf & -(int)anyOf));
 }
 
 /// <summary>

@@ -28,6 +28,9 @@ public enum Rights
     /// <summary>Compact the history. <see cref="Write"/> for all keys includes this.</summary>
     Compact = 32,
 
+    /// <summary>Read the status and the metrics, but no keys. <see cref="Read"/> includes this.</summary>
+    Monitor = 64,
+
     /// <summary>Full access.</summary>
     All = Read | Write | Members | Faults | Replicate,
 }

@@ -19,6 +19,9 @@ internal sealed class HoconFile
 
     public Config Content { get; private set; } = Config.Empty;
 
+    /// <summary>False if the file or one that it includes is a pipe, which can be read only once.</summary>
+    public bool IsRegular { get; private set; } = true;
+
     /// <summary>What is valid but probably a mistake. Each begins with <c>file:line</c>.</summary>
     public List<string> Warnings { get; } = [];
 
@@ -127,10 +130,12 @@ internal sealed class HoconFile
     /// <summary>It may be a pipe, as a shell's <c>&lt;(…)</c> is, or a device that never ends.</summary>
     /// <returns>Null when it is too long.</returns>
     /// <exception cref="TimeoutException">Nothing writes to the file, or the writer does not finish.</exception>
-    private static byte[]? ReadBytes(string path)
+    private byte[]? ReadBytes(string path)
     {
         using var file = Within(OpenTimeout, () => File.OpenRead(path), "no process writes to it");
-        var bytes = new byte[MaxBytes + 1];
+        IsRegular &= file.CanSeek;
+        var expected = file is { CanSeek: true, Length: > 0 and < MaxBytes and var size } ? size : MaxBytes;
+        var bytes = new byte[expected + 1];
         var length = Within(
             ReadTimeout,
             () => file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false),

@@ -24,7 +24,7 @@ namespace Paxi.Actors.Security;
 /// a change of the retention, a bump of the revision            read, write and members
 /// a command of a user who is limited to some keys              see CommandAccess
 /// traces, Identify, the epoch, the shared configuration        any permission
-/// the status                                                   read
+/// the status                                                   monitor or read
 /// a change of the members                                      members
 /// a fault                                                      faults
 /// </code>
@@ -150,7 +150,7 @@ internal sealed partial class ClientFilter(
     {
         null => (null, null),
         EpochRequest => (MayAny() ? payload : null, null),
-        StatusRequest => (May(Rights.Read) ? payload : null, null),
+        StatusRequest => (May(Rights.Monitor) ? payload : null, null),
         InjectFault => (May(Rights.Faults) ? payload : null, null),
         ChangeMembers when May(Rights.Members) => (payload, null),
         ChangeMembers => (null, Write(new ChangeEnded(
@@ -216,12 +216,13 @@ internal sealed partial class ClientFilter(
     /// <summary>Checks a permission, and reports it if it is missing.</summary>
     private bool May(Rights needed)
     {
-        if (!Rights.HasFlag(needed))
+        var isAllowed = caller?.May(needed) == true;
+        if (!isAllowed)
         {
             Report(Refusal(needed));
         }
 
-        return Rights.HasFlag(needed);
+        return isAllowed;
     }
 
     private void Report(string refusal) => access.Refused.Report(peer, refusal, caller is null ? "token" : "rights");

@@ -4,6 +4,7 @@ using Google.Protobuf;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Security;
 using Paxi.Actors.Wire;
+using Paxi.Remoting.Security;
 
 namespace Paxi.Actors.Remoting;
 
@@ -15,6 +16,7 @@ namespace Paxi.Actors.Remoting;
 /// cluster ID conflict. The links drop the rest. Client requests and the messages of Akka.Cluster are dropped here. The
 /// messages of an application that embeds Paxi always pass. Thread-safe.
 /// </para>
+/// <para>None of Paxi's messages pass if <see cref="ClusterProtection"/> excludes this replica.</para>
 /// </summary>
 /// <param name="system">The actor system that has the connection.</param>
 /// <param name="remote">The address that was dialled, or the one that the dialling peer gave as its own.</param>
@@ -41,6 +43,7 @@ internal sealed class ClusterGate(
     private volatile ForeignPeer? _foreign;
     private volatile string? _dropReason;
     private ulong _uid;
+    private long? _peerProtectedSince;
 
     /// <summary>What each end said last; null before its handshake, and for a peer that says nothing.</summary>
     private PeerInfo? _sent;
@@ -60,6 +63,12 @@ internal sealed class ClusterGate(
 
     /// <summary>Whether messages need no check in either direction.</summary>
     public bool IsOpen => _isOpen;
+
+    /// <summary>Whether the peer has the permission <c>replicate</c>.</summary>
+    public bool IsTrusted { get; init; }
+
+    /// <summary>The hash is 0 unless the peer is a replica of this cluster with users.</summary>
+    public (Address Address, ulong Hash) PeerAccess => (remote, _state.PeerAccessHash);
 
     /// <summary>Null unless the peer is of another cluster.</summary>
     public ForeignPeer? Foreign => _foreign;
@@ -84,6 +93,11 @@ internal sealed class ClusterGate(
         if (AkkaMessage.IsOne(frame.Span))
         {
             var state = _state;
+            if (state.IsExcluded)
+            {
+                return IsPaxis(AkkaMessage.Find(frame.Memory)) || _connection.WriteUnchecked(frame);
+            }
+
             if (state.Requests == Requests.Pass || !IsRequest(AkkaMessage.Find(frame.Memory)))
             {
                 return _connection.WriteUnchecked(frame);
@@ -106,7 +120,7 @@ internal sealed class ClusterGate(
         lock (_lock)
         {
             _sent = InfoOf(_ids.FindPin(remote));
-            var info = _sent with { Dialled = isDialled ? PeerInfo.NameOf(remote) : "" };
+            var info = WithAge(_sent) with { Dialled = isDialled ? PeerInfo.NameOf(remote) : "" };
             isWritten = _connection.WriteUnchecked(info.AppendTo(frame));
         }
 
@@ -146,7 +160,7 @@ internal sealed class ClusterGate(
             if (_sent is not null && _sent != own)
             {
                 _sent = own;
-                _connection.WriteUnchecked(own.AppendTo(AkkaInstruction.Heartbeat));
+                _connection.WriteUnchecked(WithAge(own).AppendTo(AkkaInstruction.Heartbeat));
             }
 
             var peer = own.IsClient && _received is { IsClient: true } ? null : _received;
@@ -155,8 +169,10 @@ internal sealed class ClusterGate(
                 (chooseFor, _choosingFor, _choice) = (peer, peer, Requests.Wait);
             }
 
-            var state = _state = new State(own.Cluster, peer?.Cluster ?? 0, RequestsOf(pin, own, peer));
-            _isOpen = _sent is not null && state.Requests == Requests.Pass && (own.IsClient || !state.IsUnverified);
+            var state = new State(own.Cluster, peer?.Cluster ?? 0, RequestsOf(pin, own, peer));
+            _state = state = own.IsReplica && peer is { IsReplica: true } ? CheckAccess(state, peer) : state;
+            _isOpen = _sent is not null && state is { Requests: Requests.Pass, IsExcluded: false }
+                && (own.IsClient || !state.IsUnverified);
             if (state.Requests == Requests.Pass && _dropReason is { } reason && _access.ConnectionError == reason)
             {
                 _access.ConnectionError = null;
@@ -189,7 +205,33 @@ internal sealed class ClusterGate(
     private static bool IsRequest(AkkaMessage? message) =>
         message?.Payload is { Serializer: PaxiSerializer.FixedIdentifier, Manifest: PaxiSerializer.RequestsManifest };
 
-    private PeerInfo InfoOf(ClusterPin? pin) => pin is null ? _ids.OwnInfo : new PeerInfo(pin.Id, 0, IsClient: true);
+    private bool IsPaxis(AkkaMessage? message) => IsExclusive
+        || message?.Payload is { Serializer: PaxiSerializer.FixedIdentifier or HyperionSerializer.FixedIdentifier };
+
+    private PeerInfo InfoOf(ClusterPin? pin) => pin is null
+        ? _ids.OwnInfo with { AccessHash = IsTrusted && _ids.HostsReplica ? _access.Control.SecretHash : 0 }
+        : new PeerInfo(pin.Id, 0, IsClient: true);
+
+    private PeerInfo WithAge(PeerInfo info) => info with { AccessAge = _access.Control.Protection.AgeMilliseconds };
+
+    /// <summary>Another cluster that dials a reassigned address must not stop the replica there.</summary>
+    private State CheckAccess(State state, PeerInfo peer)
+    {
+        if (state.Own != state.Peer && (state.Own != 0 || (!isDialled && state.Requests == Requests.Drop)))
+        {
+            return state;
+        }
+
+        var place = Refused.Line(FormattableString.Invariant($"{remote.Host}:{remote.Port}"));
+        var mayServe = _access.Control.Protection.Meet(place, _peerProtectedSince);
+        if (mayServe && !_access.Control.IsOn && _peerProtectedSince is not null)
+        {
+            warnings.Warn($"{place} has enabled access control, but this replica still gives every caller full "
+                + "access. Restart it with the same paxi.access");
+        }
+
+        return state with { IsExcluded = !mayServe, PeerAccessHash = IsTrusted ? peer.AccessHash : 0 };
+    }
 
     private Requests RequestsOf(ClusterPin? pin, PeerInfo own, PeerInfo? peer)
     {
@@ -211,7 +253,8 @@ internal sealed class ClusterGate(
         {
             lock (_lock)
             {
-                (_received, _uid) = (info, AkkaHandshake.Find(instruction.Memory)?.Uid ?? _uid);
+                (_received, _uid) = (info with { AccessAge = 0 }, AkkaHandshake.Find(instruction.Memory)?.Uid ?? _uid);
+                _peerProtectedSince ??= ClusterProtection.StartOf(info.AccessAge);
             }
 
             Refresh();
@@ -224,6 +267,11 @@ internal sealed class ClusterGate(
         var state = _state;
         try
         {
+            if (state.IsExcluded)
+            {
+                return IsPaxis(AkkaMessage.Find(frame.Memory)) ? null : frame;
+            }
+
             if (!state.IsUnverified || AkkaMessage.Find(frame.Memory) is not { } message)
             {
                 return frame;
@@ -341,5 +389,9 @@ internal sealed class ClusterGate(
         public bool IsUnverified => Peer != 0 && Peer != Own;
 
         public bool IsForeign => IsUnverified && Own != 0;
+
+        public bool IsExcluded { get; init; }
+
+        public ulong PeerAccessHash { get; init; }
     }
 }

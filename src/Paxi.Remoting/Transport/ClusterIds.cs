@@ -102,6 +102,13 @@ internal sealed class ClusterIds : IExtension
             gate.Foreign is { } foreign && foreign.Name == name && (uid is null || (int)foreign.Uid == (int)uid));
     }
 
+    /// <summary>The hash of the access rules of each connected replica that has users.</summary>
+    public ulong[] AccessHashes() =>
+    [
+        .. _gates.Keys.Select(static gate => gate.PeerAccess).Where(static peer => peer.Hash != 0)
+            .DistinctBy(static peer => peer.Address).Select(static peer => peer.Hash),
+    ];
+
     public void Add(ClusterGate gate) => _gates.TryAdd(gate, 0);
 
     public void Remove(ClusterGate gate) => _gates.TryRemove(gate, out _);

@@ -8,7 +8,8 @@ namespace Paxi.Actors.Remoting;
 /// What one end of a connection says about itself. It is appended to Akka's handshake, and to a heartbeat when it
 /// changes. Akka and releases up to 0.2.0 ignore the additional field.
 /// <code>
-/// frame := 2 instruction, 15 info { 1 cluster, 2 addresses, 3 is client, 4 dialled, 5 is probe }
+/// frame := 2 instruction, 15 info { 1 cluster, 2 addresses, 3 is client, 4 dialled, 5 is probe, 6 access age,
+///                                    7 access hash }
 /// </code>
 /// </summary>
 /// <param name="Cluster">The cluster ID that a replica has or that a client expects; 0 for none.</param>
@@ -23,6 +24,14 @@ internal sealed record PeerInfo(ulong Cluster, ulong Addresses, bool IsClient)
 
     /// <summary>Whether the sender wants only the answer to its handshake.</summary>
     public bool IsProbe { get; init; }
+
+    /// <summary>For how many milliseconds the sender has had access control; 0 if it has none.</summary>
+    public ulong AccessAge { get; init; }
+
+    /// <summary>The secret hash of the sender's access rules; 0 unless both ends are replicas.</summary>
+    public ulong AccessHash { get; init; }
+
+    public bool IsReplica => !IsClient && (Cluster != 0 || Addresses != 0);
 
     /// <summary>An address without its scheme, in the form in which addresses are compared.</summary>
     public static string NameOf(Address address) => FormattableString.Invariant(
@@ -44,6 +53,8 @@ internal sealed record PeerInfo(ulong Cluster, ulong Addresses, bool IsClient)
                     3 => info with { IsClient = fields.Value != 0 },
                     4 => info with { Dialled = fields.Text },
                     5 => info with { IsProbe = fields.Value != 0 },
+                    6 => info with { AccessAge = fields.Value },
+                    7 => info with { AccessHash = fields.Value },
                     _ => info,
                 };
             }
@@ -64,6 +75,12 @@ internal sealed record PeerInfo(ulong Cluster, ulong Addresses, bool IsClient)
         ProtoFields.WriteVarint(info, 3, IsClient ? 1UL : 0);
         ProtoFields.Write(info, 4, Dialled);
         ProtoFields.WriteVarint(info, 5, IsProbe ? 1UL : 0);
+        if (AccessAge != 0)
+        {
+            ProtoFields.WriteVarint(info, 6, AccessAge);
+            ProtoFields.WriteFixed(info, 7, AccessHash);
+        }
+
         frame.Raw(instruction.Span);
         ProtoFields.Write(frame, Field, info.WrittenSpan);
         return UnsafeByteOperations.UnsafeWrap(frame.WrittenMemory);

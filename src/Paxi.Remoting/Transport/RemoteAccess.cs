@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.StoreGates;
@@ -27,8 +28,8 @@ internal sealed class RemoteAccess(ActorSystem system) : IExtension
     public Refused Refused { get; } = new(
         Port, line => Logging.GetLogger(system, nameof(Refused)).Warning("{0}", line));
 
-    /// <summary>Whether the transport enforces access rules. It is set when the transport is created.</summary>
-    public bool HasRules { get; set; }
+    /// <summary>The rules that the transport enforces. It is set when the transport is created.</summary>
+    public AccessControl Control { get; set; } = new(AccessRules.Off, static _ => { }, static _ => { });
 
     /// <summary>Why the last outbound connection was rejected by either side, or null if it was not.</summary>
     public string? ConnectionError
@@ -69,11 +70,19 @@ internal sealed class RemoteAccess(ActorSystem system) : IExtension
     /// <param name="assignsSessions">Whether the replica assigns session IDs, and so has no floor for them.</param>
     public static void Attach(ActorSystem system, Func<IStateMachine> machine, bool hasTotalOrder, bool assignsSessions)
     {
-        if (Find(system) is { HasRules: true } access)
+        if (Find(system) is { Control.IsOn: true } access)
         {
             (access.HasTotalOrder, access._assignsSessions) = (hasTotalOrder, assignsSessions);
             access._machine = machine();
         }
+    }
+
+    /// <summary>Null unless this replica or a connected one has access control.</summary>
+    public AccessStatus? CompareRules()
+    {
+        var peers = ClusterIds.Find(system)?.AccessHashes() ?? [];
+        var same = peers.Count(hash => hash == Control.SecretHash);
+        return Control.IsOn || peers.Length > 0 ? new AccessStatus(Control.IsOn, same, peers.Length - same) : null;
     }
 
     /// <inheritdoc cref="SessionThrottle.Admits"/>

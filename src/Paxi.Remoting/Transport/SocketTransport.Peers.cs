@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Net.Security;
@@ -10,6 +11,7 @@ using Akka.Remote.Transport;
 using Google.Protobuf;
 using Paxi.Actors.Scheduling;
 using Paxi.Actors.Security;
+using Paxi.Remoting.Security;
 using Paxi.Remoting.Transport;
 
 namespace Paxi.Actors.Remoting;
@@ -32,6 +34,7 @@ public sealed partial class SocketTransport
     private readonly TrustedClients _trustedClients;
     private readonly ReadHandoffs _handoffs;
     private readonly ConnectionLimit _anonymous = new(MaxAnonymous, MaxAnonymousPerAddress);
+    private readonly ConcurrentDictionary<SocketConnection, IDisposable> _admissions = new();
     private long _aliases;
 
     internal InboundAuthenticator InboundAuthenticator { get; }
@@ -74,10 +77,13 @@ public sealed partial class SocketTransport
         {
             Tls = admitted.Tls,
             ReadAhead = admitted.Frame,
-            Cluster = new ClusterGate(System, admitted.Handshake.Origin, isDialled: false, ProbeAsync, _warnings),
+            Cluster = new ClusterGate(System, admitted.Handshake.Origin, isDialled: false, ProbeAsync, _warnings)
+            {
+                IsTrusted = !hasAlias,
+            },
             Handoffs = hasAlias ? null : _handoffs.Track(admitted.Handshake.Origin, isInbound: true),
         };
-        if (_trust.Rules.IsOn && admitted.Tls is null && admitted.Caller == _trust.Rules.Anonymous)
+        if (_trust.Rules.IsOn && admitted.Tls is null && admitted.Caller.Name == Caller.AnonymousName)
         {
             place = _anonymous.Take(admitted.From.Address, () =>
             {
@@ -87,6 +93,8 @@ public sealed partial class SocketTransport
         }
 
         Keep(connection);
+        var credential = Credential.Of(admitted.Handshake.Cookie, admitted.Tls?.RemoteCertificate as X509Certificate2);
+        CloseWhenChanged(connection, credential, admitted.Caller);
         if (!hasAlias)
         {
             return connection;
@@ -116,8 +124,29 @@ public sealed partial class SocketTransport
         }
     }
 
+    /// <summary>A connection keeps the permissions of its handshake, so the peer must reconnect for others.</summary>
+    private void CloseWhenChanged(SocketConnection connection, Credential credential, Caller caller)
+    {
+        if (_trust.Access.IsOn)
+        {
+            _admissions[connection] = _trust.Access.Track(credential, caller, needsExactRules: true,
+                () => ThreadPool.QueueUserWorkItem(_ => connection.Close(DisassociateInfo.Shutdown)));
+            if (connection.IsClosed)
+            {
+                Untrack(connection);
+            }
+        }
+    }
+
+    private void Untrack(SocketConnection closed)
+    {
+        _admissions.TryRemove(closed, out var admission);
+        admission?.Dispose();
+    }
+
     private void Forget(SocketConnection closed)
     {
+        Untrack(closed);
         _connections.TryRemove(closed, out _);
         closed.Handoffs?.Dispose();
         if (closed.Cluster is { } gate)
@@ -207,8 +236,18 @@ public sealed partial class SocketTransport
                     AnsweredNoFrame = probe is null ? () => _access.ConnectionError = OtherProtocol(peer) : () => { },
                     Cluster = probe is null
                         ? new ClusterGate(System, remote, isDialled: true, ProbeAsync, _warnings)
+                        {
+                            IsTrusted = caller.May(Rights.Replicate),
+                        }
                         : null,
                 });
+
+            // A replica that is trusted for its address has no credential to revoke.
+            if (caller is not { Name: Caller.AnonymousName, Rights: Rights.All })
+            {
+                CloseWhenChanged(connection, Credential.Of(null, certificate), caller);
+            }
+
             probe?.Use(connection, token);
             return !caller.May(Rights.Replicate)
                 ? new ClientConnection(

@@ -31,7 +31,7 @@ public sealed partial class SocketTransport : Transport
     /// <summary>How often the connections are checked for missing TCP acknowledgements.</summary>
     private static readonly TimeSpan SilenceCheckInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>How often the TLS files are read again.</summary>
+    /// <summary>How often the TLS files and the access rules are read again.</summary>
     private static readonly TimeSpan RereadInterval = TimeSpan.FromSeconds(5);
 
     /// <summary>
@@ -85,7 +85,7 @@ public sealed partial class SocketTransport : Transport
         }
 
         _access = RemoteAccess.Of(system);
-        _access.HasRules = _trust.Rules.IsOn;
+        _access.Control = _trust.Access;
         _warnings = new PeerWarnings(_log);
         _trustedClients = new TrustedClients(_log);
         _handoffs = new ReadHandoffs(system);
@@ -122,13 +122,14 @@ public sealed partial class SocketTransport : Transport
                 SilenceCheckInterval, SilenceCheckInterval, EndSilent);
         }
 
-        if (_trust.Tls is { } files)
+        _trust.Access.Changed += _clusters.Refresh;
+        if (_trust.Tls is not null || _trust.Access.IsOn)
         {
             // Connections are long-lived, so a broken file is reported now instead of at the next connection.
             _rereading = System.Scheduler.Advanced.ScheduleRepeatedlyCancelable(
                 RereadInterval,
                 RereadInterval,
-                () => ThreadPool.QueueUserWorkItem(static files => files.Current(), files, preferLocal: false));
+                () => ThreadPool.QueueUserWorkItem(_ => Reread()));
         }
 
         var port = _settings.PublicPort ?? _listeners.First.Port;
@@ -190,6 +191,7 @@ public sealed partial class SocketTransport : Transport
         _isShutDown = true;
         _silenceChecks?.Cancel();
         _rereading?.Cancel();
+        _trust.Access.Changed -= _clusters.Refresh;
         _ = _shutdown.CancelAsync();
         _listeners?.Dispose();
         foreach (var connection in _connections.Keys)
@@ -209,6 +211,15 @@ public sealed partial class SocketTransport : Transport
         }
 
         return found;
+    }
+
+    private void Reread()
+    {
+        _trust.Tls?.Current();
+        if (_clusters.HostsReplica)
+        {
+            _trust.Access.Poll();
+        }
     }
 
     private void EndSilent()

@@ -3,9 +3,11 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Akka.Actor;
 using Akka.Configuration;
+using Akka.Event;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Security;
+using Paxi.Remoting.Security;
 
 namespace Paxi.Actors.Remoting;
 
@@ -22,6 +24,7 @@ internal sealed class TrustPolicy
 
     private readonly ClusterIds _clusters;
     private readonly string _ownName;
+    private readonly string? _fixedToken;
     private readonly HashSet<(string Host, int? Port)> _listed = [];
 
     /// <summary>Of a client: the certificates of the replicas that it has dialled.</summary>
@@ -36,10 +39,13 @@ internal sealed class TrustPolicy
         var section = config.HasPath("paxi") ? config.GetConfig("paxi") : Config.Empty;
         (_ownName, _clusters) = (system.Name, ClusterIds.Of(system));
         Tls = TlsFiles.Of(section);
-        Rules = section.IsEmpty ? AccessRules.Off : AccessRules.Read(section, source);
-        Token = transport.GetString(TokenKey) is { Length: > 0 } token
+        var ofHost = system.Settings.Setup.Get<AccessControl>();
+        Access = ofHost.HasValue ? ofHost.Value : new AccessControl(
+            section.IsEmpty ? AccessRules.Off : AccessRules.Read(section, source),
+            line => system.Log.Info("Paxi {0}", line), line => system.Log.Warning("Paxi: {0}", line));
+        _fixedToken = !ofHost.HasValue && transport.GetString(TokenKey) is { Length: > 0 } token
             ? Encoding.ASCII.GetString(Convert.FromBase64String(token))
-            : Rules.OwnToken;
+            : null;
         AnswersWhereAsked = config.GetBoolean("akka.remote.use-passive-connections", true);
         TlsFiles.RequireBothSides(Tls, source);
         if (Rules.IsOn && !AnswersWhereAsked)
@@ -61,9 +67,11 @@ internal sealed class TrustPolicy
 
     public TlsFiles? Tls { get; }
 
-    public AccessRules Rules { get; }
+    public AccessControl Access { get; }
 
-    public string? Token { get; }
+    public AccessRules Rules => Access.Rules;
+
+    public string? Token => _fixedToken ?? Rules.OwnToken;
 
     private bool AnswersWhereAsked { get; }
 
@@ -111,7 +119,8 @@ internal sealed class TrustPolicy
         // A replica that authenticates by token presents none when it is dialled, so it is trusted for its address.
         return !isReplicas ? (caller, null)
             : caller.May(Rights.Replicate) ? (caller, Token)
-            : caller == Rules.Anonymous && !ReplicasUseCertificates() ? (caller with { Rights = Rights.All }, Token)
+            : caller.Name == Caller.AnonymousName && !ReplicasUseCertificates()
+                ? (caller with { Rights = Rights.All }, Token)
             : (null, null);
     }
 

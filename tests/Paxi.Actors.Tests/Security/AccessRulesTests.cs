@@ -71,6 +71,18 @@ public sealed class AccessRulesTests : IDisposable
     }
 
     [Fact]
+    public void Users_of_etcd_keep_dotted_names_and_a_shared_password_with_spaces()
+    {
+        File.WriteAllText(_file, "pass wörd \n");
+        var user = $"{{ password-file = {SettingsLoader.Quote(_file)}, may = [read] }}";
+        var rules = Read($"users {{ \"svc.billing\" {user}\n other {user} }}");
+
+        Assert.Equal("svc.billing", rules.Identify(rules.LogIn("svc.billing", "pass wörd "), null)?.Name);
+        Assert.Equal("other", rules.Identify(rules.LogIn("other", "pass wörd "), null)?.Name);
+        Assert.Null(rules.LogIn("other", "pass wörd"));
+    }
+
+    [Fact]
     public void The_own_token_is_the_option_else_the_variable_else_the_configuration()
     {
         File.WriteAllText(_file, "option");

@@ -342,6 +342,20 @@ public sealed class RightsTests(RuledReplica replica) : IClassFixture<RuledRepli
         PaxiTlsOptions? Files(string name) => byCertificate ? Authority.Issue(name) : null;
     }
 
+    [Fact]
+    public async Task An_embedded_replica_without_users_fails_in_a_cluster_that_has_them()
+    {
+        const string Token = "paxi.access.token = peer\n";
+        var ports = FreePorts.Take(2).ToArray();
+        await using var first = new SecureNode(
+            null, Token + "paxi.access.users.replicas { token = peer, may = [replicate] }", ports).WithReplica();
+        await using var open = new SecureNode(null, Token, ports, 1).WithReplica();
+
+        var failure = await Assert.ThrowsAsync<InvalidOperationException>(
+            () => PaxiExtension.Get(open.System).WhenReadyAsync().WaitAsync(SecureNode.Patience));
+        Assert.Contains("has no users", failure.Message, StringComparison.Ordinal);
+    }
+
     private static byte[] Body(Command command)
     {
         var writer = new WireWriter();

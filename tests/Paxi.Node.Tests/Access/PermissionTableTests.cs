@@ -106,7 +106,10 @@ public sealed partial class PermissionTableTests(SharedStore store) : IClassFixt
         "tenant lacks the permission read for the key b/k (paxi.access.users.tenant.keys)")]
     [InlineData("tenant", "GET /_paxi/browse?prefix=a/&after=0", "after must be a key with the prefix")]
     [InlineData("tenant", "GET /status",
+        "tenant lacks the permission monitor (paxi.access.users.tenant.may)")]
+    [InlineData("tenant", "GET /_paxi/keys",
         "tenant lacks the permission read for all keys (paxi.access.users.tenant.may)")]
+    [InlineData("viewer", "PUT /a/k v", "viewer lacks the permission write (paxi.access.users.viewer.keys)")]
     public async Task A_response_has_only_values_that_the_user_may_read(string user, string request, string body)
     {
         await store.ResetAsync();

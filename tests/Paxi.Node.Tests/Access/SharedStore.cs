@@ -33,6 +33,7 @@ public sealed class SharedStore : IAsyncLifetime
         ("keeper", "may = [compact, members], " + Keys("from = a/, to = a0", "read, write"),
             $"{OnlyA} compact members"),
         ("wide", Keys("from = \"\"", "read, write"), $"user {Reads} {Writes}"),
+        ("scraper", "may = [monitor]", "user monitor"),
         ("nobody", "may = []", ""),
         ("unknown", null, ""),
         ("", null, ""),
@@ -59,18 +60,21 @@ public sealed class SharedStore : IAsyncLifetime
             .Connect());
 
     /// <summary>Tries an operation as every user, and checks that a denied one has changed no key.</summary>
-    /// <param name="needs">The words that a user must have.</param>
+    /// <param name="needs">The words that a user must have. A bar separates alternatives.</param>
     /// <param name="isDenied">Executes the operation as the given user.</param>
     /// <returns>The differences from the expected decisions.</returns>
     public async Task<List<string>> TryAllUsersAsync(string operation, string needs, Func<string, Task<bool>> isDenied)
     {
         var differences = new List<string>();
         var revision = await ResetAsync();
-        foreach (var (name, _, allows) in Users)
+        foreach (var (name, settings, allows) in Users)
         {
+            var held = (allows + (settings?.Contains("keys", StringComparison.Ordinal) == true ? " keys" : ""))
+                .Split(' ');
             var denied = await isDenied(name);
             var hasChanged = (await ClientOf("admin").SendAsync(new GetStoreStatus())).Store!.Revision != revision;
-            if (denied != needs.Split(' ', StringSplitOptions.RemoveEmptyEntries).Except(allows.Split(' ')).Any()
+            if (denied != needs.Split(' ', StringSplitOptions.RemoveEmptyEntries)
+                    .Any(need => !need.Split('|').Intersect(held).Any())
                 || (denied && hasChanged))
             {
                 differences.Add($"'{name}' is {(denied ? "denied" : "allowed")} (changed: {hasChanged}): {operation}");

@@ -174,17 +174,35 @@ public sealed class GrpcServerTests(EtcdNode node)
     }
 
     [Fact]
-    public async Task An_unauthenticated_connection_is_closed_at_its_65th_call()
+    public async Task An_unauthenticated_connection_has_at_most_64_open_calls_and_still_serves_a_user()
     {
         using var channel = node.Channel();
-        var store = new KV.KVClient(channel);
+        var health = new Health.HealthClient(channel);
         for (var call = 0; call < 64; call++)
         {
-            await FailsAsync(StatusCode.Unauthenticated, store.PutAsync(Put("k", 1), Wrong));
+            Assert.True(await health.Watch(new()).ResponseStream.MoveNext());
         }
 
-        await Assert.ThrowsAsync<RpcException>(() => store.PutAsync(Put("k", 1), Wrong).ResponseAsync);
-        Assert.Contains("more than 64 calls", node.Cluster.Console.ToString());
+        await FailsAsync(StatusCode.ResourceExhausted, health.CheckAsync(new()));
+        await new KV.KVClient(channel).PutAsync(Put("after-probes", 1), AsApp);
+        await health.CheckAsync(new());
+    }
+
+    [Fact]
+    public async Task Leases_with_one_time_to_live_are_listed_in_the_order_of_their_grants()
+    {
+        using var channel = node.Channel();
+        var leases = new Lease.LeaseClient(channel);
+        long[] ids = [7003, 7001, 7004, 7002];
+        foreach (var id in ids)
+        {
+            await leases.LeaseGrantAsync(new() { Id = id, Seconds = 3600 }, AsApp);
+        }
+
+        // A tick during the listing makes the remaining times incomparable.
+        await node.Cluster.UntilAsync("the leases are in order", async () =>
+            (await leases.LeaseLeasesAsync(new(), AsApp)).Leases.Select(static lease => lease.Id).Intersect(ids)
+                .SequenceEqual(ids));
     }
 
     [Theory]

@@ -37,8 +37,8 @@ public sealed class EtcdAccessTests
         Assert.Contains("Left out: the permission of the role \"feed\" for \"[nu,", text, StringComparison.Ordinal);
         Assert.Contains("certificate = \"root\"\n    may = [read, write, members]", text, StringComparison.Ordinal);
 
-        var section = HoconText.Parse("test", text.Replace("token-file", "token", StringComparison.Ordinal));
-        var ann = AccessRules.Read(section.GetConfig("paxi"), "test").Identify("secrets/ann.token", null)!;
+        var section = HoconText.Parse("test", text.Replace("password-file", "token", StringComparison.Ordinal));
+        var ann = AccessRules.Read(section.GetConfig("paxi"), "test").Identify("secrets/ann.password", null)!;
         await etcd.CallAsync("auth/enable", new { });
         var login = await etcd.CallAsync("auth/authenticate", new { name = "ann", password = "p" });
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });

@@ -15,9 +15,9 @@ namespace Paxi.Node.Tests.Rest;
 /// <summary>Who may do what by REST, and what strangers can cost. A user is called as its one right, and so is its token.</summary>
 public sealed class AccessTests(RestFixture server) : IClassFixture<RestFixture>, IAsyncLifetime
 {
-    private const string Everybody = "read write members faults";
+    private const string Everybody = "read write members faults monitor";
 
-    private static readonly string[] Users = ["none", "read", "write", "members", "faults", "replicate"];
+    private static readonly string[] Users = ["none", "read", "write", "members", "faults", "monitor", "replicate"];
 
     /// <summary>Every route, and the rights of which one lets it through.</summary>
     private static readonly (string Method, string Target, string? Body, string Rights)[] Table =
@@ -26,7 +26,8 @@ public sealed class AccessTests(RestFixture server) : IClassFixture<RestFixture>
         ("PUT", "/k", "v", "write"), ("POST", "/k", "v", "write"), ("DELETE", "/k", null, "write"),
         ("POST", "/", """{"Key":"k"}""", "read"), ("POST", "/", """{"Key":"k","Value":"eA=="}""", "write"),
         ("GET", "/", """{"Key":"k","Value":"eA=="}""", "write"),
-        ("GET", "/status", null, "read"), ("GET", "/metrics", null, "read"), ("GET", "/owner?key=k", null, "read"),
+        ("GET", "/status", null, "monitor read"), ("GET", "/metrics", null, "monitor read"),
+        ("GET", "/owner?key=k", null, "read"),
         ("GET", "/history?key=k", null, "read"), ("GET", "/_paxi/keys", null, "read"),
         ("GET", "/_paxi/keys?from=state&start=00&end=00&revision=1", null, "read"),
         ("GET", "/_paxi/keys?from=journal", null, "replicate"),
@@ -49,7 +50,7 @@ public sealed class AccessTests(RestFixture server) : IClassFixture<RestFixture>
 
     public async Task InitializeAsync()
     {
-        _security = new RestSecurity(Rules(""), null, new Refused("rest", _log.Enqueue));
+        _security = new RestSecurity(RestFixture.ControlOf(Rules("")), null, new Refused("rest", _log.Enqueue));
         _port = await server.ServeAsync(_security);
     }
 
@@ -107,7 +108,8 @@ public sealed class AccessTests(RestFixture server) : IClassFixture<RestFixture>
     [Fact]
     public async Task Health_is_for_everybody_and_anonymous_rights_are_too()
     {
-        var open = await server.ServeAsync(_security with { Access = Rules("anonymous = [read]") });
+        var open = await server.ServeAsync(
+            _security with { Access = RestFixture.ControlOf(Rules("anonymous = [read]")) });
 
         Assert.Equal("ok\n", (await SendAsync(null, "GET", "/health")).Body);
         Assert.Equal("ok\n", (await SendAsync("wrong", "GET", "/health")).Body);

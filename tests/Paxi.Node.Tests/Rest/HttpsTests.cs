@@ -33,7 +33,7 @@ public sealed class HttpsTests(RestFixture server) : CommandLineSpec, IClassFixt
               tester { token = breaks, may = [faults] }
             }
             """), new SettingsOverrides { Authority = PathOf("ca"), Certificate = PathOf("server") });
-        _security = new RestSecurity(own.Access, own.Tls, new Refused("rest", _log.Enqueue));
+        _security = new RestSecurity(RestFixture.ControlOf(own.Access), own.Tls, new Refused("rest", _log.Enqueue));
         _place = $"127.0.0.1:{await server.ServeAsync(_security)}";
         Write("one.hocon", $$"""
             paxi.address."1.1" = "akka.ssl.tcp://paxi@127.0.0.1:1"
@@ -111,8 +111,8 @@ public sealed class HttpsTests(RestFixture server) : CommandLineSpec, IClassFixt
     [InlineData("crash 1.1 1", "breaks", null)]
     [InlineData("crash 1.1 1", "reads", "reader lacks the permission faults")]
     [InlineData("remove 1.2", "reads", "reader lacks the permission members")]
-    [InlineData("status", "breaks", "tester lacks the permission read")]
-    [InlineData("owner k", "breaks", "tester lacks the permission read")]
+    [InlineData("status", "breaks", "tester lacks the permission monitor")]
+    [InlineData("owner k", "breaks", "tester lacks the permission monitor")]
     [InlineData("history k", "breaks", "tester lacks the permission read")]
     [InlineData("consensus k", "breaks", "tester lacks the permission read")]
     [InlineData("members", "guessed", "the token belongs to no user; this request needs the permission read")]

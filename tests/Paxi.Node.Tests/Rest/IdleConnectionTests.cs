@@ -19,16 +19,17 @@ namespace Paxi.Node.Tests.Rest;
 public sealed class IdleConnectionTests : CommandLineSpec
 {
     [Theory]
-    [InlineData("app", true)]
-    [InlineData("somebody-else", false)]
-    public async Task One_with_a_users_certificate_stays_and_neither_counts_as_refused(string listed, bool stays)
+    [InlineData("app")]
+    [InlineData("somebody-else")]
+    public async Task It_has_no_timeout_and_does_not_count_as_refused(string listed)
     {
         var certificate = WriteCertificate();
         var own = MachineSettings.Load(
             Write("own.hocon", $"paxi.access.users.app {{ certificate = {listed}, may = [read] }}"),
             new SettingsOverrides { Authority = certificate, Certificate = certificate });
         var alarms = new Alarms();
-        var security = new RestSecurity(own.Access, own.Tls, new Refused("etcd", static _ => { }))
+        var security = new RestSecurity(
+            RestFixture.ControlOf(own.Access), own.Tls, new Refused("etcd", static _ => { }))
         {
             Limits = RestLimits.Default with { Time = alarms },
         };
@@ -48,7 +49,7 @@ public sealed class IdleConnectionTests : CommandLineSpec
 
         alarms.Ring();
 
-        Assert.Equal((stays, 0), (await EchoesAsync(tls), security.Refused.Count));
+        Assert.Equal((true, 0), (await EchoesAsync(tls), security.Refused.Count));
     }
 
     private static async Task<bool> EchoesAsync(Stream stream)

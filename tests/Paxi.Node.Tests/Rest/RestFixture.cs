@@ -19,6 +19,7 @@ using Paxi.Actors.Store;
 using Paxi.Node.Backups;
 using Paxi.Node.Live;
 using Paxi.Node.Rest;
+using Paxi.Remoting.Security;
 using Xunit;
 
 namespace Paxi.Node.Tests.Rest;
@@ -101,13 +102,15 @@ public sealed class RestFixture : IAsyncLifetime
     internal Task<WebApplication> StartAsync(ConnectionDrain drain) =>
         StartAsync(_client!, ReadMode.Log, admin: true, null, drain);
 
+    internal static AccessControl ControlOf(AccessRules rules) => new(rules, static _ => { }, static _ => { });
+
     private async Task<int> ServeAsync(SendCommand client, ReadMode read, bool admin, RestSecurity? security = null) =>
         new Uri((await StartAsync(client, read, admin, security, null)).Urls.Single()).Port;
 
     private async Task<WebApplication> StartAsync(
         SendCommand client, ReadMode read, bool admin, RestSecurity? security, ConnectionDrain? drain)
     {
-        security ??= new RestSecurity(AccessRules.Off, null, new Refused("rest", static _ => { }));
+        security ??= new RestSecurity(ControlOf(AccessRules.Off), null, new Refused("rest", static _ => { }));
         var access = Access(admin);
         var handler = new RestHandler(
             new KeyValueEndpoint(client, read, hasSlots: true), new AdminEndpoint(access, client), new MembersEndpoint(access, admin ? MemberChangeAccess.On : MemberChangeAccess.Local), new OwnerEndpoint(access),

@@ -106,14 +106,14 @@ public sealed class GuardedEtcdTests : IAsyncLifetime
         {
             var call = new Method<byte[], byte[]>(MethodType.Unary, method.Service.FullName, method.Name, bytes, bytes);
             // A user without the right keeps its connection, which saves a handshake for each.
-            var isRead = method.Name is "Range" or "Txn" or "Watch" or "LeaseTimeToLive" or "LeaseLeases" or "Leader" or "Observe"
-                or "Status" or "Alarm" or "HashKV" or "Snapshot" or "RangeStream";
+            var isRead = method.Name is "Range" or "Watch" or "LeaseTimeToLive" or "LeaseLeases" or "Leader"
+                or "Observe" or "HashKV" or "Snapshot" or "RangeStream";
             var fault = await Record.ExceptionAsync(() => Call(call, As(isRead ? "writes" : "reads")));
             Assert.True(
-                method.Name is "MemberList" or "AuthStatus"
+                method.Name is "MemberList" or "AuthStatus" or "Status" or "Alarm" or "Txn"
                 || fault is RpcException { StatusCode: StatusCode.PermissionDenied or StatusCode.Unimplemented },
                 method.Name);
-            if (method.Name is "MemberList" or "AuthStatus" or "UserList" or "Snapshot")
+            if (method.Name is "MemberList" or "AuthStatus" or "UserList" or "Snapshot" or "Status" or "Txn")
             {
                 await FailsAsync(() => Call(call, []), StatusCode.InvalidArgument, "etcdserver: user name is empty");
             }

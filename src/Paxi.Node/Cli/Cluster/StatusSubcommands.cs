@@ -72,6 +72,12 @@ internal static class StatusSubcommands
                 }
             }
 
+            if (!parsed.GetValue(json) && ClusterVerdict.OfAccessRules(all) is { } access
+                && (quorum is null || ClusterVerdict.Of(all, quorum) != access))
+            {
+                context.Out.WriteLine($"\n{Styled.Wrap(context, access.Line)}");
+            }
+
             if (quorum is null)
             {
                 return status.Answering > 0 ? ExitStatus.Good : ExitStatus.Failed;

@@ -22,15 +22,20 @@ internal sealed class MonitoringPaths(Backend backend, CallGuard guard, EtcdMetr
         {
             if (guard.IsOn)
             {
-                guard.Check(http, new(path == "/metrics" ? Rights.Read : Rights.None), isProbe: path != "/metrics");
+                guard.Check(http, path == "/metrics" ? new(Rights.Read | Rights.Monitor) : MethodAccess.Open);
             }
+        }
+        catch (RpcException refusal) when (refusal.StatusCode == StatusCode.ResourceExhausted)
+        {
+            await Answers.TextAsync(http, StatusCodes.Status429TooManyRequests, refusal.Status.Detail);
+            return;
         }
         catch (RpcException refusal)
         {
             var isUser = refusal.StatusCode == StatusCode.PermissionDenied;
             await Answers.TextAsync(
                 http, isUser ? StatusCodes.Status403Forbidden : StatusCodes.Status401Unauthorized,
-                "the metrics need the permission read; send a user's token as Authorization: Bearer TOKEN");
+                "the metrics need the permission monitor; send a user's token as Authorization: Bearer TOKEN");
             return;
         }
 
