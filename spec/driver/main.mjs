@@ -30,6 +30,12 @@ const RANDOM = {
     witnesses: ['chosenWhileJoint', 'chosenUnderBothRules'],
     models: { raise: 100, move: 50, narrow: 30 },
   },
+  sweeps: {
+    steps: 40,
+    invariants: ['noResurrection', 'nothingLost', 'freshReads', 'atomicity'],
+    witnesses: ['reusedWhileAbsent', 'holdOutlivesHome', 'sealOfFailedSweep'],
+    models: { three: 200 },
+  },
 }
 
 /** Traces in which a mistake is looked for, from its recorded seed on. */
