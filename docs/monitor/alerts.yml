@@ -129,3 +129,10 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The store of replica {{ $labels.replica }} has reached 80 % of the size at which writes are refused."
+
+      - alert: PaxiReclaimingBlocked
+        expr: paxi_reclaim_blocked > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Replica {{ $labels.replica }} cannot reclaim deleted keys, so its store keeps growing."

@@ -61,7 +61,7 @@ public sealed class ReclaimMeasurement(ITestOutputHelper output)
         async Task<double> MebibytesAsync(string metric) => await cluster.MetricAsync(0, metric) / (1 << 20);
     }
 
-    private static int Size(string variable, int standard) =>
+    internal static int Size(string variable, int standard) =>
         Environment.GetEnvironmentVariable(variable) is { } text
             ? int.Parse(text, CultureInfo.InvariantCulture)
             : standard;

@@ -58,9 +58,10 @@ internal sealed class EpochComponents
         Planner = new(
             state, options, acceptor, Proposer, Journals, Liveness, InSync, Changer, Replacement, Bootstrap, Sweep,
             Floors);
+        Missed = new(host, state, options, store, roles);
         Learner = new(
             host, state, store, changesMembers, Journal, Peers, acceptor, Proposer, Liveness, Leases, Heartbeats, roles,
-            Conflicts, Removal, Changer, Replacement);
+            Conflicts, Removal, Changer, Replacement, Missed);
     }
 
     public IEpochState State { get; }
@@ -108,6 +109,8 @@ internal sealed class EpochComponents
     public FloorRaising Floors { get; }
 
     public EpochPlanner Planner { get; }
+
+    public MissedSweeps Missed { get; }
 
     public EpochLearner Learner { get; }
 }

@@ -9,7 +9,7 @@ internal sealed class EpochLearner(
     IEpochHost host, EpochState state, IJournalStore store, bool changesMembers, LocalJournal journal,
     EpochPeers peers, EpochAcceptor acceptor, EpochProposer proposer, VoterLiveness liveness, ReadLeases leases,
     EpochHeartbeats heartbeats, RoleControl roles, ClusterIdConflicts conflicts, PendingRemoval removal,
-    MembershipChanger changer, VoterReplacement replacement)
+    MembershipChanger changer, VoterReplacement replacement, MissedSweeps missed)
 {
     /// <summary>Whether this replica's proposal was decided, so that it must announce the epoch.</summary>
     private bool _mustAnnounce;
@@ -43,7 +43,7 @@ internal sealed class EpochLearner(
         }
         else
         {
-            Adopt(epoch);
+            AdoptOrFetch(from, epoch);
         }
     }
 
@@ -63,6 +63,13 @@ internal sealed class EpochLearner(
             return;
         }
 
+        if (missed.AreNeededFor(epoch))
+        {
+            // It has completed the epoch of a sweep in which it took no part. The participants report it back.
+            host.Send(epoch.Members.Remove(state.Self), new EpochNotice(state.Self, epoch));
+            return;
+        }
+
         _mustAnnounce = true;
         Adopt(epoch);
     }
@@ -78,7 +85,10 @@ internal sealed class EpochLearner(
 
         var before = state.Durable;
         state.MarkDurable();
-        host.Log.Info("{0} begins at {1}", epoch, state.Self);
+
+        // The driver of a sweep logs it.
+        var isSweep = epoch.Generation.SweptEpoch == epoch.Number && before?.Number == epoch.Number - 1;
+        host.Log.Log(isSweep ? LogLevel.DebugLevel : LogLevel.InfoLevel, $"{epoch} begins at {state.Self}");
         removal.Begin(before, epoch);
         if (before?.Members.Contains(state.Self) == true && !epoch.Members.Contains(state.Self))
         {
@@ -168,7 +178,7 @@ internal sealed class EpochLearner(
         var self = state.Self;
         if (!epoch.Members.Contains(self) || keepsVote || (epoch.Identity is not null && epoch.Seats(self, journal.Id)))
         {
-            Adopt(epoch);
+            AdoptOrFetch(from, epoch);
         }
         else if (epoch.Identity is null)
         {
@@ -186,6 +196,18 @@ internal sealed class EpochLearner(
             // Even after a restart, the replica must not bootstrap a cluster beside the one that has the data.
             host.Persist([EpochJournal.Past(epoch)]);
             replacement.ReportLostJournal();
+        }
+    }
+
+    private void AdoptOrFetch(ReplicaId from, Epoch epoch)
+    {
+        if (missed.AreNeededFor(epoch))
+        {
+            missed.Fetch(from, epoch);
+        }
+        else
+        {
+            Adopt(epoch);
         }
     }
 

@@ -160,6 +160,12 @@ public sealed class EpochsActor : UntypedActor, IWithTimers
             case LevelSupported supported:
                 _parts.Journals.Note(supported);
                 break;
+            case HistoryRequest request:
+                _parts.Missed.OnRequest(request);
+                break;
+            case HistoryPage page:
+                _parts.Missed.OnPage(page);
+                break;
             case JournalSummary summary:
                 _parts.Conflicts.OnSummary(summary);
                 break;
@@ -256,6 +262,9 @@ public sealed class EpochsActor : UntypedActor, IWithTimers
                 break;
             case Epoch epoch:
                 AdvanceIf(_parts.Learner.TryActivate(epoch));
+                break;
+            case HistoryPage page when _parts.Missed.OnStored(page) is { } epoch:
+                _parts.Learner.Learn(page.From, epoch);
                 break;
             case LocalJournal.IdStored:
                 _parts.Journal.MarkDurable();

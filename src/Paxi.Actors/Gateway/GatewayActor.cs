@@ -92,12 +92,13 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
     {
         _admission.Start();
         _quota?.Start();
+        _watches?.Start();
     }
 
     protected override void PostStop()
     {
         _served.Interrupt();
-        _watches?.Close();
+        _watches?.Stop();
     }
 
     protected override void OnReceive(object message)

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
@@ -128,7 +129,39 @@ internal sealed class HeldWatches(
         }
     }
 
-    public void Close()
+    /// <summary>Continues the feed of the last epoch if its states were kept, so that watches have no gap.</summary>
+    public void Start()
+    {
+        if (context.KeptFromLastEpoch<StrongBox<OpenFeed?>>(nameof(OpenFeed)) is not { Value: { } kept } box
+            || !context.HasKeptStateMachine)
+        {
+            store.Feed.Close(ActorRefs.Nobody);
+            return;
+        }
+
+        box.Value = null;
+        _feed = kept with { Peers = new PeerProgress(context, (ulong)Random.NextInt64(), hasOneLog) };
+        _ticks = kept.IdleFor;
+        store.Feed.PassTo(_self);
+        gateway.Timers.StartPeriodicTimer(WatchSignal.Due, WatchSignal.Due, s_tick);
+        Follow(_feed);
+    }
+
+    public void Stop()
+    {
+        if (_feed is { Pages: not null } && context.NextEpoch is { Placement: not null } or { Level: > 0 })
+        {
+            var kept = _feed with { IdleFor = _ticks - _lastReadAt };
+            context.KeepForNextEpoch(nameof(OpenFeed), new StrongBox<OpenFeed?>(kept));
+            store.Feed.Pause();
+        }
+        else
+        {
+            Close();
+        }
+    }
+
+    private void Close()
     {
         store.Feed.Close(_self);
         _feed = null;
@@ -338,5 +371,8 @@ internal sealed class HeldWatches(
     private sealed record OpenFeed(PeerProgress Peers, KeyChangePages? Pages)
     {
         public required RecentChanges Recent { get; set; }
+
+        /// <summary>The ticks without a read at the end of the last epoch.</summary>
+        public long IdleFor { get; init; }
     }
 }

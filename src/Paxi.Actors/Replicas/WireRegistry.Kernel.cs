@@ -25,6 +25,8 @@ public sealed partial class WireRegistry
         if (protocol.Promises.PlacementRules)
         {
             PlacementSupported.Register(registry, RangeWire.FreeTag(registry));
+            HistoryRequest.Register(registry, RangeWire.FreeTag(registry));
+            HistoryPage.Register(registry, RangeWire.FreeTag(registry));
             LevelSupported.Register(registry, RangeWire.FreeTag(registry));
         }
 

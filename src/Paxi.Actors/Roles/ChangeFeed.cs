@@ -65,6 +65,12 @@ internal sealed class ChangeFeed
         }
     }
 
+    /// <summary>The gateway of the next epoch continues the feed. It must call <see cref="Take"/> next.</summary>
+    public void PassTo(IActorRef gateway) => _gateway = gateway;
+
+    /// <summary>Collects the changes without a signal, until <see cref="PassTo"/>.</summary>
+    public void Pause() => _gateway = ActorRefs.Nobody;
+
     /// <summary>Does nothing if the gateway of a later epoch has opened it since.</summary>
     public void Close(IActorRef gateway)
     {

@@ -74,8 +74,10 @@ internal sealed class KeyDeadlines(double maxDrift)
     {
         lock (_gate)
         {
+            var areSame = _groups?.Groups.Select(static group => group.Prefix)
+                .SequenceEqual(groups.Groups.Select(static group => group.Prefix)) == true;
             (_gateway, _groups) = (gateway, groups);
-            foreach (var entry in _entries.Values.Where(entry => entry.Queue.Group != GroupOf(entry)))
+            foreach (var entry in areSame ? [] : _entries.Values.Where(entry => entry.Queue.Group != GroupOf(entry)))
             {
                 _queues[entry.Queue].Remove(entry);
                 Enqueue(entry, entry.Queue.IsOwned);

@@ -68,6 +68,13 @@ public sealed class ObjectChanges(ReplicaContext context, IStateMachine machine)
 
         var (before, uncounted) = known;
         var after = _store!.RevisionOf(key);
+        if (after == default && before is { Mod: > 0, Version: > 0 })
+        {
+            // A released lock was erased. The floor of new keys leaves room for this revision.
+            Add(key, new KeyFacts(0, before.Mod + 1, 0, 0), default);
+            return;
+        }
+
         var versions = _store.VersionsOf(key);
         var value = versions.IsAbsent ? default : versions.Newest;
 

@@ -152,6 +152,9 @@ public sealed record ReplicaContext
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool ChangesMembers { get; init; } = true;
 
+    /// <summary>Whether the roles continue with the state machine of the last epoch.</summary>
+    internal bool HasKeptStateMachine => KeptBefore?.ContainsKey(nameof(OwnStateMachine)) == true;
+
     /// <summary>Shared by the epochs and by all starts of the roles.</summary>
     internal RepairFlag UnderRepair { get; init; } = new();
 

@@ -3,6 +3,7 @@ using Paxi.Actors;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
+using Paxi.Protocols.WPaxos.Shared;
 
 namespace Paxi.Protocols.WPaxos;
 
@@ -24,6 +25,9 @@ internal sealed class PeersActor : RoleActor
     private readonly ComparisonSchedule _comparisons;
     private readonly GapRepair _gaps;
     private readonly HeartbeatPace _pace;
+
+    /// <summary>Whether the suspicions of the last epoch apply, so that no write waits for a failed zone.</summary>
+    private readonly bool _isResumed;
     private TableKnown _own = new(0, 0, HasCaughtUp: false, Dropped: 0, HasSettled: false);
     private AnnouncedHere? _announced;
     private bool _hearsQuorum = true;
@@ -35,7 +39,9 @@ internal sealed class PeersActor : RoleActor
     public PeersActor(ReplicaContext context, WPaxosOptions options)
     {
         (_context, _options) = (context, options);
-        _peers = [.. context.Members.Select(member => member == context.Self ? null : new Peer(member))];
+        var kept = KeptTables.Take<Peer?[]>(context);
+        _isResumed = kept is not null && KeptTables.QuorumsRemain(context);
+        _peers = _isResumed ? kept! : [.. context.Members.Select(id => id == context.Self ? null : new Peer(id))];
         _comparisons = new ComparisonSchedule(context, options);
         _gaps = new GapRepair(context, options, _comparisons);
         _pace = new HeartbeatPace(options);
@@ -101,11 +107,20 @@ internal sealed class PeersActor : RoleActor
         }
     }
 
+    protected override void PostStop() => KeptTables.Keep(_context, _peers);
+
     private void OnStarted()
     {
         foreach (var peer in _peers.OfType<Peer>())
         {
-            peer.HeardAt = Now;
+            peer.HeardAt = peer.IsSuspected ? peer.HeardAt : Now;
+            if (_isResumed)
+            {
+                ReportSuspicion(peer);
+                _context.Role(WPaxosRoles.Owners).Tell(new PeerLate(peer.Id, peer.IsLate), Self);
+                _context.Role(WPaxosRoles.Owners)
+                    .Tell(new PeerReaches(peer.Id, peer.Reached ?? VoteSet.All(_peers.Length)), Self);
+            }
         }
 
         _gaps.Start(Now);
@@ -312,8 +327,15 @@ internal sealed class PeersActor : RoleActor
         if (peer.IsSuspected != isSuspected)
         {
             peer.IsSuspected = isSuspected;
-            _context.Role(WPaxosRoles.Owners).Tell(new PeerSuspected(peer.Id, isSuspected), Self);
+            ReportSuspicion(peer);
         }
+    }
+
+    private void ReportSuspicion(Peer peer)
+    {
+        var report = new PeerSuspected(peer.Id, peer.IsSuspected);
+        _context.Role(WPaxosRoles.Owners).Tell(report, Self);
+        _context.FindRole(WPaxosRoles.Sweeper)?.Tell(report, Self);
     }
 
     /// <summary>This is true while the replica serves no watches, or copies many keys that it has missed.</summary>

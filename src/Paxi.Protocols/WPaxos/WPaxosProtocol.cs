@@ -100,9 +100,10 @@ public sealed class WPaxosProtocol : IProtocol
         }
     }
 
+    /// <summary>Removing a lost zone needs every survivor, so a voter can have missed only later sweeps.</summary>
     IReadOnlyList<JournalWrite> IProtocol.PrepareJournal(
         IJournalStore store, Epoch epoch, Func<ReplicaContext> context) =>
-        SweepJournal.Prepare(store, epoch) is [_, ..] writes ? writes : LossJournal.Prepare(store, epoch, context);
+        LossJournal.Prepare(store, epoch, context) is [_, ..] writes ? writes : SweepJournal.Prepare(store, epoch);
 
     public void Replay(JournalReplay replay) => WPaxosReplay.Run(replay);
 
@@ -115,7 +116,11 @@ public sealed class WPaxosProtocol : IProtocol
     }
 
     private RoleDefinition Role(string name, Func<ReplicaContext, WPaxosOptions, Props> props) =>
-        new(name, context => props(context, OptionsOf(context)));
+        new(name, context =>
+        {
+            EpochHandover.Prepare(context);
+            return props(context, OptionsOf(context));
+        });
 
     /// <summary>The objects of a custom state machine are never erased.</summary>
     private WPaxosOptions OptionsOf(ReplicaContext context)

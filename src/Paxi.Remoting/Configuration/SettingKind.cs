@@ -74,6 +74,12 @@ internal sealed partial class SettingKind
             return new("auto, or a size such as 512m or 20g", text => text == Auto || TryQuota(text, out _));
         }
 
+        if (path == "store.reclaim-history")
+        {
+            return new("a size from 1 byte to 1024g, such as 4g",
+                static text => SizeOf(text) is >= 1 and <= 1L << 40, ShortSize);
+        }
+
         if (path.StartsWith("tls.", StringComparison.Ordinal))
         {
             // Any text is accepted, so that no password ever appears in an error message.

@@ -19,6 +19,10 @@ internal sealed class KeyLives(SimulatedCluster cluster)
     /// <summary>The epochs that have erased each key.</summary>
     private readonly Dictionary<string, List<long>> _erasedIn = [];
 
+    /// <summary>The epochs that have committed a sweep, and the last of them that each replica has applied.</summary>
+    private readonly List<long> _committed = [];
+    private readonly Dictionary<ReplicaId, long> _applied = [];
+
     private long _swept;
 
     /// <summary>Raised when the first replica enters an epoch without the key.</summary>
@@ -40,20 +44,22 @@ internal sealed class KeyLives(SimulatedCluster cluster)
             return;
         }
 
-        cluster.Ledger.Forget(replica, epoch.Number == epoch.Generation.SweptEpoch ? keys : []);
-        if (epoch.Generation.SweptEpoch <= _swept)
+        var (applied, swept) = (_applied.GetValueOrDefault(replica), epoch.Generation.SweptEpoch);
+        if (swept > _swept)
         {
-            return;
+            _committed.Add(_swept = swept);
+            cluster.Coverage["sweeps"]++;
+            cluster.Coverage["keys swept"] += keys.Length;
+            foreach (var key in keys)
+            {
+                CheckDead(new ObjectKey(key), epoch.Generation);
+                Erase(key, swept);
+            }
         }
 
-        _swept = epoch.Generation.SweptEpoch;
-        cluster.Coverage["sweeps"]++;
-        cluster.Coverage["keys swept"] += keys.Length;
-        foreach (var key in keys)
-        {
-            CheckDead(new ObjectKey(key), epoch.Generation);
-            Erase(key, _swept);
-        }
+        _applied[replica] = swept;
+        cluster.Ledger.Forget(
+            replica, _committed.Where(one => one > applied && one <= swept).SelectMany(one => _proposed[one]));
     }
 
     /// <summary>A replica in that epoch is the first to execute a slot of the key.</summary>

@@ -26,6 +26,10 @@ public sealed partial class MonitoringTests
         "paxi_diverged", "paxi_journal_sync_age_seconds",
     ];
 
+    /// <summary>The same, for those that only <c>wpaxos</c> serves.</summary>
+    private static readonly string[] PromisedWithSweeps =
+        ["paxi_reclaim_blocked", "paxi_reclaim_history_bytes", "paxi_reclaim_pending_bytes"];
+
     /// <summary>The same, for those that only a replica with <c>paxi.tls</c> serves.</summary>
     private static readonly string[] PromisedWithTls =
         ["paxi_certificate_expiry_timestamp_seconds", "paxi_certificate_expiring"];
@@ -92,7 +96,7 @@ public sealed partial class MonitoringTests
         string[] pages = ["operations/monitor.md", "monitor/dashboard.json", "monitor/alerts.yml"];
         var named = pages.SelectMany(static page => Name().Matches(File.ReadAllText(Path.Combine(ReadmeTests.Root(), "docs", page))))
             .Select(static match => match.Groups[1].Value).Distinct();
-        Assert.Equal(Promised.Concat(PromisedWithTls).Order(), named.Order());
+        Assert.Equal(Promised.Concat(PromisedWithTls).Concat(PromisedWithSweeps).Order(), named.Order());
         Assert.All(Promised, name => Assert.Matches($@"\n{name}(_count)?[{{ ]", text));
         Assert.Equal((1, 1, 2), (Value(text, "paxi_ready"), Value(text, "paxi_leader_known"), Value(text, "paxi_keys")));
         Assert.Contains("_count{replica=\"1.1\",port=\"rest\",operation=\"write\",outcome=\"done\"} 2\n", text, StringComparison.Ordinal);
@@ -117,6 +121,11 @@ public sealed partial class MonitoringTests
         foreach (var key in (string[])["a", "b", "c", "a"])
         {
             await cluster.PutAsync(1, key, "v");
+        }
+
+        foreach (var name in algorithm == "wpaxos" ? PromisedWithSweeps : [])
+        {
+            await UntilAsync(cluster, name, 0);
         }
 
         await UntilAsync(cluster, "paxi_keys", 3);

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Journal;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Protocols.Paxos;
@@ -12,6 +13,10 @@ namespace Paxi.Protocols.Tests.Planted;
 /// <param name="right">The role as the protocol has it.</param>
 /// <param name="context">What the replica hands it.</param>
 internal delegate Props Plant(RoleDefinition right, ReplicaContext context);
+
+/// <summary>Returns the writes that prepare the journal for an epoch, with a defect.</summary>
+internal delegate IReadOnlyList<JournalWrite> JournalPlant(
+    IJournalStore store, Epoch epoch, Func<Epoch, IReadOnlyList<JournalWrite>> right);
 
 /// <summary>
 /// A defect put into a protocol on purpose, the re-creation of a real one. All of the rest is the product: the defect sits in what a role is handed, or in an actor
@@ -46,6 +51,7 @@ internal sealed record PlantedBug(string Name, string What, string Origin)
         Plants = ImmutableDictionary<string, Plant>.Empty,
         Quorums = null,
         PreparesFor = null,
+        Journal = null,
         Options = Options with { LockBug = null },
     };
 
@@ -59,6 +65,9 @@ internal sealed record PlantedBug(string Name, string What, string Origin)
 
     /// <summary>The roles that are wrong, by name.</summary>
     public IReadOnlyDictionary<string, Plant> Plants { get; init; } = ImmutableDictionary<string, Plant>.Empty;
+
+    /// <summary>Null when the journal is prepared correctly.</summary>
+    public JournalPlant? Journal { get; init; }
 
     /// <summary>The quorums that are wrong; null when they are right.</summary>
     public Func<QuorumSystem, QuorumSystem>? Quorums { get; init; }

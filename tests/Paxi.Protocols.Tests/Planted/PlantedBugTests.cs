@@ -6,7 +6,7 @@ namespace Paxi.Protocols.Tests.Planted;
 
 /// <summary>
 /// The swarm finds every planted bug, by the check that should, and finds nothing in the correct code with the same seeds. Without more, at the seeds that
-/// <c>table.md</c> in this folder names. <c>PAXI_PLANTED=write</c> looks for the first seeds anew and
+/// <c>table.md</c> in this folder names. <c>PAXI_PLANTED=write</c> replaces the seeds that no longer find their bug, and
 /// writes the file; <c>PAXI_SEEDS=first..last</c> explores a range.
 /// </summary>
 public sealed class PlantedBugTests(ITestOutputHelper output)
@@ -38,7 +38,8 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
             : $"'{planted}': seed {SeedOf(planted)} does not find it; PAXI_PLANTED=write looks for another");
         Assert.True(found.IsExpected, $"'{planted}': seed {found.Seed} finds it by another check than {string.Join(", ", planted.Checks)}: {found.Violation}");
         Assert.InRange(found.Seed, planted.FirstSeed, planted.LastSeed);
-        var (first, last) = s_writes ? WindowOf(planted, found.Seed) : (found.Seed, found.Seed);
+        var (first, last) =
+            found.Seed == PlantedTable.SeedOf(planted) ? (found.Seed, found.Seed) : WindowOf(planted, found.Seed);
         Assert.Empty(PlantedSearch.FaultsOfCorrectCode(planted, first, last));
         output.WriteLine($"{planted}: seed {found.Seed}: {found.Violation}");
     }
@@ -74,8 +75,11 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
     /// <summary>Each bug is looked for once, whichever test asks first.</summary>
     private static Finding? FindingOf(PlantedBug bug) => s_findings.GetOrAdd(bug.Name, _ => new Lazy<Finding?>(() =>
     {
-        var (first, last) = s_writes ? (bug.FirstSeed, bug.LastSeed) : (SeedOf(bug), SeedOf(bug));
-        return PlantedSearch.Find(bug, first, last).FirstOrDefault();
+        var recorded = s_writes ? PlantedTable.SeedOf(bug) : SeedOf(bug);
+        var found = recorded is { } seed ? PlantedSearch.Find(bug, seed, seed).FirstOrDefault() : null;
+        return s_writes && found is not { IsExpected: true }
+            ? PlantedSearch.Find(bug, bug.FirstSeed, bug.LastSeed).FirstOrDefault()
+            : found;
     })).Value;
 
     private static ulong SeedOf(PlantedBug bug) => PlantedTable.SeedOf(bug)

@@ -14,6 +14,7 @@ internal static class PlantedBugs
         .. DivergenceBugs.All,
         .. ScanBugs.All,
         .. OwnerLeaseBugs.All,
+        .. SweepBugs.All,
         .. WatchBugs.All,
         .. LockBugs.All,
         .. RaftBugs.All,

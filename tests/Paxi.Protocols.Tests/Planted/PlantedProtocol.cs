@@ -73,7 +73,8 @@ internal sealed class PlantedProtocol : IProtocol
 
     public IReadOnlyList<JournalWrite> PrepareJournal(
         IJournalStore store, Epoch epoch, Func<ReplicaContext> context) =>
-        _right.PrepareJournal(store, _bug.PreparesFor?.Invoke(epoch) ?? epoch, context);
+        _bug.Journal?.Invoke(store, epoch, other => _right.PrepareJournal(store, other, context))
+        ?? _right.PrepareJournal(store, _bug.PreparesFor?.Invoke(epoch) ?? epoch, context);
 
     public void Validate(ReplicaContext context) => _right.Validate(context);
 }

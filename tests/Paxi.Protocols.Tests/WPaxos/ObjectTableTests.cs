@@ -44,6 +44,33 @@ public sealed class ObjectTableTests
     }
 
     [Fact]
+    public void A_table_with_removed_rows_equals_one_that_never_had_them()
+    {
+        var (random, table, slots) = (new Random(1), new LearnerTable(), new Dictionary<int, int>());
+        for (var step = 1; step < 20_000; step++)
+        {
+            var number = random.Next(1000);
+            if (random.Next(10) < (step / 3000 % 2 == 0 ? 1 : 9))
+            {
+                slots.Remove(number);
+                table.Remove(Key(number));
+            }
+            else
+            {
+                table.Advance(new Place(Key(number), default, slots[number] = step), isDirty: false);
+                table.Read(random.Next(WPaxosWire.Buckets), default, 1, 1);
+            }
+        }
+
+        var fresh = new LearnerTable();
+        slots.ToList().ForEach(pair => fresh.Advance(new Place(Key(pair.Key), default, pair.Value), isDirty: false));
+        Assert.Equal((fresh.Objects, fresh.Slots, fresh.Digest), (table.Objects, table.Slots, table.Digest));
+        Assert.Equal(fresh.Digests(), table.Digests());
+        Assert.All(Enumerable.Range(0, WPaxosWire.Buckets), bucket => Assert.Equal(
+            fresh.Read(bucket, default, 1000, 1 << 20).Places, table.Read(bucket, default, 1000, 1 << 20).Places));
+    }
+
+    [Fact]
     public void A_row_stays_where_it_is_while_others_are_made()
     {
         var table = new ObjectTable<long>();

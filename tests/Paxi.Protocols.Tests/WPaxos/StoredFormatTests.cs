@@ -86,7 +86,7 @@ public sealed class StoredFormatTests
         store.Commit(records, static fault => Assert.Null(fault));
 
         Assert.Equal([new FrozenLog(new ObjectKey("k"), 1, 2)], SweepJournal.ReadList(store));
-        Assert.Equal((10, 3UL), SweepJournal.ReadSeal(store));
+        Assert.Single(SweepJournal.ErasedBy(store, new() { SweptEpoch = 10, SweepId = 3 })!);
         Assert.Equal(11, SweepJournal.ReadSessions(store, Epoch)!.HighestOf(4));
         Assert.Empty(SweepJournal.Prepare(store, Epoch));
         Assert.Empty(LossJournal.Prepare(store, Epoch, static () => null!));

@@ -59,6 +59,29 @@ public sealed class SweepJournalTests
     }
 
     [Fact]
+    public void A_stored_history_is_applied()
+    {
+        using var store = new MemoryJournalStore();
+        var ballot = Ballot.Zero.Next(s_epoch.Voters[0]);
+        store.Commit(
+            [
+                .. "abc".Select(key => WPaxosJournal.Promised(new ObjectKey($"{key}"), ballot)),
+                JournalWrite.Put(7, JournalKey.Of(3), Convert.FromHexString("0101610002")),
+                JournalWrite.Put(9, JournalKey.Of(3), Convert.FromHexString("010005")),
+                JournalWrite.Put(7, JournalKey.Of(4), Convert.FromHexString("0101620002")),
+                JournalWrite.Put(9, JournalKey.Of(4), Convert.FromHexString("010305")),
+                JournalWrite.Put(6, "fetched"u8.ToArray(), Convert.FromHexString("0104" + "0200000000000000" + "00")),
+            ],
+            Assert.Null);
+
+        var epoch = s_epoch with { Generation = new() { SweptEpoch = 4, SweepId = 1 } };
+        store.Commit(SweepJournal.Prepare(store, epoch), Assert.Null);
+        Assert.Empty(SweepJournal.Prepare(store, epoch));
+        Assert.Equal("c", string.Concat(WPaxosJournal.ReadPromises(store).Select(static row => row.Object)));
+        Assert.Equal(2UL, SweepJournal.ReadSessions(store, epoch)!.Floor);
+    }
+
+    [Fact]
     public void An_erased_command_is_never_taken_for_a_new_one()
     {
         var numbers = Gen.Select(Gen.ULong[1, 12], Gen.Long[1, 300], KeyValuePair.Create).Array[0, 6];

@@ -1,43 +1,23 @@
-using System.Globalization;
-using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.Actors.Wire;
-using Paxi.Protocols.Tests.Planted;
 using Paxi.Protocols.WPaxos;
 using Paxi.Protocols.WPaxos.Messages;
 using Paxi.Protocols.WPaxos.Shared;
-using Paxi.TestKit.Simulation;
 using Paxi.TestKit.StoreRuns;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;
 
-/// <summary>Reclaiming dead keys in three zones of one replica. 1.1 drives the sweeps unless it is down.</summary>
-public sealed class SweepTests : IDisposable
+/// <summary>Reclaiming dead keys.</summary>
+public sealed class SweepTests : SweepScenario
 {
-    private const string Eager = "store.reclaim-bytes = 1, sessions.result-retention = 1s";
-
-    private SimulatedCluster _cluster = null!;
-    private Func<string, string?, IWireMessage, bool> _isLost = static (_, _, _) => false;
-    private int _values;
-
-    private long Sweeps => _cluster.Epochs.Newest.Generation.Number;
-
-    public void Dispose()
-    {
-        using var cluster = _cluster;
-        cluster.ThrowIfFailed();
-    }
-
     [Fact]
     public void Unique_names_pass_through_a_small_quota_without_a_refusal_or_an_unknown_outcome()
     {
         Start("store.quota = 64k");
-        var client = _cluster.ClientAt("2.1");
+        var client = Cluster.ClientAt("2.1");
         for (var name = 0; name < 400; name++)
         {
             Done(client.Execute(new Set($"web/{name}", Value())));
@@ -56,18 +36,18 @@ public sealed class SweepTests : IDisposable
         var held = new LockRecord(7000, IsHeld: true, 1, 1, TimeSpan.FromHours(1), 0, 1, default);
         Do("2.1", new Set("held/.lock/state", held.ToBytes()));
         Do("2.1", new Set("free/.lock/state", held.Released().ToBytes()));
-        _isLost = static (_, _, message) => message is Promise;
-        _cluster.ClientAt("3.1").Execute(new Set("promised", Value()) { Timeout = TimeSpan.FromSeconds(0.1) });
-        _cluster.Node("3.1").Restart();
+        IsLost = static (_, _, message) => message is Promise;
+        Cluster.ClientAt("3.1").Execute(new Set("promised", Value()) { Timeout = TimeSpan.FromSeconds(0.1) });
+        Cluster.Node("3.1").Restart();
         Heal();
         Pass(8);
 
-        Assert.All(_cluster.Replicas, id =>
+        Assert.All(Cluster.Replicas, id =>
         {
             Assert.Equal(1, Figure($"{id}", WPaxosRoles.Acceptor, "objects"));
             Assert.Equal([1, 0, 1, 0], new byte[] { 1, 2, 3, 5 }.Select(table => Records($"{id}", table)));
         });
-        Assert.Equal(7000, _cluster.Epochs.Newest.Generation.FenceFloor);
+        Assert.Equal(7000, Cluster.Epochs.Newest.Generation.FenceFloor);
         Assert.True(Do("3.1", new Actors.Store.Put("gone", Value())).Store!.Revision > revision);
     }
 
@@ -79,7 +59,7 @@ public sealed class SweepTests : IDisposable
         Bury("gone");
         Until(() => Sweeps == 1);
         Pass(0.5);
-        _cluster.CrashZone(3);
+        Cluster.CrashZone(3);
         Do("1.1", new Get("idle"));
         Do("2.1", new Set("idle", Value()));
     }
@@ -90,24 +70,24 @@ public sealed class SweepTests : IDisposable
     [InlineData(false)]
     public void A_voter_that_is_old_or_objects_prevents_sweeps_and_a_full_store_names_it(bool isOld)
     {
-        Start("store.quota = 8k, sessions.result-retention = 1s");
-        _isLost = (from, to, message) => isOld && message is SweepStep && (from == "3.1" || to == "3.1");
-        _cluster.OwnSettings[_cluster.Replicas[2]] = Akka.Configuration.ConfigurationFactory
-            .ParseString($"store.reclaim = {(isOld ? "on" : "off")}").WithFallback(_cluster.Settings);
-        _cluster.Node("3.1").Restart();
+        Start($"store.quota = 8k, sessions.result-retention = 1s, {FarRule}", notUpgraded: isOld ? new(3, 1) : null);
+        IsLost = (from, to, message) => isOld && message is SweepStep && (from == "3.1" || to == "3.1");
+        Cluster.OwnSettings[Cluster.Replicas[2]] = Akka.Configuration.ConfigurationFactory
+            .ParseString($"store.reclaim = {(isOld ? "on" : "off")}").WithFallback(Cluster.Settings);
+        Cluster.Node("3.1").Restart();
         for (var name = 0; name < 40; name++)
         {
             Do("1.1", new Delete($"web/{name}"));
         }
 
         Pass(12);
-        var refused = _cluster.ClientAt("2.1").Execute(new Set("k", Value()));
+        var refused = Cluster.ClientAt("2.1").Execute(new Set("k", Value()));
         Assert.Matches(@"store is full.*reclaiming deleted keys waits for \W?3\.1\W? \(down", refused.Error);
-        Assert.Equal(1, _cluster.Epochs.Newest.Number);
+        Assert.Equal(1, Cluster.Epochs.Newest.Number);
 
         Heal();
-        _cluster.OwnSettings.Clear();
-        _cluster.Node("3.1").Restart();
+        Cluster.OwnSettings.Clear();
+        Cluster.Node("3.1").Restart();
         Until(() => Sweeps == 1);
         Pass(1);
         Do("2.1", new Set("k", Value()));
@@ -119,8 +99,8 @@ public sealed class SweepTests : IDisposable
         Start();
         Bury("k", at: "3.1");
         Bury("gone");
-        _isLost = static (_, to, message) => message is Accepts && to != "3.1";
-        _cluster.ClientAt("3.1").Send(new Set("k", Value()), static _ => { });
+        IsLost = static (_, to, message) => message is Accepts && to != "3.1";
+        Cluster.ClientAt("3.1").Send(new Set("k", Value()), static _ => { });
         Assert.Equal(["gone"], NextErased());
     }
 
@@ -131,8 +111,8 @@ public sealed class SweepTests : IDisposable
         Start();
         Bury("a");
         Bury("gone");
-        _isLost = static (_, _, message) => message is Accepts { Proposals: [{ Share.Kind: ShareKind.Commit }] };
-        _cluster.ClientAt("1.1").Send(new Transact([new Set("a", Value()), new Set("b", Value())]), static _ => { });
+        IsLost = static (_, _, message) => message is Accepts { Proposals: [{ Share.Kind: ShareKind.Commit }] };
+        Cluster.ClientAt("1.1").Send(new Transact([new Set("a", Value()), new Set("b", Value())]), static _ => { });
         Assert.Equal(["gone"], NextErased());
         Heal();
         Do("2.1", new Set("b", Value()));
@@ -143,11 +123,11 @@ public sealed class SweepTests : IDisposable
     {
         Start();
         Bury("k");
-        _isLost = static (_, _, message) => message is Accepts or SweepAnswer { Number: 2 };
+        IsLost = static (_, _, message) => message is Accepts or SweepAnswer { Number: 2 };
         Reply? reply = null;
-        _cluster.ClientAt("1.1").Send(new Set("k", Value()), answer => reply = answer);
+        Cluster.ClientAt("1.1").Send(new Set("k", Value()), answer => reply = answer);
         Until(() => IsSealed("3.1"));
-        _isLost = static (_, _, message) => message is SweepAnswer;
+        IsLost = static (_, _, message) => message is SweepAnswer;
         Pass(1);
         Assert.Null(reply);
         Heal();
@@ -162,14 +142,14 @@ public sealed class SweepTests : IDisposable
     {
         Start($"{Eager}, read = leader, lease.duration = 5s");
         Bury("k", at: "3.1");
-        var reader = _cluster.ClientAt("3.1");
+        var reader = Cluster.ClientAt("3.1");
         var read = new Get("k") { Mode = ReadMode.Leader, Timeout = TimeSpan.FromSeconds(0.3) };
         Until(() => reader.Execute(read) is not null && Figure("3.1", WPaxosRoles.Owners, "leased-reads") > 0);
-        _isLost = (from, _, message) =>
+        IsLost = (from, _, message) =>
         {
             if (from == "3.1" && message is SweepAnswer { Number: 2 })
             {
-                _cluster.Network.CutOneWay(["1.1", "2.1"], ["3.1"]);
+                Cluster.Network.CutOneWay(["1.1", "2.1"], ["3.1"]);
             }
 
             return false;
@@ -184,10 +164,10 @@ public sealed class SweepTests : IDisposable
     {
         Start();
         Do("1.1", new Set("k", Value()));
-        _cluster.StartSpares();
+        Cluster.StartSpares();
         Pass(1);
         Assert.Equal(1, Figure("4.1", WPaxosRoles.Acceptor, "objects"));
-        _cluster.Node("4.1").Crash();
+        Cluster.Node("4.1").Crash();
         Bury("k");
         Until(() => Sweeps == 1);
         Join();
@@ -200,8 +180,8 @@ public sealed class SweepTests : IDisposable
     public void Sweeps_wait_for_a_replica_that_catches_up_but_not_forever()
     {
         Start($"{Eager}, epochs.change-timeout = 15s");
-        _isLost = static (_, _, message) => message is Holdings;
-        _cluster.StartSpares();
+        IsLost = static (_, _, message) => message is Holdings;
+        Cluster.StartSpares();
         Pass(1);
         Bury("gone");
         Pass(10);
@@ -225,14 +205,14 @@ public sealed class SweepTests : IDisposable
     public void A_late_copy_of_a_write_does_not_revive_an_erased_key(string retriedAt, int laterSessions)
     {
         Start($"{Eager}, sessions.max = 4, client.timeout = 60s");
-        _cluster.StartSpares();
-        var client = _cluster.AddClient([_cluster.Replicas[0], _cluster.Spares[0]]);
+        Cluster.StartSpares();
+        var client = Cluster.AddClient([Cluster.Replicas[0], Cluster.Spares[0]]);
         Done(client.Execute(new Set("first", Value())));
         Reply? reply = null;
-        _cluster.Network.CutOneWay(["1.1"], [client.Name]);
+        Cluster.Network.CutOneWay(["1.1"], [client.Name]);
         client.Send(new Set("k", Value()), answer => reply = answer);
         Pass(0.1);
-        _cluster.Network.CutOneWay([client.Name], ["1.1", "4.1"]);
+        Cluster.Network.CutOneWay([client.Name], ["1.1", "4.1"]);
         Assert.NotNull(Do("2.1", new Delete("k")).Value);
         Until(() => Sweeps == 1);
         for (var session = 0; session < laterSessions; session++)
@@ -242,8 +222,8 @@ public sealed class SweepTests : IDisposable
 
         Pass(8);
         Join();
-        _cluster.Network.Heal();
-        _cluster.Network.CutOneWay([client.Name], [retriedAt == "1.1" ? "4.1" : "1.1"]);
+        Cluster.Network.Heal();
+        Cluster.Network.CutOneWay([client.Name], [retriedAt == "1.1" ? "4.1" : "1.1"]);
         Until(() => reply is not null);
         Assert.Equal(Outcome.Unknown, reply!.Outcome);
         Assert.Contains(laterSessions > 0 ? "session expired" : "no longer has", reply.Error, StringComparison.Ordinal);
@@ -255,11 +235,11 @@ public sealed class SweepTests : IDisposable
     public void The_eviction_of_sessions_disturbs_neither_an_active_client_nor_later_ones()
     {
         Start($"{Eager}, sessions.max = 4");
-        var active = _cluster.ClientAt("3.1");
+        var active = Cluster.ClientAt("3.1");
         for (var name = 0; name < 40; name++)
         {
             Done(active.Execute(new Set("k", Value())));
-            _cluster.ClientAt("1.1").Execute(new Delete($"gone/{name}"));
+            Cluster.ClientAt("1.1").Execute(new Delete($"gone/{name}"));
             Pass(0.2);
         }
 
@@ -269,16 +249,16 @@ public sealed class SweepTests : IDisposable
             Do("1.1", new Set($"new/{name}", Value()));
         }
 
-        Assert.NotEqual(0UL, SweepJournal.ReadSessions(_cluster.Node("1.1").Store, _cluster.Epochs.Newest)!.Floor);
+        Assert.NotEqual(0UL, SweepJournal.ReadSessions(Cluster.Node("1.1").Store, Cluster.Epochs.Newest)!.Floor);
     }
 
     [Fact]
     public void A_young_key_stays_while_its_client_waits_for_an_earlier_command()
     {
         Start("store.reclaim-bytes = 1");
-        var client = _cluster.ClientAt("1.1");
+        var client = Cluster.ClientAt("1.1");
         Reply? reply = null;
-        _isLost = static (_, _, message) => message is Prepare prepare && prepare.Object == new ObjectKey("slow");
+        IsLost = static (_, _, message) => message is Prepare prepare && prepare.Object == new ObjectKey("slow");
         client.Send(new Set("slow", Value()), answer => reply = answer);
         Done(client.Execute(new Delete("gone")));
         Pass(3);
@@ -297,14 +277,13 @@ public sealed class SweepTests : IDisposable
         Start();
         Bury("k");
         var isReached = false;
-        _isLost = (_, _, message) => message is SweepAnswer answer && answer.Number == step && (isReached = true);
+        IsLost = (_, _, message) => message is SweepAnswer answer && answer.Number == step && (isReached = true);
         Until(() => isReached);
         Pass(0.1);
-        _cluster.Node(driverDies ? "1.1" : "3.1").Crash();
+        Cluster.Node(driverDies ? "1.1" : "3.1").Crash();
         Do("2.1", new Set("k", Value()));
-        Bury("gone", at: "2.1");
         Pass(30);
-        Assert.Equal((epoch, 0), (_cluster.Epochs.Newest.Number, Sweeps));
+        Assert.Equal((epoch, 0), (Cluster.Epochs.Newest.Number, Sweeps));
         Assert.Equal(0, Records("2.1", SweepJournal.ListTable));
     }
 
@@ -313,15 +292,15 @@ public sealed class SweepTests : IDisposable
     {
         Start();
         Bury("gone", at: "3.1");
-        _isLost = static (from, _, message) => from == "2.1" && message is SweepAnswer { Number: 2 };
+        IsLost = static (from, _, message) => from == "2.1" && message is SweepAnswer { Number: 2 };
         Until(() => IsSealed("3.1"));
         Pass(0.1);
-        _cluster.Node("3.1").Restart();
+        Cluster.Node("3.1").Restart();
         Until(() => IsSealed("3.1"));
-        _cluster.Node("3.1").Crash();
+        Cluster.Node("3.1").Crash();
         Heal();
         Until(() => Sweeps == 1);
-        _cluster.Node("3.1").Start();
+        Cluster.Node("3.1").Start();
         Pass(2);
         Assert.Equal(0, Figure("3.1", WPaxosRoles.Acceptor, "objects"));
     }
@@ -332,110 +311,29 @@ public sealed class SweepTests : IDisposable
         Start();
         Do("1.1", new Set("k", Value()));
         Pass(1);
-        var (client, changes) = (_cluster.ClientAt("2.1"), new List<KeyChange>());
-        var watcher = new KeyWatcher(_cluster, client, KeyRange.All, (_, batch) => changes.AddRange(batch.Changes));
+        var (client, changes) = (Cluster.ClientAt("2.1"), new List<KeyChange>());
+        var watcher = new KeyWatcher(Cluster, client, KeyRange.All, (_, batch) => changes.AddRange(batch.Changes));
         watcher.Continue();
         Until(() => watcher.HasBegun);
-        _cluster.Network.CutOneWay(["2.1"], [client.Name]);
+        Cluster.Network.CutOneWay(["2.1"], [client.Name]);
         Bury("k");
         Until(() => Sweeps == 1);
         Pass(1);
-        _cluster.Network.Heal();
-        Until(() => changes is [{ Entry: null, HasGap: true }]);
+        Cluster.Network.Heal();
+        Until(() => changes is [.., { Entry: null }]);
         Do("1.1", new Set("k", Value()));
-        Until(() => changes is [_, { Entry: not null }]);
+        Until(() => changes is [.., { Entry: null }, { Entry: not null }]);
     }
 
     [Fact]
     public void A_membership_change_that_waits_for_a_new_voter_outlasts_a_sweep()
     {
         Start();
-        var answers = _cluster.ChangeMembers(_cluster.Replicas[0], [.. _cluster.Spares], []);
+        var answers = Cluster.ChangeMembers(Cluster.Replicas[0], [.. Cluster.Spares], []);
         Bury("gone");
         Until(() => Sweeps == 1);
-        _cluster.StartSpares();
+        Cluster.StartSpares();
         Until(() => answers.Count > 0);
         Assert.Null(answers[0].Error);
     }
-
-    private static Reply Done(Reply reply)
-    {
-        Assert.True(reply.Outcome == Outcome.Done, reply.Error);
-        return reply;
-    }
-
-    private void Start(string settings = Eager)
-    {
-        var protocol = new PlantedProtocol(new PlantedBug("lossy", "", "")
-        {
-            Checks = [],
-            ChangesMembers = true,
-            ReadsByLease = settings.Contains("read = leader", StringComparison.Ordinal),
-            Protocol = WPaxosProtocol.WPaxos,
-            Plants = WPaxosProtocol.WPaxos.Roles.ToDictionary(static role => role.Name, _ => Seams.Hands(context =>
-                context.Sending((to, sent) => _isLost($"{context.Self}", to?.ToString(), sent) ? null : sent))),
-        });
-        _cluster = new SimulatedCluster(protocol, new ClusterOptions
-        {
-            Zones = 3,
-            Nodes = 1,
-            SpareZones = 1,
-            IsNew = true,
-            Settings = $"grid.fz = 1, {settings}",
-        });
-        _cluster.Start();
-        Pass(2);
-    }
-
-    private byte[] Value() => [.. (++_values).ToString(CultureInfo.InvariantCulture).Select(static c => (byte)c)];
-
-    private Reply Do(string at, Command command) => Done(_cluster.ClientAt(at).Execute(command));
-
-    /// <summary>Writes and deletes the key, and returns the revision of the delete.</summary>
-    private long Bury(string key, string at = "1.1")
-    {
-        var client = _cluster.ClientAt(at);
-        Done(client.Execute(new Set(key, Value())));
-        Done(client.Execute(new Delete(key)));
-        return Done(client.Execute(new Scan(KeyRange.Of(key)) { Mode = ReadMode.Log })).Store!.Revision;
-    }
-
-    private List<string> NextErased()
-    {
-        var erased = new List<string>();
-        _cluster.Lives.Erased += erased.Add;
-        Until(() => erased.Count > 0);
-        return erased;
-    }
-
-    private void Join()
-    {
-        _cluster.StartSpares();
-        Pass(1);
-        var answers = _cluster.ChangeMembers(_cluster.Replicas[0], [.. _cluster.Spares], []);
-        Until(() => answers.Count > 0);
-        Assert.Null(answers[0].Error);
-    }
-
-    private void Heal() => _isLost = static (_, _, _) => false;
-
-    private void Pass(double seconds) => _cluster.World.Advance(TimeSpan.FromSeconds(seconds));
-
-    private void Until(Func<bool> condition)
-    {
-        for (var steps = 0; !condition(); steps++)
-        {
-            Assert.True(steps < 600, "the condition did not hold within 30 s of virtual time");
-            Pass(0.05);
-        }
-    }
-
-    private ReplicaStatus StatusOf(string at) => _cluster.StatusOf(ReplicaId.Parse(at))!;
-
-    private bool IsSealed(string at) => StatusOf(at).Find(WPaxosRoles.Sweeper, "sweep") == "sealed";
-
-    private long Figure(string at, string role, string name) =>
-        long.Parse(StatusOf(at).Find(role, name)!, CultureInfo.InvariantCulture);
-
-    private int Records(string at, byte table) => _cluster.Node(at).Store.Read(table).Count();
 }

@@ -7,6 +7,7 @@ using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Protocols.WPaxos.Acceptor;
 using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Protocols.WPaxos.Shared;
 
 namespace Paxi.Protocols.WPaxos;
 
@@ -49,7 +50,7 @@ internal sealed class AcceptorActor : RoleActor
     private readonly ReplicaContext _context;
     private readonly WPaxosOptions _options;
     private readonly ReplicaId _self;
-    private readonly AcceptorTable _table = new();
+    private readonly AcceptorTable _table;
     private readonly UndecidedVotes _undecided;
     private readonly TableReader _reader;
     private readonly AcceptorSweep _sweep;
@@ -68,24 +69,41 @@ internal sealed class AcceptorActor : RoleActor
     public AcceptorActor(ReplicaContext context, WPaxosOptions options)
     {
         (_context, _options, _self) = (context, options, context.Self);
+        var kept = KeptTables.Find<KeptAcceptor>(context);
+        _table = kept?.Table ?? new AcceptorTable();
         _announcements = new AnnouncementCheck(context);
         _undecided = new UndecidedVotes(context, options, _table, this, Context.System.Scheduler);
         _reader = new TableReader(context, _table);
-        _sweep = new AcceptorSweep(context, _table);
         _leases = options.HasLeasesIn(context.Epoch) ? new GrantedLeases(context, options.LeaseDuration, Now) : null;
+        _leases = KeptTables.QuorumsRemain(context) ? kept?.Leases ?? _leases : _leases;
+        _sweep = new AcceptorSweep(context, _table, _leases);
         _isObserved = context.Observer.Watches;
         context.CountTowardsQuota(() => _table.UndecidedRowBytes);
     }
 
     protected override void PreStart()
     {
-        var hasRows = _sweep.TryResumeRows();
-        foreach (var (place, _) in hasRows ? [] : WPaxosJournal.ReadStates(_context.Store))
+        if (KeptTables.Take<KeptAcceptor>(_context) is not { } kept)
+        {
+            ReadJournal();
+            return;
+        }
+
+        Persist(kept.Writes, this);
+        foreach (var key in _table.Voted)
+        {
+            _undecided.Track(ref _table.Row(key), key);
+        }
+    }
+
+    private void ReadJournal()
+    {
+        foreach (var (place, _) in WPaxosJournal.ReadStates(_context.Store))
         {
             _table.Restore(place);
         }
 
-        foreach (var (key, ballot) in hasRows ? [] : WPaxosJournal.ReadPromises(_context.Store))
+        foreach (var (key, ballot) in WPaxosJournal.ReadPromises(_context.Store))
         {
             ref var row = ref _table.Row(key);
             if (ballot >= row.Ballot)
@@ -120,7 +138,7 @@ internal sealed class AcceptorActor : RoleActor
         }
     }
 
-    protected override void PostStop() => _sweep.KeepRows();
+    protected override void PostStop() => KeptTables.Keep(_context, new KeptAcceptor(_table, _leases));
 
     protected override void OnReceive(object message)
     {
@@ -184,6 +202,8 @@ internal sealed class AcceptorActor : RoleActor
             case HoldingsRequest { Index: >= 0, After: >= 0 } request:
                 NonVoterCopies.Report(_context, request.From);
                 _context.Links.Send(request.From, _reader.ReadHoldings(request, ChunkBytes));
+                break;
+            case Adopt adopt when _sweep.TryDefer(adopt):
                 break;
             case Adopt adopt:
                 OnAdopt(adopt);
@@ -435,6 +455,11 @@ internal sealed class AcceptorActor : RoleActor
             if (row.Ballot > place.Ballot || (place.Ballot.IsZero && row.Last > 0))
             {
                 (refused ??= []).Add(new Refused(index, place.Object, row.Ballot));
+            }
+            else if (_sweep.Frozen.Contains(place.Object))
+            {
+                // The key may already have a new log in the next epoch.
+                (refused ??= []).Add(new Refused(index, place.Object, place.Ballot.Next(confirm.From)));
             }
             else if (_leases is not null && place.Ballot > row.Ballot)
             {

@@ -6,22 +6,35 @@ using Paxi.Protocols.WPaxos.Shared;
 namespace Paxi.Protocols.WPaxos.Acceptor;
 
 /// <summary>The acceptor's part in a sweep, which SweepMessages.cs describes.</summary>
-internal sealed class AcceptorSweep(ReplicaContext context, AcceptorTable table)
+internal sealed class AcceptorSweep(ReplicaContext context, AcceptorTable table, GrantedLeases? leases)
 {
+    /// <summary>A key that has had only promises for fewer queries is probably being created.</summary>
+    private const int MinAge = 4;
+
+    /// <summary>The sync role has one chunk of each voter in progress.</summary>
+    private readonly SortedDictionary<long, Adopt> _deferred = [];
+
     public FrozenKeys Frozen { get; } = new(context);
+
+    /// <summary>An absent voter's vote for a later slot of a frozen key would outlast the erasure.</summary>
+    public bool TryDefer(Adopt adopt)
+    {
+        var isFrozen = adopt.Objects.Any(holding => holding.Votes.Count > 0 && Frozen.Contains(holding.Object));
+        if (isFrozen)
+        {
+            _deferred[adopt.Token] = adopt;
+        }
+
+        return isFrozen;
+    }
 
     public void OnQuery(DeadKeysQuery query)
     {
-        var keys = new List<DeadKey>();
-        var end = query.Wanted == DeadKeyAge.None || table.UndecidedRowBytes == 0 ? 0 : table.Objects;
-        for (var index = 0; index < end; index++)
-        {
-            if (table.RowAt(index).Last == 0)
-            {
-                keys.Add(new DeadKey(table.KeyAt(index), 0, ObjectRows.Bytes + table.KeyAt(index).Length));
-            }
-        }
-
+        table.Clock++;
+        var keys = query.Select(table.Undecided)
+            .Where(pair => table.Clock - pair.Value > MinAge && table.Find(pair.Key).Last == 0)
+            .Select(static pair => new DeadKey(pair.Key, 0, ObjectRows.Bytes + pair.Key.Length))
+            .Take(DeadKeysKnown.MaxKeys + 1).ToList();
         TellLearner(query with { Unwritten = new DeadKeysKnown(table.UndecidedRowBytes, keys) });
     }
 
@@ -35,51 +48,16 @@ internal sealed class AcceptorSweep(ReplicaContext context, AcceptorTable table)
                     .Select(log => log with { Truncated = table.Find(log.Key).Truncated }),
             ],
             Tying = freeze.Candidates.Count == 0 ? [] : table.TyingVotes(),
+            LeasesEndAt = freeze.Candidates.Count == 0 ? default : leases?.EndStreams(freeze.Absent) ?? default,
         };
         Frozen.Apply(freeze);
         TellLearner(freeze);
-    }
-
-    public void KeepRows()
-    {
-        if (KeptTables.AreWanted(context, Frozen))
+        foreach (var adopt in _deferred.Values)
         {
-            KeptTables.Keep(context, WPaxosRoles.Acceptor, table, Frozen);
-        }
-    }
-
-    /// <summary>Fills the table with the checkpoints and ballots of the last epoch, if they were kept.</summary>
-    public bool TryResumeRows()
-    {
-        var checkpoints = KeptTables.Take<IEnumerable<Place>>(context, KeptTables.Checkpoints)?.Table;
-        if (KeptTables.Take<AcceptorTable>(context, WPaxosRoles.Acceptor) is not var (old, erased)
-            || checkpoints is null)
-        {
-            return false;
+            context.Role(WPaxosRoles.Acceptor).Tell(adopt, ActorRefs.NoSender);
         }
 
-        foreach (var place in checkpoints.Where(place => !erased.Contains(place.Object)))
-        {
-            table.Restore(place);
-        }
-
-        for (var index = 0; index < old.Objects; index++)
-        {
-            if (old.RowAt(index) is { Ballot.IsZero: false } before && !erased.Contains(old.KeyAt(index)))
-            {
-                ref var row = ref table.Row(old.KeyAt(index));
-                if (before.IsPromised && before.Ballot >= row.Ballot)
-                {
-                    row.Promise(before.Ballot);
-                }
-                else if (before.Ballot > row.Ballot)
-                {
-                    row.See(before.Ballot);
-                }
-            }
-        }
-
-        return true;
+        _deferred.Clear();
     }
 
     private void TellLearner(object message) => context.Role(WPaxosRoles.Learner).Tell(message, ActorRefs.NoSender);

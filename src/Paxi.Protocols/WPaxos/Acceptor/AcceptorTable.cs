@@ -18,6 +18,14 @@ internal sealed class AcceptorTable
 
     public int Objects => _rows.Count;
 
+    /// <summary>The objects without a decided slot, each with the <see cref="Clock"/> at its creation.</summary>
+    public Dictionary<ObjectKey, long> Undecided { get; } = [];
+
+    /// <summary>Counts the sweeper's queries.</summary>
+    public long Clock { get; set; }
+
+    public IEnumerable<ObjectKey> Voted => _voted.Select(static votes => votes.Object);
+
     /// <summary>Votes in memory, over all objects.</summary>
     public long Votes { get; private set; }
 
@@ -41,7 +49,11 @@ internal sealed class AcceptorTable
     public ref AcceptorRow Row(ObjectKey key)
     {
         var number = _rows.GetOrAdd(key, out var isKnown);
-        UndecidedRowBytes += isKnown ? 0 : ObjectRows.Bytes + key.Length;
+        if (!isKnown)
+        {
+            AddUndecided(key);
+        }
+
         return ref _rows[number];
     }
 
@@ -57,6 +69,40 @@ internal sealed class AcceptorTable
         row.See(checkpoint.Ballot);
         Decide(ref row, checkpoint);
         row.Truncated = checkpoint.Slot;
+    }
+
+    /// <summary>Truncates the log at its checkpoint, and forgets that any later slot is decided.</summary>
+    public void Reset(Place checkpoint, List<JournalWrite> writes)
+    {
+        ref var row = ref Row(checkpoint.Object);
+        if (checkpoint.Ballot > row.Ballot)
+        {
+            row.See(checkpoint.Ballot);
+        }
+
+        row.Votes?.IsTracked = false;
+        Truncate(ref row, checkpoint.Object, checkpoint.Slot, writes);
+        for (var index = (row.Votes?.CountUpTo(row.Decided) ?? 0) - 1; index >= 0; index--)
+        {
+            (Settled, SettledBytes) = (Settled - 1, SettledBytes - row.Votes![index].Proposal.Size);
+        }
+
+        if (row.Decided > 0 && row.Truncated == 0)
+        {
+            AddUndecided(checkpoint.Object);
+        }
+
+        row.Decided = row.Truncated;
+    }
+
+    /// <summary>Removes an object that was erased from the journal.</summary>
+    public void Remove(ObjectKey key)
+    {
+        if (_rows.Find(key) is >= 0 and var number)
+        {
+            Truncate(ref _rows[number], key, Validation.LargestSlot, writes: []);
+            _rows.Remove(key);
+        }
     }
 
     /// <summary>All votes for holds and commits.</summary>
@@ -153,7 +199,8 @@ internal sealed class AcceptorTable
             return;
         }
 
-        UndecidedRowBytes -= row.Decided == 0 ? ObjectRows.Bytes + place.Object.Length : 0;
+        UndecidedRowBytes -=
+            row.Decided == 0 && Undecided.Remove(place.Object) ? ObjectRows.Bytes + place.Object.Length : 0;
         if (row.Votes is { Count: > 0 } votes)
         {
             var end = votes.CountUpTo(slot);
@@ -198,6 +245,12 @@ internal sealed class AcceptorTable
         {
             row.Votes = null;
         }
+    }
+
+    private void AddUndecided(ObjectKey key)
+    {
+        Undecided.Add(key, Clock);
+        UndecidedRowBytes += ObjectRows.Bytes + key.Length;
     }
 
     /// <summary>Removes the first votes, which must all be settled.</summary>

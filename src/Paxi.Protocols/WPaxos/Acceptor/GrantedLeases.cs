@@ -62,6 +62,23 @@ internal sealed class GrantedLeases(ReplicaContext context, TimeSpan duration, T
         }
     }
 
+    /// <summary>Makes these holders have each of their objects confirmed again.</summary>
+    /// <returns>When the leases expire that they hold now.</returns>
+    public TimeSpan EndStreams(VoteSet holders)
+    {
+        var end = holders.IsEmpty ? TimeSpan.Zero : startedAt + duration;
+        foreach (var grant in _grants.Where((_, member) => holders.Contains(member)).OfType<Grant>())
+        {
+            (grant.Losses, end) = (null, grant.Until > end ? grant.Until : end);
+        }
+
+        return end;
+    }
+
+    /// <summary>The unacknowledged losses of that stream; null if it has ended.</summary>
+    public Place[]? LossesOf(ReplicaId holder, ulong stream) =>
+        GrantOf(holder)?.Losses is { } losses && losses.Stream == stream ? losses.ToArray() : null;
+
     /// <summary>Call this whenever the ballot of an object rises.</summary>
     public void OnRaised(ObjectKey key, Ballot from, Ballot to)
     {

@@ -19,10 +19,9 @@ internal sealed class TableReader(ReplicaContext context, AcceptorTable table)
         var end = Math.Min(table.Objects, index + MaxRows);
         for (; index < end && objects.Count < MaxOrphans; index++)
         {
-            var key = table.KeyAt(index);
-            if (table.Find(key).Ballot is { IsZero: false } ballot && context.Quorums.IndexOf(ballot.Owner) < 0)
+            if (table.RowAt(index).Ballot is { IsZero: false } ballot && context.Quorums.IndexOf(ballot.Owner) < 0)
             {
-                objects.Add(key);
+                objects.Add(table.KeyAt(index));
             }
         }
 

@@ -51,12 +51,12 @@ internal sealed class DeadKeys(WPaxosOptions options, ObjectStates states)
     /// After a key is erased, its sessions' commands up to the last one in that key have an unknown outcome. So a key
     /// is listed only when no client waits for any of them.
     /// </summary>
-    public IEnumerable<DeadKey> List(DeadKeyAge wanted, LearnerTable table, TimeSpan now)
+    public IEnumerable<DeadKey> List(DeadKeysQuery query, LearnerTable table, TimeSpan now)
     {
-        foreach (var (key, (since, bytes)) in wanted == DeadKeyAge.None ? [] : _keys)
+        foreach (var (key, (since, bytes)) in query.Select(_keys))
         {
-            if (now - since >= options.ElectionTimeout
-                && (now - since >= options.ResultRetention || (wanted == DeadKeyAge.Acknowledged && IsFinished(key))))
+            if (now - since >= options.ElectionTimeout && (now - since >= options.ResultRetention
+                || (query.Wanted == DeadKeyAge.Acknowledged && IsFinished(key))))
             {
                 yield return new DeadKey(key, table.Executed(key), bytes);
             }

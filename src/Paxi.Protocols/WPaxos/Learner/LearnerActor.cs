@@ -33,7 +33,7 @@ internal sealed class LearnerActor : RoleActor
     private readonly ReplicaId _self;
     private readonly ObjectStates _states;
     private readonly ObjectChanges _changes;
-    private readonly LearnerTable _table = new();
+    private readonly LearnerTable _table;
     private readonly WaitingProposals _waiting = new();
     private readonly StateFetch _fetch;
     private readonly BulkFetch _bulk;
@@ -54,9 +54,6 @@ internal sealed class LearnerActor : RoleActor
     private readonly bool _isObserved;
     private readonly ILoggingAdapter _log = Context.GetLogger();
 
-    /// <summary>What the last epoch has left, until the start.</summary>
-    private (KeptLearner Table, IReadOnlySet<ObjectKey> Erased)? _kept;
-
     private ResultBlocks? _results;
     private Place _answered;
     private int _expectedResults;
@@ -73,14 +70,16 @@ internal sealed class LearnerActor : RoleActor
     public LearnerActor(ReplicaContext context, WPaxosOptions options)
     {
         (_context, _options, _self) = (context, options, context.Self);
-        _kept = KeptTables.Take<KeptLearner>(context, WPaxosRoles.Learner);
-        var kept = _kept?.Table;
+        var kept = KeptTables.Find<KeptLearner>(context);
+        _table = kept?.Table ?? new LearnerTable();
         _states = kept?.States ?? context.ObjectStates((IObjectStateMachine)context.OwnStateMachine, options.Sessions);
         _changes = new ObjectChanges(context, context.OwnStateMachine);
         _fetch = new StateFetch(context, options.RetransmitInterval);
         _bulk = new BulkFetch(context, options, _table, _fetch);
         _comparer = new TableComparer(context, options, _table, _bulk, Context.System.Scheduler);
-        _recent = new RecentObjects(context, _table);
+        _recent = KeptTables.Take<RecentObjects>(context) is { } recent && KeptTables.QuorumsRemain(context)
+            ? recent
+            : new RecentObjects(context, _table);
         _recovered = new RecoveredVotes(context, options, _table);
         _ties = new Ties(context, options, _table, this, Context.System.Scheduler);
         _checkpointer = new Checkpointer(context, options, _table, _states, _ties, Self);
@@ -104,10 +103,9 @@ internal sealed class LearnerActor : RoleActor
 
     protected override void PreStart()
     {
-        if (_kept is var (kept, erased))
+        if (KeptTables.Take<KeptLearner>(_context) is { } kept)
         {
-            _sweep.Resume(kept, erased);
-            _kept = null;
+            _sweep.Resume(kept, _changes);
         }
         else
         {
@@ -197,7 +195,7 @@ internal sealed class LearnerActor : RoleActor
                 _reader.OnStatesQuery(query, Sender, Self);
                 break;
             case DeadKeysQuery query:
-                _sweep.OnQuery(query, isCatchingUp: !_hasCaughtUp, Now);
+                _sweep.OnQuery(query, isCatchingUp: !_hasCaughtUp || _isFarBehind, Now);
                 break;
             case Freeze freeze:
                 _sweep.OnFreeze(freeze);
@@ -264,10 +262,10 @@ internal sealed class LearnerActor : RoleActor
             return;
         }
 
-        _context.KeepForNextEpoch(nameof(TableKnown), Summary());
-        if (_sweep.KeepsStates)
+        if (KeptTables.AreWanted(_context))
         {
-            _sweep.Keep(_checkpointer, _retained.Expiry);
+            _changes.HasCaughtUp = _hasCaughtUp &= _sweep.TryKeep(_checkpointer, _retained.Expiry);
+            KeptTables.Keep(_context, _recent);
         }
         else if (_context.NextEpoch is { } next
             && (next.Placement is not null || next.Voters.SequenceEqual(_context.Epoch.Before)))
@@ -281,6 +279,8 @@ internal sealed class LearnerActor : RoleActor
         {
             _checkpointer.WriteAtEnd();
         }
+
+        _context.KeepForNextEpoch(nameof(TableKnown), Summary());
     }
 
     private bool IsMember(ReplicaId from) => _context.Quorums.IndexOf(from) >= 0;
@@ -289,7 +289,7 @@ internal sealed class LearnerActor : RoleActor
 
     private void OnExecute(ExecuteDecided execute)
     {
-        _expectedResults = 0;
+        (execute.IsReceived, _expectedResults) = (true, 0);
         for (var index = 0; execute.IsOwn && index < execute.Proposals.Count; index++)
         {
             _expectedResults += execute.Proposals[index].Batch.Count;

@@ -7,23 +7,26 @@ using Paxi.Protocols.WPaxos.Shared;
 namespace Paxi.Protocols.WPaxos.Learner;
 
 /// <summary>What a learner leaves to that of the next epoch.</summary>
+/// <param name="HasMissedChanges">Whether it had not executed all slots of the erased keys.</param>
 internal sealed record KeptLearner(
-    ObjectStates States, LearnerTable Table, Ties Ties, ResultExpiry Expiry, DeadKeys DeadKeys);
+    ObjectStates States, LearnerTable Table, Ties Ties, ResultExpiry Expiry, DeadKeys DeadKeys,
+    List<FrozenLog> Erased, bool HasMissedChanges);
 
 /// <summary>The learner's part in a sweep, which SweepMessages.cs describes.</summary>
 internal sealed class LearnerSweep(
     ReplicaContext context, ObjectStates states, LearnerTable table, Ties ties, DeadKeys dead)
 {
-    private readonly FrozenKeys _frozen = new(context);
-
-    public bool KeepsStates => KeptTables.AreWanted(context, _frozen);
-
     public void OnQuery(DeadKeysQuery query, bool isCatchingUp, TimeSpan now)
     {
         // The acceptor may not know yet that the learner has got the state of a key.
         var unwritten = query.Unwritten!.Keys.Where(key => table.Executed(key.Key) == 0);
-        TellSweeper(new DeadKeysKnown(
-            dead.Bytes + query.Unwritten.Bytes, [.. dead.List(query.Wanted, table, now), .. unwritten], isCatchingUp));
+        var keys = dead.List(query, table, now).Concat(unwritten).Take(DeadKeysKnown.MaxKeys + 1).ToList();
+        var count = WPaxosWire.CountFitting(
+            keys, 0, DeadKeysKnown.MaxKeys, DeadKeysKnown.MaxNameBytes, static key => WPaxosWire.SizeOf(key.Place));
+        TellSweeper(new DeadKeysKnown(dead.Bytes + query.Unwritten.Bytes, keys[..count], isCatchingUp)
+        {
+            IsFull = count < keys.Count,
+        });
     }
 
     public void OnFreeze(Freeze freeze)
@@ -36,42 +39,53 @@ internal sealed class LearnerSweep(
             .. freeze.Candidates.Where(log => table.Executed(log.Key) == log.Last && !tied.Contains(log.Key)
                 && states.ErasableBytes(log.Key) is not null).DistinctBy(static log => log.Key),
         ];
-        _frozen.Apply(freeze with { Candidates = logs });
         TellSweeper(new Frozen(
             freeze.Token, logs.ToDictionary(static log => log.Key, log => (log, states.RemainsOf(log.Key))),
-            _frozen.IsSealed ? [.. dead.Sessions] : []));
+            freeze.Kind == FreezeKind.Seal ? [.. dead.Sessions] : [], freeze.LeasesEndAt));
     }
 
     /// <summary>Call this when the epoch ends. It writes all changed states that the next epoch needs.</summary>
-    public void Keep(Checkpointer checkpointer, ResultExpiry expiry)
+    /// <returns>False if too many keys were erased, so that the next roles must start from the journal.</returns>
+    public bool TryKeep(Checkpointer checkpointer, ResultExpiry expiry)
     {
-        var epoch = context.Epoch;
-        checkpointer.WriteAllAtEnd(except: KeptTables.ErasedBetween(epoch, context.NextEpoch!, _frozen));
-        context.KeepStateMachineIf(next => KeptTables.ErasedBetween(epoch, next, _frozen) is not null);
-        KeptTables.Keep(context, WPaxosRoles.Learner, new KeptLearner(states, table, ties, expiry, dead), _frozen);
-        KeptTables.Keep(context, KeptTables.Checkpoints, table.Places(), _frozen);
-        KeptTables.Keep(context, KeptTables.Executed, table.Places(), _frozen);
+        var erased = SweepJournal.ErasedBy(context.Store, context.NextEpoch!.Generation);
+        checkpointer.WriteAllAtEnd(except: erased?.Select(static log => log.Key).ToHashSet());
+        if (erased is null)
+        {
+            return false;
+        }
+
+        var hasMissed = erased.Exists(log => table.Executed(log.Key) != log.Last)
+            || context.NextEpoch.Generation.Number > context.Epoch.Generation.Number + 1;
+        KeptTables.Permit(context);
+        KeptTables.Keep(context, table);
+        KeptTables.Keep(context, new KeptLearner(states, table, ties, expiry, dead, erased, hasMissed));
+        return true;
     }
 
     /// <summary>Continues with the kept states, without those of the erased keys.</summary>
-    public void Resume(KeptLearner kept, IReadOnlySet<ObjectKey> erased)
+    public void Resume(KeptLearner kept, ObjectChanges changes)
     {
-        foreach (var place in kept.Table.Places())
+        foreach (var (key, _, _) in kept.Erased)
         {
-            if (erased.Contains(place.Object))
+            if (!kept.HasMissedChanges)
             {
-                states.Erase(place.Object);
-                dead.Remove(place.Object);
-                kept.Expiry.Note(place.Object, 0);
+                changes.Before(key);
             }
-            else
-            {
-                table.Advance(place, isDirty: false);
-            }
+
+            states.Erase(key);
+            changes.After(key);
+            dead.Remove(key);
+            kept.Expiry.Note(key, 0);
         }
 
-        // A replica that has restarted since its seal may have an older state of an erased key.
-        foreach (var key in kept.Ties.Objects.Where(key => !erased.Contains(key)))
+        if (kept.HasMissedChanges)
+        {
+            changes.ReportGap();
+        }
+
+        // A replica that lags may have had a tie in an erased key.
+        foreach (var key in kept.Ties.Objects.Where(key => table.Executed(key) > 0))
         {
             ties.Set(key, kept.Ties.Of(key));
         }

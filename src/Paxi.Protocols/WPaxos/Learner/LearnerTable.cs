@@ -29,6 +29,9 @@ internal sealed class LearnerTable
 
     public ulong Digest { get; private set; }
 
+    /// <summary>The sum of the last slots of all objects.</summary>
+    public long Slots { get; private set; }
+
     public long Executed(ObjectKey key) => _rows.GetValueOrDefault(key).Slot;
 
     /// <summary>The object with the last slot executed and its ballot.</summary>
@@ -59,9 +62,30 @@ internal sealed class LearnerTable
         var change = Hash(name, place.Slot) - (isKnown ? Hash(name, row.Slot) : 0);
         _digests[name >> 56] += change;
         Digest += change;
+        Slots += place.Slot - row.Slot;
         var isNews = isDirty && !row.IsDirty;
         row = new LearnerRow(place.Slot, place.Ballot, isDirty || row.IsDirty);
         return isNews;
+    }
+
+    /// <summary>Removes an erased object, if it has a row.</summary>
+    public void Remove(ObjectKey key)
+    {
+        if (_rows.Find(key) is not (>= 0 and var number))
+        {
+            return;
+        }
+
+        var (name, slot, last) = (StableHash.Of(key), _rows[number].Slot, _rows.Count - 1);
+        _digests[name >> 56] -= Hash(name, slot);
+        (Digest, Slots) = (Digest - Hash(name, slot), Slots - slot);
+        _buckets[name >> 56].Remove(number);
+        if (number < last)
+        {
+            _buckets[StableHash.Of(_rows.KeyAt(last)) >> 56].Renumber(last, number);
+        }
+
+        _rows.Remove(key);
     }
 
     /// <summary>Whether the object has executed slots that were not yet sent to the disk.</summary>
@@ -144,6 +168,10 @@ internal sealed class LearnerTable
             _rows.Add(row);
             _isSorted = false;
         }
+
+        public void Remove(int row) => _rows.RemoveAt(_rows.LastIndexOf(row));
+
+        public void Renumber(int from, int to) => _rows[_rows.LastIndexOf(from)] = to;
 
         /// <summary>The numbers of the rows, ascending by object.</summary>
         public List<int> Sorted(ObjectTable<LearnerRow> table)

@@ -36,7 +36,8 @@ internal sealed class RecentObjects(ReplicaContext context, LearnerTable table)
         var since = now - TimeSpan.FromMilliseconds(request.Milliseconds);
         var logs = _logs.Where((log, member) => request.Owners.Contains(member) && log.LastAt >= since).ToList();
         var places = logs.SelectMany(static log => log.Entries).Where(entry => entry.At >= since)
-            .Select(static entry => entry.Object).Distinct().Select(table.Find).ToList();
+            .Select(static entry => entry.Object).Distinct().Select(table.Find)
+            .Where(static place => place.Slot > 0).ToList();
         var count = WPaxosWire.CountFitting(places, 0, places.Count, MaxBytes, WPaxosWire.SizeOf);
         var isComplete = count == places.Count && logs.TrueForAll(log => log.ForgottenUpTo < since);
         return new RecentSlots(context.Self, request.Number, isComplete, places[..count]);

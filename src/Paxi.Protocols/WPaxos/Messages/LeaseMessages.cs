@@ -38,7 +38,7 @@ namespace Paxi.Protocols.WPaxos.Messages;
 // So rule 3 also covers the leases of earlier epochs. A thief that lacks rule 4 would cause stale reads, so leases
 // exist only in epochs with a placement, which no such release can enter. A new process may join under the ID of a
 // removed holder, and its promise says nothing about that holder. So a leaving replica uses no lease, and a replica
-// catches up for at least D before it gets a vote.
+// catches up for at least D before it gets a vote. Leases and their streams outlast an epoch that keeps the quorums.
 
 /// <summary>Router → acceptor: extend my lease, and report the objects that I have lost.</summary>
 /// <param name="Start">As in <see cref="Accepts"/>.</param>

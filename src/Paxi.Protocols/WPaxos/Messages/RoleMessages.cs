@@ -51,7 +51,11 @@ internal sealed record BallotSeen(ObjectKey Object, Ballot Ballot) : INoSerializ
 /// </summary>
 /// <param name="IsOwn">This replica proposed them and its clients wait for the results.</param>
 internal sealed record ExecuteDecided(IReadOnlyList<Proposal> Proposals, bool IsOwn)
-    : INoSerializationVerificationNeeded;
+    : INoSerializationVerificationNeeded
+{
+    /// <summary>Set by the learner. The router keeps the other decisions, in case the epoch ends first.</summary>
+    public bool IsReceived { get; set; }
+}
 
 /// <summary>
 /// Router → learner: answer the reads. The acceptors have confirmed that the state executed here up to these places is

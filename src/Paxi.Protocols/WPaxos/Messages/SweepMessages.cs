@@ -11,9 +11,9 @@ namespace Paxi.Protocols.WPaxos.Messages;
 //
 // A key is dead if it is deleted or expired, if it is a released lock, or if it has only promises. Its rows must stay
 // while any replica or message can refer to its log: a key that started again at slot 1 would be overwritten by a
-// remaining state of slot 9. So all voters erase it when they enter the same epoch, which no older message enters.
+// remaining state of slot 9. So each voter erases it before it enters the next epoch, which no older message enters.
 //
-//   Driver (any voter)                              Sweeper of every voter
+//   Driver (any voter)                              Sweeper of each participant
 //     | SweepStep 0 (no keys) --------------------> |  joins, unless it takes part in another sweep
 //     | <------------------------------ SweepAnswer |
 //     | SweepStep n (candidates, and which -------> |  thaws the keys that stay, stores the others,
@@ -23,22 +23,33 @@ namespace Paxi.Protocols.WPaxos.Messages;
 //     | <------------------------------ SweepAnswer |
 //     | EndSweep, to its own epochs                 |  the next epoch erases the list (SweepJournal.cs)
 //
-// Each step needs the answer of every voter. Releases up to 0.3.0 never answer, so a mixed cluster is never swept.
+// The participants are the voters that join in time, and each later step needs all of them. They must be a majority,
+// and they erase only keys for which they include quorums of both phases. Below level 5 they must be all voters. A
+// sweep has at most DeadKeysKnown.MaxKeys keys, in step 1. Only a driver of release 0.4.0 takes more steps.
 //
 // A voter freezes a key only if it has executed exactly the driver's last slot, has no later vote, and knows no
 // unfinished transaction that names the key. Such a transaction could not be resolved without the key's log. Its router
-// then drops the key's requests, which also ends reads under a lease, and its acceptor refuses votes that name the key.
-// So the state of a key that all voters have frozen is final.
+// then drops the key's requests, which also ends reads under a lease. Its acceptor refuses promises, confirmations and
+// votes that name the key. Every quorum includes a participant, so the key's state is final.
+//
+// Absent voters (spec/sweeps.qnt):
+//   1. A freezing acceptor ends their streams of losses, so that their keys must be confirmed again (LeaseMessages.cs).
+//      It answers the seal only when their earlier leases have expired.
+//   2. Every member keeps the list on disk until all voters have applied it (SweepHistory.cs).
+//   3. A voter copies the lists that it has missed before it adopts a later epoch (MissedSweeps.cs). Before its roles
+//      start, it erases everything of those keys, whatever the slot. Its votes on other keys remain.
+//   4. One of those votes may be for a hold whose home is erased. That hold was not decided, or is already resolved.
+//      If it is decided later, the home's new log has no commit with its ID, and it is abandoned.
 //
 // Before the seal, a voter thaws all keys when it restarts or the driver is silent, and the sweep fails without a
 // pause. After the seal, only the driver's cancellation or the next epoch thaws them. A sealed voter that gets neither
-// asks for an epoch that erases nothing, which needs only a majority. A sealed voter joins no other sweep, so the epoch
-// need not say which list it erases.
+// asks for an epoch that erases nothing, which needs only a majority. A sealed voter joins no other sweep. If it misses
+// a cancellation, another sweep may succeed without it, so the epoch names the sweep whose list it erases.
 //
 // Three things remain of the erased keys. The epoch has floors for their revisions and fencing tokens, and each replica
 // has the highest sequence numbers of their sessions (ErasedSessions.cs).
 
-/// <summary>Driver → every voter: the next step of a sweep. It is repeated until it is answered.</summary>
+/// <summary>Driver → participant: the next step of a sweep. It is repeated until it is answered.</summary>
 /// <param name="Sweep">Random, and different for each attempt.</param>
 /// <param name="Staying">The indexes of the previous step's candidates that some voter has not frozen.</param>
 /// <param name="Candidates">Keys with their last slots. The ballots are not used.</param>
@@ -50,6 +61,27 @@ internal sealed record SweepStep(
     public int SizeHint => 32 + (3 * Staying.Count) + WPaxosWire.SizeOf(Candidates);
 }
 
+/// <summary>A step of a sweep without these voters.</summary>
+internal sealed record PartialStep(SweepStep Step, VoteSet Absent) : IWireMessage
+{
+    public int SizeHint => Step.SizeHint + 8;
+}
+
+internal enum SweepObjection
+{
+    /// <summary>No sweep may run.</summary>
+    Veto,
+
+    /// <summary>A sweep would restart the voter's catching up, so only an urgent one may run without it.</summary>
+    CatchingUp,
+}
+
+/// <summary>The answer to a first step from a voter that does not join. Below level 5, it is silent instead.</summary>
+internal sealed record SweepRefused(ReplicaId From, ulong Sweep, SweepObjection Objection) : IWireMessage;
+
+/// <summary>These voters have started their roles in this epoch, so they need no earlier list.</summary>
+internal sealed record SweepsApplied(ReplicaId From, VoteSet Voters) : IWireMessage;
+
 /// <param name="Staying">The indexes of the candidates that the sender has not frozen.</param>
 internal sealed record SweepAnswer(ReplicaId From, ulong Sweep, int Number, IReadOnlyList<int> Staying) : IWireMessage
 {
@@ -60,7 +92,7 @@ internal sealed record SweepAnswer(ReplicaId From, ulong Sweep, int Number, IRea
 /// <param name="Silent">The voters that did not answer.</param>
 internal sealed record SweepCancelled(ReplicaId From, ulong Sweep, VoteSet Silent) : IWireMessage;
 
-/// <summary>A replica that took no part in the last sweep asks for <see cref="ErasedSessionsKnown"/>.</summary>
+/// <summary>A replica that was no voter at the last sweep asks for <see cref="ErasedSessionsKnown"/>.</summary>
 internal sealed record ErasedSessionsRequest(ReplicaId From) : IWireMessage;
 
 /// <summary>The sweeper stores the sessions, and then passes the message to the router and the sync role.</summary>
@@ -84,11 +116,26 @@ internal sealed record NonVoterCopies(ReplicaId Replica) : INoSerializationVerif
     }
 }
 
+/// <summary>Sync → sweeper: this replica is reading a voter's table. A sweep would make it start again.</summary>
+internal sealed record OwnCopyAdvanced : INoSerializationVerificationNeeded;
+
 /// <summary>Sweeper → acceptor → learner: answered with <see cref="DeadKeysKnown"/>.</summary>
 /// <param name="Wanted">Which keys to list.</param>
 /// <param name="Unwritten">The keys that have only promises, which the acceptor adds.</param>
 internal sealed record DeadKeysQuery(DeadKeyAge Wanted, DeadKeysKnown? Unwritten = null)
-    : INoSerializationVerificationNeeded;
+    : INoSerializationVerificationNeeded
+{
+    public Func<ObjectKey, bool> Includes { get; init; } = static _ => true;
+
+    /// <summary>Random, so that keys that some voter never freezes do not fill every list.</summary>
+    public int Offset { get; init; }
+
+    /// <summary>The included entries, beginning at the offset; none if keys are only counted.</summary>
+    public IEnumerable<KeyValuePair<ObjectKey, T>> Select<T>(Dictionary<ObjectKey, T> keys) =>
+        Wanted == DeadKeyAge.None || keys.Count == 0
+            ? []
+            : keys.Skip(Offset % keys.Count).Concat(keys.Take(Offset % keys.Count)).Where(pair => Includes(pair.Key));
+}
 
 internal enum DeadKeyAge
 {
@@ -105,9 +152,19 @@ internal enum DeadKeyAge
 /// <param name="Bytes">About what all dead keys count towards the quota, whether or not they are listed.</param>
 /// <param name="IsCatchingUp">Whether the learner is catching up after a start, which a sweep would restart.</param>
 internal sealed record DeadKeysKnown(long Bytes, IReadOnlyList<DeadKey> Keys, bool IsCatchingUp = false)
-    : INoSerializationVerificationNeeded;
+    : INoSerializationVerificationNeeded
+{
+    /// <summary>The limits of one sweep, whose pause grows with its keys.</summary>
+    public const int MaxKeys = 8192, MaxNameBytes = 1 << 20;
 
-internal readonly record struct DeadKey(ObjectKey Key, long Slot, int Bytes);
+    /// <summary>Whether more keys could have been listed.</summary>
+    public bool IsFull { get; init; }
+}
+
+internal readonly record struct DeadKey(ObjectKey Key, long Slot, int Bytes)
+{
+    public Place Place => new(Key, default, Slot);
+}
 
 internal enum FreezeKind
 {
@@ -126,6 +183,11 @@ internal sealed record Freeze(
 {
     /// <summary>The acceptor's votes for holds and commits.</summary>
     public IReadOnlyList<Proposal> Tying { get; init; } = [];
+
+    public VoteSet Absent { get; init; }
+
+    /// <summary>When the leases expire that the acceptor had granted to the absent voters.</summary>
+    public TimeSpan LeasesEndAt { get; init; }
 }
 
 /// <summary>The journal has votes of the key only after the truncated slot, and up to the last one.</summary>
@@ -134,4 +196,4 @@ internal readonly record struct FrozenLog(ObjectKey Key, long Truncated, long La
 /// <param name="Active">With a seal: the sessions that have written recently, and their last finished commands.</param>
 internal sealed record Frozen(
     object Token, IReadOnlyDictionary<ObjectKey, (FrozenLog Log, ObjectRemains Remains)> Keys,
-    IReadOnlyList<KeyValuePair<ulong, long>> Active) : INoSerializationVerificationNeeded;
+    IReadOnlyList<KeyValuePair<ulong, long>> Active, TimeSpan LeasesEndAt) : INoSerializationVerificationNeeded;

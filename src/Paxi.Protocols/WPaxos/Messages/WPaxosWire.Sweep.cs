@@ -1,3 +1,4 @@
+using Paxi.Actors;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.WPaxos.Messages;
@@ -9,15 +10,7 @@ internal static partial class WPaxosWire
 {
     public static void RegisterSweep(WireRegistry registry)
     {
-        registry.Register<SweepStep>(FirstTag + 33, WPaxosRoles.Sweeper,
-            static (message, writer) =>
-            {
-                WriteStep(message.Sweep, message.Number, message.Staying, writer);
-                WritePlaces(message.Candidates, writer);
-            },
-            static (ref reader, from) => new(
-                from, reader.UInt64(), ReadIndex(ref reader), ReadList(ref reader, 1, ReadIndex),
-                ReadPlaces(ref reader)));
+        registry.Register<SweepStep>(FirstTag + 33, WPaxosRoles.Sweeper, WriteSweepStep, ReadSweepStep);
         registry.Register<SweepAnswer>(FirstTag + 34, WPaxosRoles.Sweeper,
             static (message, writer) => WriteStep(message.Sweep, message.Number, message.Staying, writer),
             static (ref reader, from) =>
@@ -34,7 +27,34 @@ internal static partial class WPaxosWire
         registry.Register<ErasedSessionsKnown>(FirstTag + 37, WPaxosRoles.Sweeper,
             static (message, writer) => message.Sessions.Write(writer),
             static (ref reader, from) => new(from, ErasedSessions.Read(ref reader)));
+        registry.Register<PartialStep>(FirstTag + 42, WPaxosRoles.Sweeper,
+            static (message, writer) =>
+            {
+                WriteSweepStep(message.Step, writer);
+                writer.UInt64(message.Absent.Bits);
+            },
+            static (ref reader, from) => new(ReadSweepStep(ref reader, from), new VoteSet(reader.UInt64())));
+        registry.Register<SweepRefused>(FirstTag + 43, WPaxosRoles.Sweeper,
+            static (message, writer) =>
+            {
+                writer.UInt64(message.Sweep);
+                writer.Bool(message.Objection == SweepObjection.Veto);
+            },
+            static (ref reader, from) =>
+                new(from, reader.UInt64(), reader.Bool() ? SweepObjection.Veto : SweepObjection.CatchingUp));
+        registry.Register<SweepsApplied>(FirstTag + 44, WPaxosRoles.Sweeper,
+            static (message, writer) => writer.UInt64(message.Voters.Bits),
+            static (ref reader, from) => new(from, new VoteSet(reader.UInt64())));
     }
+
+    private static void WriteSweepStep(SweepStep step, WireWriter writer)
+    {
+        WriteStep(step.Sweep, step.Number, step.Staying, writer);
+        WritePlaces(step.Candidates, writer);
+    }
+
+    private static SweepStep ReadSweepStep(ref WireReader reader, ReplicaId from) =>
+        new(from, reader.UInt64(), ReadIndex(ref reader), ReadList(ref reader, 1, ReadIndex), ReadPlaces(ref reader));
 
     private static void WriteStep(ulong sweep, int number, IReadOnlyList<int> staying, WireWriter writer)
     {

@@ -21,6 +21,12 @@ internal sealed class Announcer(RouterContext router)
     /// <summary>For each member, as in <see cref="Announced"/>.</summary>
     private readonly ulong[] _checksums = new ulong[router.Replica.Members.Length];
 
+    private readonly Queue<ExecuteDecided> _sent = new();
+
+    /// <summary>The decisions that may not have reached the learner.</summary>
+    public Proposal[] Unexecuted() =>
+        [.. _sent.SelectMany(static sent => sent.Proposals), .. _decided.Select(static decided => decided.Proposal)];
+
     public void OnDecided(DecidedInOrder decided)
     {
         _decided.Add((decided.Proposal, decided.IsOwn));
@@ -43,6 +49,11 @@ internal sealed class Announcer(RouterContext router)
     /// </summary>
     public void TellOwnRoles()
     {
+        while (_sent.TryPeek(out var first) && first.IsReceived)
+        {
+            _sent.Dequeue();
+        }
+
         if (_decided.Count == 0)
         {
             return;
@@ -59,7 +70,9 @@ internal sealed class Announcer(RouterContext router)
                 run.Add(_decided[from].Proposal);
             }
 
-            router.Tell(WPaxosRoles.Learner, new ExecuteDecided(run, isOwn));
+            var execute = new ExecuteDecided(run, isOwn);
+            _sent.Enqueue(execute);
+            router.Tell(WPaxosRoles.Learner, execute);
         }
 
         _decided.Clear();

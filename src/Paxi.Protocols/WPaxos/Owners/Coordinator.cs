@@ -352,8 +352,8 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
                 Committed++;
                 WaitForLearner(transaction, new Executing(committing.Home));
                 break;
-            case (Settlement settlement, Fencing):
-                Fence(settlement, slot);
+            case (Settlement, Fencing):
+                Release(transaction, isCommitted: false);
                 break;
             case (_, Releasing releasing):
                 Close(transaction, releasing.IsCommitted);
@@ -451,9 +451,9 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
         var places = settlement.Share.Places;
         for (var index = 1; settlement.IsCommitted && index < places.Count; index++)
         {
-            // Phase 1 in a higher ballot finds every decided hold, unless it was lost with its zone.
+            // Phase 1 in a higher ballot finds every decided hold, unless it was lost with its zone or erased.
             var (reserved, hold) = (settlement.Reserved[index], places[index]);
-            var mayBeLost = router.Replica.Epoch.Generation.LastLoss is not null;
+            var mayBeLost = router.Replica.Epoch.Generation is { LastLoss: not null } or { SweepId: not 0 };
             if (reserved.Decided < hold.Slot && !(mayBeLost && reserved.Ballot > hold.Ballot))
             {
                 // There is a hold that this replica does not know of, so another replica owns the object now.
@@ -472,7 +472,10 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
         Fence(settlement, settlement.Reserved[0].Decided);
     }
 
-    /// <summary>Fills the home with no-ops until the commit's slot is used, so that it can never be decided.</summary>
+    /// <summary>
+    /// Decides a no-op in the commit's slot, so that the commit can never be decided. The slots before it were decided,
+    /// so a no-op that is decided in one of them shows that the home's log was erased or lost, with that commit.
+    /// </summary>
     /// <param name="last">The last slot of the home.</param>
     private void Fence(Settlement settlement, long last)
     {

@@ -63,6 +63,14 @@ internal sealed class Neighbours
     /// <summary>Orders the zones: the local one first, and those that were never measured last.</summary>
     public double DistanceTo(ushort zone) => zone == _self.Zone ? -1 : _roundTrips[Array.IndexOf(_zones, zone)];
 
+    /// <summary>Continues with the distances and suspicions of an epoch with the same members.</summary>
+    public void Resume(Neighbours before)
+    {
+        before._roundTrips.CopyTo(_roundTrips, 0);
+        (Suspected, Late, LongestRoundTrip) = (before.Suspected, before.Late, before.LongestRoundTrip);
+        ChooseTargets();
+    }
+
     public void Suspect(ReplicaId peer, bool isSuspected)
     {
         Suspected = Set(Suspected, peer, isSuspected);

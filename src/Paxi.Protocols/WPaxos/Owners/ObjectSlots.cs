@@ -53,6 +53,9 @@ internal sealed class ObjectSlots(Ballot ballot, long decided)
         LastTying = proposal.Share is { Ties: true } ? slot : LastTying;
     }
 
+    public Proposal[] OpenProposals() =>
+        Open == 0 ? [] : [.. Enumerable.Range(1, Open).Select(index => _open[Decided + index].Proposal!)];
+
     /// <summary>A quorum has voted.</summary>
     public void Decide(long slot, VoteSet told)
     {

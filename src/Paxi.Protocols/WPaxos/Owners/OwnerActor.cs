@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
@@ -18,6 +19,12 @@ internal sealed record OwnerStart(
 {
     /// <summary>When owned: as <see cref="Ownership.HasNewSlot"/>.</summary>
     public bool HasNewSlot { get; init; }
+
+    /// <summary>When owned: what the last epoch has proposed after the decided slots; null if it was at rest.</summary>
+    public Proposal[]? Interrupted { get; init; }
+
+    /// <summary>As <see cref="ActiveOwner.Stopped"/>.</summary>
+    public StrongBox<StoppedOwner?> Stopped { get; } = new();
 }
 
 /// <summary>
@@ -91,6 +98,23 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
     public void TellRouter(object message) => Context.Parent.Tell(message, Self);
 
     public void TellRole(string role, object message) => Start.Context.Role(role).Tell(message, Self);
+
+    /// <summary>Interrupted proposals are made again in their ballot, as if its phase 1 had found them.</summary>
+    protected override void PreStart()
+    {
+        if (Start is { Interrupted: { } open, Context: var replica, Owned: var ballot, Decided: var decided })
+        {
+            var found = new ObjectPhase1(ballot, decided, replica.Quorums);
+            var outcome = found.Add(
+                replica.Quorums.IndexOf(replica.Self), new(replica.Self, Key, ballot, decided + 1, true, 0, 0, open));
+            _state = outcome == PromiseOutcome.Taken
+                ? new OwnerState.FetchingState(found, new PreviousLease(this, ballot), TieInquiry.Begin(this, decided))
+                : throw new InvariantException(
+                    "interrupted proposals follow the decided slots", $"those of object {Key} do not follow {decided}");
+        }
+    }
+
+    protected override void PostStop() => Start.Stopped.Value ??= (_state as Ownership)?.ToStopped();
 
     protected override void OnReceive(object message)
     {
@@ -507,7 +531,7 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
             var slots = (_state as Ownership)?.Slots;
             var hasNewSlot = _state is Ownership { HasNewSlot: true };
             TellRouter(new Retire(Key, slots?.Ballot ?? default, slots?.Decided ?? 0, hasNewSlot));
-            _state = OwnerState.Retired.Instance;
+            (Start.Stopped.Value, _state) = ((_state as Ownership)?.ToStopped(), OwnerState.Retired.Instance);
         }
     }
 

@@ -1,5 +1,6 @@
 using Paxi.Actors;
 using Paxi.Actors.Quorums;
+using Paxi.Actors.StateMachines;
 using Paxi.Protocols.WPaxos.Messages;
 
 namespace Paxi.Protocols.WPaxos.Owners;
@@ -97,6 +98,35 @@ internal sealed class OwnerLeases(RouterContext router, OwnerPool owners)
         else
         {
             _state = new Idle();
+        }
+    }
+
+    /// <summary>
+    /// Between two epochs, ends the leases of erased objects, and of those that the own acceptor has promised to
+    /// another replica. Its notice may have been lost, and a thief does not wait after that promise.
+    /// </summary>
+    /// <param name="ownLosses">The own acceptor's losses in the given stream; null if that has ended.</param>
+    public void Revoke(List<ObjectKey> erased, Func<ulong, Place[]?> ownLosses)
+    {
+        if (_state is Renewing { Confirmations: var table }
+            && _leases[router.Quorums.IndexOf(router.Self)] is { } own && ownLosses(own.Stream) is { } losses)
+        {
+            erased.ForEach(table.Remove);
+            Array.ForEach(losses, lost => owners.Table.See(lost.Object, lost.Ballot, router.Now));
+        }
+        else
+        {
+            _state = new Off();
+        }
+    }
+
+    /// <summary>Continues with the leases of the last epoch, after their <see cref="Revoke"/>.</summary>
+    public void Resume(OwnerLeases before)
+    {
+        if (before._state is Renewing)
+        {
+            _state = before._state;
+            before._leases.CopyTo(_leases, 0);
         }
     }
 

@@ -22,10 +22,13 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool
 
     private long _names;
 
-    public OwnerTable Table { get; } = new();
+    public OwnerTable Table { get; init; } = new();
 
     /// <summary>Commands that wait at this replica: in owner actors, in rounds of reads, in transactions.</summary>
     public int Waiting { get; set; }
+
+    /// <summary>Continues the proposals that the last epoch has left open.</summary>
+    public void ResumeInterrupted() => Table.Interrupted.Keys.ToList().ForEach(key => Activate(key));
 
     private ActiveOwner Activate(ObjectKey key)
     {
@@ -41,9 +44,10 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool
             key, router.Replica, router.Options, isPlaced, row.IsOwned ? row.Ballot : default, row.Decided, _policy)
         {
             HasNewSlot = row.HasNewSlot,
+            Interrupted = Table.Interrupted.Remove(key, out var open) && row.IsOwned ? open : null,
         };
         var actor = parent.ActorOf(OwnerActor.Props(start).WithDispatcher(Dispatchers.Roles), NameOf(key));
-        var added = new ActiveOwner(key, actor) { UsedAt = now };
+        var added = new ActiveOwner(key, actor) { UsedAt = now, Stopped = start.Stopped };
         Table.Add(added);
         if (Table.TooMany(router.Options.MaxOwners) is { } oldest)
         {

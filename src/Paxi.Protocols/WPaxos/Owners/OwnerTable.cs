@@ -1,6 +1,8 @@
+using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.StateMachines;
+using Paxi.Protocols.WPaxos.Owners;
 
 namespace Paxi.Protocols.WPaxos;
 
@@ -75,6 +77,9 @@ internal sealed class ActiveOwner(ObjectKey key, IActorRef actor)
     /// <summary>Until then, another loss counts as consecutive.</summary>
     public TimeSpan RememberedUntil { get; set; }
 
+    /// <summary>Set by the actor if it stops in phase 2. Read it only after that.</summary>
+    public StrongBox<StoppedOwner?> Stopped { get; init; } = new();
+
     public ReplicaId? MovingTo { get; set; }
 
     public TimeSpan MovingUntil { get; set; }
@@ -113,6 +118,9 @@ internal sealed class OwnerTable
             .Select(static owner => FormattableString.Invariant($"{owner.Key}={owner.Value}")));
 
     public int Active => _active.Count;
+
+    /// <summary>The proposals that the last epoch has left open, until their objects have actors again.</summary>
+    public Dictionary<ObjectKey, Proposal[]> Interrupted { get; } = [];
 
     public ActiveOwner? LongestUnused => (_once.First?.Value, _again.First?.Value) switch
     {
@@ -156,6 +164,28 @@ internal sealed class OwnerTable
     /// <summary>The owned objects that have an actor: first those used repeatedly, then by their last use.</summary>
     public IEnumerable<ObjectKey> RecentlyUsed() =>
         _again.Reverse().Concat(_once.Reverse()).Select(static owner => owner.Key).Where(key => this[key].IsOwned);
+
+    public void Erase(ObjectKey key)
+    {
+        this[key] = default;
+        _rows.Remove(key);
+    }
+
+    /// <summary>Forgets the actors of the last epoch. The value is null if a phase 2 cannot be continued.</summary>
+    public Dictionary<ObjectKey, StoppedOwner?> TakeStopped()
+    {
+        var stopped = _active.ToDictionary(static pair => pair.Key, static pair => pair.Value.Value.Stopped.Value);
+        foreach (var key in Interrupted.Keys)
+        {
+            stopped[key] = null;
+        }
+
+        Interrupted.Clear();
+        _active.Clear();
+        _once.Clear();
+        _again.Clear();
+        return stopped;
+    }
 
     public void Add(ActiveOwner owner) => _active.Add(owner.Key, _once.AddLast(owner));
 

@@ -104,6 +104,10 @@ internal sealed class Ownership : OwnerState
     public static Ownership Resume(IOwnerHost host, Ballot ballot, long decided, bool hasNewSlot = false) =>
         new(host, new ObjectSlots(ballot, decided), decided, TieState.Free.Instance) { HasNewSlot = hasNewSlot };
 
+    /// <summary>Null while some votes that phase 1 found have not been proposed again.</summary>
+    public StoppedOwner? ToStopped() =>
+        _recovery is null ? new(Slots.Ballot, Slots.Decided, HasNewSlot, IsAtRest, Slots.OpenProposals()) : null;
+
     // Proposing.
 
     /// <summary>Proposes while the pipeline has room.</summary>

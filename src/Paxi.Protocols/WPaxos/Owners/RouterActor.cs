@@ -5,6 +5,7 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.WPaxos.Messages;
 using Paxi.Protocols.WPaxos.Owners;
+using Paxi.Protocols.WPaxos.Shared;
 
 namespace Paxi.Protocols.WPaxos;
 
@@ -44,7 +45,8 @@ internal sealed class RouterActor : RoleActor
         _neighbours = _router.Neighbours;
         _filter = new SweepFilter(context);
         _splitter = new ObjectSplitter(context, (IObjectStateMachine)context.OwnStateMachine, Route);
-        _owners = new OwnerPool(_router, Context, isPlaced: map is not null);
+        var kept = KeptTables.Take<KeptOwners>(context);
+        _owners = new OwnerPool(_router, Context, isPlaced: map is not null) { Table = kept?.Table ?? new() };
         _routes = new Routes(_router, _owners, map);
         _quorums = new QuorumFilter(_router, _owners);
         _announcer = new Announcer(_router);
@@ -55,6 +57,12 @@ internal sealed class RouterActor : RoleActor
         _stop = new OrderlyStop(_router, _owners, _coordinator, _votes, _announcer, isPlaced: map is not null);
         _inheritance = map is null ? new Inheritance(_router, _owners) : null;
         _changes = new OwnershipChanges(_router, _owners, _routes, _coordinator, _stop, _inheritance);
+        if (kept is not null)
+        {
+            _router.LastRound = kept.LastRound;
+            _neighbours.Resume(kept.Neighbours);
+            _leases.Resume(kept.Leases);
+        }
     }
 
     protected override void OnReceive(object message)
@@ -174,6 +182,8 @@ internal sealed class RouterActor : RoleActor
             case RolesStarted:
                 Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, _options.HeartbeatInterval);
                 _inheritance?.Begin();
+                _owners.ResumeInterrupted();
+                _leases.OnTick();
                 break;
             default:
                 if (!_coordinator.Receive(message))
@@ -188,13 +198,12 @@ internal sealed class RouterActor : RoleActor
     /// <summary>A child's failure escalates to the replica, which restarts its roles.</summary>
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(static _ => Directive.Escalate);
 
-    protected override void PreStart() => _filter.ResumeOwners(_owners.Table);
-
-    /// <summary>Stopped roles own nothing. Except after a sweep, the next ones must win phase 1 again.</summary>
+    /// <summary>The owner actors have stopped by now. If the quorums change, phase 1 must be won again.</summary>
     protected override void PostStop()
     {
         _router.Counts.ShowOwned(0);
-        _filter.KeepOwners(_owners.Table);
+        KeptTables.Keep(
+            _context, new KeptOwners(_owners.Table, _neighbours, _leases, _router.LastRound, _announcer.Unexecuted()));
     }
 
     private void OnPropose(Propose propose)

@@ -17,7 +17,6 @@ internal sealed class RouterContext
     private readonly IScheduler _clock;
     private readonly IWithTimers _timers;
     private readonly KeyQuorums _keys;
-    private long _lastRound;
 
     public RouterContext(ReplicaContext replica, WPaxosOptions options, IActorContext actor, IWithTimers timers)
     {
@@ -54,6 +53,9 @@ internal sealed class RouterContext
 
     public Flusher Flusher { get; }
 
+    /// <summary>Leases compare the numbers of rounds, so both outlast an epoch together.</summary>
+    public long LastRound { get; set; }
+
     public ReplicaId Self => Replica.Self;
 
     /// <summary>Use it for the members and their indexes. Votes count by <see cref="VotersOf"/>.</summary>
@@ -64,7 +66,7 @@ internal sealed class RouterContext
     public ITimerScheduler Timers => _timers.Timers;
 
     /// <summary>Rounds of votes and of reads are numbered together.</summary>
-    public long NextRound() => ++_lastRound;
+    public long NextRound() => ++LastRound;
 
     public KeyVoters VotersOf(ObjectKey key) => Neighbours.Groups[_keys.Of(key).Index];
 

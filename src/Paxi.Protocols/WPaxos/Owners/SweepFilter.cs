@@ -27,37 +27,6 @@ internal sealed class SweepFilter(ReplicaContext context)
         context.Role(WPaxosRoles.Acceptor).Tell(freeze, ActorRefs.NoSender);
     }
 
-    public void KeepOwners(OwnerTable owners)
-    {
-        if (context.EndsEpoch && _frozen.IsSealed)
-        {
-            KeptTables.Keep(context, WPaxosRoles.Owners, (owners, context.Epoch.Number), _frozen);
-        }
-    }
-
-    /// <summary>
-    /// Takes over the idle objects of the last epoch. A sweep changes no quorums, so their phase 1 remains valid, and
-    /// they stay available if another zone fails. An object with an actor may have had proposals in flight.
-    /// </summary>
-    public void ResumeOwners(OwnerTable owners)
-    {
-        var executed = KeptTables.Take<IEnumerable<Place>>(context, KeptTables.Executed)?.Table;
-        if (KeptTables.Take<(OwnerTable, long)>(context, WPaxosRoles.Owners) is not var ((old, epoch), erased)
-            || context.Epoch.IsJoint || context.Epoch.Number != epoch + 1)
-        {
-            return;
-        }
-
-        foreach (var (key, _, slot) in executed ?? [])
-        {
-            if (old[key] is { IsOwned: true } row && row.Decided == slot && old.Find(key) is null
-                && !erased.Contains(key))
-            {
-                owners[key] = row;
-            }
-        }
-    }
-
     /// <summary>Such a request is dropped. Its client retries, and does so at once when the epoch ends.</summary>
     public bool IsFrozen(OwnedPart part) => part.Transaction?.Any(_frozen.Contains) ?? _frozen.Contains(part.Object);
 

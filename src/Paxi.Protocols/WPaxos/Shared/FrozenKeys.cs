@@ -1,6 +1,7 @@
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Shared;
 
 namespace Paxi.Protocols.WPaxos.Shared;
 
@@ -11,15 +12,11 @@ internal sealed class FrozenKeys
 
     public FrozenKeys(ReplicaContext context)
     {
-        if (SweepJournal.ReadSeal(context.Store).Epoch > 0)
+        if (SweepRecords.ReadSeal(context.Store).Epoch > 0)
         {
-            (IsSealed, _keys) = (true, [.. SweepJournal.ReadList(context.Store).Select(static log => log.Key)]);
+            _keys = [.. SweepJournal.ReadList(context.Store).Select(static log => log.Key)];
         }
     }
-
-    public bool IsSealed { get; private set; }
-
-    public IReadOnlySet<ObjectKey> Keys => _keys;
 
     public bool Contains(ObjectKey key) => _keys.Count > 0 && _keys.Contains(key);
 
@@ -29,7 +26,6 @@ internal sealed class FrozenKeys
 
     public void Apply(Freeze freeze)
     {
-        IsSealed = freeze.Kind == FreezeKind.Seal;
         _keys = freeze.Kind == FreezeKind.ThawAll ? [] : _keys;
         _keys.ExceptWith(freeze.Thawed);
         _keys.UnionWith(freeze.Candidates.Select(static log => log.Key));

@@ -1,47 +1,68 @@
 using System.Runtime.CompilerServices;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.WPaxos.Shared;
 
 /// <summary>
 /// Keeps tables in memory through an epoch change, because reading them from the journal would take most of the pause.
-/// What is kept agrees with the journal, so each role can fall back to that by itself.
+/// The learner decides whether they can be used. If not, all roles start from the journal.
 /// </summary>
 internal static class KeptTables
 {
-    /// <summary>The name under which the learner leaves the places of all checkpoints to the acceptor.</summary>
-    public const string Checkpoints = "checkpoints";
-
-    /// <summary>The same places, for the router.</summary>
-    public const string Executed = "executed";
-
     /// <summary>Whether a role that stops should keep its table.</summary>
-    public static bool AreWanted(ReplicaContext context, FrozenKeys frozen) =>
-        context.NextEpoch is { } next && context.HasKeyValueStore && (frozen.IsSealed || next.Placement is not null);
+    public static bool AreWanted(ReplicaContext context) =>
+        context.NextEpoch is { } next && context.HasKeyValueStore
+        && (next.Placement is not null || (next.Level > 0 && HaveSameQuorums(context.Epoch, next)));
 
-    /// <summary>The keys that the next epoch erases from the journal; null if it may change anything else.</summary>
-    public static IReadOnlySet<ObjectKey>? ErasedBetween(Epoch before, Epoch next, FrozenKeys frozen) =>
-        next.Generation == before.Generation ? new HashSet<ObjectKey>()
-        : frozen.IsSealed && next.Number == before.Number + 1 && next.Generation.SweptEpoch == next.Number ? frozen.Keys
-        : null;
-
-    public static void Keep(ReplicaContext context, string name, object table, FrozenKeys frozen) =>
-        context.KeepForNextEpoch(name, new StrongBox<Entry?>(new Entry(context.Epoch, table, frozen)));
-
-    /// <summary>Removes the table, so that it does not use memory until the next epoch.</summary>
-    /// <returns>The table and the keys to erase from it; null if the role must read the journal.</returns>
-    public static (T Table, IReadOnlySet<ObjectKey> Erased)? Take<T>(ReplicaContext context, string name)
+    /// <summary>Lets the next roles use the kept tables, unless their epoch changes the journal further.</summary>
+    public static void Permit(ReplicaContext context)
     {
-        if (context.KeptFromLastEpoch<StrongBox<Entry?>>(name) is not { Value: { } kept } box)
-        {
-            return null;
-        }
-
-        box.Value = null;
-        return ErasedBetween(kept.Epoch, context.Epoch, kept.Frozen) is { } erased ? ((T)kept.Table, erased) : null;
+        var permit = new Permission(context.Epoch, context.NextEpoch!.Generation);
+        context.KeepForNextEpoch(nameof(Permission), permit);
+        context.KeepStateMachineIf(permit.Covers);
     }
 
-    private sealed record Entry(Epoch Epoch, object Table, FrozenKeys Frozen);
+    public static void Keep<T>(ReplicaContext context, T table)
+        where T : class
+    {
+        if (AreWanted(context))
+        {
+            context.KeepForNextEpoch(typeof(T).Name, new StrongBox<T?>(table));
+        }
+    }
+
+    /// <summary>Null if the role must start from the journal.</summary>
+    public static T? Find<T>(ReplicaContext context)
+        where T : class =>
+        PermissionOf(context) is null ? null : context.KeptFromLastEpoch<StrongBox<T?>>(typeof(T).Name)?.Value;
+
+    /// <summary>Also removes the table, so that it does not use memory until the next epoch.</summary>
+    public static T? Take<T>(ReplicaContext context)
+        where T : class
+    {
+        var table = Find<T>(context);
+        context.KeptFromLastEpoch<StrongBox<T?>>(typeof(T).Name)?.Value = null;
+        return table;
+    }
+
+    /// <summary>Whether the ballots, leases and suspicions of the last roles remain valid.</summary>
+    public static bool QuorumsRemain(ReplicaContext context) =>
+        PermissionOf(context) is { } permit && HaveSameQuorums(permit.Before, context.Epoch);
+
+    /// <summary>Quorums change only through a joint epoch, which begins no generation.</summary>
+    private static bool HaveSameQuorums(Epoch before, Epoch next) =>
+        !before.IsJoint && !next.IsJoint && next.Voters.SequenceEqual(before.Voters)
+        && next.Number - before.Number == Math.Max(1, next.Generation.Number - before.Generation.Number);
+
+    private static Permission? PermissionOf(ReplicaContext context) =>
+        context.KeptFromLastEpoch<Permission>(nameof(Permission)) is { } permit && permit.Covers(context.Epoch)
+            ? permit
+            : null;
+
+    private sealed record Permission(Epoch Before, KeyGeneration Next)
+    {
+        public bool Covers(Epoch epoch) => epoch.Generation.SweptEpoch == Next.SweptEpoch
+            && epoch.Generation.LastLoss?.JointEpoch == Before.Generation.LastLoss?.JointEpoch;
+    }
 }

@@ -10,9 +10,9 @@ internal static class ObjectRows
 }
 
 /// <summary>
-/// A row for each object, numbered in order of creation. Rows are never removed. The table uses linear hashing (Litwin,
-/// VLDB 1980): each new row adds one bucket by splitting another. So a million objects take only the memory that they
-/// need, where a doubling dictionary takes up to twice that, and the table is never copied as a whole.
+/// A row for each object, numbered in order of creation. Rows are removed only between two epochs. The table uses
+/// linear hashing (Litwin, VLDB 1980): each new row adds one bucket by splitting another. So a million objects take
+/// only the memory that they need, where a doubling dictionary takes up to twice that, and the table is never copied.
 /// <code>
 /// bucket of hash := hash mod 2^(n+1) if that bucket exists, else hash mod 2^n,
 ///                   where 2^n is the highest power of two that does not exceed the number of buckets
@@ -45,7 +45,7 @@ internal sealed class ObjectTable<T>
     /// <summary>Rows.</summary>
     public int Count { get; private set; }
 
-    /// <summary>The reference stays valid for the lifetime of the table.</summary>
+    /// <summary>The reference stays valid until a row is removed.</summary>
     public ref T this[int number] => ref At(number).Row;
 
     public ObjectKey KeyAt(int number) => At(number).Key;
@@ -69,6 +69,39 @@ internal sealed class ObjectTable<T>
         var found = Find(key, hash);
         isKnown = found >= 0;
         return isKnown ? found : Add(key, hash);
+    }
+
+    /// <summary>Removes the object's row, if there is one. The last row takes its number.</summary>
+    public void Remove(ObjectKey key)
+    {
+        if (Find(key) is not (>= 0 and var number))
+        {
+            return;
+        }
+
+        LinkTo(number) = At(number).Next;
+        if (number < --Count)
+        {
+            LinkTo(Count) = number + 1;
+            At(number) = At(Count);
+        }
+
+        (At(Count), _lastName) = (default, null);
+        if ((Count & SegmentMask) == 0)
+        {
+            _entries.RemoveAt(_entries.Count - 1);
+        }
+    }
+
+    private ref int LinkTo(int number)
+    {
+        ref var link = ref Head(BucketOf(At(number).Hash));
+        while (link != number + 1)
+        {
+            link = ref At(link - 1).Next;
+        }
+
+        return ref link;
     }
 
     private bool IsLast(ObjectKey key) => _lastName is { } name && ReferenceEquals(name, key.Bytes);

@@ -1,36 +1,24 @@
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.WPaxos.Messages;
+using static Paxi.Shared.SweepRecords;
 
 namespace Paxi.Protocols.WPaxos.Shared;
 
-/// <summary>
-/// The records of sweeps, and the erasure of keys from the journal. Each value begins with the format, which is 1.
-/// <code>
-/// table 5   step u64     (key, truncated varint, last varint)*   a part of the list of keys to erase
-/// table 6   "seal"       epoch varint, sweep u64                 the list is complete, and that epoch may erase it
-/// table 6   "next"       sessions                                the erased sessions if it does
-/// table 6   "swept"      epoch varint                            the last sweep that this journal reflects
-/// table 6   "sessions"   sessions                                the erased sessions of that sweep and all before
-/// </code>
-/// </summary>
+/// <summary>Stores the lists of sweeps, and erases their keys. SweepRecords.cs has the format.</summary>
 internal static class SweepJournal
 {
     public const byte ListTable = 5;
-    public const byte RecordTable = 6;
-
-    private const byte Format = 1;
 
     /// <summary>Deleted ranges slow down RocksDB's reads, so up to this many votes are deleted one by one.</summary>
     private const int MaxSingleVotes = 16;
 
-    private static readonly byte[] s_seal = "seal"u8.ToArray();
-    private static readonly byte[] s_next = "next"u8.ToArray();
-    private static readonly byte[] s_swept = "swept"u8.ToArray();
-    private static readonly byte[] s_sessions = "sessions"u8.ToArray();
+    /// <summary>Missed lists up to this size are read into memory. Most names of longer ones are not stored.</summary>
+    private const int MaxLoadedBytes = 4 << 20;
 
-    private delegate T RecordReader<out T>(ref WireReader reader);
+    private static readonly byte[] s_next = "next"u8.ToArray();
 
     public static JournalWrite Listed(int step, IEnumerable<FrozenLog> logs) =>
         Put(ListTable, JournalKey.Of(step), writer =>
@@ -45,7 +33,7 @@ internal static class SweepJournal
 
     public static JournalWrite[] Sealed(Epoch current, ulong sweep, ErasedSessions next) =>
     [
-        Put(RecordTable, s_seal, writer =>
+        Put(RecordTable, SealKey, writer =>
         {
             writer.VarInt(current.Number + 1);
             writer.UInt64(sweep);
@@ -53,59 +41,111 @@ internal static class SweepJournal
         Put(RecordTable, s_next, next.Write),
     ];
 
-    public static JournalWrite Sessions(ErasedSessions sessions) => Put(RecordTable, s_sessions, sessions.Write);
+    public static JournalWrite Sessions(ErasedSessions sessions) => Put(RecordTable, SessionsKey, sessions.Write);
 
     /// <summary>Deletes the list and its seal.</summary>
     public static JournalWrite[] Discarded() =>
     [
         JournalWrite.DeleteRange(ListTable, JournalKey.Of(0), JournalKey.Of(long.MaxValue)),
-        JournalWrite.Delete(RecordTable, s_seal),
+        JournalWrite.Delete(RecordTable, SealKey),
         JournalWrite.Delete(RecordTable, s_next),
     ];
 
-    /// <summary>The epoch that may erase the list, and the ID of its sweep. Both are 0 without a seal.</summary>
-    public static (long Epoch, ulong Sweep) ReadSeal(IJournalStore store) =>
-        Find(store, s_seal, static (ref reader) => (reader.VarInt(), reader.UInt64()));
-
-    public static long ReadSwept(IJournalStore store) => Find(store, s_swept, static (ref reader) => reader.VarInt());
-
     public static IEnumerable<FrozenLog> ReadList(IJournalStore store) =>
-        store.Read(ListTable).SelectMany(static record => Parse(record.Value, ReadLogs));
+        store.ReadDurable(ListTable).SelectMany(static record => Parse(record.Value, ReadLogs));
 
-    /// <summary>Null if the replica took no part in the last sweep, and has not got them from a voter yet.</summary>
+    /// <summary>Null if the replica has joined since the last sweep, and has not got them from a voter yet.</summary>
     public static ErasedSessions? ReadSessions(IJournalStore store, Epoch epoch) =>
-        epoch.Generation.SweptEpoch == 0 ? ErasedSessions.None : Find(store, s_sessions, ErasedSessions.Read);
+        epoch.Generation.SweptEpoch == 0 ? ErasedSessions.None : Find(store, SessionsKey, ErasedSessions.Read);
+
+    /// <summary>What <see cref="Prepare"/> will erase; null if that is everything, or too much to list.</summary>
+    public static List<FrozenLog>? ErasedBy(IJournalStore store, KeyGeneration next) =>
+        ReadSwept(store) is var applied && applied == next.SweptEpoch ? []
+        : HasSealOf(store, next) ? [.. ReadList(store)]
+        : MissedBytes(store, applied, next.SweptEpoch) <= MaxLoadedBytes ? [.. Missed(store, applied, next.SweptEpoch)]
+        : null;
 
     /// <summary>The next writes that bring the journal to the epoch's last sweep; none if it is there.</summary>
     public static IReadOnlyList<JournalWrite> Prepare(IJournalStore store, Epoch epoch)
     {
-        var (swept, seal) = (epoch.Generation.SweptEpoch, ReadSeal(store).Epoch);
-        var part = store.Read(ListTable).FirstOrDefault();
-        if (ReadSwept(store) == swept)
+        var (applied, swept) = (ReadSwept(store), epoch.Generation.SweptEpoch);
+        if (applied == swept)
         {
-            return part.Key is null || seal == epoch.Number + 1 ? [] : Discarded();
+            return !store.ReadDurable(ListTable).Any() || ReadSeal(store).Epoch == epoch.Number + 1 ? [] : Discarded();
         }
 
-        var done = Put(RecordTable, s_swept, writer => writer.VarInt(swept));
-        if (seal != swept)
+        if (HasSealOf(store, epoch.Generation))
         {
-            // The replica was no voter then. It does not know which keys were erased, and would bring them back.
-            var sessionsGone = JournalWrite.Delete(RecordTable, s_sessions);
-            return [.. WPaxosJournal.EraseAll(store), .. Discarded(), sessionsGone, done];
+            return EraseSealed(store, applied, epoch.Generation);
         }
 
-        if (part.Key is not null)
+        if (MissedBytes(store, applied, swept) is { } bytes)
         {
-            return [.. Parse(part.Value, ReadLogs).SelectMany(Erase), JournalWrite.Delete(ListTable, part.Key)];
+            return EraseMissed(store, applied, swept, areMany: bytes > MaxLoadedBytes);
+        }
+
+        // The replica was no voter then. It does not know which keys were erased, and would bring them back.
+        return [.. WPaxosJournal.EraseAll(store), JournalWrite.Delete(RecordTable, SessionsKey), .. Applied(swept)];
+    }
+
+    private static List<JournalWrite> EraseSealed(IJournalStore store, long applied, KeyGeneration next)
+    {
+        var (swept, parts) = (next.SweptEpoch, store.ReadDurable(ListTable).Take(2).ToList());
+        List<JournalWrite> writes =
+            [.. parts.Take(1).SelectMany(static part => Parse(part.Value, ReadLogs)).SelectMany(Erase)];
+        if (parts.Count > 1)
+        {
+            // Only a driver of release 0.4.0 makes several parts.
+            return [.. writes, JournalWrite.Delete(ListTable, parts[0].Key)];
         }
 
         var sessions = Find(store, s_next, ErasedSessions.Read)
             ?? throw new JournalException($"the sweep of epoch {swept} in the journal lacks its sessions");
-
-        // The quorums are those of the epoch before, so a replica that had nothing to copy then has nothing now.
-        JournalWrite[] synced = WPaxosJournal.ReadSynced(store) >= swept - 2 ? [WPaxosJournal.Synced(swept - 1)] : [];
-        return [.. Discarded(), .. synced, Sessions(sessions), done];
+        writes.AddRange(next.SweepId == 0 ? [] : Kept(new(swept, applied, parts[0].Value)));
+        writes.AddRange([Sessions(sessions), StillSynced(store, [swept]), .. Applied(swept)]);
+        return writes;
     }
+
+    /// <summary>An absent voter may lag, or have votes that were never decided, so the slots do not matter.</summary>
+    private static List<JournalWrite> EraseMissed(IJournalStore store, long applied, long swept, bool areMany)
+    {
+        // An object with votes always has a promise.
+        var listed = Missed(store, applied, swept).Select(static log => log.Key);
+        var keys = (!areMany ? listed : listed.Intersect(
+            WPaxosJournal.ReadPromises(store).Select(static promise => promise.Object)
+                .Concat(WPaxosJournal.ReadStates(store).Select(static state => state.Place.Object)))).ToHashSet();
+        return
+        [
+            .. keys.SelectMany(static key => Erase(new FrozenLog(key, 0, 0))),
+            .. WPaxosJournal.ReadVotes(store).Where(vote => keys.Contains(vote.Place.Object))
+                .Select(static vote => WPaxosJournal.DeleteVote(vote.Place.Object, vote.Place.Slot)),
+            Put(RecordTable, SessionsKey, writer => writer.Raw(ReadFetched(store).Sessions.Span)),
+            StillSynced(store, ReadIndex(store, applied, swept).Select(static list => list.Epoch)),
+            .. Applied(swept),
+        ];
+    }
+
+    private static JournalWrite[] Applied(long swept) =>
+        [.. Discarded(), Put(RecordTable, SweptKey, writer => writer.VarInt(swept))];
+
+    /// <summary>A sweep keeps the quorums, so a replica that had nothing to copy before it has nothing after.</summary>
+    private static JournalWrite StillSynced(IJournalStore store, IEnumerable<long> sweeps) => WPaxosJournal.Synced(
+        sweeps.Aggregate(WPaxosJournal.ReadSynced(store), static (last, sweep) => last == sweep - 2 ? last + 1 : last));
+
+    /// <summary>The size of the lists between the two sweeps; null unless all of them were fetched.</summary>
+    private static long? MissedBytes(IJournalStore store, long applied, long swept)
+    {
+        var (last, bytes) = (applied, 0L);
+        foreach (var list in ReadIndex(store, applied, swept).TakeWhile(list => list.Previous == last))
+        {
+            (last, bytes) = (list.Epoch, bytes + list.Bytes);
+        }
+
+        return last == swept && ReadFetched(store).Epoch >= swept ? bytes : null;
+    }
+
+    private static IEnumerable<FrozenLog> Missed(IJournalStore store, long applied, long swept) =>
+        ReadHistory(store, applied, swept).SelectMany(static list => Parse(list.Keys, ReadLogs));
 
     private static IEnumerable<JournalWrite> Erase(FrozenLog log)
     {
@@ -132,33 +172,5 @@ internal static class SweepJournal
         }
 
         return logs;
-    }
-
-    private static JournalWrite Put(byte table, byte[] key, Action<WireWriter> write)
-    {
-        var writer = new WireWriter();
-        writer.Byte(Format);
-        write(writer);
-        return JournalWrite.Put(table, key, writer.WrittenMemory);
-    }
-
-    private static T? Find<T>(IJournalStore store, byte[] key, RecordReader<T> read) =>
-        store.Read(RecordTable, key).FirstOrDefault() is var record && key.AsSpan().SequenceEqual(record.Key)
-            ? Parse(record.Value, read)
-            : default;
-
-    private static T Parse<T>(byte[] value, RecordReader<T> read)
-    {
-        try
-        {
-            var reader = new WireReader(value);
-            return reader.Byte() is not Format and var format
-                ? throw new WireFormatException($"it has the unknown format {format}; upgrade this replica")
-                : read(ref reader);
-        }
-        catch (WireFormatException damage)
-        {
-            throw new JournalException($"a record of a sweep in the journal cannot be read: {damage.Message}", damage);
-        }
     }
 }

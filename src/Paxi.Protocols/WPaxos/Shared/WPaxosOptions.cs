@@ -31,6 +31,7 @@ public sealed record WPaxosOptions : ProtocolOptions
         ResultRetention = ResultExpiry.RetentionOf(paxi);
         Reclaims = paxi.GetBoolean("store.reclaim");
         ReclaimBytes = Size(paxi, "store.reclaim-bytes", 0, 1 << 30);
+        ReclaimHistoryBytes = Size(paxi, "store.reclaim-history", 1, 1L << 40);
         LeaseDuration = paxi.GetTimeSpan("lease.duration");
         LeaseTerm = LeaseTerms.Of(LeaseDuration, Whole(paxi, "lease.max-drift", 0, 500_000));
     }
@@ -43,6 +44,9 @@ public sealed record WPaxosOptions : ProtocolOptions
 
     /// <summary>What those keys must take before a sweep begins; 0 if that follows from the quota.</summary>
     internal long ReclaimBytes { get; init; }
+
+    /// <summary>No sweep begins while the lists for absent voters take this much disk space.</summary>
+    internal long ReclaimHistoryBytes { get; init; }
 
     /// <summary>How long others honor an owner's lease, on their own clocks; zero for no leases.</summary>
     internal TimeSpan LeaseDuration { get; }

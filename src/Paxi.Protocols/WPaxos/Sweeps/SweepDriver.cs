@@ -1,40 +1,48 @@
+using Paxi.Actors;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Wire;
 using Paxi.Protocols.WPaxos.Messages;
 
 namespace Paxi.Protocols.WPaxos.Sweeps;
 
-/// <summary>Leads all voters through the steps of one sweep.</summary>
+/// <summary>Leads the participants through the three steps of one sweep: join, freeze and seal.</summary>
 /// <param name="keys">The candidates, each listed once.</param>
 /// <param name="minBytes">What the sweep must free to be worth its pause.</param>
+/// <param name="invited">The voters that are asked to join.</param>
 internal sealed class SweepDriver(
-    ReplicaContext context, ulong id, IReadOnlyList<DeadKey> keys, long minBytes, TimeSpan began)
+    ReplicaContext context, ulong id, IReadOnlyList<DeadKey> keys, long minBytes, VoteSet invited, TimeSpan began)
 {
-    private const int MaxStepKeys = 8192;
-    private const int MaxStepBytes = 512 << 10;
-
     private readonly SortedSet<int> _staying = [];
-    private readonly List<ObjectKey> _agreed = [];
-    private SweepStep _step = new(context.Self, id, 0, [], []);
-    private int _firstOfStep;
-    private long _agreedBytes;
+    private IReadOnlyList<DeadKey> _keys = keys;
     private TimeSpan _repeatAt = began;
 
     public enum Progress
     {
         Running,
+        TooFewVoters,
         TooFewKeys,
         Sealed,
     }
 
-    /// <summary>The voters that have not answered the current step.</summary>
-    public VoteSet Silent { get; private set; } = VoteSet.All(context.Members.Length);
+    public SweepStep Step { get; private set; } = new(context.Self, id, 0, [], []);
+
+    /// <summary>They do not change after the first step.</summary>
+    public VoteSet Participants { get; private set; } = invited;
+
+    public VoteSet Absent => VoteSet.All(context.Members.Length).Except(Participants);
+
+    /// <summary>The participants that have not answered the current step.</summary>
+    public VoteSet Silent { get; private set; } = invited;
+
+    /// <summary>The participants that have refused most of the candidates.</summary>
+    public VoteSet Lagging { get; private set; }
 
     public TimeSpan StepBegan { get; private set; } = began;
 
-    /// <summary>The keys that every voter has frozen.</summary>
-    public IReadOnlyList<ObjectKey> Agreed => _agreed;
+    /// <summary>In the last step, the keys that every participant has frozen.</summary>
+    public IReadOnlyList<ObjectKey> Agreed => [.. _keys.Select(static key => key.Key)];
 
     /// <summary>Sends the current step, with growing pauses, so that copies do not pile up on a slow link.</summary>
     public void SendIfDue(TimeSpan now, TimeSpan interval)
@@ -45,55 +53,70 @@ internal sealed class SweepDriver(
         }
 
         _repeatAt = now + interval + ((now - StepBegan) / 2);
+        IWireMessage message = Absent.IsEmpty ? Step : new PartialStep(Step, Absent);
         foreach (var member in Silent)
         {
-            context.Links.Send(context.Members[member], _step);
+            context.Links.Send(context.Members[member], message);
         }
     }
 
+    /// <summary>Whether the current step waits for this answer.</summary>
+    public bool Awaits(ReplicaId from, ulong sweep, int step) =>
+        sweep == id && step == Step.Number && Silent.Contains(context.Quorums.IndexOf(from));
+
     public Progress OnAnswer(SweepAnswer answer, TimeSpan now)
     {
-        var member = context.Quorums.IndexOf(answer.From);
-        if (answer.Sweep != id || answer.Number != _step.Number || !Silent.Contains(member))
+        if (!Awaits(answer.From, answer.Sweep, answer.Number))
         {
             return Progress.Running;
         }
 
+        var member = context.Quorums.IndexOf(answer.From);
         Silent = Silent.Without(member);
+        Lagging = 2 * answer.Staying.Count > Step.Candidates.Count ? Lagging.With(member) : Lagging;
         _staying.UnionWith(answer.Staying);
-        return !Silent.IsEmpty ? Progress.Running : _step.Seals ? Progress.Sealed : BeginNextStep(now);
+        return Advance(now);
     }
 
-    public void Cancel()
+    /// <summary>Continues without these silent voters, which is possible only in the first step.</summary>
+    public Progress Exclude(VoteSet voters, TimeSpan now)
     {
-        foreach (var member in context.Members)
+        if (Step.Number > 0 || !SweepQuorums.MaySweep(context, Participants.Except(voters)))
         {
-            context.Links.Send(member, new SweepCancelled(context.Self, id, Silent));
+            return Progress.TooFewVoters;
+        }
+
+        (Participants, Silent) = (Participants.Except(voters), Silent.Except(voters));
+        return Advance(now);
+    }
+
+    /// <param name="blocking">The voters because of which the sweep fails.</param>
+    public void Cancel(VoteSet blocking)
+    {
+        foreach (var member in context.Members.Where(member => member != context.Self))
+        {
+            context.Links.Send(member, new SweepCancelled(context.Self, id, blocking));
         }
     }
 
-    private static Place PlaceOf(DeadKey key) => new(key.Key, default, key.Slot);
-
-    private Progress BeginNextStep(TimeSpan now)
+    private Progress Advance(TimeSpan now)
     {
-        foreach (var index in Enumerable.Range(0, _step.Candidates.Count).Except(_staying))
+        if (!Silent.IsEmpty || Step.Seals)
         {
-            _agreed.Add(keys[_firstOfStep + index].Key);
-            _agreedBytes += keys[_firstOfStep + index].Bytes;
+            return Silent.IsEmpty ? Progress.Sealed : Progress.Running;
         }
 
-        _firstOfStep += _step.Candidates.Count;
-        var count = WPaxosWire.CountFitting(
-            keys, _firstOfStep, MaxStepKeys, MaxStepBytes, static key => WPaxosWire.SizeOf(PlaceOf(key)));
-        if (count == 0 && _agreedBytes < minBytes)
+        var mayErase = SweepQuorums.KeysOf(context, Participants);
+        _keys = [.. _keys.Where((key, index) => !_staying.Contains(index) && mayErase(key.Key))];
+        if (_keys.Sum(static key => (long)key.Bytes) < minBytes)
         {
             return Progress.TooFewKeys;
         }
 
-        Place[] candidates = [.. Enumerable.Range(_firstOfStep, count).Select(index => PlaceOf(keys[index]))];
-        _step = new SweepStep(context.Self, id, _step.Number + 1, [.. _staying], candidates);
+        Place[] candidates = Step.Number > 0 ? [] : [.. _keys.Select(static key => key.Place)];
+        Step = new SweepStep(context.Self, id, Step.Number + 1, [.. _staying], candidates);
         _staying.Clear();
-        (Silent, StepBegan, _repeatAt) = (VoteSet.All(context.Members.Length), now, now);
+        (Silent, StepBegan, _repeatAt) = (Participants, now, now);
         return Progress.Running;
     }
 }

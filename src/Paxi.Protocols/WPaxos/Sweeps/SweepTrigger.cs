@@ -3,8 +3,8 @@ using Paxi.Protocols.WPaxos.Messages;
 namespace Paxi.Protocols.WPaxos.Sweeps;
 
 // A sweep begins when dead keys take a quarter of the quota that the live keys leave, and at least 1/32 of the whole
-// quota. It also begins when they take more than both 8 MiB and an eighth of what the live keys take. It normally
-// erases only keys that have been dead for sessions.result-retention.
+// quota. It also begins when they take 8 MiB. It normally erases only keys that have been dead for
+// sessions.result-retention.
 
 /// <summary>Decides when dead keys are worth the pause of a sweep.</summary>
 /// <param name="Used">The bytes that count towards the quota, including those of dead keys.</param>
@@ -15,21 +15,20 @@ internal readonly record struct SweepTrigger(long Dead, long Used, long? Quota, 
     /// <summary>An almost full store would otherwise pause for every few deletes.</summary>
     private const int MaxSweepsPerQuota = 32;
 
-    /// <summary>The pause grows with the erased keys, so a large quota does not postpone a sweep beyond this.</summary>
+    /// <summary>A large quota does not postpone a sweep beyond this, which is enough for a full list.</summary>
     private const long LargeBytes = 8 << 20;
-
-    /// <summary>About this many live keys lengthen the pause as much as one erased key does.</summary>
-    private const int LivePerDead = 8;
 
     /// <summary>By default, a quarter of the room that the live keys leave.</summary>
     public long Threshold => Configured > 0 ? Configured
         : Quota is not { } quota ? long.MaxValue
-        : Math.Clamp(
-            Math.Max((quota - Live) / 4, quota / MaxSweepsPerQuota), 1, Math.Max(LargeBytes, Live / LivePerDead));
+        : Math.Clamp(Math.Max((quota - Live) / 4, quota / MaxSweepsPerQuota), 1, LargeBytes);
+
+    /// <summary>Whether dead keys take half of the room that the live keys leave.</summary>
+    public bool IsUrgent => Dead >= Quota - Used;
 
     /// <summary>Young keys are left alone unless the store fills faster than they age.</summary>
     public DeadKeyAge Wanted => Dead < Threshold ? DeadKeyAge.None
-        : Dead / 2 >= Threshold || Dead >= Quota - Used ? DeadKeyAge.Acknowledged
+        : Dead / 2 >= Threshold || IsUrgent ? DeadKeyAge.Acknowledged
         : DeadKeyAge.Old;
 
     /// <summary>A sweep that would free less is cancelled.</summary>

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
+using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.WPaxos.Messages;
@@ -9,90 +10,106 @@ using Paxi.Protocols.WPaxos.Shared;
 
 namespace Paxi.Protocols.WPaxos.Sweeps;
 
-/// <summary>A voter's part in one sweep. Each step passes through the roles and then the journal.</summary>
+/// <summary>
+/// A voter's part in one sweep. Each step passes through the roles and then the journal.
+/// <code>
+/// Answered → Freezing   the next step arrives
+/// Freezing → Storing    the learner reports what the roles have frozen
+/// Storing  → Answered   that is durable; for the seal, the leases of absent voters have ended too
+/// Restarted             the seal was found in the journal, and no further step is taken
+/// </code>
+/// </summary>
 /// <param name="self">The sweeper, which passes on the answers of the learner and the journal.</param>
 internal sealed class SweepVoter(ReplicaContext context, IActorRef self, ulong id)
 {
     private readonly Dictionary<ulong, long> _sessions = [];
-
-    /// <summary>The last step that has begun. Null after a restart, when no further step is taken.</summary>
-    private SweepStep? _step;
-
-    /// <summary>What the roles have frozen in that step.</summary>
-    private Frozen? _frozen;
-
-    /// <summary>Null until that step is durable.</summary>
-    private SweepAnswer? _answer;
+    private State _state = new Restarted();
 
     public ulong Id => id;
 
-    public ReplicaId? Driver => _step?.From;
+    /// <summary>Null after a restart.</summary>
+    public ReplicaId? Driver => (_state as InStep)?.Step.From;
 
-    public bool HasFrozenKeys => _step is not { Number: 0 };
+    public bool HasFrozenKeys => _state is not InStep { Step.Number: 0 };
 
-    /// <summary>A voter without a step has found its seal in the journal.</summary>
-    public bool IsSealed => _step?.Seals ?? true;
+    public bool IsSealed => _state is Restarted or InStep { Step.Seals: true };
 
     /// <summary>When the driver was last heard.</summary>
     public TimeSpan HeardAt { get; set; }
+
+    /// <summary>Until then, an absent voter may read the agreed keys under a lease of this voter.</summary>
+    public TimeSpan LeasesEndAt { get; private set; }
 
     /// <summary>The generation that erases the keys on which the voters have agreed so far.</summary>
     public KeyGeneration Next { get; private set; } = context.Epoch.Generation with
     {
         Number = context.Epoch.Generation.Number + 1,
         SweptEpoch = context.Epoch.Number + 1,
+        SweepId = SweepQuorums.AllowsAbsence(context.Epoch) ? id : 0,
     };
 
     /// <summary>Joins the sweep whose first step this is.</summary>
-    public static SweepVoter Join(ReplicaContext context, IActorRef self, SweepStep first) =>
-        new(context, self, first.Sweep) { _step = first, _answer = new(context.Self, first.Sweep, 0, []) };
-
-    public void OnStep(SweepStep step)
-    {
-        if (step.Number == _answer?.Number)
+    public static SweepVoter Join(ReplicaContext context, IActorRef self, SweepStep first, TimeSpan now) =>
+        new(context, self, first.Sweep)
         {
-            context.Links.Send(step.From, _answer);
+            _state = new Answered(first, Frozen: null, new SweepAnswer(context.Self, first.Sweep, 0, [])),
+            HeardAt = now,
+        };
+
+    public void OnStep(SweepStep step, VoteSet absent)
+    {
+        if (_state is not Answered(var last, var frozen, var answer))
+        {
+            return;
+        }
+
+        if (step.Number == last.Number)
+        {
+            context.Links.Send(step.From, answer);
         }
 
         // A voter that has restarted and got copies of the steps may have frozen less than it once reported.
-        if (IsSealed || _answer is null || step.Number != _answer.Number + 1
-            || _answer.Staying.Except(step.Staying).Any())
+        if (IsSealed || step.Number != last.Number + 1 || answer.Staying.Except(step.Staying).Any())
         {
             return;
         }
 
         var staying = step.Staying.ToHashSet();
-        var keys = _step!.Candidates.Index()
-            .ToLookup(key => staying.Contains(key.Index), static key => key.Item.Object);
-        if (_frozen is { } frozen)
+        var keys = last.Candidates.Index().ToLookup(key => staying.Contains(key.Index), static key => key.Item.Object);
+        if (frozen is not null)
         {
-            Agree([.. keys[false].Select(key => frozen.Keys[key])]);
+            LeasesEndAt = frozen.LeasesEndAt;
+            Agree(last.Number, [.. keys[false].Select(key => frozen.Keys[key])]);
         }
 
-        (_step, _frozen, _answer) = (step, null, null);
-        TellRouter(new Freeze(
-            step, step.Seals ? FreezeKind.Seal : FreezeKind.Add, [.. keys[true]],
-            [.. step.Candidates.Select(static place => new FrozenLog(place.Object, 0, place.Slot))]));
+        _state = new Freezing(step);
+        FrozenLog[] logs = [.. step.Candidates.Select(static place => new FrozenLog(place.Object, 0, place.Slot))];
+        TellRouter(new Freeze(step, step.Seals ? FreezeKind.Seal : FreezeKind.Add, [.. keys[true]], logs)
+        {
+            Absent = absent,
+        });
     }
 
     /// <param name="erased">The sessions of all earlier sweeps.</param>
     public void OnFrozen(Frozen frozen, ErasedSessions erased, int maxSessions)
     {
-        if (ReferenceEquals(frozen.Token, _step))
+        if (_state is Freezing(var step) && ReferenceEquals(frozen.Token, step))
         {
-            _frozen = frozen;
+            _state = new Storing(step, frozen);
             var next = IsSealed ? erased.With(_sessions, frozen.Active, Next.SweptEpoch, maxSessions) : null;
             Persist(next is null ? [] : SweepJournal.Sealed(context.Epoch, id, next), frozen);
         }
     }
 
+    /// <summary>Call this no earlier than <see cref="LeasesEndAt"/>.</summary>
     public void OnPersisted(Frozen frozen)
     {
-        if (ReferenceEquals(frozen, _frozen) && _step is { } step)
+        if (_state is Storing(var step, var stored) && ReferenceEquals(frozen, stored))
         {
             var staying = step.Candidates.Index().Where(key => !frozen.Keys.ContainsKey(key.Item.Object));
-            _answer = new SweepAnswer(context.Self, id, step.Number, [.. staying.Select(static key => key.Index)]);
-            context.Links.Send(step.From, _answer);
+            var answer = new SweepAnswer(context.Self, id, step.Number, [.. staying.Select(static key => key.Index)]);
+            _state = new Answered(step, frozen, answer);
+            context.Links.Send(step.From, answer);
         }
     }
 
@@ -106,7 +123,7 @@ internal sealed class SweepVoter(ReplicaContext context, IActorRef self, ulong i
         }
     }
 
-    private void Agree(List<(FrozenLog Log, ObjectRemains Remains)> keys)
+    private void Agree(int step, List<(FrozenLog Log, ObjectRemains Remains)> keys)
     {
         var (revision, fence) = (Next.RevisionFloor, Next.FenceFloor);
         foreach (var (_, remains) in keys)
@@ -119,10 +136,23 @@ internal sealed class SweepVoter(ReplicaContext context, IActorRef self, ulong i
         }
 
         Next = Next with { RevisionFloor = revision, FenceFloor = fence };
-        Persist([SweepJournal.Listed(_step!.Number, keys.Select(static key => key.Log))], this);
+        Persist([SweepJournal.Listed(step, keys.Select(static key => key.Log))], this);
     }
 
     private void Persist(JournalWrite[] writes, object token) => context.Journal.Tell(new Persist(writes, token), self);
 
     private void TellRouter(Freeze freeze) => context.Role(WPaxosRoles.Owners).Tell(freeze, self);
+
+    private abstract record State;
+
+    private sealed record Restarted : State;
+
+    private abstract record InStep(SweepStep Step) : State;
+
+    private sealed record Freezing(SweepStep Step) : InStep(Step);
+
+    private sealed record Storing(SweepStep Step, Frozen Frozen) : InStep(Step);
+
+    /// <param name="Frozen">Null in the first step.</param>
+    private sealed record Answered(SweepStep Step, Frozen? Frozen, SweepAnswer Answer) : InStep(Step);
 }

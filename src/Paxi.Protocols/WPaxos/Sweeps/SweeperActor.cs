@@ -12,13 +12,26 @@ using Paxi.Shared;
 namespace Paxi.Protocols.WPaxos.Sweeps;
 
 /// <summary>
-/// Reclaims dead keys, as SweepMessages.cs describes. It takes part in one sweep at a time, and drives one when
-/// <see cref="SweepTrigger"/> says so. The voters try in the order of their IDs, and the lower ID wins a conflict.
+/// Reclaims dead keys, as SweepMessages.cs describes. It takes part in one sweep at a time. The voters try to drive one
+/// in the order of their IDs, and the lower ID wins a conflict.
+/// <code>
+/// Joining            → Idle        a voter has sent the erased sessions
+/// Idle               → Driving     the learner has listed enough dead keys
+/// Idle               → Following   another driver's first step arrives; a voter with a seal starts here
+/// Driving, Following → Following   the same, from a lower ID and before the seal
+/// Driving            → Idle        too few voters or keys remain, and the sweep is cancelled
+/// Driving            → Ending      all participants have sealed, and the epoch that erases the keys is requested
+/// Following          → Idle        the driver cancels, or is silent before the seal
+/// Following          → Ending      the driver is silent after the seal, and an epoch that erases nothing is requested
+/// </code>
 /// </summary>
 internal sealed class SweeperActor : RoleActor
 {
     /// <summary>In election timeouts. A voter waits longer than the driver, which usually cancels in time.</summary>
     private const int DriverTimeout = 8, VoterTimeout = 12;
+
+    /// <summary>In election timeouts: for a voter that the sweep does not need, or a driver that seems lost.</summary>
+    private const int ShortTimeout = 3;
 
     /// <summary>The pause after a failed sweep doubles at most this often.</summary>
     private const int MaxDoublings = 8;
@@ -26,131 +39,98 @@ internal sealed class SweeperActor : RoleActor
     private readonly ReplicaContext _context;
     private readonly WPaxosOptions _options;
     private readonly Random _random;
-    private readonly int _rank;
     private readonly CopyWait _copies;
+    private readonly SweepHistory _history;
+    private readonly SweepConditions _conditions;
+    private readonly SweepMetrics _metrics;
     private readonly ILoggingAdapter _log = Context.GetLogger();
 
-    /// <summary>Null until a replica that has joined gets them from a voter.</summary>
-    private ErasedSessions? _sessions;
-
-    private SweepVoter? _voter;
-
-    /// <summary>Null again once it has asked for the epoch, so that it cannot cancel any more.</summary>
-    private SweepDriver? _driver;
-
-    /// <summary>The voters that did not answer in the last sweep.</summary>
-    private VoteSet _silent;
-
-    private TimeSpan _nextAttempt;
-    private long _deadBytes;
+    private State _state;
+    private ErasedSessions _sessions;
     private int _failures;
+
+    /// <summary>The voters that joined this replica's last sweep and failed it. The next one omits them.</summary>
+    private VoteSet _unreliable;
+
+    /// <summary>Whether a <see cref="DeadKeysQuery"/> is unanswered.</summary>
     private bool _isAsking;
-    private bool _isCatchingUp;
 
     public SweeperActor(ReplicaContext context, WPaxosOptions options)
     {
         (_context, _options, _random) = (context, options, context.Random(WPaxosRoles.Sweeper));
-        _rank = context.Quorums.IndexOf(context.Self);
-        if (SweepJournal.ReadSwept(context.Store) is var swept && swept != context.Epoch.Generation.SweptEpoch)
+        if (SweepRecords.ReadSwept(context.Store) is var swept && swept != context.Epoch.Generation.SweptEpoch)
         {
             throw new InvariantException("the journal is prepared before the roles start",
                 $"its last sweep is that of epoch {swept} instead of {context.Epoch.Generation.SweptEpoch}");
         }
 
-        _sessions = SweepJournal.ReadSessions(context.Store, context.Epoch);
-        if (SweepJournal.ReadSeal(context.Store) is { Epoch: > 0 } seal)
-        {
-            _voter = new SweepVoter(context, Self, seal.Sweep) { HeardAt = Now };
-        }
-
         _failures = context.KeptFromLastEpoch<Failures>(WPaxosRoles.Sweeper) is { } kept && kept.Swept == swept
             ? kept.Count
             : 0;
+        var sessions = SweepJournal.ReadSessions(context.Store, context.Epoch);
+        _sessions = sessions ?? ErasedSessions.None;
+        _state = sessions is null ? new Joining()
+            : SweepRecords.ReadSeal(context.Store) is not { Epoch: > 0 } seal ? Paused()
+            : new Following(new SweepVoter(context, Self, seal.Sweep) { HeardAt = Now });
         _copies = context.KeptFromLastEpoch<CopyWait>(nameof(CopyWait)) ?? new CopyWait(
             DriverTimeout * options.ElectionTimeout, context.Settings.GetTimeSpan("epochs.change-timeout"));
         foreach (var voter in context.Epoch.IsJoint ? [] : context.Epoch.Voters)
         {
             _copies.OnVoter(voter);
         }
+
+        _history = new SweepHistory(context, Self);
+        _conditions = new SweepConditions(context, options, _copies, _history);
+        _metrics = new SweepMetrics(context.Self);
     }
 
-    private SweepTrigger Trigger =>
-        new(_deadBytes, _context.QuotaUsage.Used, _context.QuotaUsage.Quota, _options.ReclaimBytes);
-
-    /// <summary>Why this replica takes part in no sweep; null if it does.</summary>
-    private string? Obstacle =>
-        !_options.Reclaims ? "store.reclaim = on"
-        : _context.Epoch.Identity is null ? "the upgrade of all voters"
-        : _context.Epoch.IsJoint || _rank < 0 || _sessions is null ? "the end of a membership change"
-        : _options.HasRows && !_context.Epoch.HasPlacement ? "a restore into a cluster with grid.rows = off"
-        : null;
-
-    private bool WaitsForCopy => _isCatchingUp || _copies.IsWaiting(Now);
-
-    /// <summary>What must happen before dead keys are reclaimed; null if there are none.</summary>
-    private string? WaitsFor => Obstacle ?? (
-        _deadBytes == 0 ? null
-        : Trigger.Wanted == DeadKeyAge.None ? FormattableString.Invariant(
-            $"more of them: they take {_deadBytes} bytes, and a sweep begins at {Trigger.Threshold}")
-        : WaitsForCopy ? "a new or restarted replica to catch up"
-        : _silent.IsEmpty ? "the next sweep, which is due"
-        : $"{_context.Quorums.Show(_silent)} (down, unreachable, not upgraded, copying its keys to a new replica, "
-            + "or with store.reclaim = off)");
+    private SweepVoter? Voter => (_state as InSweep)?.Voter;
 
     protected override void OnReceive(object message)
     {
         switch (message)
         {
-            case RolesStarted:
-                PauseDriving();
+            case RolesStarted or Tick:
                 OnTick();
                 break;
-            case Tick:
-                OnTick();
-                break;
-            case NonVoterCopies copy:
-                _copies.OnRequest(copy.Replica, Now);
-                break;
-            case CopyAdvanced copy when !IsVoter(copy.From):
-                _copies.OnProgress(copy.From, Now);
+            case PeerSuspected peer:
+                var others = _conditions.Suspected.Except(SetOf(peer.Peer));
+                _conditions.Suspected = peer.IsSuspected ? others.Union(SetOf(peer.Peer)) : others;
                 break;
             case DeadKeysKnown known:
                 OnDeadKeys(known);
                 break;
-            case SweepStep step when IsVoter(step.From):
-                OnStep(step);
+            case SweepStep step:
+                OnStep(step, VoteSet.Empty);
+                break;
+            case PartialStep step:
+                OnStep(step.Step, step.Absent);
                 break;
             case Frozen frozen:
-                _voter?.OnFrozen(frozen, _sessions!, _options.Sessions.MaxSessions);
+                Voter?.OnFrozen(frozen, _sessions, _options.Sessions.MaxSessions);
+                break;
+            case Persisted { Token: Frozen } when Voter?.LeasesEndAt - Now is { Ticks: > 0 } rest:
+                Timers.StartSingleTimer(nameof(Frozen), message, rest);
                 break;
             case Persisted { Token: Frozen frozen }:
-                _voter?.OnPersisted(frozen);
+                Voter?.OnPersisted(frozen);
                 break;
-            case SweepAnswer answer when _driver is { } driver:
-                OnAnswer(driver, answer);
+            case SweepAnswer answer when _state is Driving driving:
+                Continue(driving, driving.Driver.OnAnswer(answer, Now));
                 break;
-            case SweepCancelled cancelled when cancelled.Sweep == _voter?.Id:
-                _silent = cancelled.Silent.Intersect(VoteSet.All(_context.Members.Length));
-                Leave();
+            case SweepRefused refused when _state is Driving driving:
+                OnRefused(driving, refused);
                 break;
-            case ErasedSessionsRequest request when _sessions is not null:
-                // This is the first step of a copy. Frequent sweeps would otherwise never let it take the next.
-                NonVoterCopies.Report(_context, request.From);
-                _context.Links.Send(request.From, new ErasedSessionsKnown(_context.Self, _sessions));
+            case SweepCancelled cancelled when _state is Following(var voter) && cancelled.Sweep == voter.Id:
+                Leave(voter, cancelled.Silent.Intersect(VoteSet.All(_context.Members.Length)));
                 break;
-            case ErasedSessionsKnown known when _sessions is null && IsVoter(known.From):
-                _sessions = known.Sessions;
-                _context.Journal.Tell(new Persist([SweepJournal.Sessions(known.Sessions)], known), Self);
+            case SweepsApplied applied when IsVoter(applied.From):
+                _history.OnApplied(applied);
                 break;
-            case Persisted { Token: ErasedSessionsKnown known }:
-                _context.Role(WPaxosRoles.Owners).Tell(known, Self);
-                _context.Role(WPaxosRoles.Sync).Tell(known, Self);
-                break;
-            case Persisted or SweepStep or SweepAnswer or SweepCancelled:
-            case ErasedSessionsRequest or ErasedSessionsKnown or CopyAdvanced:
+            case SweepAnswer or SweepRefused or SweepCancelled or SweepsApplied:
                 break;
             default:
-                Unhandled(message);
+                OnJoinMessage(message);
                 break;
         }
     }
@@ -159,166 +139,282 @@ internal sealed class SweeperActor : RoleActor
     protected override void PostStop()
     {
         _context.KeepForNextEpoch(WPaxosRoles.Sweeper,
-            new Failures(_context.Epoch.Generation.SweptEpoch, _failures + (_voter is { IsSealed: true } ? 1 : 0)));
+            new Failures(_context.Epoch.Generation.SweptEpoch, _failures + (Voter is { IsSealed: true } ? 1 : 0)));
         _context.KeepForNextEpoch(nameof(CopyWait), _copies);
+        _history.Keep();
+        _metrics.Show(isBlocked: false, 0, 0);
     }
 
     protected override RoleStatus Status() => StatusOf(WPaxosRoles.Sweeper,
-        ("dead_bytes", _deadBytes),
-        ("sweep", _voter is null ? "none" : _voter.IsSealed ? "sealed" : "freezing"),
+        ("dead_bytes", _conditions.Dead.Bytes),
+        ("sweep", Voter is null ? "none" : Voter.IsSealed ? "sealed" : "freezing"),
         ("swept_epoch", _context.Epoch.Generation.SweptEpoch),
-        ("silent", _context.Quorums.Show(_silent)));
+        ("silent", _context.Quorums.Show(_conditions.Blocking.Union(_conditions.Suspected))),
+        ("history_bytes", _history.Bytes),
+        ("blocked_by", _conditions.IsBlocked(Now) ? _conditions.WaitsFor(Now)! : "nothing"));
 
     private bool IsVoter(ReplicaId replica) => _context.Quorums.IndexOf(replica) >= 0;
 
+    private VoteSet SetOf(ReplicaId voter) => VoteSet.Empty.With(_context.Quorums.IndexOf(voter));
+
+    /// <summary>Handles the messages that concern replicas that join the cluster.</summary>
+    private void OnJoinMessage(object message)
+    {
+        switch (message)
+        {
+            case OwnCopyAdvanced:
+                _conditions.CopiesUntil = Now + (ShortTimeout * _options.ElectionTimeout);
+                break;
+            case NonVoterCopies copy:
+                _copies.OnRequest(copy.Replica, Now);
+                break;
+            case CopyAdvanced copy when !IsVoter(copy.From):
+                _copies.OnProgress(copy.From, Now);
+                break;
+            case ErasedSessionsRequest request when _state is not Joining:
+                // This is the first step of a copy. Frequent sweeps would otherwise never let it take the next.
+                NonVoterCopies.Report(_context, request.From);
+                _context.Links.Send(request.From, new ErasedSessionsKnown(_context.Self, _sessions));
+                break;
+            case ErasedSessionsKnown known when _state is Joining && IsVoter(known.From):
+                (_sessions, _state) = (known.Sessions, Paused());
+                _context.Journal.Tell(new Persist([SweepJournal.Sessions(known.Sessions)], known), Self);
+                break;
+            case Persisted { Token: ErasedSessionsKnown known }:
+                _context.Role(WPaxosRoles.Owners).Tell(known, Self);
+                _context.Role(WPaxosRoles.Sync).Tell(known, Self);
+                break;
+            case Persisted or ErasedSessionsRequest or ErasedSessionsKnown or CopyAdvanced:
+                break;
+            default:
+                Unhandled(message);
+                break;
+        }
+    }
+
     private void OnTick()
     {
-        if (_sessions is null)
+        switch (_state)
         {
-            var voter = _context.Members[_random.Next(_context.Members.Length)];
-            _context.Links.Send(voter, new ErasedSessionsRequest(_context.Self));
+            case Joining:
+                var source = _context.Members[_random.Next(_context.Members.Length)];
+                _context.Links.Send(source, new ErasedSessionsRequest(_context.Self));
+                break;
+            case Driving driving:
+                CheckVoters(driving);
+                break;
+            case Following(var voter):
+                CheckDriver(voter);
+                break;
         }
 
-        CheckTimeouts();
-        _driver?.SendIfDue(Now, _options.RetransmitInterval);
-        var isWatching = Obstacle is null && Trigger.Threshold < long.MaxValue;
-        _isCatchingUp &= isWatching;
-        if (isWatching && !_isAsking)
+        _history.OnTick();
+        var isWatching = _options.Reclaims && _conditions.Trigger.Threshold < long.MaxValue;
+        if (!isWatching)
+        {
+            _conditions.Dead = new DeadKeysKnown(0, []);
+        }
+        else if (!_isAsking)
         {
             AskForDeadKeys();
         }
 
-        _context.ReportReclaiming(WaitsFor);
-        if (isWatching || _sessions is null || _voter is not null)
+        _context.ReportReclaiming(_conditions.WaitsFor(Now));
+        _metrics.Show(_conditions.IsBlocked(Now), _conditions.Dead.Bytes, _history.Bytes);
+        if (isWatching || _state is not Idle || _history.Bytes > 0)
         {
-            Timers.StartSingleTimer(Tick.Instance, Tick.Instance, _options.ElectionTimeout / 2);
+            ScheduleTick();
         }
     }
 
-    private void CheckTimeouts()
+    private void ScheduleTick() => Timers.StartSingleTimer(Tick.Instance, Tick.Instance, _options.ElectionTimeout / 2);
+
+    private Idle Paused() => new(Now + (_options.ElectionTimeout
+        * ((1 << Math.Min(2 * _failures, MaxDoublings)) + _context.Quorums.IndexOf(_context.Self))));
+
+    // Driving.
+
+    private VoteSet Invited() => _conditions.Reached.Except(_unreliable) is var reliable
+        && SweepQuorums.MaySweep(_context, reliable) ? reliable : _conditions.Reached;
+
+    private void AskForDeadKeys()
     {
-        if (_driver is { } driver && Now - driver.StepBegan > DriverTimeout * _options.ElectionTimeout)
+        var due = _conditions.Trigger.Wanted;
+        var wanted = _state is Idle idle && Now >= idle.Until && _conditions.MayDrive(Now) ? due : DeadKeyAge.None;
+        _state = _state is Idle && wanted == due ? Paused() : _state;
+        var query = wanted == DeadKeyAge.None ? new DeadKeysQuery(wanted) : new DeadKeysQuery(wanted)
         {
-            Cancel(driver);
+            Includes = SweepQuorums.KeysOf(_context, Invited()),
+            Offset = _random.Next(),
+        };
+        _isAsking = true;
+        _context.Role(WPaxosRoles.Acceptor).Tell(query, Self);
+    }
+
+    private void OnDeadKeys(DeadKeysKnown known)
+    {
+        (_isAsking, _conditions.Dead) = (false, known with { Keys = [] });
+        var (trigger, listed) = (_conditions.Trigger, known.Keys.Sum(static key => (long)key.Bytes));
+        if (_state is Idle && (known.IsFull || listed >= trigger.MinListedBytes) && _conditions.MayDrive(Now))
+        {
+            var minBytes = known.IsFull ? Math.Min(trigger.MinBytes, listed / 4) : trigger.MinBytes;
+            var id = (ulong)_random.NextInt64(1, long.MaxValue);
+            var driver = new SweepDriver(_context, id, known.Keys, minBytes, Invited(), Now);
+            (_state, _unreliable) = (new Driving(SweepVoter.Join(_context, Self, driver.Step, Now), driver), default);
+            driver.SendIfDue(Now, _options.RetransmitInterval);
+        }
+    }
+
+    private void CheckVoters(Driving driving)
+    {
+        var (driver, timeouts) = (driving.Driver, (Now - driving.Driver.StepBegan) / _options.ElectionTimeout);
+        var isOverdue = timeouts > DriverTimeout || (timeouts > ShortTimeout && driver.Step.Number == 0
+            && SweepQuorums.MaySweep(_context, driver.Participants.Except(driver.Silent)));
+        var lost = isOverdue ? driver.Silent : driver.Silent.Intersect(_conditions.Suspected);
+        Continue(driving, lost.IsEmpty ? SweepDriver.Progress.Running : driver.Exclude(lost, Now));
+    }
+
+    private void OnRefused(Driving driving, SweepRefused refused)
+    {
+        if (!driving.Driver.Awaits(refused.From, refused.Sweep, 0))
+        {
+            return;
         }
 
-        if (_voter is not { } voter || Now - voter.HeardAt <= VoterTimeout * _options.ElectionTimeout)
+        if (refused.Objection == SweepObjection.CatchingUp && _conditions.Trigger.IsUrgent)
+        {
+            Continue(driving, driving.Driver.Exclude(SetOf(refused.From), Now));
+        }
+        else
+        {
+            Cancel(driving, SetOf(refused.From));
+        }
+    }
+
+    private void Continue(Driving driving, SweepDriver.Progress progress)
+    {
+        switch (progress)
+        {
+            case SweepDriver.Progress.Running:
+                driving.Driver.SendIfDue(Now, _options.RetransmitInterval);
+                break;
+            case SweepDriver.Progress.Sealed:
+                Commit(driving.Voter, driving.Driver);
+                break;
+            default:
+                var blocking = driving.Driver.Silent.Union(driving.Driver.Lagging);
+                _unreliable = driving.Driver.Step.Number > 0 ? blocking : VoteSet.Empty;
+                Cancel(driving, blocking);
+                break;
+        }
+    }
+
+    private void Commit(SweepVoter voter, SweepDriver driver)
+    {
+        if (!voter.IsSealed || !SweepQuorums.MaySweep(_context, driver.Participants))
+        {
+            throw new InvariantException("a sweep ends after the seals of enough voters, including its driver",
+                $"{_context.Self} would end one of {_context.Quorums.Show(driver.Participants)}");
+        }
+
+        var (keys, absent) = (driver.Agreed, driver.Absent);
+        _log.Info("Reclaiming {0} deleted keys and released locks in epoch {1}{2}.",
+            keys.Count, voter.Next.SweptEpoch, absent.IsEmpty ? "" : $", without {_context.Quorums.Show(absent)}");
+        _context.Observer.Sweeps(_context.Self, voter.Next.SweptEpoch, keys);
+
+        // An epoch of format 2 needs a placement for its generation. This one has the quorums of the configuration.
+        End(voter, voter.Next, _context.Epoch.Placement
+            ?? new Placement(_options.ZoneFaults, _options.NodeFaults < 0 ? null : _options.NodeFaults, []));
+    }
+
+    private void End(SweepVoter voter, KeyGeneration generation, Placement? placement)
+    {
+        _state = new Ending(voter);
+        _context.Role(KernelRoles.Epochs).Tell(new EndSweep(_context.Epoch.Number, generation, placement), Self);
+    }
+
+    private void Cancel(Driving driving, VoteSet blocking)
+    {
+        driving.Driver.Cancel(blocking);
+        Leave(driving.Voter, blocking);
+    }
+
+    // Taking part.
+
+    private void OnStep(SweepStep step, VoteSet absent)
+    {
+        if (step is { Number: 0, Candidates: [] } && IsVoter(step.From) && step.From != _context.Self
+            && (_state is Idle || (Voter is { IsSealed: false, Driver: { } other } && step.From < other)
+                || (Voter is { HasFrozenKeys: false } waiting && waiting.Driver == step.From)))
+        {
+            JoinOrRefuse(step);
+        }
+
+        if (Voter is { } voter && voter.Id == step.Sweep)
+        {
+            voter.HeardAt = voter.Driver is null ? voter.HeardAt : Now;
+            voter.OnStep(step, absent);
+        }
+    }
+
+    private void JoinOrRefuse(SweepStep first)
+    {
+        if (_conditions.ObjectionAt(Now) is not { } objection)
+        {
+            (_state as Driving)?.Driver.Cancel(VoteSet.Empty);
+            Voter?.Leave();
+            _state = new Following(SweepVoter.Join(_context, Self, first, Now));
+            ScheduleTick();
+        }
+        else if (SweepQuorums.AllowsAbsence(_context.Epoch))
+        {
+            _context.Links.Send(first.From, new SweepRefused(_context.Self, first.Sweep, objection));
+        }
+    }
+
+    private void CheckDriver(SweepVoter voter)
+    {
+        var seemsLost = voter.Driver is not { } driver || !_conditions.Suspected.Intersect(SetOf(driver)).IsEmpty;
+        if (Now - voter.HeardAt <= (seemsLost ? ShortTimeout : VoterTimeout) * _options.ElectionTimeout)
         {
             return;
         }
 
         if (voter.IsSealed)
         {
-            var epoch = _context.Epoch;
-            _context.Role(KernelRoles.Epochs).Tell(new EndSweep(epoch.Number, epoch.Generation, epoch.Placement), Self);
+            End(voter, _context.Epoch.Generation, _context.Epoch.Placement);
         }
         else
         {
-            Leave();
-        }
-    }
-
-    // Driving.
-
-    private void AskForDeadKeys()
-    {
-        var mayDrive = _driver is null && _voter is null && Now >= _nextAttempt && !WaitsForCopy;
-        var wanted = mayDrive ? Trigger.Wanted : DeadKeyAge.None;
-        if (wanted != DeadKeyAge.None || Trigger.Wanted == DeadKeyAge.None)
-        {
-            PauseDriving();
-        }
-
-        _isAsking = true;
-        _context.Role(WPaxosRoles.Acceptor).Tell(new DeadKeysQuery(wanted), Self);
-    }
-
-    private void OnDeadKeys(DeadKeysKnown known)
-    {
-        (_isAsking, _deadBytes, _isCatchingUp) = (false, known.Bytes, known.IsCatchingUp);
-        if (_voter is null && known.Keys.Sum(static key => (long)key.Bytes) >= Trigger.MinListedBytes)
-        {
-            _driver = new SweepDriver(_context, (ulong)_random.NextInt64(), known.Keys, Trigger.MinBytes, Now);
-            _driver.SendIfDue(Now, _options.RetransmitInterval);
-        }
-    }
-
-    private void OnAnswer(SweepDriver driver, SweepAnswer answer)
-    {
-        switch (driver.OnAnswer(answer, Now))
-        {
-            case SweepDriver.Progress.Sealed:
-                Commit(driver, answer.Sweep);
-                break;
-            case SweepDriver.Progress.TooFewKeys:
-                Cancel(driver);
-                break;
-            default:
-                driver.SendIfDue(Now, _options.RetransmitInterval);
-                break;
-        }
-    }
-
-    private void Commit(SweepDriver driver, ulong sweep)
-    {
-        if (_voter is not { IsSealed: true } voter || voter.Id != sweep)
-        {
-            throw new InvariantException("a sweep ends after all seals", $"its driver {_context.Self} has none");
-        }
-
-        _driver = null;
-        _log.Info("Reclaiming {0} deleted keys and released locks. Requests pause briefly.", driver.Agreed.Count);
-        _context.Observer.Sweeps(_context.Self, voter.Next.SweptEpoch, driver.Agreed);
-
-        // Only an epoch with a placement has a generation. This one has the quorums of the configuration.
-        var placement = _context.Epoch.Placement
-            ?? new Placement(_options.ZoneFaults, _options.NodeFaults < 0 ? null : _options.NodeFaults, []);
-        _context.Role(KernelRoles.Epochs).Tell(new EndSweep(_context.Epoch.Number, voter.Next, placement), Self);
-    }
-
-    private void Cancel(SweepDriver driver)
-    {
-        driver.Cancel();
-        _driver = null;
-        PauseDriving();
-    }
-
-    private void PauseDriving() =>
-        _nextAttempt = Now + (((1 << Math.Min(2 * _failures, MaxDoublings)) + _rank) * _options.ElectionTimeout);
-
-    // Taking part.
-
-    private void OnStep(SweepStep step)
-    {
-        if (step is { Number: 0, Candidates: [] } && Obstacle is null && !WaitsForCopy
-            && (_voter is null || (_voter is { IsSealed: false, Driver: { } other } && step.From < other)))
-        {
-            if (_driver is { } own && step.From < _context.Self)
-            {
-                Cancel(own);
-            }
-
-            _voter?.Leave();
-            _voter = SweepVoter.Join(_context, Self, step);
-            Timers.StartSingleTimer(Tick.Instance, Tick.Instance, _options.ElectionTimeout / 2);
-        }
-
-        if (_voter?.Id == step.Sweep)
-        {
-            (_voter.HeardAt, _silent) = (Now, step.Number > 0 ? VoteSet.Empty : _silent);
-            _voter.OnStep(step);
+            Leave(voter, VoteSet.Empty);
         }
     }
 
     /// <summary>A sweep that has frozen nothing has delayed no request, so it may be repeated soon.</summary>
-    private void Leave()
+    private void Leave(SweepVoter voter, VoteSet blocking)
     {
-        _failures += _voter!.HasFrozenKeys ? 1 : 0;
-        _voter.Leave();
-        _voter = null;
-        PauseDriving();
+        _failures += voter.HasFrozenKeys ? 1 : 0;
+        voter.Leave();
+        (_state, _conditions.Blocking) = (Paused(), blocking);
     }
 
     /// <summary>The sweeps that have failed since that of the epoch <paramref name="Swept"/>.</summary>
     private sealed record Failures(long Swept, int Count);
+
+    private abstract record State;
+
+    /// <summary>The replica was no voter at the last sweep, and lacks the erased sessions.</summary>
+    private sealed record Joining : State;
+
+    /// <param name="Until">It drives no sweep before this time.</param>
+    private sealed record Idle(TimeSpan Until) : State;
+
+    private abstract record InSweep(SweepVoter Voter) : State;
+
+    private sealed record Following(SweepVoter Voter) : InSweep(Voter);
+
+    private sealed record Driving(SweepVoter Voter, SweepDriver Driver) : InSweep(Voter);
+
+    /// <summary>The keys stay frozen until the next epoch, whichever is decided.</summary>
+    private sealed record Ending(SweepVoter Voter) : InSweep(Voter);
 }

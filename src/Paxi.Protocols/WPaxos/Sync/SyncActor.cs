@@ -107,9 +107,22 @@ internal sealed class SyncActor : RoleActor
         }
     }
 
+    protected override void PostStop() => KeptTables.Keep(_context, new Progress(_done));
+
     private void OnStarted()
     {
-        var knowsOlderObjects = WPaxosJournal.ReadSynced(_context.Store) >= _context.Epoch.Number - 1;
+        var synced = WPaxosJournal.ReadSynced(_context.Store);
+        if (KeptTables.Take<Progress>(_context) is { } kept && KeptTables.QuorumsRemain(_context) && !IsNeeded)
+        {
+            // What was copied under the same quorums need not be copied again.
+            _done = kept.Done;
+            if (synced == _context.Epoch.Number - 2)
+            {
+                _context.Journal.Tell(new Persist([WPaxosJournal.Synced(++synced)], this), Self);
+            }
+        }
+
+        var knowsOlderObjects = synced >= _context.Epoch.Number - 1;
         if (knowsOlderObjects)
         {
             TellRouter();
@@ -127,7 +140,7 @@ internal sealed class SyncActor : RoleActor
     {
         // This replica already has its own state, because the roles of an epoch start from the disk.
         var self = _context.Quorums.IndexOf(_context.Self);
-        _done = self < 0 ? VoteSet.Empty : VoteSet.Empty.With(self);
+        _done = self < 0 ? VoteSet.Empty : _done.With(self);
         Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, _options.RetransmitInterval);
         _startedAt = Now;
         Read(group => Fewest(group, self));
@@ -190,6 +203,10 @@ internal sealed class SyncActor : RoleActor
         {
             _objects += holdings.Objects.Count;
             _unreportedBytes += holdings.SizeHint;
+            if (!holdings.IsLast)
+            {
+                _context.FindRole(WPaxosRoles.Sweeper)?.Tell(new OwnCopyAdvanced(), Self);
+            }
         }
     }
 
@@ -286,6 +303,8 @@ internal sealed class SyncActor : RoleActor
         ("read", _context.Quorums.Show(_done)),
         ("objects", _objects),
         ("refused", _refused));
+
+    private sealed record Progress(VoteSet Done);
 
     private sealed record ReportDue : INoSerializationVerificationNeeded;
 }

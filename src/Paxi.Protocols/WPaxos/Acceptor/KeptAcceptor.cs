@@ -1,0 +1,40 @@
+using Paxi.Actors.Journal;
+using Paxi.Actors.StateMachines;
+
+namespace Paxi.Protocols.WPaxos.Acceptor;
+
+/// <summary>What an acceptor leaves to that of the next epoch.</summary>
+internal sealed record KeptAcceptor(AcceptorTable Table, GrantedLeases? Leases)
+{
+    /// <summary>The deletions of the votes that the last checkpoints cover.</summary>
+    public List<JournalWrite> Writes { get; } = [];
+
+    /// <summary>Makes the table what a start from the journal would make it. Most rows need no lookup.</summary>
+    /// <param name="slots">The sum of the slots of all checkpoints.</param>
+    public void Align(
+        List<ObjectKey> erased, Func<ObjectKey, Place> checkpointOf, IEnumerable<Place> checkpoints, long slots)
+    {
+        erased.ForEach(Table.Remove);
+        for (var index = 0; index < Table.Objects; index++)
+        {
+            if (Table.RowAt(index) is var row && (row.Votes is not null || row.Decided > row.Truncated))
+            {
+                Table.Reset(checkpointOf(Table.KeyAt(index)), Writes);
+                row = Table.RowAt(index);
+            }
+
+            slots -= row.Truncated;
+        }
+
+        // No row is ahead of its checkpoint, so a difference shows states of which the acceptor was not told.
+        foreach (var checkpoint in slots == 0 ? [] : checkpoints)
+        {
+            Table.Reset(checkpoint, Writes);
+        }
+    }
+
+    public Proposal? VoteAt(Place place) =>
+        Table.Find(place.Object).TryGetVote(place.Slot, out var vote) && vote.Ballot == place.Ballot
+            ? vote.Proposal
+            : null;
+}

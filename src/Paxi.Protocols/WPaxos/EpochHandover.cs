@@ -1,0 +1,38 @@
+using Paxi.Actors.Replicas;
+using Paxi.Protocols.WPaxos.Acceptor;
+using Paxi.Protocols.WPaxos.Learner;
+using Paxi.Protocols.WPaxos.Owners;
+using Paxi.Protocols.WPaxos.Shared;
+
+namespace Paxi.Protocols.WPaxos;
+
+/// <summary>
+/// Prepares the tables that the roles of the last epoch have kept. It removes the erased keys, and makes the tables
+/// agree, because the last messages between the roles were lost when they stopped. The learner's table counts, because
+/// all its states are durable.
+/// </summary>
+internal static class EpochHandover
+{
+    /// <summary>Call this before each role is created. Only the first call has an effect.</summary>
+    public static void Prepare(ReplicaContext context)
+    {
+        if (KeptTables.Take<LearnerTable>(context) is not { } executed)
+        {
+            return;
+        }
+
+        var erased = KeptTables.Find<KeptLearner>(context)!.Erased.ConvertAll(static log => log.Key);
+        erased.ForEach(executed.Remove);
+        var acceptor = KeptTables.Find<KeptAcceptor>(context);
+        acceptor?.Align(erased, executed.Find, executed.Places(), executed.Slots);
+        if (acceptor is null || !KeptTables.QuorumsRemain(context))
+        {
+            KeptTables.Take<KeptOwners>(context);
+        }
+        else if (KeptTables.Find<KeptOwners>(context) is { } owners)
+        {
+            owners.Leases.Revoke(erased, stream => acceptor.Leases?.LossesOf(context.Self, stream));
+            owners.Align(erased, executed.Executed, acceptor.VoteAt);
+        }
+    }
+}

@@ -1,0 +1,65 @@
+using Paxi.Actors;
+using Paxi.Actors.StateMachines;
+
+namespace Paxi.Protocols.WPaxos.Owners;
+
+/// <summary>The phase 2 of an owner actor that has stopped.</summary>
+/// <param name="Open">Everything that it has proposed after the decided slots, in order.</param>
+internal sealed record StoppedOwner(Ballot Ballot, long Decided, bool HasNewSlot, bool IsAtRest, Proposal[] Open);
+
+/// <summary>
+/// What a router leaves to that of an epoch with the same quorums. Its phase 1 remains valid there, so its objects stay
+/// available even if a zone that phase 1 needs is down.
+/// </summary>
+/// <param name="Unexecuted">The decisions that may not have reached the learner.</param>
+internal sealed record KeptOwners(
+    OwnerTable Table, Neighbours Neighbours, OwnerLeases Leases, long LastRound, Proposal[] Unexecuted)
+{
+    /// <summary>
+    /// A ballot has only one proposal for a slot. So an object is given up unless all its proposals after the executed
+    /// slots are known.
+    /// </summary>
+    public void Align(List<ObjectKey> erased, Func<ObjectKey, long> executedOf, Func<Place, Proposal?> voteAt)
+    {
+        erased.ForEach(Table.Erase);
+        var decided = Unexecuted.ToLookup(static proposal => proposal.Place);
+        var stopped = Table.TakeStopped();
+        foreach (var key in Unexecuted.Select(static proposal => proposal.Place.Object))
+        {
+            var row = Table[key];
+            stopped.TryAdd(key, new StoppedOwner(row.Ballot, row.Decided, row.HasNewSlot, IsAtRest: true, []));
+        }
+
+        foreach (var (key, owner) in stopped)
+        {
+            if (Table[key] is { IsOwned: true } row && (owner?.Ballot != row.Ballot
+                || !TryResume(key, owner, executedOf(key), place => decided[place].FirstOrDefault() ?? voteAt(place))))
+            {
+                Table[key] = OwnerRow.Seen(row.Ballot, TimeSpan.Zero);
+            }
+        }
+    }
+
+    private bool TryResume(ObjectKey key, StoppedOwner owner, long executed, Func<Place, Proposal?> proposalAt)
+    {
+        var again = new List<Proposal>();
+        for (var slot = executed + 1; slot <= owner.Decided && proposalAt(new(key, owner.Ballot, slot)) is { } found;
+            slot++)
+        {
+            again.Add(found);
+        }
+
+        if (executed + again.Count != owner.Decided)
+        {
+            return false;
+        }
+
+        Table[key] = OwnerRow.Owned(owner.Ballot, executed, owner.HasNewSlot);
+        if (!owner.IsAtRest || again.Count > 0)
+        {
+            Table.Interrupted.Add(key, [.. again, .. owner.Open]);
+        }
+
+        return true;
+    }
+}

@@ -1,0 +1,62 @@
+using Paxi.Actors.Quorums;
+using Paxi.Actors.Replicas;
+using Paxi.Protocols.WPaxos.Messages;
+
+namespace Paxi.Protocols.WPaxos.Sweeps;
+
+/// <summary>Decides whether this voter may begin or join a sweep, and explains what reclaiming waits for.</summary>
+internal sealed class SweepConditions(
+    ReplicaContext context, WPaxosOptions options, CopyWait copies, SweepHistory history)
+{
+    /// <summary>The learner's last answer, without its keys.</summary>
+    public DeadKeysKnown Dead { get; set; } = new(0, []);
+
+    public VoteSet Suspected { get; set; }
+
+    /// <summary>Until then, this voter counts as catching up because it copies a table.</summary>
+    public TimeSpan CopiesUntil { get; set; }
+
+    /// <summary>The voters because of which the last sweep has failed.</summary>
+    public VoteSet Blocking { get; set; }
+
+    public SweepTrigger Trigger =>
+        new(Dead.Bytes, context.QuotaUsage.Used, context.QuotaUsage.Quota, options.ReclaimBytes);
+
+    /// <summary>Why this replica takes part in no sweep of this epoch; null if it does.</summary>
+    public string? Obstacle =>
+        !options.Reclaims ? "store.reclaim = on"
+        : options.HasRows && !context.Epoch.HasPlacement ? "a restore into a cluster with grid.rows = off"
+        : !context.Epoch.HasPlacement && context.Epoch.Level == 0 ? "`paxi upgrade finish`"
+        : context.Epoch.IsJoint || context.Quorums.IndexOf(context.Self) < 0 ? "the end of a membership change"
+        : null;
+
+    public VoteSet Reached => VoteSet.All(context.Members.Length).Except(Suspected);
+
+    /// <summary>Null if the voter may join a sweep.</summary>
+    public SweepObjection? ObjectionAt(TimeSpan now) =>
+        Obstacle is not null || copies.IsWaiting(now) || IsHistoryFull ? SweepObjection.Veto
+        : Dead.IsCatchingUp || now < CopiesUntil ? SweepObjection.CatchingUp
+        : null;
+
+    public bool MayDrive(TimeSpan now) => ObjectionAt(now) is null && SweepQuorums.MaySweep(context, Reached);
+
+    public bool IsBlocked(TimeSpan now) => Trigger.Wanted != DeadKeyAge.None 
+        && (!MayDrive(now) || !Blocking.IsEmpty || (Trigger.IsUrgent && !Suspected.IsEmpty));
+
+    /// <summary>What must happen before dead keys are reclaimed; null if there are none.</summary>
+    public string? WaitsFor(TimeSpan now) => Obstacle ?? (
+        Dead.Bytes == 0 ? null
+        : Trigger.Wanted == DeadKeyAge.None ? FormattableString.Invariant(
+            $"more of them: they take {Dead.Bytes} bytes, and a sweep begins at {Trigger.Threshold}")
+        : IsHistoryFull ? $"the return or removal of {Show(history.Awaited)}, or a larger store.reclaim-history"
+        : ObjectionAt(now) is not null ? "a new or restarted replica to catch up"
+        : !MayDrive(now) ? $"{Show(Suspected)} (down or unreachable)"
+        : !Blocking.IsEmpty ? $"{Show(Blocking)} (down, unreachable, catching up, copying its keys to a new replica, "
+            + "at its store.reclaim-history, or with store.reclaim = off)"
+        : Suspected.IsEmpty ? "the next sweep, which is due"
+        : $"the next sweep, which omits the keys whose quorums need {Show(Suspected)}");
+
+    private bool IsHistoryFull => history.Bytes >= options.ReclaimHistoryBytes;
+
+    private string Show(VoteSet voters) => context.Quorums.Show(voters);
+}

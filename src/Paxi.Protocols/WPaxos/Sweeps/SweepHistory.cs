@@ -1,0 +1,89 @@
+using Akka.Actor;
+using Paxi.Actors.Journal;
+using Paxi.Actors.Quorums;
+using Paxi.Actors.Replicas;
+using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Shared;
+
+namespace Paxi.Protocols.WPaxos.Sweeps;
+
+/// <summary>
+/// Measures the lists that are kept for absent voters, and deletes them when every voter has started its roles in this
+/// epoch. The voters pass that knowledge on, because some of them may have no link to each other.
+/// </summary>
+internal sealed class SweepHistory
+{
+    private const int TicksBetweenRepeats = 16;
+
+    private readonly ReplicaContext _context;
+    private readonly IActorRef _self;
+    private VoteSet _present;
+    private int _ticksUntilReport;
+
+    public SweepHistory(ReplicaContext context, IActorRef self)
+    {
+        (_context, _self) = (context, self);
+        _present = context.Quorums.IndexOf(context.Self) is >= 0 and var rank && !context.Epoch.IsJoint
+            ? VoteSet.Empty.With(rank)
+            : VoteSet.Empty;
+        var counted = context.KeptFromLastEpoch<Size>(nameof(SweepHistory)) ?? new Size(0, 0);
+        Bytes = counted.Bytes
+            + SweepRecords.ReadIndex(context.Store, counted.UpTo, Swept).Sum(static list => list.Bytes);
+    }
+
+    public long Bytes { get; private set; }
+
+    /// <summary>The voters that may still need the lists.</summary>
+    public VoteSet Awaited => VoteSet.All(_context.Members.Length).Except(_present);
+
+    private long Swept => _context.Epoch.Generation.SweptEpoch;
+
+    /// <summary>A replica that is joining may still fetch older lists, so it counts all of them again.</summary>
+    public void Keep() =>
+        _context.KeepForNextEpoch(nameof(SweepHistory), _present.IsEmpty ? new Size(0, 0) : new Size(Swept, Bytes));
+
+    public void OnTick()
+    {
+        if (Bytes == 0 || _present.IsEmpty)
+        {
+            return;
+        }
+
+        if (_ticksUntilReport-- == 0)
+        {
+            _ticksUntilReport = TicksBetweenRepeats;
+            _context.Links.Broadcast(new SweepsApplied(_context.Self, _present));
+        }
+
+        if (Awaited.IsEmpty)
+        {
+            var lists = SweepRecords.ReadIndex(_context.Store, 0, Swept);
+            _context.Journal.Tell(
+                new Persist([.. lists.SelectMany(static list => SweepRecords.Forgotten(list.Epoch))], this), _self);
+            Bytes = 0;
+        }
+    }
+
+    public void OnApplied(SweepsApplied applied)
+    {
+        if (_present.IsEmpty)
+        {
+            return;
+        }
+
+        var news = applied.Voters.Intersect(Awaited);
+        (_present, _ticksUntilReport) = (_present.Union(news), news.IsEmpty ? _ticksUntilReport : 0);
+        if (Bytes == 0 && !_present.Except(applied.Voters).IsEmpty)
+        {
+            _context.Links.Send(applied.From, new SweepsApplied(_context.Self, _present));
+        }
+        else if (Bytes == 0 && !Awaited.IsEmpty && _ticksUntilReport-- == 0)
+        {
+            // The sender may reach the others only through this replica.
+            _ticksUntilReport = TicksBetweenRepeats;
+            _context.Links.Broadcast(new SweepsApplied(_context.Self, _present));
+        }
+    }
+
+    private sealed record Size(long UpTo, long Bytes);
+}

@@ -1,0 +1,32 @@
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Quorums;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
+
+namespace Paxi.Protocols.WPaxos.Sweeps;
+
+/// <summary>Which voters a sweep needs.</summary>
+internal static class SweepQuorums
+{
+    /// <summary>The level at which every voter can apply the sweeps that it has missed.</summary>
+    private const int AbsenceLevel = 5;
+
+    public static bool AllowsAbsence(Epoch epoch) => epoch.Level >= AbsenceLevel;
+
+    public static bool MaySweep(ReplicaContext context, VoteSet voters) =>
+        voters.Count == context.Members.Length
+        || (AllowsAbsence(context.Epoch) && 2 * voters.Count > context.Members.Length
+            && voters.Contains(context.Quorums.IndexOf(context.Self))
+            && context.KeyQuorums.Groups.Any(group => HaveBothQuorums(group, voters)));
+
+    /// <summary>Selects the keys for which every quorum includes one of these voters.</summary>
+    public static Func<ObjectKey, bool> KeysOf(ReplicaContext context, VoteSet voters)
+    {
+        var keys = context.KeyQuorums;
+        bool[] groups = [.. keys.Groups.Select(group => HaveBothQuorums(group, voters))];
+        return key => groups[keys.Of(key).Index];
+    }
+
+    private static bool HaveBothQuorums(KeyGroup group, VoteSet voters) =>
+        group.Quorums.IsPhase1Quorum(voters) && group.Quorums.IsPhase2Quorum(voters);
+}
