@@ -82,7 +82,8 @@ public sealed class OutageMeasurement(ITestOutputHelper output)
         };
         await cluster.StartAllAsync();
         await using PaxiClient west = ClientOf(cluster, 1), ohio = ClientOf(cluster, 2), east = ClientOf(cluster, 3);
-        await PreloadAsync(cluster, west);
+        await using var bulk = ClientOf(cluster, 1);
+        await PreloadAsync(cluster, bulk);
         await DelayLinksAsync(cluster);
 
         using CancellationTokenSource stop = new(), stopWaiters = new();
@@ -92,23 +93,23 @@ public sealed class OutageMeasurement(ITestOutputHelper output)
             StartProbes(cluster, west, stop.Token), WatchAsync(ohio, stop.Token),
             RepeatAsync(100, () => isStopped && _phase != "before" ? Task.CompletedTask
                 : SendAsync(east, "write in Virginia", new Set($"virginia/{++lastEast}", s_value)), stop.Token));
-        await UseNamesAsync(west, ohio, 10 * NamesPerSecond);
+        await UseNamesAsync(bulk, ohio, 10 * NamesPerSecond);
 
         _phase = "failover";
         await Task.Delay(200);
         await (isStopped ? cluster.KillAsync(2) : CutAsync(cluster, "0"));
         var awayFrom = _clock.Elapsed.TotalSeconds;
-        await UseNamesAsync(west, ohio, 3 * NamesPerSecond);
+        await UseNamesAsync(bulk, ohio, 3 * NamesPerSecond);
         _phase = "away";
-        await UseNamesAsync(west, ohio, names / 2);
+        await UseNamesAsync(bulk, ohio, names / 2);
         _phase = "away, 40 callers wait";
         var waiters = Task.WhenAll(Enumerable.Range(0, 40)
             .Select(number => RepeatAsync(1, () => west.SendAsync(new Get($"virginia/{number}")), stopWaiters.Token)));
-        await UseNamesAsync(west, ohio, names / 2);
+        await UseNamesAsync(bulk, ohio, names / 2);
         await stopWaiters.CancelAsync();
 
         (_phase, var awayUntil) = ("return", _clock.Elapsed.TotalSeconds);
-        await Task.WhenAll(ReturnAsync(cluster, isStopped), UseNamesAsync(west, ohio, 15 * NamesPerSecond));
+        await Task.WhenAll(ReturnAsync(cluster, isStopped), UseNamesAsync(bulk, ohio, 15 * NamesPerSecond));
         await stop.CancelAsync();
         await Task.WhenAll(loops, waiters);
         output.WriteLine($"{_errors.Count} errors, {_gaps} gaps, epoch {await cluster.MetricAsync(0, "paxi_epoch")}");

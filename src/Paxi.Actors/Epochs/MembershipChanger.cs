@@ -17,7 +17,7 @@ namespace Paxi.Actors.Epochs;
 /// Probing                 a new voter has restarted                    CatchingUp
 /// Probing                 a request for votes is not answered in time  Proposed
 /// CatchingUp, Probing     the probe fails, or the timeout              refused
-/// any before Joint        an epoch with the same voters is stored      CatchingUp
+/// any before Joint        an epoch with the same voters is stored      the same; Probing after Proposed
 /// any before Joint        the joint epoch is stored                    Joint
 /// Joint                   the timeout, or a request to roll back       RollingBack
 /// Proposed, RollingBack   the timeout                                  unknown
@@ -306,21 +306,32 @@ internal sealed class MembershipChanger(
         host.StartTimer(Timer, ChangeTimedOut.Instance, timeout.For(change.Loss));
     }
 
-    /// <summary>Plans the change again after an epoch that kept the voters, such as the end of a sweep.</summary>
+    /// <summary>
+    /// Plans the change again after an epoch that kept the voters, such as the end of a sweep. The probe continues,
+    /// because sweeps may follow each other faster than it can establish that a zone is silent.
+    /// </summary>
     private void StartOver(RunningChange change)
     {
-        if (change is ZoneRemoval { Request: var request })
+        var epoch = state.Current;
+        try
         {
-            Stop();
-            TryBegin(request, change.Reply);
+            // The first sweep also gives the cluster a placement.
+            _change = change is ZoneRemoval { Request: var request }
+                ? new ZoneRemoval(change.Reply, epoch, request, losses.JointEpoch(request))
+                : new RunningChange(change.Reply, epoch, change.Voters, change.Placement ?? epoch.Placement);
+        }
+        catch (ArgumentException obstacle)
+        {
+            Fail(change, obstacle.Message);
             return;
         }
 
-        // The first sweep also gives the cluster a placement.
-        probe.Stop();
-        _change = new(change.Reply, state.Current, change.Voters, change.Placement ?? state.Current.Placement)
+        _change.Since = change.Since;
+        _change.Phase = change.Phase switch
         {
-            Since = host.Now,
+            _ when epoch.Identity != change.Before.Identity => new CatchingUp(),
+            Proposed proposed => new Probing(proposed.Identity),
+            var phase => phase,
         };
     }
 

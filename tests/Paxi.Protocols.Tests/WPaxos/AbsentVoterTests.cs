@@ -1,6 +1,7 @@
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
 using Paxi.Protocols.Tests.Planted;
@@ -245,6 +246,18 @@ public sealed class AbsentVoterTests : SweepScenario
         Start();
         IsLost = static (_, to, message) => to == "3.1" && message is Accepts or Decided or ObjectState;
         BuryAndSweep("k");
+    }
+
+    [Fact]
+    public void Frequent_sweeps_do_not_prevent_the_removal_of_the_lost_zone()
+    {
+        Start($"{Eager}, {FarRule}");
+        Cluster.Node("3.1").Crash();
+        var (client, answers, names) = (Cluster.ClientAt("1.1"), new List<object>(), 0);
+        Until(() => client.Execute(new Delete($"{names++}")) is not null && Sweeps > 1);
+        Cluster.Tell(Cluster.Replicas[0], new RemoveLostZone(3, TimeSpan.FromSeconds(1)), answers.Add);
+        Until(() => client.Execute(new Delete($"{names++}")) is not null && answers.Count > 0);
+        Assert.Null(Assert.IsType<ChangeEnded>(answers[0]).Error);
     }
 
     [Fact]

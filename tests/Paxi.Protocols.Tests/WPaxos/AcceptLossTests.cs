@@ -297,6 +297,7 @@ public sealed class AcceptLossTests
         zones.SetCut(true);
         zones.Put(3, "east/k", "lost");
         zones.LoseAndRemove();
+        zones.Until(() => !cluster.Epochs.Newest.IsJoint);
         zones.SetCut(false);
         var (image, votes) = (node.Disk.TakeImage(), node.Disk.Count(WPaxosJournal.VoteTable));
         cluster.Joining.UnionWith(joins ? [s_lost] : []);
