@@ -738,12 +738,6 @@ internal sealed class ClientSession
     {
         foreach (var command in commands)
         {
-            if (_replicas.HasNoLeader && now - command.SentAt >= _timer.Timeout)
-            {
-                // Without a total order, later commands do not wait for this one, and neither should their batches.
-                _window.MarkStalled(command);
-            }
-
             if (!_block.HasRoomFor(command))
             {
                 SendBlock(target, _timer.ResendAfter, now);
