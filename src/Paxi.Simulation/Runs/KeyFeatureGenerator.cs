@@ -27,8 +27,10 @@ internal sealed class KeyFeatureGenerator(SeededRandom random, RunOptions option
 
         var settings = Reference.Section(
             ConfigurationFactory.ParseString(plan.Settings + GivenSettings.Lines(options.Settings)));
+
+        // A quota that the user has chosen for the ordinary keys may have no room for more.
         var isSuitable = options.Workload == WorkloadKind.Keys && plan is { Focus: RunFocus.None, Degradation: null }
-            && settings.GetString("store.revisions") != "off";
+            && settings.GetString("store.revisions") != "off" && settings.GetString("store.quota") == "auto";
         var usesLocks = (random.Next(Share) == 0 && isSuitable) || options.Workload == WorkloadKind.Locks;
         var zone = random.Next(sizes.Length);
         var mayLose = usesLocks && plan.Lasting is null && 2 * sizes[zone] < sizes.Sum()

@@ -20,6 +20,10 @@ internal sealed class RestorePreparation(
 
     private readonly SavedPlacement? _placement = SavedPlacement.Of(summary);
 
+    private long Revision => Math.Max(summary.Revision, summary.Origin?.Revision ?? 0);
+
+    private long Fence => Math.Max(Math.Max(summary.Revision, needs.Fence), summary.Origin?.Fence ?? 0);
+
     /// <returns>The fence floor that was set, or 0.</returns>
     /// <exception cref="PaxiFailedException">No key must be written.</exception>
     public async Task<long> RunAsync(StoreCall call, CancellationToken cancellation)
@@ -44,10 +48,6 @@ internal sealed class RestorePreparation(
             context, call, summary.Origin is null ? summary.Revision : Math.Max(Revision, Fence), cancellation);
         return 0;
     }
-
-    private long Revision => Math.Max(summary.Revision, summary.Origin?.Revision ?? 0);
-
-    private long Fence => Math.Max(Math.Max(summary.Revision, needs.Fence), summary.Origin?.Fence ?? 0);
 
     private static PaxiFailedException Failed(string error) =>
         new(new Reply { Outcome = Outcome.Failed, Error = error });
