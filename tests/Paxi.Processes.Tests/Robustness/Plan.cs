@@ -9,6 +9,8 @@ internal sealed record RoundPlan(ClusterEvent[] Events, ClusterEvent[] EndOrder,
 {
     public bool IsSingleFault => Events.Length == 1;
 
+    public static RoundPlan Of(ClusterEvent fault) => new([fault], [fault], TimeSpan.Zero, StartsClientsLate: false);
+
     public override string ToString() =>
         string.Join(" + ", Events.AsEnumerable()) + (StartsClientsLate ? ", late clients" : "");
 }
@@ -41,7 +43,10 @@ internal sealed record Plan(Topology Topology, TimeSpan RoundTrip, int SnapshotS
             topology,
             TimeSpan.FromMilliseconds(RoundTripsMs[random.Next(RoundTripsMs.Length)]),
             SnapshotSlots: random.Next(2) == 0 ? 200 : 50_000,
-            [SampleSingleFault(random, topology), SampleRound(random, topology, 1), SampleRound(random, topology, 2)]);
+            [
+                SampleSingleFault(random, topology), SampleRound(random, topology, 1), SampleRound(random, topology, 2),
+                .. SampleZoneRounds(new SeededRandom((ulong)seed).Fork("zones"), topology),
+            ]);
     }
 
     public override string ToString() =>
@@ -61,7 +66,24 @@ internal sealed record Plan(Topology Topology, TimeSpan RoundTrip, int SnapshotS
             3 => new CutLink(id, topology.Id((index + random.Next(1, topology.Count)) % topology.Count)),
             _ => new KillAll(id),
         };
-        return new RoundPlan([fault], [fault], TimeSpan.Zero, StartsClientsLate: false);
+        return RoundPlan.Of(fault);
+    }
+
+    /// <summary>Only a cluster with <c>fz = 1</c> serves and keeps all keys without one of its zones.</summary>
+    private static RoundPlan[] SampleZoneRounds(SeededRandom random, Topology topology)
+    {
+        if (topology is not { Fz: 1, ZoneSize: 1 } || random.Next(2) == 1)
+        {
+            return [];
+        }
+
+        var (away, lost) = (topology.Id(random.Next(topology.Count)), topology.Id(random.Next(topology.Count)));
+        ClusterEvent fault = random.Next(2) == 0 ? new Kill(away) : new Partition(away, SampleIsolation(random));
+        return
+        [
+            RoundPlan.Of(new LongOutage(away, fault)),
+            RoundPlan.Of(new LostZone(lost, keepsAddress: random.Next(2) == 0)),
+        ];
     }
 
     private static Isolation SampleIsolation(SeededRandom random) =>

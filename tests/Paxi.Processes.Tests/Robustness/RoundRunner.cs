@@ -19,8 +19,8 @@ internal sealed class RoundRunner
         _writers = [new(round, round.Client, Cluster.Listed[0]), new(round, round.OtherClient, Cluster.Listed[^1])];
         _workloads = [.. _writers, new Locks(round), new ExpiringKeys(round), _watches];
 
-        // A fault during a sweep stops requests until the sweep times out, which the limit of an outage does not cover.
-        if (!plan.IsSingleFault)
+        // Round 0 measures the outage of a fault alone, without sweeps.
+        if (round.Number > 0)
         {
             _workloads.Add(new UniqueNames(round));
         }

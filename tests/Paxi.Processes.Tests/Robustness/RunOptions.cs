@@ -5,10 +5,13 @@ namespace Paxi.Processes.Tests.Robustness;
 /// <summary>The environment variables of the test, which README.md describes.</summary>
 internal sealed class RunOptions
 {
-    private const string Prefix = "PAXI_ROBUSTNESS_";
+    /// <summary>
+    /// One for each protocol. Together they have every kind of event except a kill of one replica, a long outage and a
+    /// lost zone. The last two take several minutes.
+    /// </summary>
+    public const string DefaultSeeds = "14,519,1624";
 
-    /// <summary>One for each protocol. Together they have every kind of event except a kill of one replica.</summary>
-    private const string DefaultSeeds = "14,519,1624";
+    private const string Prefix = "PAXI_ROBUSTNESS_";
 
     public IEnumerable<int> Seeds { get; } = (Read("SEEDS") ?? DefaultSeeds).Split(',').Select(ParseSeeds).ToList()
         .SelectMany(range => range);

@@ -3,8 +3,7 @@ namespace Paxi.Processes.Tests.Robustness;
 /// <summary>Runs a plan on a new cluster, while REST clients record one history over all its rounds.</summary>
 internal sealed class SeedRunner(Sandbox sandbox, Plan plan, int keys)
 {
-    /// <summary>The free quota. It holds the dead keys that <c>wpaxos</c> collects while a voter is away.</summary>
-    private const int MinRoomBytes = 4 << 20;
+    private const int MinFreeQuota = 4 << 20;
 
     private readonly ClusterUnderTest _cluster = new(sandbox, plan.Topology, plan.SnapshotSlots);
     private readonly Verdicts _verdicts = new(sandbox);
@@ -36,8 +35,8 @@ internal sealed class SeedRunner(Sandbox sandbox, Plan plan, int keys)
     {
         await preloaded.WriteAsync();
         await size.MeasureBaselineAsync();
-        var room = Math.Max(MinRoomBytes, size.Baseline / 8);
-        await _cluster.RunAsync("quota", $"{(size.Baseline + room) >> 10}k");
+        _cluster.FreeQuota = Math.Max(MinFreeQuota, size.Baseline / 8);
+        await _cluster.RunAsync("quota", $"{(size.Baseline + _cluster.FreeQuota) >> 10}k");
 
         // The reported size can lag behind the number of keys.
         await size.MeasureBaselineAsync();

@@ -1,6 +1,4 @@
-using Microsoft.Extensions.Logging.Abstractions;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Hosting;
 using Paxi.Actors.Store;
 
 namespace Paxi.Processes.Tests.Robustness;
@@ -91,12 +89,7 @@ internal sealed class ReadinessCheck(ClusterUnderTest cluster, int keys)
     /// <summary>Another event can delay a watch at any moment, so this allows for the length of one outage.</summary>
     private async Task<string?> FindWatchLackAsync(Replica replica, CancellationToken stop)
     {
-        var options = new PaxiConnectionOptions
-        {
-            ConnectionString = $"{replica.Machine.Address},timeout=4s",
-            LearnMembers = false,
-        };
-        await using var client = options.Connect(NullLoggerFactory.Instance);
+        await using var client = replica.Connect();
         var (since, states) = (cluster.Sandbox.Now, cluster.ToString());
         for (; !await StartsWatchAsync(client, stop); await Task.Delay(200, stop))
         {

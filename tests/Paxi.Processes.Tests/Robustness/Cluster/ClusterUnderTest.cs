@@ -71,6 +71,9 @@ internal sealed class ClusterUnderTest : IRestCluster
     /// <summary>Whether the test has filled the store, so that ordinary writes may be refused.</summary>
     public bool IsFull { get; set; }
 
+    /// <summary>The bytes of the quota that the preloaded keys leave.</summary>
+    public long FreeQuota { get; set; }
+
     public string[] FileOptions => ["--config", ConfigurationFile];
 
     /// <summary>The value of <c>--at</c> and <c>--join</c>: the listed replicas, the intact ones first.</summary>

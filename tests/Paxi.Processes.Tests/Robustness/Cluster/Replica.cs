@@ -1,4 +1,7 @@
 using System.Globalization;
+using Microsoft.Extensions.Logging.Abstractions;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Hosting;
 
 namespace Paxi.Processes.Tests.Robustness;
 
@@ -90,6 +93,11 @@ internal sealed class Replica(Sandbox sandbox, string id, string[] options)
     }
 
     public bool HasLogged(string text) => Process.Lines.Any(line => line.Contains(text, StringComparison.Ordinal));
+
+    /// <summary>Returns a client that uses no other replica.</summary>
+    public PaxiClient Connect() =>
+        new PaxiConnectionOptions { ConnectionString = $"{Machine.Address},timeout=4s", LearnMembers = false }
+            .Connect(NullLoggerFactory.Instance);
 
     /// <summary>Sends a GET, or a PUT if there is a value.</summary>
     /// <exception cref="HttpRequestException">The request did not succeed.</exception>

@@ -46,12 +46,13 @@ internal sealed class FullStore() : ClusterEvent("fill the store")
     {
         for (var (bytes, accepted) = (LargestBytes, 0); _keys < 1000;)
         {
-            if (await round.Client.SendAsync(new Set(Key(round, _keys), new byte[bytes])) is not { Error: { } error })
+            var reply = await round.Client.SendAsync(new Set(Key(round, _keys), new byte[bytes]));
+            if (reply.Error is not { } error)
             {
                 _keys++;
                 bytes = ++accepted > SizeRatio ? Math.Min(bytes * SizeRatio, LargestBytes) : bytes;
             }
-            else if (!error.Contains("store is full", StringComparison.Ordinal))
+            else if (reply.FailureKind != FailureKind.StoreFull)
             {
                 return error;
             }

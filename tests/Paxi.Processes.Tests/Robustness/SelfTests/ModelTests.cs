@@ -1,3 +1,4 @@
+using System.Globalization;
 using Xunit;
 
 namespace Paxi.Processes.Tests.Robustness;
@@ -36,10 +37,16 @@ public sealed class ModelTests
         Assert.Equal(Plan.Of(seed).ToString(), Plan.Of(seed, Plan.Of(seed).Topology.Protocol).ToString()));
 
     [Fact]
+    public void The_seeds_of_CI_have_no_long_rounds() => Assert.All(RunOptions.DefaultSeeds.Split(','), seed =>
+        Assert.Equal(3, Plan.Of(int.Parse(seed, CultureInfo.InvariantCulture)).Rounds.Length));
+
+    [Fact]
     public void Plans_overlap_two_or_three_events_and_use_every_kind()
     {
         var rounds = Enumerable.Range(1, 100).SelectMany(seed => Plan.Of(seed).Rounds[1..]).ToList();
-        Assert.All(rounds, round => Assert.InRange(round.Events.Count(step => step is not ApplyPlacement), 2, 3));
+        Assert.All(
+            Enumerable.Range(1, 100).SelectMany(seed => Plan.Of(seed).Rounds[1..3]),
+            round => Assert.InRange(round.Events.Count(step => step is not ApplyPlacement), 2, 3));
         Assert.Empty(typeof(Plan).Assembly.GetTypes().Where(type => type.IsSubclassOf(typeof(ClusterEvent)))
             .Where(type => !type.IsAbstract)
             .Except(rounds.SelectMany(round => round.Events).Select(step => step.GetType())));

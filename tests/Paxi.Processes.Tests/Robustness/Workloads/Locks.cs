@@ -7,7 +7,9 @@ namespace Paxi.Processes.Tests.Robustness;
 /// <summary>Two clients take turns holding one lock.</summary>
 internal sealed class Locks : Workload
 {
-    private static readonly LockOptions Options = new() { TimeToLive = TimeSpan.FromSeconds(5) };
+    public const int TtlSeconds = 5;
+
+    private static readonly LockOptions Options = new() { TimeToLive = TimeSpan.FromSeconds(TtlSeconds) };
 
     private readonly KeyLockCheck _check;
 
