@@ -54,7 +54,7 @@ internal sealed class EpochComponents
 
         Voter = new(host, state, acceptor, Proposer, Peers, Heartbeats, Bootstrap, Leases);
         Sweep = new(state);
-        Floors = new(host, state);
+        Floors = new(host, state, new QuorumProbe(host, state, options, Journals, rules));
         Planner = new(
             state, options, acceptor, Proposer, Journals, Liveness, InSync, Changer, Replacement, Bootstrap, Sweep,
             Floors);

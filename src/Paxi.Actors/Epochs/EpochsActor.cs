@@ -83,7 +83,7 @@ public sealed class EpochsActor : UntypedActor, IWithTimers
                 _parts.Planner.Advance();
                 break;
             case RaiseFloors floors:
-                _parts.Floors.OnRequest(floors);
+                Sender.Tell(_parts.Floors.OnRequest(floors));
                 _parts.Planner.Advance();
                 break;
             case LeaseWanted wanted:
@@ -147,6 +147,7 @@ public sealed class EpochsActor : UntypedActor, IWithTimers
                 _parts.Echoes.OnEcho(echo);
                 break;
             case EpochNotice notice:
+                _parts.Floors.OnNotice(notice);
                 AdvanceIf(_parts.Changer.OnNotice(notice));
                 _parts.Learner.Learn(notice.From, notice.Epoch);
                 break;

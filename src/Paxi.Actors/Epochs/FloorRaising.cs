@@ -3,8 +3,9 @@ using Akka.Actor;
 namespace Paxi.Actors.Epochs;
 
 /// <summary>
-/// Requests an epoch whose <see cref="KeyGeneration"/> has at least these floors, before a restore. It has no answer.
-/// It is idempotent, so the sender repeats it until the epoch shows the floors.
+/// Requests an epoch whose <see cref="KeyGeneration"/> has at least these floors, before a restore. It is idempotent,
+/// so the sender repeats it until the epoch shows the floors. The immediate answer is a <see cref="ChangeEnded"/>,
+/// which is a refusal while the reachable voters do not suffice.
 /// </summary>
 internal sealed record RaiseFloors(long Revision, long Fence) : INoSerializationVerificationNeeded
 {
@@ -14,16 +15,32 @@ internal sealed record RaiseFloors(long Revision, long Fence) : INoSerialization
 
 /// <summary>
 /// The epoch that this replica proposes to raise the floors. It changes no quorum and no stored key, so one step is
-/// enough, and replicas of release 0.4.0 apply it alike.
+/// enough, and replicas of release 0.4.0 apply it alike. Like any epoch it ends all ownership, so it needs the probe.
 /// </summary>
-internal sealed class FloorRaising(IEpochHost host, IEpochState state)
+internal sealed class FloorRaising(IEpochHost host, IEpochState state, QuorumProbe probe)
 {
     /// <summary>A request that found no quorum must not cause an epoch long after its sender has given up.</summary>
     private static readonly TimeSpan s_lifetime = TimeSpan.FromSeconds(10);
 
     private (RaiseFloors Floors, TimeSpan Until)? _request;
+    private TimeSpan _since;
+    private string? _obstacle;
 
-    public void OnRequest(RaiseFloors request) => _request = (request, host.Now + s_lifetime);
+    public ChangeEnded OnRequest(RaiseFloors request)
+    {
+        if (_request is not var (floors, until) || floors != request || host.Now > until)
+        {
+            (_since, _obstacle) = (host.Now, null);
+            probe.Stop();
+        }
+
+        _request = (request, host.Now + s_lifetime);
+        return _obstacle is null
+            ? ChangeEnded.Unknown(state.Current, "requested")
+            : ChangeEnded.Refused(state.Current, _obstacle);
+    }
+
+    public void OnNotice(EpochNotice notice) => probe.OnNotice(notice);
 
     /// <summary>Null if the floors need not be raised, or cannot be now.</summary>
     public Epoch? NextEpoch()
@@ -40,6 +57,22 @@ internal sealed class FloorRaising(IEpochHost host, IEpochState state)
             RevisionFloor = Math.Max(epoch.Generation.RevisionFloor, floors.Revision),
             FenceFloor = Math.Max(epoch.Generation.FenceFloor, floors.Fence),
         };
-        return raised == epoch.Generation ? null : epoch.Next(epoch.Voters) with { Generation = raised };
+        return raised == epoch.Generation || !PassesProbe(raised)
+            ? null
+            : epoch.Next(epoch.Voters) with { Generation = raised };
+    }
+
+    /// <summary>A probe that fails begins again, because the replicas of a new cluster may still be starting.</summary>
+    private bool PassesProbe(KeyGeneration raised)
+    {
+        var change = state.Current.ToJoint(state.Current.Voters) with { Generation = raised };
+        var passes = probe.Check(change, _since, out var error);
+        if (passes || error is not null)
+        {
+            _obstacle = error;
+            probe.Stop();
+        }
+
+        return passes;
     }
 }

@@ -35,11 +35,7 @@ internal sealed record RemoveLostZone(ushort Zone, TimeSpan LockTimeToLive) : IN
 internal sealed record LossQuery(ushort Zone) : INoSerializationVerificationNeeded;
 
 /// <param name="Text">Several lines for the operator.</param>
-internal sealed record LossReport(string Text) : INoSerializationVerificationNeeded
-{
-    /// <summary>The beginning of every report.</summary>
-    public const string Start = "Zone ";
-}
+internal sealed record LossReport(string Text) : INoSerializationVerificationNeeded;
 
 /// <summary>Creates the joint epoch that removes a lost zone, and describes its effect on each prefix.</summary>
 /// <param name="quorumsOf">The protocol's quorums for a set of voters.</param>
@@ -99,12 +95,12 @@ internal sealed class LossPlanner(
         if (state.Current.Voters.Any(voter => voter.Zone == query.Zone)
             && Base.Members.All(voter => voter.Zone != query.Zone))
         {
-            return new LossReport($"{LossReport.Start}{query.Zone} has not finished joining, so nothing is lost.");
+            return new LossReport($"Zone {query.Zone} has not finished joining, so nothing is lost.");
         }
 
         if (Base.Members.All(voter => voter.Zone != query.Zone) && Base.Generation.LostJournals.MayInclude(query.Zone))
         {
-            return new LossReport($"{LossReport.Start}{query.Zone} is not a member, so nothing more is lost.");
+            return new LossReport($"Zone {query.Zone} is not a member, so nothing more is lost.");
         }
 
         try
@@ -156,9 +152,9 @@ internal sealed class LossPlanner(
     private string DescribeSilence(ushort zone, Epoch joint) =>
         host.Now - joint.Before.Except(joint.Voters).Max(peers.HeardAt) is { } silence
             ? string.Create(CultureInfo.InvariantCulture,
-                $"{LossReport.Start}{zone} was last heard by {state.Self} at {host.WallClock - silence:u}, "
+                $"Zone {zone} was last heard by {state.Self} at {host.WallClock - silence:u}, "
                 + $"{silence.TotalSeconds:0} s ago.")
-            : $"{LossReport.Start}{zone} has not been heard since {state.Self} started.";
+            : $"Zone {zone} has not been heard since {state.Self} started.";
 
     private string Describe(KeyGroup group, Epoch joint)
     {

@@ -149,6 +149,7 @@ internal sealed class MembershipRules(
     /// <summary>The keys that could get no new owner. A request that changes nothing needs no epoch.</summary>
     private IEnumerable<KeyGroup> WithoutPhase1(Epoch joint, ImmutableArray<ReplicaId> reachable) =>
         joint.Placement == joint.PlacementBefore && joint.Voters.SequenceEqual(joint.Before)
+        && joint.Generation == state.Current.Generation
             ? []
             : Groups(joint).Where(group => !group.Quorums.IsPhase1Quorum(group.Quorums.SetOf(reachable)));
 

@@ -73,13 +73,31 @@ internal sealed class FloorsEndpoint(ReplicaAccess access, Config settings)
                 $"use /members?{Parameter}=REVISION,FENCE with numbers from 0 to {StoreLimits.MaxBumpedRevision}");
         }
 
-        access.Replica.Tell(new RaiseFloors(revision, fence), ActorRefs.NoSender);
-        return Answers.TextAsync(context, StatusCodes.Status202Accepted, $"requested; {ReadPath} shows the result");
+        return RaiseAsync(context, new RaiseFloors(revision, fence));
     }
 
     private static long? Floor(string text) =>
         long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var floor)
         && floor <= StoreLimits.MaxBumpedRevision ? floor : null;
+
+    private async Task RaiseAsync(HttpContext context, RaiseFloors floors)
+    {
+        var (code, text) = (StatusCodes.Status202Accepted, $"requested; {ReadPath} shows the result");
+        try
+        {
+            if (await access.Replica.Ask<ChangeEnded>(floors, s_askTimeout, context.RequestAborted)
+                is { Outcome: ChangeOutcome.Refused } refusal)
+            {
+                (code, text) = (StatusCodes.Status409Conflict, refusal.Reason);
+            }
+        }
+        catch (AskTimeoutException)
+        {
+            // The replica may still process the request.
+        }
+
+        await Answers.TextAsync(context, code, text);
+    }
 
     private async Task ShowAsync(HttpContext context)
     {

@@ -88,6 +88,22 @@ public sealed class ChangeDuringOutageTests
         Assert.Equal(old, zones.Cluster.Epochs.Newest.Placement);
     }
 
+    [Fact]
+    public void The_floors_are_not_raised_while_that_would_stop_a_prefix()
+    {
+        using var zones = new LossCluster(Rules);
+        var floors = new RaiseFloors(9000, 9000);
+        zones.Put(2, "carts/1", "before");
+        zones.Lose();
+        zones.Send(floors);
+        zones.Advance(3);
+
+        Assert.Contains("\"carts/\"", zones.Ask<ChangeEnded>(floors).Error, StringComparison.Ordinal);
+        zones.Put(2, "carts/1", "after");
+        zones.Cluster.Node("3.1").Start();
+        zones.Until(() => zones.Generation.FenceFloor == floors.Fence);
+    }
+
     private static ChangePlacement Adding(LossCluster zones, PlacementRule rule)
     {
         var old = zones.Cluster.Epochs.Newest.Placement!;

@@ -21,6 +21,9 @@ internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId
 
     public FloorsStatus? Newest => reports.Values.MaxBy(static status => status.Epoch);
 
+    /// <summary>Why a voter last refused to raise the floors; null if none has.</summary>
+    public string? Refusal { get; private set; }
+
     public bool CanRaise => Voters.Any();
 
     private IEnumerable<KeyValuePair<ReplicaId, FloorsStatus>> Voters =>
@@ -78,7 +81,8 @@ internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId
         for (var clock = Stopwatch.StartNew(); clock.Elapsed < timeout;)
         {
             var driver = cluster.Settings.Find(drivers[(int)(clock.Elapsed / s_turn) % drivers.Length]);
-            (await cluster.Rest.GetAsync(driver, FloorsEndpoint.PathOf(wanted), cancellation)).UnlessDenied();
+            var answer = await cluster.Rest.GetAsync(driver, FloorsEndpoint.PathOf(wanted), cancellation);
+            Refusal = answer.UnlessDenied().IsConflict ? answer.Problem : Refusal;
             await Task.Delay(s_pollInterval, cancellation);
             var after = await ReadAsync(cluster, cancellation);
             if (after.CanRaise && after.Voters.All(

@@ -61,7 +61,7 @@ internal sealed class RestorePreparation(
         {
             return await floors.RaiseAsync(wanted, timeout, cancellation) ?? throw Failed(
                 "the voters did not confirm the new floors of revisions and fencing tokens in time; "
-                + "check `paxi status`, and run the command again");
+                + (floors.Refusal ?? "check `paxi status`, and run the command again"));
         }
         catch (DeniedException denied)
         {
