@@ -49,6 +49,19 @@ public sealed class InvariantViolationTests : IDisposable
         Assert.Equal((ReplicaState.Stopped, Expected), (Status.State, Status.Reason));
     }
 
+    [Theory]
+    [InlineData(null, ReplicaState.Stopped)]
+    [InlineData("Invariant violated: ", ReplicaState.Stopped)]
+    [InlineData("Another error: ", ReplicaState.Running)]
+    public void A_protocol_marks_a_violation_by_its_type_or_by_the_released_prefix(string? prefix, ReplicaState state)
+    {
+        var error = prefix is null ? new InvariantViolationException(Rule) : new InvalidOperationException(prefix);
+        Throw("acceptor", error);
+        Run(3);
+
+        Assert.Equal(state, Status.State);
+    }
+
     [Fact]
     public void A_violation_overrides_the_restart_for_another_failure()
     {

@@ -9,7 +9,6 @@ using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Quotas;
 using Paxi.Actors.Stamps;
 using Paxi.Actors.StateMachines;
-using Paxi.Shared;
 
 namespace Paxi.Actors.Replicas;
 
@@ -379,6 +378,11 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
             Fail(damage.Message);
             return;
         }
+        catch (Exception failure) when (InvariantViolationException.FindIn(failure) is { } violation)
+        {
+            OnInvariantViolated(new InvariantViolated(KernelRoles.Journal, violation));
+            return;
+        }
 
         if (writes.Count == 0)
         {
@@ -523,7 +527,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         {
             Self.Tell(new MachineOutdated(outdated.Message));
         }
-        else if (InvariantException.FindIn(failure) is { } violation)
+        else if (InvariantViolationException.FindIn(failure) is { } violation)
         {
             // While a supervisor decides, the sender is the child that has failed.
             Self.Tell(new InvariantViolated(Sender.Path.Name, violation));

@@ -1,4 +1,5 @@
 using Paxi.Actors.Commands;
+using Paxi.Shared;
 
 namespace Paxi.Actors.StateMachines;
 
@@ -108,7 +109,8 @@ internal sealed class Session
         var index = ~IndexOf(sequence);
         if (index < 0 || sequence < Lowest)
         {
-            throw new InvalidOperationException($"sequence number {sequence} was executed or answered before");
+            throw new InvariantException("a command takes effect once",
+                $"sequence number {sequence} of session {Id} was executed or answered before");
         }
 
         MakeRoom(result.Length);
@@ -142,7 +144,8 @@ internal sealed class Session
             }
         }
 
-        throw new InvalidOperationException($"session {Id} is said to hold {HeldBytes} bytes and holds none");
+        throw new InvariantException(
+            "a session counts the bytes of its results", $"session {Id} counts {HeldBytes} and holds none");
     }
 
     /// <summary>The entry at an index, where 0 is the lowest sequence number.</summary>

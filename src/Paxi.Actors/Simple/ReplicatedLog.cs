@@ -125,7 +125,7 @@ public sealed class ReplicatedLog
     {
         if (slot <= Math.Max(Committed, _committing))
         {
-            throw new InvalidOperationException($"{Shared.InvariantException.Prefix}a committed entry never changes, "
+            throw new InvariantViolationException("a committed entry never changes, "
                 + $"but the log would be truncated at slot {slot}, which is committed.");
         }
 

@@ -1,5 +1,6 @@
 using Paxi.Actors;
 using Paxi.Actors.Logs;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.Simple;
 
 namespace Paxi.Protocols.Raft;
@@ -43,13 +44,13 @@ public sealed record RaftState(long Term, ReplicaId? VotedFor)
     {
         if (term < Term)
         {
-            throw new InvalidOperationException(
-                $"Invariant violated: a term never decreases, but it would fall from {Term} to {term}.");
+            throw new InvariantViolationException(
+                $"a term never decreases, but it would fall from {Term} to {term}.");
         }
 
         if (term == Term && VotedFor is not null && votedFor != VotedFor)
         {
-            throw new InvalidOperationException("Invariant violated: a replica votes once in a term, but its vote for "
+            throw new InvariantViolationException("a replica votes once in a term, but its vote for "
                 + $"{VotedFor} in term {Term} would change to {votedFor?.ToString() ?? "none"}.");
         }
 

@@ -9,7 +9,6 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
-using Paxi.Shared;
 using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Checks;
 using Paxi.TestKit.Histories;
@@ -114,7 +113,7 @@ public sealed class SimulatedCluster : IDisposable
         }
 
         // No injected fault excuses a violated invariant.
-        World.IsExpected = failure => InvariantException.FindIn(failure.Cause) is null
+        World.IsExpected = failure => InvariantViolationException.FindIn(failure.Cause) is null
             && Nodes.Any(node => node.Starts > 0 && node.System.Name == failure.System
                 && ((node.IsUp && node.Disk.HasFault) || node.Id == OnCopy
                     || RecordCorruptor.Explains(node.Disk, failure)));

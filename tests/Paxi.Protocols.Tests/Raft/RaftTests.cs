@@ -3,6 +3,7 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Logs;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.Simple;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.Raft;
@@ -228,7 +229,7 @@ public sealed class RaftTests
     public void A_lower_term_or_a_second_vote_violates_an_invariant(long term, string? vote, string message)
     {
         var state = new RaftState(5, new ReplicaId(1, 1));
-        var violation = Assert.Throws<InvalidOperationException>(
+        var violation = Assert.Throws<InvariantViolationException>(
             () => state.ChangeTo(term, vote is null ? null : ReplicaId.Parse(vote)));
         Assert.Contains(message, violation.Message, StringComparison.Ordinal);
     }

@@ -37,7 +37,7 @@ public sealed class ReplicatedLogTests : IDisposable
         Assert.True(_log.Commit(2));
         _outbox.Flush();
         Assert.Equal((0, 0), (_log.Committed, _learner.Messages.Count));
-        Assert.Throws<InvalidOperationException>(() => _log.Truncate(2));
+        Assert.Throws<InvariantViolationException>(() => _log.Truncate(2));
 
         Sync();
 

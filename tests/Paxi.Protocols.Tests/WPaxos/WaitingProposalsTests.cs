@@ -1,5 +1,6 @@
 using Paxi.Actors;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.WPaxos;
 using Xunit;
@@ -33,12 +34,13 @@ public sealed class WaitingProposalsTests
         Assert.True(Add(Make(1, 5, "a")));
         Assert.True(Add(held));
         Assert.True(Add(held with { Batch = new Batch(1, held.Batch.Payload.ToArray()) }));
-        var error = Assert.Throws<InvalidOperationException>(() => Add(Make(2, 5, "b")));
-        Assert.Equal("slot 5 of object x is decided twice and differently, in ballots 1.1.1 and 2.1.1", error.Message);
-        Assert.Throws<InvalidOperationException>(() => Add(WithShare(Make(1, 5, "a"), ShareKind.Release, id)));
-        Assert.Throws<InvalidOperationException>(() => Add(WithShare(held, ShareKind.Abandon, id)));
-        Assert.Throws<InvalidOperationException>(() => Add(WithShare(held, ShareKind.Release, id with { Number = 3 })));
+        AssertConflicts(Make(2, 5, "b"));
+        AssertConflicts(WithShare(Make(1, 5, "a"), ShareKind.Release, id));
+        AssertConflicts(WithShare(held, ShareKind.Abandon, id));
+        AssertConflicts(WithShare(held, ShareKind.Release, id with { Number = 3 }));
         Assert.Equal(2, _waiting.Count);
+
+        void AssertConflicts(Proposal other) => Assert.ThrowsAny<InvariantViolationException>(() => Add(other));
     }
 
     private bool Add(Proposal proposal, bool isOwn = false) => _waiting.TryAdd(proposal.Place, proposal, isOwn);

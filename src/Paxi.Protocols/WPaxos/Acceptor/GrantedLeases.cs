@@ -3,6 +3,7 @@ using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Shared;
 
 namespace Paxi.Protocols.WPaxos.Acceptor;
 
@@ -39,6 +40,12 @@ internal sealed class GrantedLeases(ReplicaContext context, TimeSpan duration, T
     public Renewed Renew(Renew renew, TimeSpan now)
     {
         var grant = _grants[context.Quorums.IndexOf(renew.From)] ??= new Grant();
+        if (now + duration < grant.Until)
+        {
+            throw new InvariantException("a renewal never shortens a lease",
+                $"that of {renew.From} would end at {now + duration} instead of {grant.Until}");
+        }
+
         if (grant.Start != renew.Start)
         {
             (grant.Start, grant.OtherStartsUntil) = (renew.Start, grant.Until);
@@ -82,6 +89,12 @@ internal sealed class GrantedLeases(ReplicaContext context, TimeSpan duration, T
     /// <summary>Call this whenever the ballot of an object rises.</summary>
     public void OnRaised(ObjectKey key, Ballot from, Ballot to)
     {
+        if (to <= from)
+        {
+            throw new InvariantException(
+                "a holder loses an object only to a higher ballot", $"{key} would pass from {from} to {to}");
+        }
+
         if (!from.IsZero && from.Owner != to.Owner && GrantOf(from.Owner) is { Losses: { } losses } grant
             && !losses.TryAdd(new Place(key, to, 0)))
         {

@@ -1,6 +1,7 @@
 using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
+using Paxi.Shared;
 
 namespace Paxi.Protocols.WPaxos;
 
@@ -20,9 +21,9 @@ internal sealed class SlotExecutor(ObjectStates states, Action<Proposal> complet
         var (key, share) = (proposal.Place.Object, proposal.Share);
         if (!MayFollow(tie, share))
         {
-            throw new InvalidOperationException($"slot {proposal.Place.Slot} of object {key} " + (tie is null
-                ? "releases it, and it is not held"
-                : "does not end the transaction that holds it"));
+            throw new InvariantException(
+                tie is null ? "only a held object is released" : "the slot after a hold ends that transaction",
+                $"slot {proposal.Place.Slot} of object {key} breaks that order");
         }
 
         switch (share?.Kind)

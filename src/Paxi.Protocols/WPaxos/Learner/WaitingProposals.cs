@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Paxi.Actors.StateMachines;
+using Paxi.Shared;
 
 namespace Paxi.Protocols.WPaxos;
 
@@ -23,7 +24,7 @@ internal sealed class WaitingProposals
     /// Returns false if there is no room. A proposal that already waits in the slot has the same content, perhaps in
     /// another ballot. This replica's own proposal is kept, because a client may wait for its results.
     /// </summary>
-    /// <exception cref="InvalidOperationException">
+    /// <exception cref="InvariantException">
     /// Two different proposals are decided in one slot. The replica cannot know which one the others execute, so it
     /// must stop.
     /// </exception>
@@ -46,9 +47,8 @@ internal sealed class WaitingProposals
         }
         else if (!known.Proposal.HasContentOf(proposal))
         {
-            throw new InvalidOperationException(
-                $"slot {place.Slot} of object {place.Object} is decided twice and differently, "
-                + $"in ballots {known.Proposal.Place.Ballot} and {place.Ballot}");
+            throw new InvariantException("a slot has one decision",
+                $"slot {place.Slot} of {place.Object} has two, from {known.Proposal.Place.Ballot} and {place.Ballot}");
         }
 
         entries[place.Slot] = known is null || isOwn ? new Entry(place.Slot, proposal, isOwn) : known;

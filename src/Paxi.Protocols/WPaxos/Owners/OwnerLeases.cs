@@ -2,6 +2,7 @@ using Paxi.Actors;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Shared;
 
 namespace Paxi.Protocols.WPaxos.Owners;
 
@@ -41,6 +42,12 @@ internal sealed class OwnerLeases(RouterContext router, OwnerPool owners)
         renewing.ReadAt = now;
         var isCovered = offer.HasNewSlot
             && Covers(offer.Place, renewing.Confirmations.GetValueOrDefault(offer.Place.Object), now);
+        if (isCovered && offer.Place.Ballot.Owner != router.Self)
+        {
+            throw new InvariantException("a lease covers only its holder's ballots",
+                $"{router.Self} would read {offer.Place.Object} in ballot {offer.Place.Ballot}");
+        }
+
         Reads += isCovered ? 1 : 0;
         return isCovered;
     }
@@ -77,6 +84,12 @@ internal sealed class OwnerLeases(RouterContext router, OwnerPool owners)
 
         ref var lease = ref _leases[router.Quorums.IndexOf(renewed.From)];
         var until = renewed.SentAt + router.Options.LeaseTerm;
+        if (until - router.Now > router.Options.LeaseDuration)
+        {
+            throw new InvariantException("a holder relies on a lease no longer than it is granted",
+                $"that of {renewed.From} would last {until - router.Now} instead of {router.Options.LeaseDuration}");
+        }
+
         if (lease is null || until >= lease.Until)
         {
             var firstRound = lease?.Stream == renewed.Stream ? lease.FirstRound : router.NextRound();

@@ -1,6 +1,7 @@
 using Paxi.Actors;
 using Paxi.Actors.Quorums;
 using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Shared;
 
 namespace Paxi.Protocols.WPaxos.Owners;
 
@@ -44,6 +45,12 @@ internal sealed class PreviousLease(IOwnerHost host, Ballot ballot)
     /// <param name="executed">The ballot of the last executed slot, whose votes may not have been reported.</param>
     public ReplicaId? FindHolder(Ballot executed)
     {
+        if (_expiresAt is null)
+        {
+            throw new InvariantException("only a phase-1 quorum shows who may hold a lease",
+                $"ballot {ballot} of {host.Start.Object} has not won phase 1");
+        }
+
         var previous = Ballot.Max(_highestVote, executed);
         return !previous.IsZero && Quorums.IndexOf(previous.Owner) is var member && _listed.Contains(member)
             && !_promised.Contains(member) && Remaining > TimeSpan.Zero
