@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using Akka.Actor;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Wire;
@@ -206,6 +207,7 @@ public sealed record Synced(long Number) : INoSerializationVerificationNeeded;
 /// A role → epochs: that replica has copied more of what it needs for <see cref="Synced"/>. A joint epoch in which it
 /// becomes or stays a voter is not rolled back until <c>epochs.change-timeout</c> after the last such message.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SyncAdvanced(ReplicaId replica) : INoSerializationVerificationNeeded
 {
     /// <summary>The replica that is copying.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Akka.Actor;
 
 namespace Paxi.Actors.Epochs;
@@ -6,6 +7,7 @@ namespace Paxi.Actors.Epochs;
 /// <param name="Number">The role's epoch.</param>
 /// <param name="Generation">The next generation commits the sweep, and the current one aborts it.</param>
 /// <param name="Placement">Must give the current quorums, and every voter must support it.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record EndSweep(long Number, KeyGeneration Generation, Placement? Placement)
     : INoSerializationVerificationNeeded;
 

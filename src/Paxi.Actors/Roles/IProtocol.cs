@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using Akka.Actor;
 using Akka.Configuration;
 using Paxi.Actors.Commands;
@@ -98,6 +99,7 @@ public interface IProtocol
     /// </summary>
     /// <param name="context">Creates a context without roles, for the settings and an empty state machine.</param>
     /// <exception cref="JournalException">The journal is damaged.</exception>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     IReadOnlyList<JournalWrite> PrepareJournal(IJournalStore store, Epoch epoch, Func<ReplicaContext> context) =>
         [];
 

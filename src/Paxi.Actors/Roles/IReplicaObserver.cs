@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Quorums;
@@ -47,6 +48,7 @@ public interface IReplicaObserver
     void ResultsExpired(ReplicaId replica, long bytes) { }
 
     /// <summary>The replica proposes that this epoch erases the logs of these objects.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     void Sweeps(ReplicaId replica, long epoch, IReadOnlyList<ObjectKey> objects) { }
 
     /// <summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Core.Commands;
@@ -11,6 +12,7 @@ namespace Paxi.Actors.Replicas;
 /// </summary>
 /// <param name="context">The context of the replica.</param>
 /// <param name="machine">The state machine that holds the objects.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class KeyFloors(ReplicaContext context, IStateMachine machine)
 {
     private readonly IStateMachine _machine = machine;

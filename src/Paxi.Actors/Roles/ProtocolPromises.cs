@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Paxi.Actors.Commands;
 
 namespace Paxi.Actors.Replicas;
@@ -49,12 +50,14 @@ public sealed record ProtocolPromises(
     /// <summary>
     /// Whether each key is decided by the quorums of its placement rule (<see cref="ReplicaContext.KeyQuorums"/>).
     /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public bool PlacementRules { get; init; }
 
     /// <summary>
     /// Whether the owner of an object answers <see cref="ReadMode.Leader"/> under a lease, in epochs that have a
     /// placement. The gateway then passes such reads to the proposer instead of the reader.
     /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public bool OwnerLeases { get; init; }
 
     /// <summary>Whether each key has its own order, and so its own revisions.</summary>

@@ -57,6 +57,7 @@ public sealed record ReplicaContext
     public bool EndsEpoch => NextEpoch is not null;
 
     /// <summary>The epoch for which the roles are stopping; null unless <see cref="EndsEpoch"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public Epoch? NextEpoch => Volatile.Read(ref _nextEpoch.Value);
 
     /// <summary>The quorums of the old voters in a joint epoch, otherwise those of the epoch.</summary>
@@ -67,6 +68,7 @@ public sealed record ReplicaContext
     }
 
     /// <summary>The quorums of each key, for a protocol with a log for each key.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public KeyQuorums KeyQuorums
     {
         get => field ?? new KeyQuorums(Quorums);
@@ -83,6 +85,7 @@ public sealed record ReplicaContext
     /// Whether a sync of the journal has been running for 5 s, or for four election timeouts if that is longer. The
     /// replica cannot vote then, so its heartbeats should not keep its peers waiting for it.
     /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public bool IsDiskStalled => Disk?.CheckForStall() is not null;
 
     /// <summary>
@@ -216,12 +219,15 @@ public sealed record ReplicaContext
     public void CountTowardsQuota(Func<long> bytes) => Usage.Attach(bytes);
 
     /// <summary>False if the replica has a custom state machine.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public bool HasKeyValueStore => StoreMonitor is { IsStore: not false };
 
     /// <summary>The bytes that count towards this replica's quota, and that quota if it has one.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public (long Used, long? Quota) QuotaUsage => (Usage.Bytes, Usage.QuotaBytes > 0 ? Usage.QuotaBytes : DefaultQuota);
 
     /// <summary>Completes "reclaiming deleted keys waits for" in the error of a full store. Null omits that.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public void ReportReclaiming(string? waitsFor) => Usage.ReclaimingWaitsFor = waitsFor;
 
     /// <summary>
@@ -272,6 +278,7 @@ public sealed record ReplicaContext
     }
 
     /// <summary>The next roles use the same <see cref="OwnStateMachine"/> if their epoch meets the condition.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public void KeepStateMachineIf(Func<Epoch, bool> condition) => Kept[nameof(KeepStateMachineIf)] = condition;
 
     /// <summary>What was kept under that name when the epoch before ended; null when there is none.</summary>

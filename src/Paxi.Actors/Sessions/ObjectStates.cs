@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.ComponentModel;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
@@ -79,6 +80,7 @@ public abstract class ObjectStates
     /// Raises the revision and the fencing token of a key above all that the lost zone may have made. It does nothing
     /// for a custom state machine.
     /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public virtual void RaiseAbove(ZoneLoss loss, ObjectKey key)
     {
     }
@@ -141,12 +143,15 @@ public abstract class ObjectStates
     /// About what an absent key or a released lock counts towards the quota, without its results. Null for every other
     /// object, which must not be erased.
     /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public virtual int? ErasableBytes(ObjectKey key) => null;
 
     /// <summary>What must outlast an object that has <see cref="ErasableBytes"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public virtual ObjectRemains RemainsOf(ObjectKey key) => throw new NotSupportedException("no object can be erased");
 
     /// <summary>Removes the object's state and sessions, as if it had never been written.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public virtual void Erase(ObjectKey key) => throw new NotSupportedException("no object can be erased");
 
     /// <summary>Adds what the protocol itself holds of objects to <see cref="KeyValueStore.HeldBytes"/>.</summary>

@@ -65,14 +65,17 @@ public sealed record Epoch
     public Placement? Placement { get; init; }
 
     /// <summary>The old placement in a joint epoch. Otherwise null.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public Placement? PlacementBefore { get; init; }
 
     /// <summary>
     /// Whether this epoch and all later ones have a placement. Releases up to 0.3.0 can enter none of them.
     /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public bool HasPlacement => Placement is not null && (!IsJoint || PlacementBefore is not null);
 
     /// <summary>How often the logs of keys were discarded, and what remains of them.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public KeyGeneration Generation { get; init; } = KeyGeneration.First;
 
     /// <summary>
@@ -162,6 +165,7 @@ public sealed record Epoch
 
     /// <summary>The quorums of each key. They ignore an in-sync replica set.</summary>
     /// <inheritdoc cref="Quorums"/>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public KeyQuorums KeyQuorums(Func<ImmutableArray<ReplicaId>, QuorumSystem> of) => new(this, of);
 
     public bool Equals(Epoch? other) =>

@@ -8,6 +8,7 @@ namespace Paxi.Actors.Epochs;
 /// Counts the epochs in which the logs of some keys were discarded, and keeps the numbers that must not repeat after
 /// that. Only an epoch with a <see cref="Placement"/> or a level has another generation than the first.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record KeyGeneration
 {
     /// <summary>The generation of a new cluster.</summary>

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using System.Text;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
@@ -10,6 +11,7 @@ namespace Paxi.Actors.Epochs;
 /// The removal of a zone that is lost for good. The keys whose writes that zone could decide alone are restored from
 /// what the other zones know. Immutable and compared by content.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ZoneLoss
 {
     private readonly ImmutableArray<(ObjectKey Prefix, bool IsRestored)> _groups;
