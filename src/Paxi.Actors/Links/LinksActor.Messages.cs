@@ -32,6 +32,9 @@ public sealed partial class LinksActor
 
         /// <summary>Says with which journal each of them votes; null if that is not known.</summary>
         public DeploymentIdentity? Identity { get; init; }
+
+        /// <summary>The settings as they apply in the epoch; null if they are unchanged.</summary>
+        public AgreedSettings? Settings { get; init; }
     }
 
     /// <summary>The replica's roles are there: deliver to them.</summary>

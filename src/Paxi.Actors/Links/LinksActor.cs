@@ -35,6 +35,9 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
     /// <summary>Status key: the voters that have different settings. It is absent if there are none.</summary>
     internal const string Mismatched = "mismatched";
 
+    /// <summary>Status key: the settings in which one of those voters differs; absent if that is unknown.</summary>
+    internal const string Difference = "difference";
+
     /// <summary>Status key: the voters that this replica must catch up with. It is absent if there are none.</summary>
     internal const string Behind = "behind";
 
@@ -50,7 +53,6 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
     private const long MaxEarlyBytes = 4 << 20;
 
     private readonly ReplicaId _self;
-    private readonly AgreedSettings _settings;
     private readonly ITransport _transport;
     private readonly WireRegistry _registry;
     private readonly Random _random;
@@ -65,6 +67,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
     private readonly HeldMessages _held = new(MaxHeldBytes);
     private readonly HeldMessages _early = new(MaxEarlyBytes);
     private readonly ILoggingAdapter _log = Context.GetLogger();
+    private AgreedSettings _settings;
     private LinkSaturation _saturation = new();
     private ReplicaContext? _roles;
     private Func<ReplicaId, TimeSpan>? _baseDelay;
@@ -150,6 +153,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
                 break;
             case StartRoles start:
                 (_start, _epoch, _fingerprint) = (start.Number, start.Epoch, start.Fingerprint);
+                _settings = start.Settings ?? _settings;
                 SetCluster(start.Cluster);
                 SetMembers(start.Members);
                 (_guard, _identity, _contacts, _voters) = (start.Guard, start.Identity, start.Contacts, start.Voters);
@@ -595,18 +599,41 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
             return true;
         }
 
-        if (link.Settings != envelope.Settings)
+        if (link.Mismatch is not { } mismatch || mismatch.Fingerprint != envelope.Settings)
         {
+            link.Mismatch = mismatch = new SettingsMismatch(envelope.Settings);
             _log.Error(
                 "Ignoring replica {0}, which has different settings or voters, or is in another cluster. "
                 + "Every replica must have the same settings as this one: {1} voters={2}",
                 envelope.From, _settings, string.Join(',', _members));
         }
 
-        link.Settings = envelope.Settings;
         _contacts?.OnMismatch(link.Peer, Context.System.Scheduler.MonotonicClock);
+        if (!envelope.Stamp.IsEmpty && Stamp.TryRead(envelope.Stamp) is { } stamp
+            && stamp.Cluster == (_identity?.Id ?? 0))
+        {
+            ExchangeSettings(link, mismatch, stamp);
+        }
+
         return false;
     }
+
+    private void ExchangeSettings(PeerLink link, SettingsMismatch mismatch, Stamp received)
+    {
+        if (mismatch.TryCompare(_settings.All, received.Settings, link.Peer))
+        {
+            _log.Warning("Replicas {0} and {1} ignore each other, because {2}.", _self, link.Peer, mismatch.Difference);
+        }
+
+        var now = Context.System.Scheduler.MonotonicClock;
+        if (mismatch.TryAnswer(now) && _guard?.StampFor(link.Peer, now, isUrgent: true) is { } stamp)
+        {
+            Send(link, now, stamp with { Settings = _settings.All });
+        }
+    }
+
+    private IEnumerable<ReplicaId> MismatchedVoters(TimeSpan now) =>
+        _voters.Where(voter => voter != _self && _contacts?.With(voter, now) == ContactState.Mismatched);
 
     /// <summary>Of an epoch that begins here soon. Who sent it would send it again only after a while, and meanwhile nobody is served.</summary>
     private bool TryHold(IWireMessage message, Envelope envelope)
@@ -731,10 +758,10 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
                 .Union(peers.Where(peer => contacts.With(peer, now) != ContactState.Connected)).Order();
             yield return (Hears, _voters.Where(voter => voter == _self || contacts.Hears(voter, now)));
             yield return (Awaited, peers.Where(peer => contacts.With(peer, now) == ContactState.Awaited));
-            yield return (Mismatched, peers.Where(peer => contacts.With(peer, now) == ContactState.Mismatched));
             yield return (Behind, peers.Where(peer => contacts.IsBehind(peer, now)));
         }
 
+        yield return (Mismatched, MismatchedVoters(now));
         yield return (Active, _guard?.Active(now) ?? []);
         yield return (Unavailable, unavailable);
     }
@@ -752,6 +779,8 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
         .. _guard is { IsDiverged: true } ? (KeyValuePair<string, string>[])[new("diverged", "yes")] : [],
         .. VoterLists(Context.System.Scheduler.MonotonicClock).Where(static list => list.Voters.Any())
             .Select(static list => KeyValuePair.Create(list.Key, string.Join(' ', list.Voters))),
+        .. MismatchedVoters(Context.System.Scheduler.MonotonicClock).Select(voter => _byId[voter].Mismatch?.Difference)
+            .OfType<string>().Take(1).Select(static text => KeyValuePair.Create(Difference, text)),
         .. _links.SelectMany(link => (IEnumerable<KeyValuePair<string, string>>)
         [
             new($"sent.{link.Peer}", link.Sent.ToString(CultureInfo.InvariantCulture)),

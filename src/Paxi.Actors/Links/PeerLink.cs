@@ -25,8 +25,8 @@ internal sealed class PeerLink
 
     public MessagesInTransit InTransit { get; }
 
-    /// <summary>The fingerprint of its settings in its last envelope; null before the first.</summary>
-    public uint? Settings { get; set; }
+    /// <summary>The last fingerprint of the peer that did not match; null if there was none.</summary>
+    public SettingsMismatch? Mismatch { get; set; }
 
     /// <summary>How the message tags in its last stamp conflict with this replica's; null if they do not.</summary>
     public string? TagConflict { get; set; }

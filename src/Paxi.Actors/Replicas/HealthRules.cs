@@ -13,8 +13,8 @@ internal sealed class HealthRules(IProtocol protocol, ReplicaContext context, Di
 {
     /// <summary>The reason for a status that has none yet; null if the replica is healthy.</summary>
     public string? FindProblem(ReplicaStatus status) =>
-        disk.CheckForStall() ?? FindDivergence(status) ?? FindMissingVote() ?? FindLostQuorum(status)
-        ?? FindLag(status);
+        disk.CheckForStall() ?? FindDivergence(status) ?? FindMismatch(status) ?? FindMissingVote()
+        ?? FindLostQuorum(status) ?? FindLag(status);
 
     /// <summary>A difference from a minority does not count, or one replica would make all others unhealthy.</summary>
     private static string? FindDivergence(ReplicaStatus status) =>
@@ -31,6 +31,18 @@ internal sealed class HealthRules(IProtocol protocol, ReplicaContext context, Di
     private static string[] Listed(ReplicaStatus status, string key) =>
         status.Find(ReplicaHandle.LinksName, key)?.Split(' ') ?? [];
 
+    /// <summary>This also applies to a joining replica, and to one that can commit some keys alone.</summary>
+    private string? FindMismatch(ReplicaStatus status)
+    {
+        var mismatched = Listed(status, LinksActor.Mismatched);
+        var advice = status.Find(ReplicaHandle.LinksName, LinksActor.Difference) is { } difference
+            ? $", because {difference}. Restart it with their settings, or stop all replicas to change them"
+            : ". Restart it with their settings, which their logs list";
+        return 2 * mismatched.Length > context.Epoch.Members.Length
+            ? $"different settings: {string.Join(", ", mismatched)} and this replica ignore each other{advice}"
+            : null;
+    }
+
     /// <summary>A new voter still copies during the joint epoch, and the change may be aborted.</summary>
     private string? FindMissingVote() =>
         (context.Epoch.IsJoint ? context.Epoch.Before : context.Epoch.Voters).Contains(context.Self)
@@ -44,14 +56,8 @@ internal sealed class HealthRules(IProtocol protocol, ReplicaContext context, Di
             return $"{HealthProblem.NoQuorum}: the replica is too busy to process the messages of its peers";
         }
 
-        // These two rules stop a rollout even at a replica that can commit some keys alone.
-        var voters = context.Epoch.Members;
-        if (Listed(status, LinksActor.Mismatched) is var mismatched && 2 * mismatched.Length > voters.Length)
-        {
-            return $"different settings: {string.Join(", ", mismatched)} and this replica ignore each other. "
-                + "Restart it with their settings, which their logs list";
-        }
-
+        // This stops a rollout even at a replica that can commit some keys alone.
+        var (voters, mismatched) = (context.Epoch.Members, Listed(status, LinksActor.Mismatched));
         if (Listed(status, LinksActor.Awaited) is var awaited
             && 2 * (awaited.Length + mismatched.Length) > voters.Length)
         {

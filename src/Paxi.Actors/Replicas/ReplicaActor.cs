@@ -21,6 +21,7 @@ namespace Paxi.Actors.Replicas;
 /// The replica is in one of these phases:
 /// <code>
 /// Phase           Waits for                                  Next phase
+/// AwaitingLeases  leases of other settings to expire         OpeningJournal
 /// OpeningJournal  a commit, after all earlier writes         RecordingMove if the address has changed; else as below
 /// RecordingMove   enough voters to store the move            Running or AwaitingVote, as Startup.Decide says
 /// AwaitingVote    an epoch in which it may act               Running; ChangingEpoch if earlier roles still stop
@@ -38,7 +39,7 @@ namespace Paxi.Actors.Replicas;
 /// a role violates an invariant, or the replica has diverged  Stopping, without a restart
 /// a crash is injected                                        Stopping, with a restart after the crash's duration
 /// </code>
-/// Only its retry ends the phase Failed. The first five phases, except Running, are reported as
+/// Only its retry ends the phase Failed. The first six phases, except Running, are reported as
 /// <see cref="ReplicaState.Starting"/>.
 /// </remarks>
 [SuppressMessage("Design", "CA1001", Justification = "The tracked journal only wraps the store of the host.")]
@@ -85,6 +86,9 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
     /// <summary>Set with the guard, if the replica sends keepalives.</summary>
     private PeerContacts? _contacts;
 
+    /// <summary>When all leases that were granted under other settings have expired (LeaseSettings.cs).</summary>
+    private TimeSpan _oldLeasesEnd;
+
     public ReplicaActor(ReplicaStart start, IActorRef links)
     {
         (_start, _links, _epoch) = (start, links, start.FirstEpoch);
@@ -118,6 +122,9 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
             return;
         }
 
+        var leases = new LeaseSettings(_start.Settings.GetTimeSpan("lease.duration"), _start.Agreed.Fingerprint);
+        _oldLeasesEnd = Context.System.Scheduler.MonotonicClock + leases.WaitAfter(_tracked.Leases);
+        _tracked.Leases = leases;
         var self = Self;
         _guard = new DivergenceGuard(_start.Self, _tracked, _contexts.HashedLogs, found => self.Tell(found))
         {
@@ -212,6 +219,9 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
             case Stopped { RestartAfter: { } pause }:
                 Timers.StartSingleTimer(RestartDue.Instance, RestartDue.Instance, pause);
                 break;
+            case AwaitingLeases waiting:
+                Timers.StartSingleTimer(RestartDue.Instance, RestartDue.Instance, waiting.Remaining);
+                break;
             case Failed { Retries: true }:
                 // Periodic, because a retry is skipped while a child has not stopped.
                 Timers.StartPeriodicTimer(RestartDue.Instance, RestartDue.Instance, s_retryInterval);
@@ -224,6 +234,16 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
     /// <summary>Commits the record of this run. Commits are ordered, so earlier roles' writes precede it.</summary>
     private void OpenJournal()
     {
+        // The commit replaces the stored lease settings, which a restart during the wait must still find.
+        var wait = Math.Ceiling((_oldLeasesEnd - Context.System.Scheduler.MonotonicClock).TotalMilliseconds);
+        if (wait > 0)
+        {
+            Enter(new AwaitingLeases(TimeSpan.FromMilliseconds(wait),
+                $"has new settings, and waits {wait:0} ms until the read leases of its previous settings expire"));
+            _log.Warning("Replica {0} {1}.", _start.Self, _phase.Reason);
+            return;
+        }
+
         Enter(new OpeningJournal(_phase.Reason));
         var self = Self;
         _tracked.Commit([], fault => self.Tell(new JournalOpened(fault)));
@@ -360,6 +380,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
             Contacts = _contacts,
             Voters = epoch.Members,
             Identity = identity,
+            Settings = _start.Agreed.WithGridOf(_epoch),
         });
     }
 
@@ -414,6 +435,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
             Contacts = _contacts,
             Voters = _epoch.Members,
             Identity = _epoch.Identity,
+            Settings = _start.Agreed.WithGridOf(_epoch),
         });
         context.Add(KernelRoles.Journal, journal);
         context.Add(KernelRoles.Epochs, epochs);
@@ -650,7 +672,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
             case DiskProbe:
                 ProbeDisk();
                 break;
-            case EpochRequest or PlacementRequest when _phase is RecordingMove or AwaitingVote:
+            case EpochRequest or PlacementRequest when _phase is AwaitingLeases or RecordingMove or AwaitingVote:
                 // Its epoch may not be the cluster's.
                 break;
             case EpochRequest:
@@ -810,6 +832,8 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
     private abstract record WithEpochs(IActorRef Journal, IActorRef Epochs, ReplicaState State, string Reason)
         : WithJournal(Journal, State, Reason);
 
+    private sealed record AwaitingLeases(TimeSpan Remaining, string Reason) : Phase(ReplicaState.Starting, Reason);
+
     private sealed record OpeningJournal(string Reason) : Phase(ReplicaState.Starting, Reason);
 
     /// <summary>The journal was last used at another address. PendingMove.cs describes the protocol.</summary>
@@ -854,7 +878,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
     /// <summary>The state machine is too old for the log, so restarted roles would fail in the same way.</summary>
     private sealed record MachineOutdated(string Reason) : INoSerializationVerificationNeeded;
 
-    /// <summary>The timer of Stopped and Failed.</summary>
+    /// <summary>The timer of AwaitingLeases, Stopped and Failed.</summary>
     private sealed record RestartDue : INoSerializationVerificationNeeded
     {
         public static readonly RestartDue Instance = new();

@@ -31,6 +31,9 @@ public sealed class AgreedSettings
     /// <summary>The durable settings, and those that must only be equal among running replicas.</summary>
     public ImmutableArray<KeyValuePair<string, string>> All { get; }
 
+    /// <summary>A hash of <see cref="All"/>.</summary>
+    internal uint Fingerprint => Hash(Show(All));
+
     /// <summary>A hash of the effective settings in the epoch and of its voters. Every envelope carries it.</summary>
     public uint FingerprintIn(Epoch epoch)
     {

@@ -68,6 +68,11 @@ internal sealed record Stamp(
     /// <summary>The sender's <see cref="WireRegistry.AnnouncedTags"/>. Release 0.3.0 ignores them.</summary>
     public IReadOnlyList<TagName> Tags { get; init; } = [];
 
+    /// <summary>
+    /// The sender's agreed settings, if the receiver's fingerprint differs. Releases up to 0.4.0 ignore them.
+    /// </summary>
+    public IReadOnlyList<KeyValuePair<string, string>> Settings { get; init; } = [];
+
     /// <summary>Whether this is the first step of a move to another address (PendingMove.cs).</summary>
     public bool IsProbe => Has(StampFlags.IsMoving) && Lineage.Journal == 0;
 
@@ -91,7 +96,7 @@ internal sealed record Stamp(
             writer.UInt64(hash.Value);
         }
 
-        if (Addresses.Count > 0 || Tags.Count > 0)
+        if (Addresses.Count > 0 || Tags.Count > 0 || Settings.Count > 0)
         {
             writer.VarInt(Addresses.Count);
             foreach (var address in Addresses)
@@ -100,9 +105,19 @@ internal sealed record Stamp(
             }
         }
 
-        if (Tags.Count > 0)
+        if (Tags.Count > 0 || Settings.Count > 0)
         {
             TagName.Write(Tags, writer);
+        }
+
+        if (Settings.Count > 0)
+        {
+            writer.VarInt(Settings.Count);
+            foreach (var (name, value) in Settings)
+            {
+                writer.Text(name);
+                writer.Text(value);
+            }
         }
 
         return writer.WrittenMemory;
@@ -140,6 +155,12 @@ internal sealed record Stamp(
         }
 
         TagName[] tags = reader.End ? [] : TagName.Read(ref reader);
-        return new Stamp(cluster, flags, lineage, seen, hashes) { Addresses = addresses, Tags = tags };
+        KeyValuePair<string, string>[] settings = reader.End ? [] : new KeyValuePair<string, string>[reader.Count(2)];
+        for (var index = 0; index < settings.Length; index++)
+        {
+            settings[index] = new(reader.Text(), reader.Text());
+        }
+
+        return new(cluster, flags, lineage, seen, hashes) { Addresses = addresses, Tags = tags, Settings = settings };
     }
 }

@@ -8,7 +8,8 @@ namespace Paxi.Actors.Stamps;
 /// A journal that records its own <see cref="JournalLineage"/>, and the last position of each peer's journal. These
 /// records go to the disk with the commits of the roles, so they cost no sync. They are in the kernel's table:
 /// <code>
-/// "lineage"   lineage, address text         written at each start; its count of commits is that of "commits"
+/// "lineage"   lineage, address text,        written at each start; its count of commits is that of "commits"
+///             [lease settings]              releases up to 0.4.0 neither write nor read these
 /// "commits"   varint                        written with each commit
 /// "peers"     { replica u32, position }*
 /// "stopped"   text                          why the replica must not run on this journal
@@ -41,6 +42,9 @@ internal sealed class TrackedJournal(IJournalStore store) : IJournalStore
     /// <summary>The replica's previous address, while a move is not complete; otherwise null.</summary>
     public string? MovedFrom { get; private set; }
 
+    /// <summary>Those of the previous run, until they are replaced. The first commit of a run stores them.</summary>
+    public LeaseSettings? Leases { get; set; }
+
     /// <summary>Valid once the commit that follows <see cref="Start"/> is durable.</summary>
     public JournalLineage Lineage
     {
@@ -65,6 +69,7 @@ internal sealed class TrackedJournal(IJournalStore store) : IJournalStore
             if (!reader.End)
             {
                 (_lineage, before) = (JournalLineage.Read(ref reader), reader.Text());
+                Leases = reader.End ? null : LeaseSettings.Read(ref reader);
                 _commits = new WireReader(Find(s_commitsKey)).VarInt();
             }
 
@@ -187,6 +192,7 @@ internal sealed class TrackedJournal(IJournalStore store) : IJournalStore
                 var writer = new WireWriter();
                 _lineage.Write(writer);
                 writer.Text(MovedFrom ?? _address);
+                Leases?.Write(writer);
                 writes.Add(JournalWrite.Put(Table, s_lineageKey, writer.WrittenMemory));
                 if (StopReason is { } reason)
                 {
