@@ -11,7 +11,10 @@ public sealed class RaftTests
 
     /// <summary>The types in the signatures of the simple API that a protocol needs, and the clock.</summary>
     private static readonly string[] s_allowed =
-        ["Ballot", "Batch", "LogEntry", "ProtocolPromises", "ReplicaId", "ReplicaInvariant", "RoleActor.Now"];
+    [
+        "Ballot", "Batch", "InvariantViolationException", "LogEntry", "ProtocolPromises", "ReplicaId",
+        "ReplicaInvariant", "RoleActor.Now",
+    ];
 
     [Fact]
     [Trait("Category", "swarm")]

@@ -44,8 +44,7 @@ public sealed record RaftState(long Term, ReplicaId? VotedFor)
     {
         if (term < Term)
         {
-            throw new InvariantViolationException(
-                $"a term never decreases, but it would fall from {Term} to {term}.");
+            throw new InvariantViolationException($"a term never decreases, but it would fall from {Term} to {term}.");
         }
 
         if (term == Term && VotedFor is not null && votedFor != VotedFor)
