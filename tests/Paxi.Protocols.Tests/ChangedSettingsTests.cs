@@ -106,8 +106,12 @@ public sealed class ChangedSettingsTests : IDisposable
         Assert.Equal(Outcome.Done, _cluster.AddClient([at]).Execute(write, TimeSpan.FromSeconds(41)).Outcome);
     }
 
-    private Reply Read(ReplicaId at) => _cluster.AddClient([at])
-        .Execute(new Get("colour") { Mode = ReadMode.Leader, Timeout = TimeSpan.FromSeconds(1) });
+    private Reply Read(ReplicaId at) => _cluster.AddClient([at]).Execute(new Get("colour")
+    {
+        // The tail of a chain uses its lease in the mode log.
+        Mode = _cluster.Protocol.Name == "chain" ? ReadMode.Log : ReadMode.Leader,
+        Timeout = TimeSpan.FromSeconds(1),
+    });
 
     private void Run(double seconds) => _cluster.World.Advance(TimeSpan.FromSeconds(seconds));
 }

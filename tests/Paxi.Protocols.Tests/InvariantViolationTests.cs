@@ -50,16 +50,16 @@ public sealed class InvariantViolationTests : IDisposable
     }
 
     [Theory]
-    [InlineData(null, ReplicaState.Stopped)]
-    [InlineData("Invariant violated: ", ReplicaState.Stopped)]
-    [InlineData("Another error: ", ReplicaState.Running)]
-    public void A_protocol_marks_a_violation_by_its_type_or_by_the_released_prefix(string? prefix, ReplicaState state)
+    [InlineData(null, true)]
+    [InlineData("Invariant violated: ", true)]
+    [InlineData("Another error: ", false)]
+    public void A_protocol_marks_a_violation_by_its_type_or_by_the_released_prefix(string? prefix, bool stops)
     {
         var error = prefix is null ? new InvariantViolationException(Rule) : new InvalidOperationException(prefix);
         Throw("acceptor", error);
         Run(3);
 
-        Assert.Equal(state, Status.State);
+        Assert.Equal(stops, _cluster.StatusOf(s_replica)?.State == ReplicaState.Stopped);
     }
 
     [Fact]
