@@ -128,6 +128,16 @@ internal sealed class LeaseClock
             return;
         }
 
+        // Over long links, the result of the last tick can arrive after the next is due, as in a chain. Without that
+        // result the round trip would not count, and the clock would run several times too slowly. So this replica
+        // waits like any other, and the result makes it the ticker again.
+        if (_isTicker && _roundTrip > Interval && _proposal is { IsAnswered: false } own && own.Tick.After == last - 1)
+        {
+            _isTicker = false;
+            Arm();
+            return;
+        }
+
         // While a tick does not get through, renewals probably do not either, so a retry counts no more time than the
         // first attempt.
         var now = _time.MonotonicClock;
@@ -181,6 +191,7 @@ internal sealed class LeaseClock
             return;
         }
 
+        own.IsAnswered = true;
         own.HasCounted |= StoreResultReader.Read(own.Tick, result) is TickResult { Counted: true };
         if (_isTicker != own.HasCounted)
         {
@@ -193,6 +204,8 @@ internal sealed class LeaseClock
     /// <param name="At">The time of the last attempt.</param>
     private sealed record Proposal(Tick Tick, long First, long Last, TimeSpan At)
     {
+        public bool IsAnswered { get; set; }
+
         public bool HasCounted { get; set; }
     }
 }

@@ -1,0 +1,82 @@
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Store;
+using Paxi.Protocols.Tests.WPaxos;
+using Paxi.TestKit.Simulation;
+using Paxi.TestKit.World;
+using Xunit;
+
+namespace Paxi.Protocols.Tests;
+
+/// <summary>Progress with round trips of 420 ms, which is near the most that the default settings support.</summary>
+public sealed class LongLinkTests : IDisposable
+{
+    private SimulatedCluster _cluster = null!;
+
+    public void Dispose()
+    {
+        using var cluster = _cluster;
+        cluster.ThrowIfFailed();
+    }
+
+    /// <summary>In a chain, the result of a tick can arrive a whole hop after the tick was executed.</summary>
+    [Theory]
+    [InlineData("chain", "protocol.chain.craq = on")]
+    [InlineData("chain", "")]
+    [InlineData("paxos", "")]
+    public void The_lease_clock_keeps_time_whichever_replica_ticks(string algorithm, string settings)
+    {
+        Start(algorithm, settings);
+        var client = _cluster.AddClient();
+        Assert.Equal(Outcome.Done, client.Execute(new GrantLease(TimeSpan.FromHours(1))).Outcome);
+        foreach (var replica in _cluster.Replicas)
+        {
+            // Another replica takes over the ticks, and the restarted one moves to the end of a chain.
+            _cluster.Node(replica).Crash();
+            Pass(6);
+            _cluster.Start();
+            Pass(8);
+            client.Execute(new GrantLease(TimeSpan.FromSeconds(10)) { Id = replica.Zone });
+            client.Execute(new Put("k", "v") { Lease = replica.Zone });
+            Pass(6);
+            Assert.Equal("v", client.Execute(new Get("k")).Text);
+            Pass(8);
+            Assert.Null(client.Execute(new Get("k")).Text);
+        }
+    }
+
+    /// <summary>Each key needs its own phase 1, so rivals interrupt each other until backoff separates them.</summary>
+    [Fact]
+    public void Keys_that_abandoned_transactions_contend_for_become_writable_again()
+    {
+        Start("m2paxos", "");
+        foreach (var replica in _cluster.Replicas)
+        {
+            var writes = Enumerable.Range(replica.Zone, 10).Select(key => new Set($"k{key:00}", $"{replica}"));
+            var transaction = new Transact([.. writes]) { Timeout = TimeSpan.FromSeconds(0.7) };
+            _cluster.ClientAt($"{replica}").Send(transaction, static _ => { });
+        }
+
+        Pass(3);
+        var (client, outcomes) = (_cluster.AddClient(), new List<Outcome>());
+        for (var key = 1; key <= 12; key++)
+        {
+            var write = new Set($"k{key:00}", "last") { Timeout = TimeSpan.FromSeconds(40) };
+            client.Send(write, reply => outcomes.Add(reply.Outcome));
+        }
+
+        Pass(40);
+        Assert.Equal(Enumerable.Repeat(Outcome.Done, 12), outcomes);
+    }
+
+    private void Start(string algorithm, string settings)
+    {
+        var network = new NetworkOptions { Delay = DelayDistribution.Constant(TimeSpan.FromMilliseconds(210)) };
+        _cluster = new SimulatedCluster(
+            ProtocolList.Find(algorithm), new() { Zones = 3, Nodes = 1, Settings = settings, Network = network });
+        _cluster.Start();
+        Pass(4);
+    }
+
+    private void Pass(double seconds) => _cluster.World.Advance(TimeSpan.FromSeconds(seconds));
+}
