@@ -3,6 +3,7 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
 using Paxi.Protocols.Tests.WPaxos;
 using Paxi.TestKit.Simulation;
+using Paxi.TestKit.StoreRuns;
 using Paxi.TestKit.World;
 using Xunit;
 
@@ -67,6 +68,38 @@ public sealed class LongLinkTests : IDisposable
 
         Pass(40);
         Assert.Equal(Enumerable.Repeat(Outcome.Done, 12), outcomes);
+    }
+
+    /// <summary>The key has followed the client, so its first request at home must wait for a recall.</summary>
+    [Fact]
+    public void A_client_returns_to_its_zone_if_its_retry_interval_covers_the_move_of_a_key()
+    {
+        Start("wankeeper", "protocol.wankeeper { policy = immediate, fz = 1 }");
+        var client = _cluster.AddClient(
+            _cluster.Replicas.Reverse(), static own => own with { RetryInterval = TimeSpan.FromSeconds(4) }, zone: 3);
+        _cluster.CrashZone(3);
+        Assert.Contains(2, ServingZones());
+        _cluster.Start();
+        Assert.Contains(3, ServingZones());
+
+        IEnumerable<int> ServingZones() => Enumerable.Range(0, 60)
+            .Select(value => (int)client.Execute(new Set("k", $"{value}")).Leader.Zone);
+    }
+
+    [Fact]
+    public void A_simulated_lock_user_finishes_although_its_timeout_is_shorter_than_a_write()
+    {
+        Start("wpaxos", "grid.fz = 1");
+        var client = _cluster.AddClient(adjust: static own => own with { Timeout = TimeSpan.FromSeconds(0.7) });
+        var isAcquired = false;
+        _cluster.World.Adopt();
+        new LockProcess(_cluster.World, client)
+            .Acquire("lock", id: 1, TimeSpan.FromMinutes(1), new KeyLockCheck(), user: 1, _ => isAcquired = true);
+
+        Pass(15);
+        Assert.False(isAcquired);
+        Pass(15);
+        Assert.True(isAcquired);
     }
 
     private void Start(string algorithm, string settings)

@@ -32,7 +32,8 @@ internal sealed class LockProcess(
     public void After(TimeSpan pause, Action action) => world.ScheduleOnce(pause / speed, action);
 
     public void Send(Conditional command, Action<Reply> answered) =>
-        client.Send(bug?.Command(command) ?? command, reply => answered(bug?.Reply(command, reply) ?? reply));
+        client.Send(WithTimeout(bug?.Command(command) ?? command),
+            reply => answered(bug?.Reply(command, reply) ?? reply));
 
     /// <summary>The same client and clocks, with another bug.</summary>
     public LockProcess With(LockBug other) => new(world, client, speed, wallOffset, other);
@@ -101,4 +102,12 @@ internal sealed class LockProcess(
             }
         }
     }
+
+    /// <summary>
+    /// A workload's timeout may be shorter than any forwarded write, so that outcomes are unknown. An acquisition
+    /// repeats such a write until it is answered, so it gets enough time once the faults are over.
+    /// </summary>
+    private Conditional WithTimeout(Conditional command) => world.Now < 2 * FaultPlan.Horizon
+        ? command
+        : command with { Timeout = command.Timeout ?? TimeSpan.FromSeconds(10) };
 }
