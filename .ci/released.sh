@@ -33,14 +33,15 @@ build_releases() { # build_releases FOLDER [env SETTING...]: a release that is a
 }
 
 check_releases() { # check_releases PAXI_DLL: call build_releases first
-  local number
+  local number rollback
   step "released data opens" 15 env DOTNET_TieredPGO=0 .ci/opens "$1"
   for number in "${releases[@]}"; do
     [ -n "${release_program[$number]:-}" ] || { count "release $number was built before its checks" 1; continue; }
     check_released_client "$1" "$number"
     # Only the oldest and the newest release, so that this takes no longer with each release.
     [[ $number == "${releases[0]}" || $number == "${releases[-1]}" ]] || continue
-    step "upgrade from $number under load" 8 .ci/upgrade "$1" paxos,wpaxos 4 "${release_program[$number]}"
+    [ "$number" = "${releases[-1]}" ] && rollback=rollback || rollback=
+    step "upgrade from $number under load" 8 .ci/upgrade "$1" paxos,wpaxos 4 "${release_program[$number]}" $rollback
   done
 }
 

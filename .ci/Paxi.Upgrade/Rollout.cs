@@ -3,7 +3,8 @@ using System.Diagnostics;
 namespace Paxi.Upgrade;
 
 /// <summary>The order of events, and what must hold at the end.</summary>
-internal sealed class Rollout(Replicas replicas, string before, string after, TimeSpan time)
+/// <param name="rollsBack">Whether a replica returns to the old program before the upgrade is finished.</param>
+internal sealed class Rollout(Replicas replicas, string before, string after, TimeSpan time, bool rollsBack)
 {
     private const int RestWriters = 8;
     private const int ShellWriters = 2;
@@ -39,27 +40,54 @@ internal sealed class Rollout(Replicas replicas, string before, string after, Ti
         _progress.Begin();
         var running = writers.ConvertAll(writer => Task.Run(() => writer.RunAsync(stop.Token)));
         await Task.Delay(time / 4);
-        for (var index = 0; index < Replicas.Count; index++)
-        {
-            _progress.Event = $"while {Replicas.Id(index)} was replaced";
-            var clock = Stopwatch.StartNew();
-            await replicas.StopAsync(index);
-            var stopped = clock.Elapsed;
-            replicas.Start(index, after);
-            await replicas.UntilReadyAsync(index);
-            Console.WriteLine($"      {Replicas.Id(index)} stopped in {stopped.TotalSeconds:0.0} s, "
-                + $"served again after {clock.Elapsed.TotalSeconds:0.0} s");
-            _progress.Event = $"after {Replicas.Id(index)} was replaced";
-            await new PlacementCheck(replicas, before, after, _progress).RunAsync(upgraded: index + 1);
-            await Task.Delay(time / 4);
-        }
-
+        await UpgradeAsync();
         await stop.CancelAsync();
         await Task.WhenAll(running);
         _progress.NoteEnd();
         Key[] keys = [.. writers.SelectMany(static writer => writer.Keys)];
         await (revisions?.CheckWatchAsync(keys) ?? Task.CompletedTask);
         return await JudgeAsync(keys, revisions);
+    }
+
+    private async Task UpgradeAsync()
+    {
+        var placement = new PlacementCheck(replicas, before, after, _progress);
+        var finish = replicas.Algorithm == "wpaxos" ? new FinishCheck(replicas, after, _progress) : null;
+        for (var index = 0; index < Replicas.Count; index++)
+        {
+            await placement.RunAsync(upgraded: index);
+            await ReplaceAsync(index, after, "upgraded");
+        }
+
+        if (rollsBack)
+        {
+            // While 1.2 restarts, every write needs the vote of the replica that was rolled back.
+            await ReplaceAsync(0, before, "rolled back");
+            await (finish?.ExpectRefusalAsync(outdated: 0) ?? Task.CompletedTask);
+            await ReplaceAsync(1, after, "restarted", whileStopped: () => Replicas.UntilAsync(
+                "the old program votes", async () => await replicas.ReadAsync(0, $"{Writer.PrefixOf(0)}0") > 0));
+            await ReplaceAsync(0, after, "upgraded again");
+        }
+
+        _progress.Event = "while the upgrade was finished";
+        await (finish?.FinishAsync() ?? Task.CompletedTask);
+        await placement.RunAsync(upgraded: Replicas.Count);
+        await Task.Delay(time / 4);
+    }
+
+    private async Task ReplaceAsync(int index, string program, string step, Func<Task>? whileStopped = null)
+    {
+        _progress.Event = $"while {Replicas.Id(index)} was {step}";
+        var clock = Stopwatch.StartNew();
+        await replicas.StopAsync(index);
+        var stopped = clock.Elapsed;
+        await (whileStopped?.Invoke() ?? Task.CompletedTask);
+        replicas.Start(index, program);
+        await replicas.UntilReadyAsync(index);
+        Console.WriteLine($"      {Replicas.Id(index)} {step}: stopped in {stopped.TotalSeconds:0.0} s, "
+            + $"served again after {clock.Elapsed.TotalSeconds:0.0} s");
+        _progress.Event = $"after {Replicas.Id(index)} was {step}";
+        await Task.Delay(time / 4);
     }
 
     private async Task<bool> JudgeAsync(Key[] keys, RevisionCheck? revisions)

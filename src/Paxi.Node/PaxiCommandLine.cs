@@ -114,7 +114,7 @@ internal static class PaxiCommandLine
             .. FaultSubcommands.Create(context),
             .. CheckSubcommands.Create(context),
             BackupSubcommands.Backup(context), BackupSubcommands.Restore(context), RevisionBump.Create(context),
-            QuotaSubcommand.Create(context), PlacementSubcommand.Create(context),
+            QuotaSubcommand.Create(context), PlacementSubcommand.Create(context), UpgradeSubcommand.Create(context),
         ]);
 
     /// <summary>Scripts run the store's subcommands often, and creating the others loads every protocol.</summary>

@@ -55,9 +55,10 @@ internal sealed class EpochComponents
         Voter = new(host, state, acceptor, Proposer, Peers, Heartbeats, Bootstrap, Leases);
         Sweep = new(state);
         Floors = new(host, state, new QuorumProbe(host, state, options, Journals, rules));
+        Upgrade = new(host, state, options, Journals, Heartbeats);
         Planner = new(
             state, options, acceptor, Proposer, Journals, Liveness, InSync, Changer, Replacement, Bootstrap, Sweep,
-            Floors);
+            Upgrade, Floors);
         Missed = new(host, state, options, store, roles);
         Learner = new(
             host, state, store, changesMembers, Journal, Peers, acceptor, Proposer, Liveness, Leases, Heartbeats, roles,
@@ -107,6 +108,8 @@ internal sealed class EpochComponents
     public SweepEnding Sweep { get; }
 
     public FloorRaising Floors { get; }
+
+    public UpgradeFinisher Upgrade { get; }
 
     public EpochPlanner Planner { get; }
 

@@ -89,6 +89,11 @@ internal sealed class EpochLearner(
         // The driver of a sweep logs it.
         var isSweep = epoch.Generation.SweptEpoch == epoch.Number && before?.Number == epoch.Number - 1;
         host.Log.Log(isSweep ? LogLevel.DebugLevel : LogLevel.InfoLevel, $"{epoch} begins at {state.Self}");
+        if (before?.Level < epoch.Level && before.Identity is not null)
+        {
+            host.Log.Warning("The upgrade is finished, so earlier releases can no longer run replica {0}.", state.Self);
+        }
+
         removal.Begin(before, epoch);
         if (before?.Members.Contains(state.Self) == true && !epoch.Members.Contains(state.Self))
         {

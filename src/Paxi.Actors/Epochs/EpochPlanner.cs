@@ -7,14 +7,15 @@ namespace Paxi.Actors.Epochs;
 internal sealed class EpochPlanner(
     IEpochState state, EpochOptions options, EpochAcceptor acceptor, EpochProposer proposer, MemberJournals journals,
     VoterLiveness liveness, InSyncSet inSync, MembershipChanger changer, VoterReplacement replacement,
-    ClusterBootstrap bootstrap, SweepEnding sweep, FloorRaising floors)
+    ClusterBootstrap bootstrap, SweepEnding sweep, UpgradeFinisher upgrade, FloorRaising floors)
 {
     /// <summary>
     /// A replica that has voted for an epoch grants no leases to the replicas that it drops, so it must be decided.
-    /// So must an epoch with a placement, or a sweep could complete a forgotten change days later.
+    /// So must an epoch with a placement or a new level, or a sweep could complete a forgotten change days later.
     /// </summary>
     private Epoch? Undecided =>
-        options.HasInSyncSet || acceptor.Vote.Epoch?.Placement is not null ? acceptor.Vote.Epoch : null;
+        options.HasInSyncSet || acceptor.Vote.Epoch?.Placement is not null
+        || acceptor.Vote.Epoch?.Level > state.Current.Level ? acceptor.Vote.Epoch : null;
 
     /// <summary>Starts or schedules a proposal if one is needed. Call it after anything has changed.</summary>
     public void Advance()
@@ -40,7 +41,7 @@ internal sealed class EpochPlanner(
                 ProposeOrSchedule(isFirst: changer.IsActive);
             }
         }
-        else if (changer.IsActive || sweep.NextEpoch() is not null || floors.NextEpoch() is not null)
+        else if (changer.IsActive || (sweep.NextEpoch() ?? floors.NextEpoch() ?? upgrade.NextEpoch()) is not null)
         {
             Propose();
         }
@@ -94,5 +95,5 @@ internal sealed class EpochPlanner(
     private Epoch? NextEpoch() =>
         state.IsNew ? bootstrap.FirstEpoch()
         : state.Current.IsJoint || changer.IsActive ? changer.NextEpoch()
-        : floors.NextEpoch() ?? journals.NextEpoch() ?? inSync.NextEpoch() ?? Undecided;
+        : floors.NextEpoch() ?? upgrade.NextEpoch() ?? journals.NextEpoch() ?? inSync.NextEpoch() ?? Undecided;
 }

@@ -86,6 +86,9 @@ public sealed class EpochsActor : UntypedActor, IWithTimers
                 Sender.Tell(_parts.Floors.OnRequest(floors));
                 _parts.Planner.Advance();
                 break;
+            case FinishUpgrade:
+                _parts.Upgrade.OnRequest(ReplyToSender());
+                break;
             case LeaseWanted wanted:
                 _parts.Leases.Acquire(wanted.Number, ReplyToSender());
                 break;
@@ -216,6 +219,7 @@ public sealed class EpochsActor : UntypedActor, IWithTimers
         _parts.Conflicts.QueryNeverJoined();
         _parts.Replacement.OnInterval();
         _parts.Conflicts.OnInterval();
+        _parts.Upgrade.OnInterval();
 
         // A cluster that has stopped for a voter of another cluster must not get rid of that voter and resume.
         if (!_parts.Conflicts.IsSuspended && !_parts.Changer.IsActive)
@@ -295,6 +299,8 @@ public sealed class EpochsActor : UntypedActor, IWithTimers
         var (state, epoch) = (_parts.State, _parts.State.Current);
         KeyValuePair<string, string>[] inSync =
             _options.HasInSyncSet ? [new("take_part", string.Join(' ', _parts.InSync.Current.Members))] : [];
+        KeyValuePair<string, string>[] level = _options.SupportedLevel == 0 || state.IsNew ? []
+            : [new(UpgradeFinisher.StatusKey, epoch.Level.ToString(CultureInfo.InvariantCulture))];
         return new(KernelRoles.Epochs,
         [
             new("epoch", state.Number.ToString(CultureInfo.InvariantCulture)),
@@ -302,6 +308,7 @@ public sealed class EpochsActor : UntypedActor, IWithTimers
             new("joint", epoch.IsJoint ? "yes" : "no"),
             new("voters", string.Join(' ', epoch.Voters)),
             .. inSync,
+            .. level,
             new("synced", state.IsSynced ? "yes" : "no"),
             new("heard", string.Join(' ', epoch.Voters.Where(_parts.Heartbeats.WasHeardRecently))),
             new("missed", string.Join(' ', _parts.Liveness.Missed())),

@@ -36,6 +36,12 @@ internal sealed class MemberJournals(
         : _reports.TryGetValue(replica, out var report) && report.At >= since ? report.Level
         : null;
 
+    /// <summary>Whether a replica without a vote runs a release that cannot read the current epoch.</summary>
+    /// <remarks>Such a replica reports in every interval. An older report may be from before its upgrade.</remarks>
+    public bool IsOutdated(ReplicaId replica) => _reports.TryGetValue(replica, out var report)
+        && report.Identity.Voters == 0 && report.Level < state.Current.Level
+        && host.Now - report.At < 3 * options.BeatInterval;
+
     /// <summary>The journal that a replica reported recently; 0 for none, and for one of another cluster.</summary>
     public ulong JournalOf(ReplicaId replica)
     {

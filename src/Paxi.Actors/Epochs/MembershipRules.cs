@@ -20,7 +20,7 @@ internal sealed class MembershipRules(
             return $"the voters are {string.Join(", ", voters)} already";
         }
 
-        if (inSync.Validate(voters) is { } error)
+        if ((FindOutdated(voters) ?? inSync.Validate(voters)) is { } error)
         {
             return error;
         }
@@ -51,7 +51,7 @@ internal sealed class MembershipRules(
     /// </remarks>
     public string? CheckQuorums(Epoch joint, ImmutableArray<ReplicaId> reachable)
     {
-        if (inSync.Validate(joint.Voters.Intersect(reachable)) is { } error)
+        if ((FindOutdated(joint.Voters) ?? inSync.Validate(joint.Voters.Intersect(reachable))) is { } error)
         {
             return error;
         }
@@ -140,11 +140,22 @@ internal sealed class MembershipRules(
                 + "and no other replica that would stay has a complete copy";
         }
 
+        if (FindOutdated(voters) is { } outdated)
+        {
+            return outdated;
+        }
+
         var late = voters.Where(IsCatchingUp).ToArray();
         return late.Length == 0
             ? "no majority of the members answers"
             : $"{string.Join(", ", late)} {(late.Length == 1 ? "has" : "have")} not caught up";
     }
+
+    private string? FindOutdated(ImmutableArray<ReplicaId> voters) =>
+        voters.Except(state.Current.Voters).Where(journals.IsOutdated).ToArray() is [_, ..] outdated
+            ? $"the cluster uses formats that the earlier release on {string.Join(", ", outdated)} cannot read; "
+                + "upgrade the program there, and join again"
+            : null;
 
     /// <summary>The keys that could get no new owner. A request that changes nothing needs no epoch.</summary>
     private IEnumerable<KeyGroup> WithoutPhase1(Epoch joint, ImmutableArray<ReplicaId> reachable) =>

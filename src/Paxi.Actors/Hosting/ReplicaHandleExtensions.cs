@@ -1,8 +1,9 @@
 using Akka.Actor;
+using Paxi.Actors.Epochs;
 
 namespace Paxi.Actors.Replicas;
 
-/// <summary>Moves leadership away from a replica of this process.</summary>
+/// <summary>Administers a replica of this process.</summary>
 public static class ReplicaHandleExtensions
 {
     /// <summary>The roles reply sooner, unless they restart or the election timeout is very long.</summary>
@@ -27,6 +28,22 @@ public static class ReplicaHandleExtensions
         {
             return new TransferResult(TransferOutcome.TimedOut, null);
         }
+    }
+
+    /// <summary>
+    /// Lets an upgraded cluster use the formats of this release, like <c>paxi upgrade finish</c>. Afterwards, no
+    /// replica can be rolled back. It succeeds without a change if there is nothing to finish.
+    /// </summary>
+    /// <param name="replica">A voter. All other voters must be running this release too.</param>
+    /// <param name="cancellation">Ends the wait, but not the change.</param>
+    /// <returns>Its <see cref="ChangeEnded.Error"/> is null on success. Otherwise the call can be repeated.</returns>
+    /// <exception cref="AskTimeoutException">The replica did not answer within a minute.</exception>
+    /// <exception cref="OperationCanceledException">The wait was cancelled.</exception>
+    public static Task<ChangeEnded> FinishUpgradeAsync(
+        this ReplicaHandle replica, CancellationToken cancellation = default)
+    {
+        ArgumentNullException.ThrowIfNull(replica);
+        return replica.Replica.Ask<ChangeEnded>(FinishUpgrade.Instance, TimeSpan.FromMinutes(1), cancellation);
     }
 
     /// <summary>

@@ -681,7 +681,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
             case PlacementRequest:
                 Sender.Tell(new PlacementAnswer(_epoch));
                 break;
-            case ChangeMembers or ChangePlacement or RemoveLostZone or LossQuery:
+            case ChangeMembers or FinishUpgrade or ChangePlacement or RemoveLostZone or LossQuery:
                 OnChangeRequest(message);
                 break;
             case RaiseFloors:
@@ -788,7 +788,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         {
             Refuse($"{_start.Protocol.Name} cannot remove a zone with a loss; that needs algorithm = wpaxos");
         }
-        else if (!_start.Protocol.ChangesMembers)
+        else if (change is not FinishUpgrade && !_start.Protocol.ChangesMembers)
         {
             Refuse($"{_start.Protocol.Name} cannot change its members");
         }

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
 using Paxi.Core.Status;
@@ -70,6 +71,10 @@ internal sealed record ReplicaLine(
 
     /// <summary>Its cluster ID; null if it reports none.</summary>
     public string? Deployment => Of("deployment") is { } id and not "none" ? id : null;
+
+    /// <summary>The level of that epoch; null in a protocol without levels, and up to release 0.4.0.</summary>
+    public int? Level =>
+        int.TryParse(Of(UpgradeFinisher.StatusKey), CultureInfo.InvariantCulture, out var level) ? level : null;
 
     public bool IsJoint => Of("joint") == "yes";
 
@@ -148,6 +153,14 @@ internal sealed record ClusterStatus(
     /// <summary>Whether the protocol is leaderless, so that any replica serves requests.</summary>
     public bool HasEqualReplicas =>
         ClusterOrder.IsLeaderless(Algorithm) || Replicas.Any(static replica => replica.Status?.Leaderless == true);
+
+    /// <summary>The voters that answer and can raise the level of the epochs.</summary>
+    public ReplicaId[] UpgradedVoters =>
+        [.. Replicas.Where(line => line.Level is not null && !LacksVote(line)).Select(static line => line.Id)];
+
+    /// <summary>Whether all voters are upgraded, but the cluster still uses only the earlier formats.</summary>
+    public bool CanFinishUpgrade => NewestEpoch is { Level: < Epoch.NewestLevel, IsJoint: false } newest
+        && UpgradedVoters.Length == newest.Voters.Length;
 
     public int Answering => Replicas.Count(replica => replica.Status is not null);
 

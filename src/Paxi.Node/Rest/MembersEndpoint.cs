@@ -27,10 +27,10 @@ internal sealed class MembersEndpoint(ReplicaAccess access, MemberChangeAccess c
 
     public static bool Serves(string segment) => segment is "members";
 
-    /// <summary>Whether a request for it changes the voters, the leader or the placement.</summary>
+    /// <summary>Whether a request for it changes the voters, the leader, the placement or the formats.</summary>
     public static bool Changes(RestPath path) => Serves(path.Segment)
         && (path.Parameter("add") ?? path.Parameter("remove") ?? path.Parameter(LeaderTransfer.Parameter)
-            ?? path.Parameter(FloorsEndpoint.Parameter)
+            ?? path.Parameter(FloorsEndpoint.Parameter) ?? path.Parameter("upgrade")
             ?? path.Parameter(PlacementEndpoint.Parameter) ?? path.Parameter("accept-loss")) is not null;
 
     /// <summary>Why <c>paxi.epochs.changes</c> forbids changes by this caller; null if it allows them.</summary>
@@ -101,6 +101,10 @@ internal sealed class MembersEndpoint(ReplicaAccess access, MemberChangeAccess c
     /// <summary>Null if the parameters are invalid.</summary>
     private static object? ChangeOf(RestPath path) =>
         !TryIds(path.Parameter("add"), out var add) || !TryIds(path.Parameter("remove"), out var remove) ? null
+        : path.Parameter("upgrade") is { } step
+            ? step == "finish" && add.Length + remove.Length == 0 && path.Parameter("accept-loss") is null
+                ? FinishUpgrade.Instance
+                : null
         : path.Parameter("accept-loss") is not { } lost ? new ChangeMembers(add, remove)
         : add.Length + remove.Length == 0 && Number(lost, ushort.MaxValue) is { } zone
             && Number(path.Parameter("lock-ttl"), RemoveLostZone.MaxSeconds) is { } seconds
@@ -130,8 +134,10 @@ internal sealed class MembersEndpoint(ReplicaAccess access, MemberChangeAccess c
 
         if (ChangeOf(path) is not { } change)
         {
-            await Answers.TextAsync(context, StatusCodes.Status400BadRequest, path.Parameter("accept-loss") is null
-                ? "use /members?add=ID,ID&remove=ID,ID with IDs of the form zone.node"
+            await Answers.TextAsync(context, StatusCodes.Status400BadRequest,
+                path.Parameter("upgrade") is not null ? "use /members?upgrade=finish, without another change"
+                : path.Parameter("accept-loss") is null
+                    ? "use /members?add=ID,ID&remove=ID,ID with IDs of the form zone.node"
                 : $"use /members?accept-loss=ZONE&lock-ttl=S with at most {RemoveLostZone.MaxSeconds} seconds");
             return;
         }

@@ -9,7 +9,7 @@ public sealed class HelpTests : CommandLineSpec
     [
         "up", "server", "get", "put", "delete", "cas", "history", "consensus", "owner", "status", "crash", "drop", "slow", "flaky", "partition", "shell", "simulate", "check",
         "watch", "lease", "compact", "export", "import", "backup", "restore", "init", "quota", "retention",
-        "bump-revision", "transfer-leader", "placement",
+        "bump-revision", "transfer-leader", "placement", "upgrade",
     ];
 
     public static TheoryData<string> Verbs { get; } = [.. Names];
@@ -38,7 +38,7 @@ public sealed class HelpTests : CommandLineSpec
         Terminal = true;
         var lines = System.Text.RegularExpressions.Regex.Replace((await RunAsync("--help")).Out, "\u001b\\[[0-9;]*m", "").Split('\n');
         Assert.All(lines, line => Assert.True(line.Length <= 80, line));
-        Assert.True(lines.Length <= 49, $"{lines.Length} lines");
+        Assert.True(lines.Length <= 50, $"{lines.Length} lines");
     }
 
     [Fact]

@@ -33,7 +33,7 @@ public sealed class AccessTests(RestFixture server) : IClassFixture<RestFixture>
         ("GET", "/_paxi/keys?from=journal", null, "replicate"),
         ("GET", "/members", null, Everybody), ("GET", "/members?with=configuration", null, Everybody),
         ("GET", "/members?add=2.2", null, "members"), ("POST", "/members?with=configuration&remove=1.2", "", "members"),
-        ("POST", "/members?leader=1.1", "", "members"),
+        ("POST", "/members?leader=1.1", "", "members"), ("POST", "/members?upgrade=finish", "", "members"),
         ("GET", "/members?with=configuration&leader=1.1", null, "members"),
         ("POST", "/_paxi/quota?size=1g&version=2147483648", "", "members"), ("GET", "/_paxi/quota", null, "read"),
         ("GET", "/crash?t=1", null, "faults"), ("POST", "/%63rash?t=1", "", "faults"), ("GET", "http://here/crash?t=1", null, "faults"),

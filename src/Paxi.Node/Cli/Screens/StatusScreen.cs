@@ -11,6 +11,9 @@ internal static class StatusScreen
     private const string None = "-";
     private const string NoVote = HealthProblem.NoVote;
 
+    private const string FinishUpgrade = "Every voter is upgraded. When you no longer need a rollback, run "
+        + "`paxi upgrade finish`. Until then, deleted keys may not be reclaimed.";
+
     public static void Print(CliContext context, ClusterStatus status)
     {
         var replicas = status.Replicas.Length;
@@ -42,6 +45,11 @@ internal static class StatusScreen
         if (status.Replicas.Where(status.LacksVote).Select(static replica => replica.Id).ToArray() is [_, ..] ids)
         {
             context.Out.WriteLine($"\n{Styled.Wrap(context, $"{string.Join(' ', ids)}: {NoVote}")}");
+        }
+
+        if (status.CanFinishUpgrade)
+        {
+            context.Out.WriteLine($"\n{Styled.Wrap(context, FinishUpgrade)}");
         }
     }
 
@@ -146,6 +154,11 @@ internal static class StatusScreen
             json.WriteString("ballot", status.Ballot?.ToString());
             GroupsScreen.WriteJson(json, status);
             JsonLine.WriteNumber(json, "epoch", status.NewestEpoch?.Epoch);
+            if (status.CanFinishUpgrade)
+            {
+                json.WriteBoolean("can_finish_upgrade", true);
+            }
+
             if (check is not null)
             {
                 json.WritePropertyName("quorum");

@@ -1,0 +1,110 @@
+using Akka.Actor;
+
+namespace Paxi.Actors.Epochs;
+
+/// <summary>Requests the newest <see cref="Epoch.Level"/>. The sender gets a <see cref="ChangeEnded"/>.</summary>
+internal sealed record FinishUpgrade : INoSerializationVerificationNeeded
+{
+    public static readonly FinishUpgrade Instance = new();
+}
+
+/// <summary>Raises <see cref="Epoch.Level"/> at an operator's request, once every voter has confirmed it.</summary>
+/// <remarks>
+/// Only answers after the request count, because a voter may have been rolled back. One epoch is enough, because the
+/// quorums stay the same.
+/// </remarks>
+internal sealed class UpgradeFinisher(
+    IEpochHost host, IEpochState state, EpochOptions options, MemberJournals journals, EpochHeartbeats heartbeats)
+{
+    /// <summary>The key of the level in the status. Only a protocol with levels reports it.</summary>
+    public const string StatusKey = "level";
+
+    /// <summary>Each phase may take this many heartbeat intervals.</summary>
+    private const int TimeoutIntervals = 12;
+
+    private const string Busy = "a membership change is in progress; try again when `paxi members` no longer shows it";
+
+    private Request? _request;
+
+    private bool IsFinished => state.Durable?.Level >= options.SupportedLevel;
+
+    private TimeSpan NextDeadline => host.Now + (TimeoutIntervals * options.BeatInterval);
+
+    public void OnRequest(Action<object> reply)
+    {
+        var epoch = state.Current;
+        var answer = IsFinished ? ChangeEnded.Done(epoch)
+            : _request is not null ? ChangeEnded.Unknown(epoch, "an earlier request is still running")
+            : epoch.IsJoint ? ChangeEnded.Refused(epoch, Busy)
+            : !state.IsVoter ? ChangeEnded.Refused(epoch, $"{state.Self} has no vote; ask a voter")
+            : null;
+        if (answer is not null)
+        {
+            reply(answer);
+            return;
+        }
+
+        _request = new Asking(reply, host.Now, NextDeadline);
+        OnInterval();
+    }
+
+    public void OnInterval()
+    {
+        if (_request is not { } request)
+        {
+            return;
+        }
+
+        var (epoch, unconfirmed) = (state.Current, Unconfirmed(request).ToList());
+        if (IsFinished)
+        {
+            End(request, ChangeEnded.Done(epoch));
+        }
+        else if (request is Asking && IsConfirmed(request))
+        {
+            _request = new Proposing(request.Reply, request.Since, NextDeadline);
+        }
+        else if (host.Now < request.Deadline)
+        {
+            unconfirmed.ForEach(heartbeats.Query);
+        }
+        else
+        {
+            End(request, request is Proposing ? ChangeEnded.Unknown(epoch, "the voters did not decide in time")
+                : ChangeEnded.Refused(epoch, unconfirmed.Count == 0 ? Busy : Explain(unconfirmed, request.Since)));
+        }
+    }
+
+    /// <summary>Null unless the level is to be raised now. The voters may have changed since they confirmed.</summary>
+    public Epoch? NextEpoch() =>
+        _request is Proposing request && state.Current.Level < options.SupportedLevel && IsConfirmed(request)
+            ? state.Current.Next(state.Current.Voters) with { Level = options.SupportedLevel }
+            : null;
+
+    private bool IsConfirmed(Request request) =>
+        state is { IsNew: false, IsVoter: true, Current: { IsJoint: false, Identity: not null } }
+        && !Unconfirmed(request).Any();
+
+    private IEnumerable<ReplicaId> Unconfirmed(Request request) =>
+        state.Current.Voters.Where(voter => (journals.LevelOf(voter, request.Since) ?? 0) < options.SupportedLevel);
+
+    private string Explain(List<ReplicaId> voters, TimeSpan since) =>
+        string.Join(", ", voters.Select(
+            voter => $"{voter} {(journals.LevelOf(voter, since) is null ? "does not answer" : "is not upgraded")}"))
+        + "; every voter must be running this release, so nothing was changed";
+
+    private void End(Request request, ChangeEnded answer)
+    {
+        _request = null;
+        request.Reply(answer);
+    }
+
+    private abstract record Request(Action<object> Reply, TimeSpan Since, TimeSpan Deadline);
+
+    /// <summary>Nothing has been proposed, so the request can still be refused.</summary>
+    private sealed record Asking(Action<object> Reply, TimeSpan Since, TimeSpan Deadline)
+        : Request(Reply, Since, Deadline);
+
+    private sealed record Proposing(Action<object> Reply, TimeSpan Since, TimeSpan Deadline)
+        : Request(Reply, Since, Deadline);
+}

@@ -1,0 +1,90 @@
+using System.CommandLine;
+using Paxi.Actors.Epochs;
+using Paxi.Node.Diagnosis;
+
+namespace Paxi.Node.Cli;
+
+/// <summary><c>paxi upgrade finish</c> lets an upgraded cluster use the formats of this release.</summary>
+internal static class UpgradeSubcommand
+{
+    private const string Name = "upgrade";
+    private const string Finish = "finish";
+
+    public static Verb Create(CliContext context)
+    {
+        var action = Inputs.OptionalText("ACTION", "finish; without it, the command only shows what is left to do");
+        action.CompletionSources.Add(Finish);
+        var (config, json) = (Inputs.Config(), Inputs.Json());
+        var verb = new Verb(Name, VerbGroup.Run, "Finish a rolling upgrade", $"paxi {Name} {Finish}")
+        {
+            Notes =
+            [
+                "An upgraded wpaxos cluster keeps the formats of the earlier release until you finish the upgrade. "
+                + "Every voter must be running this release. Afterwards, no replica can be rolled back. "
+                + "Other protocols have nothing to finish.",
+                "Run it on a voter's machine, unless the cluster sets paxi.epochs.changes = on or paxi.admin = on.",
+                "Exit status: 0 nothing is left to finish, 1 the upgrade is not finished, 3 unknown whether it is.",
+            ],
+            Arguments = { action },
+            Options = { config, json },
+        };
+        verb.RunsOnCluster(context, config, async (parsed, cluster, cancellation) =>
+        {
+            var word = parsed.GetValue(action);
+            if (word is not (null or Finish))
+            {
+                throw new UsageException($"ACTION must be {Finish}; got {Inputs.Quote(word)}");
+            }
+
+            var result = await RunAsync(cluster, finishes: word is not null, cancellation);
+            return result.Report(
+                context, Name, "run the command again", static text => text,
+                text => Print(context, text, parsed.GetValue(json)));
+        });
+        return verb;
+    }
+
+    private static async Task<ChangeResult> RunAsync(
+        IClusterAccess cluster, bool finishes, CancellationToken cancellation)
+    {
+        var status = await ClusterStatus.ReadAsync(cluster.Settings, cluster.Rest, cancellation);
+        var finished = new ChangeResult(ChangeOutcome.Done, "The upgrade is finished.");
+        if (status.NewestEpoch?.Level >= Epoch.NewestLevel)
+        {
+            return finished;
+        }
+
+        if (status.UpgradedVoters is not [_, ..] drivers)
+        {
+            var hasLevels = KnownProtocols.Named(status.Algorithm) is { Promises.PlacementRules: true };
+            return status.Answering > 0 && !hasLevels
+                ? new(ChangeOutcome.Done, $"{ValueText.Escape(status.Algorithm)} has nothing to finish.")
+                : new(ChangeOutcome.Refused, "no upgraded voter answers; start every voter with this release first");
+        }
+
+        if (!finishes)
+        {
+            return new(ChangeOutcome.Refused, "the upgrade is not finished; this release runs on "
+                + $"{string.Join(", ", drivers)}. When that is every voter, run `paxi {Name} {Finish}`");
+        }
+
+        var result = await new ChangeRequest(cluster, $"upgrade={Finish}") { Body = "" }
+            .SendAsync(drivers, cancellation);
+        return result.Outcome == ChangeOutcome.Done ? finished : result;
+    }
+
+    private static void Print(CliContext context, string text, bool isJson)
+    {
+        if (!isJson)
+        {
+            context.Out.WriteLine(text);
+            return;
+        }
+
+        JsonLine.Print(context.Out, static json =>
+        {
+            json.WriteString("outcome", "done");
+            json.WriteNull("error");
+        });
+    }
+}
