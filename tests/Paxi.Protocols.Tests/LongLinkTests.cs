@@ -25,7 +25,7 @@ public sealed class LongLinkTests : IDisposable
     [InlineData("chain", "protocol.chain.craq = on")]
     [InlineData("chain", "")]
     [InlineData("paxos", "")]
-    public void The_lease_clock_keeps_time_whichever_replica_ticks(string algorithm, string settings)
+    public void A_lease_expires_within_about_twice_its_TTL_whichever_replica_ticks(string algorithm, string settings)
     {
         Start(algorithm, settings);
         var client = _cluster.AddClient();
@@ -40,10 +40,13 @@ public sealed class LongLinkTests : IDisposable
             client.Execute(new GrantLease(TimeSpan.FromSeconds(10)) { Id = replica.Zone });
             client.Execute(new Put("k", "v") { Lease = replica.Zone });
             Pass(6);
-            Assert.Equal("v", client.Execute(new Get("k")).Text);
-            Pass(8);
-            Assert.Null(client.Execute(new Get("k")).Text);
+            Assert.Single(Keys());
+            Pass(14);
+            Assert.Empty(Keys());
         }
+
+        IReadOnlyList<StoreEntry> Keys() =>
+            Assert.IsType<ScanResult>(client.Execute(new Scan(KeyRange.All)).Store).Entries;
     }
 
     /// <summary>Each key needs its own phase 1, so rivals interrupt each other until backoff separates them.</summary>

@@ -80,8 +80,8 @@ public sealed class FinishUpgradeTests : IDisposable
         Start(s_upgraded);
         var ended = Finish(meanwhile: () =>
         {
-            _cluster.CrashZone(2);
-            _cluster.CrashZone(3);
+            _cluster.Node("2.1").Crash();
+            _cluster.Node("3.1").Crash();
         });
 
         Assert.Equal(ChangeOutcome.Unknown, ended.Outcome);
