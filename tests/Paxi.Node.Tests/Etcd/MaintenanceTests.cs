@@ -15,7 +15,7 @@ public sealed class MaintenanceTests(EtcdNode node)
     [InlineData("/livez/serializable_read", null, 200, "ok")]
     [InlineData("/readyz/linearizable_read", null, 200, "ok")]
     [InlineData("/readyz/other", null, 404, "/readyz")]
-    [InlineData("/metrics", null, 401, "the permission read")]
+    [InlineData("/metrics", null, 401, "the permission monitor")]
     [InlineData("/metrics", "reader-token", 200, "paxi_ready")]
     [InlineData("/metrics", "reader-token", 200, "\nprocess_resident_memory_bytes ")]
     [InlineData("/key", null, 404, "the REST API has its own port")]
