@@ -60,30 +60,54 @@ internal sealed record ClusterVerdict(Severity Severity, string Title, string Ca
                 problem.Kind == ProblemKind.NoVote
                     ? "Wait until it votes before you stop another replica. If it was removed, stop it."
                     : "Do not stop another replica until it is ready."),
-            { Missing.Count: 0 } => OfAccessRules(status) ?? new(Severity.Healthy, "Healthy", cause, ""),
+            { Missing.Count: 0 } when OfAccessRules(status) is { Severity: Severity.Warning } access => access,
+            { Missing.Count: 0 } => new(Severity.Healthy, "Healthy", cause, ""),
             { Critical.Count: 0 } => new(Severity.Warning, "Degraded", cause, repair),
             _ => new(Severity.Warning, "No fault tolerance left", cause, repair),
         };
     }
 
-    /// <summary>Names the replicas that are open, or whose rules are not those of a majority; null for none.</summary>
+    /// <summary>
+    /// Names the replicas that are open, cannot reload, or whose rules are not those of a majority; null for none.
+    /// Replicas that are too old to report their rules cause no warning, which would stop a rolling upgrade.
+    /// </summary>
     public static ClusterVerdict? OfAccessRules(ClusterStatus status)
     {
-        if (Replicas(static access => !access.IsOn) is { Length: > 0 } open)
+        if (status.Replicas.All(static line => Access(line) is null))
+        {
+            return null;
+        }
+
+        // Every release with keepalives reports the role if it has users.
+        if (Replicas(static line => Access(line) is { } access ? !access.IsOn : line.HasKeepalives) is { } open)
         {
             return new(Severity.Warning, "Access control incomplete", $"every caller has full access through {open}",
                 "Restart each with the paxi.access of the other replicas.");
         }
 
-        return Replicas(static access => access.Different > access.Same) is { Length: > 0 } odd
-            ? new(Severity.Warning, "Access rules differ", $"the users, tokens or permissions are different at {odd}",
-                "Compare paxi.access and its files, and check the logs for a failed reload.")
+        if (Replicas(static line => Access(line) is { HasFailedReload: true }) is { } stale)
+        {
+            return new(Severity.Warning, "Access rules not reloaded", $"no change of users takes effect at {stale}",
+                "Correct the problem that each has logged.");
+        }
+
+        if (Replicas(static line => Access(line) is { } access && access.Different > access.Same) is { } odd)
+        {
+            return new(Severity.Warning, "Access rules differ",
+                $"the users, tokens or permissions are different at {odd}", "Compare paxi.access and its files.");
+        }
+
+        return Replicas(static line => line.IsIntact && Access(line) is null) is { } unknown
+            ? new(Severity.Healthy, "Access control unknown", $"it is not reported by {unknown}",
+                "This is normal up to release 0.4.0. Check that each has paxi.access.users.")
             : null;
 
-        string Replicas(Func<AccessStatus, bool> matches) => string.Join(", ", status.Replicas
-            .Where(line => AccessStatus.Read(line.Status?.Roles.GetValueOrDefault(AccessStatus.Role)) is { } access
-                && matches(access))
-            .Select(static line => line.Id));
+        static AccessStatus? Access(ReplicaLine line) =>
+            AccessStatus.Read(line.Status?.Roles.GetValueOrDefault(AccessStatus.Role));
+
+        string? Replicas(Func<ReplicaLine, bool> matches) => status.Replicas.Any(matches)
+            ? string.Join(", ", status.Replicas.Where(matches).Select(static line => line.Id))
+            : null;
     }
 
     /// <summary>This includes a replica without a vote, which may be replacing a voter.</summary>

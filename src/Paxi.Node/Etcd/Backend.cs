@@ -46,7 +46,7 @@ internal sealed class Backend(
 
     public required FrozenSource Frozen { get; init; }
 
-    /// <summary>Waits for the status of every voter.</summary>
+    /// <summary>Waits for the status of every voter that is not known to be down.</summary>
     public required Func<CancellationToken, Task<ReplicaStatus[]>> AskVoters { get; init; }
 
     public required ReplicaMetrics Metrics { get; init; }

@@ -1,5 +1,7 @@
 using System.Globalization;
 using Grpc.Core;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
 using Paxi.Actors.StoreGates;
@@ -22,6 +24,18 @@ internal static class Compactions
         await WaitForWatchesAsync(backend.AskVoters, revision, grace.Token)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return (await backend.WriteAsync<StoreResult>(new Compact(revision), call)).Revision;
+    }
+
+    /// <summary>Asks this replica for its status, and then the voters that it does not report as down.</summary>
+    public static async Task<ReplicaStatus[]> AskVotersAsync(
+        ReplicaAddress self, IEnumerable<ReplicaAddress> voters, Func<ReplicaAddress, Task<ReplicaStatus>> ask)
+    {
+        var own = await ask(self);
+        var down = Listed(LinksActor.Unavailable).Except(Listed(LinksActor.Hears)).ToHashSet();
+        var peers = voters.Where(voter => voter.Id != self.Id && !down.Contains(voter.Id.ToString()));
+        return [own, .. await Task.WhenAll(peers.Select(ask))];
+
+        string[] Listed(string key) => own.Find(ReplicaHandle.LinksName, key)?.Split(' ') ?? [];
     }
 
     /// <summary>Waits until each voter reports that it has no watches, or that they have read the revision.</summary>

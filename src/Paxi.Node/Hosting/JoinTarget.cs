@@ -48,6 +48,8 @@ internal sealed class JoinTarget
                     (await JoiningNode.AskAsync(_contacts, MachineSettings.Of(settings), cancellation)).ClusterInfo);
             CheckProtocol(seed, self);
             var (told, cluster) = await Joining.AskEpochAsync(settings, self, seed, cancellation);
+            var contact = new Contact($"{seed.Protocol}://{seed.System}@", seed.Host, seed.Port!.Value);
+            await JoinAccessCheck.RunAsync(settings, [contact], cancellation);
             return new Arrival(told, [seed], Newcomers(settings, self, told)) { Cluster = cluster };
         }
 

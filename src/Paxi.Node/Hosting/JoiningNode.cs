@@ -78,6 +78,11 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
             (deployment, arrival) = Plan(told with { Settings = settings.AddRange(GridOf(kept)) }, source, true);
         }
 
+        if (kept is null)
+        {
+            await JoinAccessCheck.RunAsync(deployment.Settings, contacts, cancellation);
+        }
+
         output.Line($"configuration of {source}{(deployment.Settings.Admin ? ", with admin = on" : "")}");
         return await NodeHost.RunAsync(deployment, [self], arrival, output, cancellation);
     }

@@ -425,9 +425,11 @@ internal sealed class ReplicaNode : IAsyncDisposable
             client, local, access, _deployment, () => _roster.Now, _position)
         {
             Frozen = frozen.ReadAsync,
-            AskVoters = cancellation => Task.WhenAll(Voters().Append(_self.Remote).Distinct().Select(voter => system
-                .ActorSelection($"{voter}/user/{ReplicaHandle.ReplicaName}")
-                .Ask<ReplicaStatus>(StatusRequest.Instance, StatusPatience, cancellation))),
+            AskVoters = cancellation => Compactions.AskVotersAsync(
+                _self,
+                _roster.Now.Replicas.IntersectBy(Voters(), static voter => voter.Remote),
+                voter => system.ActorSelection($"{voter.Remote}/user/{ReplicaHandle.ReplicaName}")
+                    .Ask<ReplicaStatus>(StatusRequest.Instance, StatusPatience, cancellation)),
             Metrics = metrics,
             MaxResponseBytes = LargeResponses.LimitFor(memoryBytes),
         };

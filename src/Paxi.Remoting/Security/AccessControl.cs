@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Security.Cryptography.X509Certificates;
 using Akka.Actor.Setup;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Security;
@@ -17,7 +18,7 @@ internal sealed class AccessControl(AccessRules initial, Action<string> inform, 
     private readonly ConcurrentDictionary<Admission, byte> _admissions = new();
     private volatile Loaded _current = new(initial);
     private Loaded? _lastRead;
-    private string? _problem;
+    private volatile string? _problem;
 
     /// <summary>Raised after new rules have taken effect.</summary>
     public event Action? Changed;
@@ -30,6 +31,15 @@ internal sealed class AccessControl(AccessRules initial, Action<string> inform, 
     public ulong SecretHash => _current.Hash;
 
     public ClusterProtection Protection { get; } = new(initial.IsOn);
+
+    /// <summary>Whether the files were unusable when they were last read, so that no change takes effect.</summary>
+    public bool HasFailedReload => _problem is not null;
+
+    /// <summary>Returns the certificate that this replica presents to its peers, or null.</summary>
+    public Func<X509Certificate2?> OwnCertificate { get; set; } = static () => null;
+
+    /// <summary>The token that this replica presents in place of that of its rules, or null.</summary>
+    public string? FixedToken { get; init; }
 
     /// <summary>
     /// Applies a change once two consecutive calls have read it, because a file that is still being written may be
@@ -88,8 +98,21 @@ internal sealed class AccessControl(AccessRules initial, Action<string> inform, 
         return admission;
     }
 
-    private static bool AcceptsOwnToken(AccessRules rules) =>
-        rules.Identify(rules.OwnToken, null)?.May(Rights.Replicate) == true;
+    /// <summary>Why a peer with these rules would refuse this replica; null if it would not.</summary>
+    private string? WhyLockedOut(AccessRules rules)
+    {
+        var token = FixedToken ?? rules.OwnToken;
+        if (token is not null && rules.Identify(token, null)?.May(Rights.Replicate) != true)
+        {
+            return "this replica's own token would lose the permission replicate; change that token first";
+        }
+
+        // A peer that dials sees only the certificate, which must not belong to another user even with a token.
+        var holder = rules.Identify(null, OwnCertificate())!;
+        return holder.May(Rights.Replicate) || (token is not null && holder.Name == Caller.AnonymousName) ? null
+            : "this replica's own certificate or token would lose the permission replicate; check the user of the "
+                + "replicas, and keep the old name until the certificate is replaced";
+    }
 
     private Loaded? TryRead()
     {
@@ -122,8 +145,7 @@ internal sealed class AccessControl(AccessRules initial, Action<string> inform, 
     private string? WhyUnsafe(AccessRules next) =>
         !next.IsOn ? "the configuration has no paxi.access.users, and a reload cannot disable access control"
         : Rules.AdmitsReplicas && !next.AdmitsReplicas ? "no user would have the permission replicate"
-        : AcceptsOwnToken(Rules) && !AcceptsOwnToken(next)
-            ? "this replica's own token would lose the permission replicate; change that token first"
+        : WhyLockedOut(Rules) is null ? WhyLockedOut(next)
         : null;
 
     private void Apply(Loaded read)
@@ -135,7 +157,9 @@ internal sealed class AccessControl(AccessRules initial, Action<string> inform, 
         }
 
         Changed?.Invoke();
-        inform("reloaded the access rules");
+        inform(read.Rules.ReadOnce.Count == 0 ? "reloaded the access rules"
+            : $"reloaded only part of the access rules: a change of {string.Join(" or ", read.Rules.ReadOnce)} "
+                + "needs a restart, because it was not read from a regular file");
     }
 
     private sealed class Loaded(AccessRules rules)

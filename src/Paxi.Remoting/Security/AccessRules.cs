@@ -52,6 +52,9 @@ public sealed class AccessRules
     /// <summary>Reads the files of these rules again. It throws a <see cref="ConfigurationException"/>.</summary>
     internal Func<AccessRules>? ReadAgain { get; init; }
 
+    /// <summary>The names of the sources that <see cref="ReadAgain"/> cannot read again, such as pipes.</summary>
+    internal IReadOnlyList<string> ReadOnce { get; init; } = [];
+
     internal bool AdmitsReplicas => _users.Any(static user => user.Caller.May(Rights.Replicate));
 
     /// <summary>

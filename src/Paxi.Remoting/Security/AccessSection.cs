@@ -38,6 +38,11 @@ internal sealed partial class AccessSection(Config section, string source, Func<
     private static readonly string TokenForm =
         $"a token must have 1 to {AccessRules.MaxTokenLength} visible ASCII characters";
 
+    /// <summary>The secrets that were read from pipes at the start, by path. Every reload uses them again.</summary>
+    private Dictionary<string, SecretFile> Pipes { get; init; } = new(StringComparer.Ordinal);
+
+    private bool IsReload { get; init; }
+
     /// <summary>Whether a user can have this name.</summary>
     public static bool IsName(string name) => NameForm().IsMatch(name) && name != Caller.AnonymousName;
 
@@ -64,11 +69,14 @@ internal sealed partial class AccessSection(Config section, string source, Func<
         ImmutableArray<AccessUser> users = [.. named.Select(user => User(user.Key, user.Value, anonymous))];
         RequireDistinct(users, "token", static user => user.Digests.Select(Convert.ToHexString));
         RequireDistinct(users, "certificate", static user => user.Certificates);
-        var (own, isFromPipe) = OwnToken(access, tokenFile, variable);
-        return new AccessRules(users, anonymous, own)
+        return new AccessRules(users, anonymous, OwnToken(access, tokenFile, variable))
         {
             ReadAgain = () => new AccessSection(readSection?.Invoke() ?? section, source, readSection)
-                .Read(isFromPipe ? null : tokenFile, isFromPipe ? own : variable),
+            {
+                Pipes = Pipes,
+                IsReload = true,
+            }.Read(tokenFile, variable),
+            ReadOnce = readSection is null ? [Root, .. Pipes.Keys] : [.. Pipes.Keys],
             OpensMemberList = Text(Root, access, "open-member-list")?.Trim() switch
             {
                 "on" or "true" or "yes" => true,
@@ -78,8 +86,7 @@ internal sealed partial class AccessSection(Config section, string source, Func<
         };
     }
 
-    private (string? Token, bool IsFromPipe) OwnToken(
-        Dictionary<string, HoconValue> access, string? tokenFile, string? variable)
+    private string? OwnToken(Dictionary<string, HoconValue> access, string? tokenFile, string? variable)
     {
         var (token, file) = (Text(Root, access, "token"), Text(Root, access, "token-file"));
         if (token is not null && file is not null)
@@ -88,16 +95,24 @@ internal sealed partial class AccessSection(Config section, string source, Func<
         }
 
         return tokenFile is not null ? FromFile("--token-file", tokenFile, "")
-            : !string.IsNullOrWhiteSpace(variable) ? (Token(AccessRules.TokenVariable, variable.Trim(), ""), false)
-            : token is not null ? (Token($"{Root}.token", token, $" ({source})"), false)
+            : !string.IsNullOrWhiteSpace(variable) ? Token(AccessRules.TokenVariable, variable.Trim(), "")
+            : token is not null ? Token($"{Root}.token", token, $" ({source})")
             : file is not null ? FromFile($"{Root}.token-file", file, $" ({source})")
-            : (null, false);
+            : null;
 
-        static (string?, bool) FromFile(string what, string path, string where)
+        string FromFile(string what, string path, string where) =>
+            Token($"{what} {path}", ReadSecrets(what, path, where)[0].Trim(), where);
+    }
+
+    private string[] ReadSecrets(string what, string path, string where)
+    {
+        var file = Pipes.GetValueOrDefault(path) ?? SecretFile.Read(what, path, where, allowsPipe: !IsReload);
+        if (!file.IsRegular)
         {
-            var read = SecretFile.Read(what, path, where);
-            return (Token($"{what} {path}", read.Lines[0].Trim(), where), !read.IsRegular);
+            Pipes.TryAdd(path, file);
         }
+
+        return file.Lines;
     }
 
     private AccessUser User(string name, HoconValue value, Rights anonymous)
@@ -152,7 +167,7 @@ internal sealed partial class AccessSection(Config section, string source, Func<
             return made with { Fault = fault.Message };
         }
 
-        string[] Lines(string key, string file) => SecretFile.Read($"{path}.{key}", file, where).Lines;
+        string[] Lines(string key, string file) => ReadSecrets($"{path}.{key}", file, where);
 
         ImmutableArray<string> Secrets(string key) =>
             user.TryGetValue(key, out var one) && one.IsString() && string.IsNullOrEmpty(one.GetString()) ? []

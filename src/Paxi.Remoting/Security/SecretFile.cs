@@ -15,12 +15,25 @@ internal sealed record SecretFile(string[] Lines, bool IsRegular)
 
     /// <param name="what">The setting or option, with which an error message starts.</param>
     /// <param name="where">The end of an error message.</param>
+    /// <param name="allowsPipe">Whether the call may wait for the writer of a pipe.</param>
     /// <exception cref="ConfigurationException">The file is unreadable, empty or too long.</exception>
-    public static SecretFile Read(string what, string path, string where)
+    public static SecretFile Read(string what, string path, string where, bool allowsPipe)
     {
         try
         {
+            // Opening a named pipe blocks. Until then, .NET cannot distinguish it from an empty file.
+            if (!allowsPipe && (File.ResolveLinkTarget(Path.GetFullPath(path), returnFinalTarget: true)
+                ?? new FileInfo(path)) is FileInfo { Exists: true, Length: 0 })
+            {
+                throw NotReloadable();
+            }
+
             using var file = File.OpenRead(path);
+            if (!allowsPipe && !file.CanSeek)
+            {
+                throw NotReloadable();
+            }
+
             var bytes = new byte[MaxBytes];
             var length = file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
             var lines = Array.FindAll(
@@ -41,6 +54,9 @@ internal sealed record SecretFile(string[] Lines, bool IsRegular)
                     ? $"{what} {path} cannot be read{where}"
                     : $"{what} does not name an existing file{where}");
         }
+
+        ConfigurationException NotReloadable() =>
+            new($"{what} {path} is empty or a pipe; write the secret to a regular file{where}");
 
         ConfigurationException Invalid() => new($"{what} {path} does not contain a valid token or password: it must "
             + $"have one or two lines of up to {AccessRules.MaxTokenLength} characters{where}");

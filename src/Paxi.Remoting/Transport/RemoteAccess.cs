@@ -82,7 +82,9 @@ internal sealed class RemoteAccess(ActorSystem system) : IExtension
     {
         var peers = ClusterIds.Find(system)?.AccessHashes() ?? [];
         var same = peers.Count(hash => hash == Control.SecretHash);
-        return Control.IsOn || peers.Length > 0 ? new AccessStatus(Control.IsOn, same, peers.Length - same) : null;
+        return Control.IsOn || peers.Length > 0
+            ? new AccessStatus(Control.IsOn, same, peers.Length - same, Control.HasFailedReload)
+            : null;
     }
 
     /// <inheritdoc cref="SessionThrottle.Admits"/>

@@ -24,7 +24,6 @@ internal sealed class TrustPolicy
 
     private readonly ClusterIds _clusters;
     private readonly string _ownName;
-    private readonly string? _fixedToken;
     private readonly HashSet<(string Host, int? Port)> _listed = [];
 
     /// <summary>Of a client: the certificates of the replicas that it has dialled.</summary>
@@ -42,10 +41,13 @@ internal sealed class TrustPolicy
         var ofHost = system.Settings.Setup.Get<AccessControl>();
         Access = ofHost.HasValue ? ofHost.Value : new AccessControl(
             section.IsEmpty ? AccessRules.Off : AccessRules.Read(section, source),
-            line => system.Log.Info("Paxi {0}", line), line => system.Log.Warning("Paxi: {0}", line));
-        _fixedToken = !ofHost.HasValue && transport.GetString(TokenKey) is { Length: > 0 } token
-            ? Encoding.ASCII.GetString(Convert.FromBase64String(token))
-            : null;
+            line => system.Log.Info("Paxi {0}", line), line => system.Log.Warning("Paxi: {0}", line))
+        {
+            FixedToken = transport.GetString(TokenKey) is { Length: > 0 } token
+                ? Encoding.ASCII.GetString(Convert.FromBase64String(token))
+                : null,
+        };
+        Access.OwnCertificate = () => Tls?.Current().Own?.TargetCertificate;
         AnswersWhereAsked = config.GetBoolean("akka.remote.use-passive-connections", true);
         TlsFiles.RequireBothSides(Tls, source);
         if (Rules.IsOn && !AnswersWhereAsked)
@@ -71,7 +73,7 @@ internal sealed class TrustPolicy
 
     public AccessRules Rules => Access.Rules;
 
-    public string? Token => _fixedToken ?? Rules.OwnToken;
+    public string? Token => Access.FixedToken ?? Rules.OwnToken;
 
     private bool AnswersWhereAsked { get; }
 
@@ -133,5 +135,5 @@ internal sealed class TrustPolicy
         certificate.GetCertHashString(System.Security.Cryptography.HashAlgorithmName.SHA256);
 
     private bool ReplicasUseCertificates() =>
-        Tls?.Current().Own?.TargetCertificate is { } own && Rules.Identify(null, own)!.May(Rights.Replicate);
+        Access.OwnCertificate() is { } own && Rules.Identify(null, own)!.May(Rights.Replicate);
 }

@@ -1,3 +1,6 @@
+using System.Diagnostics;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using Paxi.Actors.Configuration;
 using Paxi.Node.Tests.Cli;
 using Paxi.Remoting.Security;
@@ -73,6 +76,56 @@ public sealed class ReloadTests : CommandLineSpec
 
         Assert.Same(rules, _access.Rules);
         Assert.Contains(reason, Assert.Single(_warnings), StringComparison.Ordinal);
+        Assert.True(_access.HasFailedReload);
+
+        Write("own.hocon", _text);
+        _access.Poll();
+        Assert.False(_access.HasFailedReload);
+    }
+
+    [Theory]
+    [InlineData("users.peers.certificate = typo", true)]
+    [InlineData("users.peers.certificate = [replica, next]", false)]
+    [InlineData("token = t, users.peers { token = t, certificate = x }", false)]
+    [InlineData("token = t, users.peers { token = t, certificate = x }, users.app.certificate = replica", true)]
+    public void A_reload_does_not_lock_out_the_certificate_of_the_replica(string change, bool isRefused)
+    {
+        const string Users = """
+            paxi.access.users.peers { certificate = replica, may = [replicate] }
+            paxi.access.users.app { certificate = app, may = [read] }
+            """;
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        using var certificate = new CertificateRequest("CN=replica", key, HashAlgorithmName.SHA256)
+            .CreateSelfSigned(DateTimeOffset.UnixEpoch, DateTimeOffset.UnixEpoch.AddYears(100));
+        var rules = MachineSettings.Load(Write("own.hocon", Users), SettingsOverrides.None).Access;
+        var access = new AccessControl(rules, static _ => { }, _warnings.Add) { OwnCertificate = () => certificate };
+        Write("own.hocon", $"{Users}\npaxi.access {{ {change} }}");
+
+        access.Reload();
+
+        Assert.Equal(isRefused, access.Rules == rules);
+        Assert.All(_warnings, static line => Assert.Contains("own certificate", line, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_reload_never_waits_for_a_pipe_and_names_what_it_did_not_read()
+    {
+        var (config, token) = (await CreatePipeAsync("config"), await CreatePipeAsync("token"));
+        var text = _text.Replace(
+            "token = old", $"token-file = {SettingsLoader.Quote(token)}", StringComparison.Ordinal);
+        using var writer = Process.Start(
+            "sh", ["-c", """printf %s "$0" > "$1"; echo piped > "$2" """, text, config, token]);
+        var log = new List<string>();
+        var access = new AccessControl(MachineSettings.Load(config, SettingsOverrides.None).Access, log.Add, log.Add);
+        Write("peer", "p2");
+
+        await Task.Run(access.Reload).WaitAsync(TimeSpan.FromMinutes(1));
+        Assert.Equal(("p2", "shop"), (access.Rules.OwnToken, access.Rules.Identify("piped", null)?.Name));
+        Assert.Contains($"paxi.access or {token} needs a restart", Assert.Single(log), StringComparison.Ordinal);
+
+        await CreatePipeAsync("peer");
+        await Task.Run(access.Reload).WaitAsync(TimeSpan.FromMinutes(1));
+        Assert.Contains("is empty or a pipe", log[^1], StringComparison.Ordinal);
     }
 
     [Fact]
@@ -87,6 +140,15 @@ public sealed class ReloadTests : CommandLineSpec
 
         _access.Poll();
         Assert.Equal(("p2", "replicas"), (_access.Rules.OwnToken, _access.Rules.Identify("p1", null)?.Name));
+    }
+
+    private async Task<string> CreatePipeAsync(string name)
+    {
+        var path = Write(name, "");
+        File.Delete(path);
+        using var mkfifo = Process.Start("mkfifo", [path]);
+        await mkfifo.WaitForExitAsync();
+        return path;
     }
 
     private IDisposable Track(string token, bool needsExactRules, Action end) =>

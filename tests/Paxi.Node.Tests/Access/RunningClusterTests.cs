@@ -10,7 +10,9 @@ using Paxi.Node.Cli;
 using Paxi.Node.Diagnosis;
 using Paxi.Node.Etcd;
 using Paxi.Node.Etcd.Messages;
+using Paxi.Node.Hosting;
 using Paxi.Node.Tests.Hosting;
+using Paxi.Remoting.Discovery;
 using Paxi.TestKit;
 using Xunit;
 
@@ -34,6 +36,12 @@ public sealed class RunningClusterTests
         await cluster.StartAsync(WithUsers(cluster, 1, "old"), 1);
         await UntilVerdictAsync(cluster, "every caller has full access through 1.2, 1.3");
         await cluster.PutAsync(2, "k", "v");
+        await CheckJoinAsync(cluster, cluster.Settings.Replicas[1].Remote.ToString());
+        await CheckJoinAsync(cluster, cluster.Settings.Replicas[1].Rest!.ToString());
+        await Assert.ThrowsAsync<ConfigurationException>(
+            () => CheckJoinAsync(cluster, cluster.Settings.Replicas[0].Remote.ToString()));
+        await Assert.ThrowsAsync<ConfigurationException>(
+            () => CheckJoinAsync(cluster, cluster.Settings.Replicas[0].Rest!.ToString()));
 
         await cluster.StopAsync(2);
         await cluster.StartAsync(WithUsers(cluster, 2, "stale"), 2);
@@ -46,6 +54,9 @@ public sealed class RunningClusterTests
         await cluster.AbortAsync(3);
         await cluster.StartAsync(WithUsers(cluster, 3, "old"), 3);
         await UntilVerdictAsync(cluster, "the users, tokens or permissions are different at 1.2");
+        File.Delete(Path.Combine(cluster.Directory, "2.hocon"));
+        cluster[2].Access.Reload();
+        await UntilVerdictAsync(cluster, "no change of users takes effect at 1.2");
         WithUsers(cluster, 2, "old");
         cluster[2].Access.Reload();
         await UntilVerdictAsync(cluster, null);
@@ -53,6 +64,15 @@ public sealed class RunningClusterTests
         await cluster.StopAsync(3);
         var refusal = await Assert.ThrowsAsync<ConfigurationException>(() => cluster.StartAsync(3));
         Assert.Contains("had access control", refusal.Message, StringComparison.Ordinal);
+        await cluster.UntilAsync("a compaction no longer waits for the stopped voter", async () =>
+        {
+            var own = await cluster[1].System.ActorSelection($"/user/{ReplicaHandle.ReplicaName}")
+                .Ask<ReplicaStatus>(StatusRequest.Instance, Timeout);
+            var voters = cluster.Settings.Replicas;
+            var asked = await Compactions.AskVotersAsync(
+                voters[0], voters, voter => Task.FromResult(own with { Id = voter.Id }));
+            return string.Join(' ', asked.Select(static status => status.Id)) == "1.1 1.2";
+        });
     }
 
     [Fact]
@@ -92,6 +112,9 @@ public sealed class RunningClusterTests
         Task WaitForWatchesAsync(long revision, CancellationToken cancellation) => Compactions.WaitForWatchesAsync(
             async token => [await replica.Ask<ReplicaStatus>(StatusRequest.Instance, token)], revision, cancellation);
     }
+
+    private static Task CheckJoinAsync(TestCluster cluster, string address) =>
+        JoinAccessCheck.RunAsync(cluster.Settings, Contact.ParseList("--join", address), CancellationToken.None);
 
     private static Metadata As(string token) => new() { { "token", token } };
 
