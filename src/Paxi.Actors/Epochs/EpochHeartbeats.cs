@@ -18,11 +18,12 @@ internal sealed class EpochHeartbeats(
     private long _intervals;
 
     /// <summary>
-    /// The epoch that heartbeats report. The steps of a change of the voters rely on it, so there it must be on disk.
+    /// The epoch that heartbeats report. Changes of the voters and of the level rely on it, so it must be on disk.
     /// </summary>
     private long ReportedNumber =>
         !state.IsNew && state.Durable is { } durable
-        && (durable.IsJoint || state.Current.IsJoint || !durable.Voters.SequenceEqual(state.Current.Voters))
+        && (durable.IsJoint || state.Current.IsJoint || !durable.Voters.SequenceEqual(state.Current.Voters)
+            || durable.Generation != state.Current.Generation)
             ? durable.Number
             : state.Number;
 

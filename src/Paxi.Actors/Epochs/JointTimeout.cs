@@ -23,8 +23,11 @@ internal sealed class JointTimeout(IEpochHost host, IEpochState state, EpochOpti
             ? rest
             : null;
 
-    /// <summary>The timeout of a change. The removal of a lost zone also waits for that zone's locks to end.</summary>
-    public TimeSpan For(ZoneLoss? loss) => options.ChangeTimeout + (loss?.ClosedFor ?? TimeSpan.Zero);
+    /// <summary>
+    /// The timeout of a change. The removal of a lost zone also waits for that zone's locks to end, and a survivor that
+    /// restarts begins that wait again.
+    /// </summary>
+    public TimeSpan For(ZoneLoss? loss) => options.ChangeTimeout + (2 * (loss?.ClosedFor ?? TimeSpan.Zero));
 
     public void OnEpochDurable() => _entered = (state.Number, host.Now);
 

@@ -268,6 +268,11 @@ internal sealed class MembershipChanger(
         {
             Complete(change);
         }
+        else if (change is ZoneRemoval { Request.LockTimeToLive: var wanted }
+            && epoch.Generation.PendingLoss is { RestoresAny: true, ClosedFor: var decided } && decided < wanted)
+        {
+            RollBack(change, $"an earlier request with a lock TTL of {Seconds(decided)} s came first; try again");
+        }
         else if (change.Phase is not RollingBack)
         {
             change.Phase = new Joint();

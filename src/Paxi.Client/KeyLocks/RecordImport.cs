@@ -29,7 +29,11 @@ internal sealed class RecordImport(KeyLock keys, LockRecord saved, long raisedFl
             var found = KeyLock.Found(result);
             var stored = found is { } bytes ? LockRecord.Parse(bytes) : null;
             IsWritten = writes > 0 && (result.Succeeded || record.IsSameWrite(stored));
-            var mayReplace = found is null || (stored is { IsHeld: false } && saved.IsAfter(stored));
+
+            // A sweep during a restore can raise the floor further.
+            var meetsFloor = raisedFloor > 0 && saved.IsHeld && stored is { IsFloor: true };
+            record = meetsFloor ? saved.Above(stored!.Fence) : record;
+            var mayReplace = found is null || meetsFloor || (stored is { IsHeld: false } && saved.IsAfter(stored));
             if (IsWritten || !mayReplace || writes == MaxWrites)
             {
                 yield break;

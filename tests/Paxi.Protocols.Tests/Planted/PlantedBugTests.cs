@@ -6,7 +6,7 @@ namespace Paxi.Protocols.Tests.Planted;
 
 /// <summary>
 /// The swarm finds every planted bug, by the check that should, and finds nothing in the correct code with the same seeds. Without more, at the seeds that
-/// <c>table.md</c> in this folder names. <c>PAXI_PLANTED=write</c> replaces the seeds that no longer find their bug, and
+/// <c>table.md</c> in this folder names. <c>PAXI_PLANTED=write</c> replaces the seeds that find nothing, and
 /// writes the file; <c>PAXI_SEEDS=first..last</c> explores a range.
 /// </summary>
 public sealed class PlantedBugTests(ITestOutputHelper output)

@@ -48,7 +48,7 @@ internal static class SweepBugs
 
     public static PlantedBug QuorumsAreIgnored { get; } = Bug(
         "sweep without a key's quorums", "a majority erases keys that the absent voters can write alone",
-        Sweeper(static context => context with { KeyQuorums = new KeyQuorums(QuorumSystem.Majority(context.Members)) }));
+        Sweeper(static context => context with { KeyQuorums = new(QuorumSystem.Majority(context.Members)) }));
 
     public static PlantedBug LeasesAreIgnored { get; } = Bug(
         "sweep that ignores absent leases", "an absent owner reads an erased key under its lease",
@@ -71,7 +71,11 @@ internal static class SweepBugs
     private static PlantedBug Bug(string name, string what, Plants plants) =>
         new(name, what, "a counterexample of spec/sweeps.qnt")
         {
-            Checks = [.. LostCommand, KeyLives.Title, Promises, OneValue, OneLeader, Prefix, Snapshots, StatesEqual],
+            Checks =
+            [
+                .. LostCommand, KeyLives.Title, Promises, OneValue, OneLeader, Prefix, Snapshots, StatesEqual,
+                ExactlyOnce,
+            ],
             Protocol = WPaxosProtocol.WPaxos,
             Options = Runs.Three with { Zones = 3, Nodes = 1, Operations = 600 },
             ChangesMembers = true,
@@ -88,7 +92,7 @@ internal static class SweepBugs
                 right(epoch) is var writes && IsReturn(writes) ? [.. change(store, writes)] : writes,
         };
 
-    /// <summary>A returning voter stores the sessions and the epoch of the sweeps, and already has their lists.</summary>
+    /// <summary>A returning voter stores the sessions and the last sweep, and already has the lists.</summary>
     private static bool IsReturn(IReadOnlyList<JournalWrite> writes) =>
         writes.Count(static write => write is { Table: RecordTable, Kind: JournalWriteKind.Put }) == 2
         && writes.All(static write => write.Table != IndexTable);
@@ -102,7 +106,7 @@ internal static class SweepBugs
         protected override void OnReceive(object message) => Pass(message is Frozen { Token: SweepStep step } frozen
             ? frozen with
             {
-                Keys = step.Candidates.ToDictionary(static place => place.Object, place => frozen.Keys.GetValueOrDefault(
+                Keys = step.Candidates.ToDictionary(static one => one.Object, place => frozen.Keys.GetValueOrDefault(
                     place.Object, (new(place.Object, 0, place.Slot), new(1000, 0, [])))),
             }
             : message);

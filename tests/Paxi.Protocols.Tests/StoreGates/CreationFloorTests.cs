@@ -73,6 +73,7 @@ public sealed class CreationFloorTests
     [InlineData(5000, 0, false, false, 5001)]
     [InlineData(5001, 0, true, true, 0)]
     [InlineData(4000, 5000, true, false, 0)]
+    [InlineData(4000, 4999, true, false, 0)]
     public void An_import_revives_no_holder_at_or_below_the_floor(
         long fence, long raisedFloor, bool isWritten, bool mayWrite, long nextFence)
     {

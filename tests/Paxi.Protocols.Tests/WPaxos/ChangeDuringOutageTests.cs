@@ -104,6 +104,19 @@ public sealed class ChangeDuringOutageTests
         zones.Until(() => zones.Generation.FenceFloor == floors.Fence);
     }
 
+    [Theory]
+    [InlineData("1.1", "2.1")]
+    [InlineData("2.1", "1.1")]
+    public void A_removal_is_not_done_with_a_shorter_lock_time_than_requested(string hasty, string careful)
+    {
+        using var zones = new LossCluster();
+        zones.Lose();
+        zones.Send(new RemoveLostZone(3, TimeSpan.FromSeconds(1)), ReplicaId.Parse(hasty));
+        var error = zones.Remove(lockSeconds: 5, ReplicaId.Parse(careful));
+        zones.Advance(0.5);
+        Assert.Equal(error is null ? 5 : null, zones.Generation.LastLoss?.ClosedFor.TotalSeconds);
+    }
+
     private static ChangePlacement Adding(LossCluster zones, PlacementRule rule)
     {
         var old = zones.Cluster.Epochs.Newest.Placement!;

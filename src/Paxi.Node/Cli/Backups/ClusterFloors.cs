@@ -26,6 +26,9 @@ internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId
 
     public bool CanRaise => Voters.Any();
 
+    /// <summary>Whether any replica has responded, even without a report.</summary>
+    public bool HasAnswer { get; private init; }
+
     private IEnumerable<KeyValuePair<ReplicaId, FloorsStatus>> Voters =>
         reports.Where(static report => report.Value.CanRaise);
 
@@ -35,7 +38,10 @@ internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId
             .Select(replica => cluster.Rest.GetAsync(replica, FloorsEndpoint.ReadPath, cancellation)));
         return new(cluster, answers.Select(static answer => (answer.Id, Status: FloorsStatus.Parse(answer.Body)))
             .Where(static report => report.Status is not null)
-            .ToDictionary(static report => report.Id, static report => report.Status!));
+            .ToDictionary(static report => report.Id, static report => report.Status!))
+        {
+            HasAnswer = answers.Any(static answer => answer.Body is not null || answer.IsDenied),
+        };
     }
 
     /// <summary>Null for a protocol without floors.</summary>

@@ -41,6 +41,13 @@ internal sealed class RestorePreparation(
             return await RaiseAsync(floors, call.Timeout ?? s_raiseTimeout, cancellation);
         }
 
+        if (summary.Origin is not null && !floors.HasAnswer
+            && KnownProtocols.Named(cluster.Settings.Algorithm) is { Promises.PlacementRules: true })
+        {
+            throw Failed("the floors of revisions and fencing tokens cannot be raised, because no replica answers at "
+                + "its http-address; check `paxi status`, and run the command again");
+        }
+
         RevisionBump.WarnWithoutFloor(context, cluster.Settings);
 
         // With a total order, the fencing token of a lock is a revision.
