@@ -55,7 +55,7 @@ internal sealed class EpochComponents
         Voter = new(host, state, acceptor, Proposer, Peers, Heartbeats, Bootstrap, Leases);
         Sweep = new(state);
         Floors = new(host, state, new QuorumProbe(host, state, options, Journals, rules));
-        Upgrade = new(host, state, options, Journals, Heartbeats);
+        Upgrade = new(host, state, options, Journals, Heartbeats, Peers);
         Planner = new(
             state, options, acceptor, Proposer, Journals, Liveness, InSync, Changer, Replacement, Bootstrap, Sweep,
             Upgrade, Floors);

@@ -14,7 +14,8 @@ internal sealed record FinishUpgrade : INoSerializationVerificationNeeded
 /// quorums stay the same.
 /// </remarks>
 internal sealed class UpgradeFinisher(
-    IEpochHost host, IEpochState state, EpochOptions options, MemberJournals journals, EpochHeartbeats heartbeats)
+    IEpochHost host, IEpochState state, EpochOptions options, MemberJournals journals, EpochHeartbeats heartbeats,
+    EpochPeers peers)
 {
     /// <summary>The key of the level in the status. Only a protocol with levels reports it.</summary>
     public const string StatusKey = "level";
@@ -85,12 +86,18 @@ internal sealed class UpgradeFinisher(
         state is { IsNew: false, IsVoter: true, Current: { IsJoint: false, Identity: not null } }
         && !Unconfirmed(request).Any();
 
+    /// <summary>A voter must also have stored the last sweep, because no list is kept for it below level 5.</summary>
     private IEnumerable<ReplicaId> Unconfirmed(Request request) =>
-        state.Current.Voters.Where(voter => (journals.LevelOf(voter, request.Since) ?? 0) < options.SupportedLevel);
+        state.Current.Voters.Where(voter => (journals.LevelOf(voter, request.Since) ?? 0) < options.SupportedLevel
+            || (voter != state.Self && peers.NumberOf(voter) < state.Current.Generation.SweptEpoch));
 
     private string Explain(List<ReplicaId> voters, TimeSpan since) =>
-        string.Join(", ", voters.Select(
-            voter => $"{voter} {(journals.LevelOf(voter, since) is null ? "does not answer" : "is not upgraded")}"))
+        string.Join(", ", voters.Select(voter => journals.LevelOf(voter, since) switch
+        {
+            null => $"{voter} does not answer",
+            var level when level < options.SupportedLevel => $"{voter} is not upgraded",
+            _ => $"{voter} is catching up",
+        }))
         + "; every voter must be running this release, so nothing was changed";
 
     private void End(Request request, ChangeEnded answer)
