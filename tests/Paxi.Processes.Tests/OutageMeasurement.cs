@@ -45,12 +45,12 @@ public sealed class OutageMeasurement(ITestOutputHelper output)
     [MeasurementFact]
     public Task A_region_is_stopped() => RunAsync(isStopped: true);
 
-    private static Task DelayLinksAsync(ProcessCluster cluster) => Task.WhenAll(
+    private static Task<string[]> DelayLinksAsync(ProcessCluster cluster) => Task.WhenAll(
         from link in new[] { (A: 0, B: 1, Ms: 25), (A: 0, B: 2, Ms: 30), (A: 1, B: 2, Ms: 6) }
         from end in new[] { (From: link.A, To: link.B), (From: link.B, To: link.A) }
         select cluster.GetAsync(end.From, $"/slow?id={cluster.Id(end.To)}&ms={link.Ms}&t=0"));
 
-    private static Task CutAsync(ProcessCluster cluster, string seconds) => Task.WhenAll(
+    private static Task<string[]> CutAsync(ProcessCluster cluster, string seconds) => Task.WhenAll(
         from end in new[] { (From: 0, To: 2), (From: 1, To: 2), (From: 2, To: 0), (From: 2, To: 1) }
         select cluster.GetAsync(end.From, $"/drop?id={cluster.Id(end.To)}&t={seconds}"));
 
@@ -198,6 +198,8 @@ public sealed class OutageMeasurement(ITestOutputHelper output)
         {
             _errors.Enqueue($"{_phase}, {series}: {error}");
         }
+
+        Assert.True(_errors.Count < 1000, _errors.FirstOrDefault());
 
         Record(series, (_clock.Elapsed - start).TotalMilliseconds);
     }

@@ -82,11 +82,12 @@ internal sealed class WatchedKeys
             // A pushed key may have been deleted during a gap. A polled one would be known.
             var follows = found.Revision > 1 && (isKnown || IsPolled
                 ? change.Revision == Math.Max(known.Revision, 1) + 1
+                    || (known.HasVanished && change.Revision == known.Revision + 2 && change.Entry is { Version: 1 })
                 : change.Entry is { Version: 1 });
             (news ??= []).Add(follows ? change : change with { HasGap = true });
 
             // A watch from a revision may wait for a key that was never written, and that reaches the revision later.
-            _known[change.Key] = hasVanished ? next with { Revision = known.Revision } : next;
+            _known[change.Key] = hasVanished ? next with { Revision = known.Revision, HasVanished = true } : next;
             if (change.Entry is null && !IsPolled)
             {
                 AddDeleted(change.Key, _known[change.Key].Revision);
@@ -128,6 +129,9 @@ internal sealed class WatchedKeys
     /// <param name="Hash">The hash of the value, for a key without a revision.</param>
     private readonly record struct Known(long Revision, bool IsPresent, int Scan = 0, int Hash = 0)
     {
+        /// <summary>Whether its delete was reported with the next revision, because the key has no trace.</summary>
+        public bool HasVanished { get; init; }
+
         /// <summary>A watch from revision 1 or 2 has seen no value, and its key may never have had one.</summary>
         public bool CanVanish => IsPresent && (Revision > 1 || (Revision == 1 && Hash != 0));
     }

@@ -107,8 +107,12 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
             var found = new ObjectPhase1(ballot, decided, replica.Quorums);
             var outcome = found.Add(
                 replica.Quorums.IndexOf(replica.Self), new(replica.Self, Key, ballot, decided + 1, true, 0, 0, open));
+
+            // It has already waited for the previous owner's lease, so no holder is listed.
+            var lease = new PreviousLease(this, ballot);
+            lease.OnWon();
             _state = outcome == PromiseOutcome.Taken
-                ? new OwnerState.FetchingState(found, new PreviousLease(this, ballot), TieInquiry.Begin(this, decided))
+                ? new OwnerState.FetchingState(found, lease, TieInquiry.Begin(this, decided))
                 : throw new InvariantException(
                     "interrupted proposals follow the decided slots", $"those of object {Key} do not follow {decided}");
         }
