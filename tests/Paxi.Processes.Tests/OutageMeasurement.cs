@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Globalization;
 using Microsoft.Extensions.Logging.Abstractions;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Hosting;
 using Paxi.Actors.Store;
@@ -29,9 +30,11 @@ public sealed class OutageMeasurement(ITestOutputHelper output)
         """;
 
     /// <summary>A deleted name counts about 460 bytes, so the default number is ten times the free quota.</summary>
-    private const int FreeBytes = 4 << 20, DefaultNames = 92_000, NamesPerSecond = 800;
+    private const int FreeBytes = 4 << 20, DefaultNames = 92_000, NamesPerSecond = 600;
 
     private static readonly byte[] s_value = "10.0.0.7:80"u8.ToArray();
+
+    private static readonly Get s_localRead = new("live/1") { Mode = ReadMode.Leader };
 
     private readonly Stopwatch _clock = new();
     private readonly ConcurrentQueue<OutageSample> _samples = new();
@@ -93,7 +96,7 @@ public sealed class OutageMeasurement(ITestOutputHelper output)
             StartProbes(cluster, west, stop.Token), WatchAsync(ohio, stop.Token),
             RepeatAsync(100, () => isStopped && _phase != "before" ? Task.CompletedTask
                 : SendAsync(east, "write in Virginia", new Set($"virginia/{++lastEast}", s_value)), stop.Token));
-        await UseNamesAsync(bulk, ohio, 10 * NamesPerSecond);
+        await UseNamesAsync(bulk, ohio, 15 * NamesPerSecond);
 
         _phase = "failover";
         await Task.Delay(200);
@@ -104,7 +107,8 @@ public sealed class OutageMeasurement(ITestOutputHelper output)
         await UseNamesAsync(bulk, ohio, names / 2);
         _phase = "away, 40 callers wait";
         var waiters = Task.WhenAll(Enumerable.Range(0, 40)
-            .Select(number => RepeatAsync(1, () => west.SendAsync(new Get($"virginia/{number}")), stopWaiters.Token)));
+            .Select(number => RepeatAsync(
+                1, () => west.SendAsync(s_localRead with { Key = $"virginia/{number}" }), stopWaiters.Token)));
         await UseNamesAsync(bulk, ohio, names / 2);
         await stopWaiters.CancelAsync();
 
@@ -134,7 +138,7 @@ public sealed class OutageMeasurement(ITestOutputHelper output)
 
     private Task StartProbes(ProcessCluster cluster, PaxiClient west, CancellationToken stop) => Task.WhenAll(
         RepeatAsync(10, () => SendAsync(west, OutageReport.Write, new Set("config/flag", s_value)), stop),
-        RepeatAsync(10, () => SendAsync(west, OutageReport.Read, new Get("live/1")), stop),
+        RepeatAsync(10, () => SendAsync(west, OutageReport.Read, s_localRead), stop),
         RepeatAsync(100, async () =>
         {
             var start = _clock.Elapsed;

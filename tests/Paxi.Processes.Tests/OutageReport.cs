@@ -34,7 +34,7 @@ internal static class OutageReport
         var figure = new Multiplot();
         figure.AddPlots(2);
         var (latency, size) = (figure.GetPlot(0), figure.GetPlot(1));
-        AddLine(latency, Write, 1, "Slowest write of each second");
+        AddLine(latency, Write, 1, "Slowest write");
         AddLine(latency, Write, 0.5, "Median write");
         AddLine(latency, Read, 0.5, "Median read");
         AddLine(size, Store, 1, "Used");
