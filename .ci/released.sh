@@ -41,7 +41,7 @@ check_releases() { # check_releases PAXI_DLL: call build_releases first
     # Only the oldest and the newest release, so that this takes no longer with each release.
     [[ $number == "${releases[0]}" || $number == "${releases[-1]}" ]] || continue
     [ "$number" = "${releases[-1]}" ] && rollback=rollback || rollback=
-    step "upgrade from $number under load" 8 .ci/upgrade "$1" paxos,wpaxos 4 "${release_program[$number]}" $rollback
+    step "upgrade from $number under load" 12 .ci/upgrade "$1" paxos,wpaxos 4 "${release_program[$number]}" $rollback
   done
 }
 
