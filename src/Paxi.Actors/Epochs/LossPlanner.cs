@@ -45,9 +45,9 @@ internal sealed class LossPlanner(
 {
     /// <summary>
     /// How far the floors are ahead of the time in microseconds, which grows faster than any revision. The margin is
-    /// for clocks that are ahead. It must soon pass, because an earlier backup does not have these floors.
+    /// for clocks that are ahead. A restore allows for it once, because an earlier backup lacks these floors.
     /// </summary>
-    private const long Margin = TimeSpan.MicrosecondsPerDay;
+    public const long Margin = TimeSpan.MicrosecondsPerDay;
 
     /// <summary>The epoch in which a removal begins. Any other change is rolled back first.</summary>
     private Epoch Base =>

@@ -97,7 +97,7 @@ internal sealed record ClusterVerdict(Severity Severity, string Title, string Ca
                 $"the users, tokens or permissions are different at {odd}", "Compare paxi.access and its files.");
         }
 
-        return Replicas(static line => line.IsIntact && Access(line) is null) is { } unknown
+        return Replicas(static line => line.Status is not null && Access(line) is null) is { } unknown
             ? new(Severity.Healthy, "Access control unknown", $"it is not reported by {unknown}",
                 "This is normal up to release 0.4.0. Check that each has paxi.access.users.")
             : null;

@@ -4,6 +4,7 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
 
 namespace Paxi.Node.Hosting;
 
@@ -40,7 +41,13 @@ internal sealed class NodeObserver : IReplicaObserver, IDisposable
     /// <summary>Called when an epoch begins here.</summary>
     public event Action<Epoch>? EpochBegan;
 
+    /// <summary>Called with the number of keys when this replica requests the epoch of a sweep.</summary>
+    public event Action<int>? Sweeping;
+
     public bool NamesLogs => false;
+
+    public void Sweeps(ReplicaId replica, long epoch, IReadOnlyList<ObjectKey> objects) =>
+        Sweeping?.Invoke(objects.Count);
 
     public void Began(ReplicaId replica, Epoch epoch, QuorumSystem quorums)
     {

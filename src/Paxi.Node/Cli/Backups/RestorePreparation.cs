@@ -1,6 +1,7 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Quotas;
+using Paxi.Actors.Revisions;
 using Paxi.Node.Backups;
 using Paxi.Node.Cli.Coordination;
 using Paxi.Node.Configuration;
@@ -62,8 +63,7 @@ internal sealed class RestorePreparation(
     private async Task<long> RaiseAsync(ClusterFloors floors, TimeSpan timeout, CancellationToken cancellation)
     {
         var (savedAt, now) = (summary.Origin?.Time, DateTimeOffset.UtcNow);
-        var wanted = new RaiseFloors(
-            ClusterFloors.FloorAbove(Revision, savedAt, now), ClusterFloors.FloorAbove(Fence, savedAt, now));
+        var wanted = new RaiseFloors(Above(Revision), Above(Fence));
         try
         {
             return await floors.RaiseAsync(wanted, timeout, cancellation) ?? throw Failed(
@@ -77,6 +77,11 @@ internal sealed class RestorePreparation(
                 + "permission.");
             return 0;
         }
+
+        // The old cluster may have removed a lost zone after the backup. Repeated restores do not add up that margin.
+        long Above(long saved) => Math.Min(
+            ClusterFloors.FloorAbove(saved - LossPlanner.Margin, savedAt, now) + LossPlanner.Margin,
+            StoreLimits.MaxBumpedRevision);
     }
 
     /// <summary>It refuses only a file that cannot fit, in a protocol where every replica stores every key.</summary>

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
 
 namespace Paxi.Node.Cli.Coordination;
@@ -75,10 +76,14 @@ internal static class LockSubcommand
         }
         catch (OperationCanceledException) when (!command.Interrupted.IsCancellationRequested)
         {
+            // The wait does not show whether the lock was held or had no quorum.
+            var probe = await call.Client.SendAsync(
+                new Get($"{name}/") { Mode = ReadMode.Log, Timeout = TimeSpan.FromSeconds(0.5) });
             return call.NotDone(
                 Outcome.Failed,
                 "not acquired",
-                $"{Inputs.Quote(name)} did not become available within {call.Timeout?.TotalSeconds} s");
+                $"{Inputs.Quote(name)} did not become available within {call.Timeout?.TotalSeconds} s"
+                    + (probe.FailureKind == FailureKind.NoQuorum ? $", and a read failed: {probe.Error}" : ""));
         }
         catch (PaxiException fault)
         {
