@@ -13,10 +13,9 @@ public sealed class ReplicaContextTests
     {
         string[] expected =
         [
-            "Add", "CountTowardsQuota", "DiskAllowance", "EndsEpoch", "Epoch", "FindRole", "HasKeyValueStore",
-            "IsDiskStalled", "IsNextEpoch", "Journal", "KeepForNextEpoch", "KeepStateMachineIf", "KeptFromLastEpoch",
-            "KeyQuorums", "Links", "LogName", "Members", "NextEpoch", "ObjectStates", "Observer", "OldQuorums",
-            "OwnStateMachine", "Quorums", "QuotaUsage", "Random", "ReplicatedState", "ReportReclaiming", "ReportTerm",
+            "Add", "CountTowardsQuota", "DiskAllowance", "EndsEpoch", "Epoch", "FindRole", "IsNextEpoch", "Journal",
+            "KeepForNextEpoch", "KeptFromLastEpoch", "Links", "LogName", "Members", "ObjectStates", "Observer",
+            "OldQuorums", "OwnStateMachine", "Quorums", "Random", "ReplicatedState", "ReportTerm",
             "Role", "Saturation", "Self", "Settings", "StateMachine", "StateMachineOf", "Store", "WithOwnRoles",
         ];
         var visible = typeof(ReplicaContext).GetMembers()

@@ -44,6 +44,13 @@ public sealed class BackupOriginTests : CommandLineSpec
         Assert.Equal(floor, ClusterFloors.FloorAbove(saved, savedAt, DateTimeOffset.UnixEpoch.AddMicroseconds(5000)));
 
     [Theory]
+    [InlineData(8)]
+    [InlineData(TimeSpan.MicrosecondsPerDay + 1000)]
+    public void A_restore_allows_for_one_removal_of_a_lost_zone(long saved) => Assert.Equal(
+        TimeSpan.MicrosecondsPerDay + 5000,
+        ClusterFloors.FloorAboveLoss(saved, 2000, DateTimeOffset.UnixEpoch.AddMicroseconds(5000)));
+
+    [Theory]
     [InlineData("restore --overwrite", 0, 1)]
     [InlineData("import", 0, 1)]
     [InlineData("restore --overwrite", 7, 0)]

@@ -109,6 +109,18 @@ public sealed partial class MonitoringTests
         await UntilAsync(cluster, "paxi_ready", 0);
     }
 
+    [Fact]
+    [Trait("Category", "processes")]
+    public async Task A_sweep_is_logged()
+    {
+        await using var cluster = new TestCluster(
+            1, "algorithm = wpaxos, journal = memory, store.reclaim-bytes = 1, sessions.result-retention = 1s");
+        await cluster.StartAsync(1);
+        await cluster.PutAsync(1, "k?ttl=1", "v");
+        await cluster.UntilAsync("the sweep is logged", () => Task.FromResult(
+            cluster.Console.Lines.Contains("1.1 reclaims 1 deleted keys and released locks")));
+    }
+
     [Theory]
     [InlineData("wpaxos")]
     [InlineData("paxos_groups")]

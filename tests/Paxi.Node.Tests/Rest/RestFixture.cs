@@ -218,7 +218,7 @@ internal sealed class FakeReplica : ReceiveActor
             new ChangeEnded(Epoch(3), "not within 60 s: no quorum; the change may still complete")));
         Receive<ChangeMembers>(static change => change.Remove is [{ Zone: 9 }], _ => Context.System.Scheduler
             .ScheduleTellOnce(TimeSpan.FromSeconds(2.5), Sender, new ChangeEnded(Epoch(3), "a late refusal"), Self));
-        Receive<ChangeMembers>(change =>
+        Receive<object>(static request => request is ChangeMembers or FinishUpgrade, change =>
         {
             log.Add(change);
             Sender.Tell(new ChangeEnded(Epoch(5), null));

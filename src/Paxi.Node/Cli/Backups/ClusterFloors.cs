@@ -72,6 +72,13 @@ internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId
         return Math.Min(RevisionBump.Target(seen, now), StoreLimits.MaxBumpedRevision);
     }
 
+    /// <summary>
+    /// As <see cref="FloorAbove"/>, even if the old cluster has removed a lost zone after the backup. Repeated restores
+    /// do not add up that margin.
+    /// </summary>
+    public static long FloorAboveLoss(long saved, long? savedAt, DateTimeOffset now) => Math.Min(
+        FloorAbove(saved - LossPlanner.Margin, savedAt, now) + LossPlanner.Margin, StoreLimits.MaxBumpedRevision);
+
     /// <param name="revision">The highest revision of a saved key.</param>
     public BackupOrigin? ToOrigin(long revision) => Newest is not { } newest ? null : new(
         RevisionBump.Microseconds(DateTimeOffset.UtcNow),

@@ -1,7 +1,6 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Quotas;
-using Paxi.Actors.Revisions;
 using Paxi.Node.Backups;
 using Paxi.Node.Cli.Coordination;
 using Paxi.Node.Configuration;
@@ -63,7 +62,8 @@ internal sealed class RestorePreparation(
     private async Task<long> RaiseAsync(ClusterFloors floors, TimeSpan timeout, CancellationToken cancellation)
     {
         var (savedAt, now) = (summary.Origin?.Time, DateTimeOffset.UtcNow);
-        var wanted = new RaiseFloors(Above(Revision), Above(Fence));
+        var wanted = new RaiseFloors(
+            ClusterFloors.FloorAboveLoss(Revision, savedAt, now), ClusterFloors.FloorAboveLoss(Fence, savedAt, now));
         try
         {
             return await floors.RaiseAsync(wanted, timeout, cancellation) ?? throw Failed(
@@ -77,11 +77,6 @@ internal sealed class RestorePreparation(
                 + "permission.");
             return 0;
         }
-
-        // The old cluster may have removed a lost zone after the backup. Repeated restores do not add up that margin.
-        long Above(long saved) => Math.Min(
-            ClusterFloors.FloorAbove(saved - LossPlanner.Margin, savedAt, now) + LossPlanner.Margin,
-            StoreLimits.MaxBumpedRevision);
     }
 
     /// <summary>It refuses only a file that cannot fit, in a protocol where every replica stores every key.</summary>
