@@ -32,7 +32,7 @@ internal sealed class RecordImport(KeyLock keys, LockRecord saved, long raisedFl
 
             // A sweep during a restore can raise the floor further.
             var meetsFloor = raisedFloor > 0 && saved.IsHeld && stored is { IsFloor: true };
-            record = meetsFloor ? saved.Above(stored!.Fence) : record;
+            record = meetsFloor ? saved.Above(Math.Max(stored!.Fence, raisedFloor)) : record;
             var mayReplace = found is null || meetsFloor || (stored is { IsHeld: false } && saved.IsAfter(stored));
             if (IsWritten || !mayReplace || writes == MaxWrites)
             {

@@ -92,7 +92,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         _store = store;
         _observer = new NodeObserver(self.Id, ballot => output.Line($"{self.Id} leads with ballot {ballot}"));
         _observer.EpochBegan += OnEpoch;
-        _observer.Sweeping += keys => output.Line($"{self.Id} reclaims {keys} deleted keys and released locks");
+        _observer.Sweeping += keys => output.Line($"{self.Id} begins to reclaim {keys} deleted keys and locks");
         NodeMetrics.Start();
         _requests = new RequestTimes(self.Id);
         var file = new ClusterInfoFile(deployment.Settings, self, line => output.Error($"warning: {line}"));

@@ -118,7 +118,7 @@ public sealed partial class MonitoringTests
         await cluster.StartAsync(1);
         await cluster.PutAsync(1, "k?ttl=1", "v");
         await cluster.UntilAsync("the sweep is logged", () => Task.FromResult(
-            cluster.Console.Lines.Contains("1.1 reclaims 1 deleted keys and released locks")));
+            cluster.Console.Lines.Contains("1.1 begins to reclaim 1 deleted keys and locks")));
     }
 
     [Theory]

@@ -68,7 +68,7 @@ internal sealed class LostZoneRemoval(
         var request = new ChangeRequest(cluster, query)
         {
             Removed = Array.FindAll(voters, voter => voter.Zone == zone),
-            ExtraTime = TimeSpan.FromSeconds(lockSeconds),
+            ExtraTime = TimeSpan.FromSeconds(2 * lockSeconds),
         };
         var result = await request.SendAsync(Survivors, cancellation);
 

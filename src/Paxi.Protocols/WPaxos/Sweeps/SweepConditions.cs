@@ -40,7 +40,7 @@ internal sealed class SweepConditions(
 
     public bool MayDrive(TimeSpan now) => ObjectionAt(now) is null && SweepQuorums.MaySweep(context, Reached);
 
-    public bool IsBlocked(TimeSpan now) => Trigger.Wanted != DeadKeyAge.None 
+    public bool IsBlocked(TimeSpan now) => Trigger.Wanted != DeadKeyAge.None
         && (!MayDrive(now) || !Blocking.IsEmpty || (Trigger.IsUrgent && !Suspected.IsEmpty));
 
     /// <summary>What must happen before dead keys are reclaimed; null if there are none.</summary>
