@@ -137,7 +137,9 @@ public sealed partial class MonitoringTests
 
         foreach (var name in algorithm == "wpaxos" ? PromisedWithSweeps : [])
         {
-            await UntilAsync(cluster, name, 0);
+            // The replicas of other tests in this process share the meter.
+            await cluster.UntilAsync(name, async () => (await cluster.GetAsync(1, "metrics"))
+                .Contains($"\n{name}{{replica=\"1.1\"}} ", StringComparison.Ordinal));
         }
 
         await UntilAsync(cluster, "paxi_keys", 3);
