@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Paxi.Actors;
+using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 
 namespace Paxi.Protocols.WPaxos;
@@ -51,6 +52,17 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
     public bool HavePeersSettled(TimeSpan now) =>
         Array.Exists(_peers, static peer => peer is { IsCompared: true, HasCaughtUp: true })
         || !Array.Exists(_peers, peer => peer is { IsReachable: true, HasSettled: false } && now <= peer.SettledBy);
+
+    /// <summary>
+    /// Whether the comparisons cover the writes of a quorum. A zone that starts alone serves watches without that, but
+    /// lacks keys until other zones arrive and settle their votes.
+    /// </summary>
+    public bool CoversQuorum(TimeSpan now) =>
+        Array.Exists(_peers, static peer => peer is { IsCompared: true, HasCaughtUp: true })
+        || (!Array.Exists(_peers, static peer => peer.IsAwaited) && HavePeersSettled(now)
+            && context.KeyQuorums.Groups[0].Quorums.IsPhase2Quorum(context.Members
+                .Where(id => id == context.Self || Find(id) is { IsCompared: true } or { HasFailed: true })
+                .Aggregate(VoteSet.Empty, (set, id) => set.With(context.Quorums.IndexOf(id)))));
 
     public void Want(ReplicaId id) => Find(id).IsWanted = true;
 

@@ -32,6 +32,10 @@ internal sealed class PeersActor : RoleActor
     private AnnouncedHere? _announced;
     private bool _hearsQuorum = true;
     private VoteSet _reached;
+
+    /// <summary>Whether the learner has caught up with a quorum since the start.</summary>
+    private bool _isComplete;
+
     private bool _hasCaughtUp;
     private bool _isStopping;
     private long _refused;
@@ -45,7 +49,7 @@ internal sealed class PeersActor : RoleActor
         _comparisons = new ComparisonSchedule(context, options);
         _gaps = new GapRepair(context, options, _comparisons);
         _pace = new HeartbeatPace(options);
-        _hasCaughtUp = TableKnown.HadCaughtUp(context);
+        _isComplete = _hasCaughtUp = TableKnown.HadCaughtUp(context);
     }
 
     private bool CanVote => !_isStopping && !_context.IsDiskStalled;
@@ -235,6 +239,8 @@ internal sealed class PeersActor : RoleActor
         }
 
         (_own, _hasCaughtUp) = (known, known.HasCaughtUp);
+        _isComplete = known.HasCaughtUp
+            && (_isComplete || (known.HasSettled && known.Reached == _reached && _comparisons.CoversQuorum(Now)));
     }
 
     /// <summary>Watchers wait for the comparisons after a start, so those do not wait for the next tick.</summary>
@@ -278,10 +284,14 @@ internal sealed class PeersActor : RoleActor
             // A silent peer may still hear this replica, and has no other way to learn that it is not heard.
             var hearsPeer = canVote && !IsSilent(peer);
             _context.Links.Send(peer.Id, served > 0 && hearsPeer ? heartbeat : new NoQuorum(_context.Self, hearsPeer));
-            if (_announced?.ByMember[_context.Quorums.IndexOf(peer.Id)] is { } announced)
+            var index = _context.Quorums.IndexOf(peer.Id);
+            if (_announced?.ByMember[index] is { } announced)
             {
-                _context.Links.Send(
-                    peer.Id, announced with { HasCaughtUp = _own.HasCaughtUp, HasSettled = _own.HasSettled });
+                _context.Links.Send(peer.Id, announced with
+                {
+                    HasCaughtUp = _isComplete && _own.HasCaughtUp,
+                    HasSettled = _own.HasSettled && _own.Reached.Contains(index),
+                });
             }
         }
     }
@@ -338,8 +348,13 @@ internal sealed class PeersActor : RoleActor
         _context.FindRole(WPaxosRoles.Sweeper)?.Tell(report, Self);
     }
 
-    /// <summary>This is true while the replica serves no watches, or copies many keys that it has missed.</summary>
-    private bool IsCatchingUp() => (!_hasCaughtUp || _own.IsFarBehind) && _context.Quorums.IndexOf(_context.Self) >= 0;
+    /// <summary>
+    /// This is true while the replica serves no watches, or copies many keys that it has missed. A zone that has
+    /// started alone is ready for its own keys, and catches up when it reaches the others.
+    /// </summary>
+    private bool IsCatchingUp() => _context.Quorums.IndexOf(_context.Self) >= 0
+        && (!_hasCaughtUp || _own.IsFarBehind
+            || (!_isComplete && _context.KeyQuorums.Groups[0].Quorums.IsPhase2Quorum(_reached)));
 
     protected override RoleStatus Status() => StatusOf(WPaxosRoles.Peers,
         ("suspected", string.Join(",", _peers.Where(static peer => peer is { IsSuspected: true }).Select(static peer => peer!.Id.ToString()))),

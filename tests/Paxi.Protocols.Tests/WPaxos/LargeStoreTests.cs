@@ -46,6 +46,32 @@ public sealed class LargeStoreTests : IDisposable
         Assert.Equal((5000, 5000), (Figure("2.1", "learner", "objects"), Figure("3.1", "learner", "objects")));
     }
 
+    /// <summary>The keys exist only in votes. Each zone can decide its own prefix alone.</summary>
+    [Theory]
+    [InlineData("3.1", "2.1")]
+    [InlineData("2.1", "3.1")]
+    public void A_zone_that_started_alone_catches_up_when_a_quorum_forms(string first, string second)
+    {
+        Start(keys: 500, """
+            placement = [{ prefix = "b/", zones = [2], fz = 0 }, { prefix = "c/", zones = [3], fz = 0 }]
+            """);
+        Array.ForEach(["1.1", "2.1", "3.1"], id => _cluster.Node(id).Crash());
+        UseLongLinks();
+        _cluster.Node(first).Start();
+        Within(10, () => IsReady(first));
+        _cluster.Node(second).Start();
+        Within(2, () => _cluster.StatusOf(ReplicaId.Parse(first))!.Find("peers", "suspected") == "1.1");
+
+        Within(8, () => IsComplete(first) & IsComplete(second));
+
+        bool IsComplete(string at)
+        {
+            var isReady = IsReady(at);
+            Assert.True(!isReady || Figure(at, "learner", "objects") == 500, $"{at} is ready without all keys");
+            return isReady;
+        }
+    }
+
     [Fact]
     public void Keys_whose_zone_is_down_do_not_keep_the_others_from_recovering()
     {

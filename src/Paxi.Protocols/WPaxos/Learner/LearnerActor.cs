@@ -444,7 +444,7 @@ internal sealed class LearnerActor : RoleActor
         _isFarBehind = _bulk.Count >= BulkFetch.MaxPerRequest
             || (_isFarBehind && (_bulk.Count > 0 || _comparer.IsRunning));
         _checkpointer.RewriteIfDue(Now);
-        Sender.Tell(Summary(), Self);
+        Sender.Tell(Summary() with { Reached = query.Reached }, Self);
     }
 
     private TableKnown Summary() =>

@@ -31,7 +31,7 @@ internal sealed class RecoveredVotes(ReplicaContext context, WPaxosOptions optio
     private bool _hasTimedOut;
 
     /// <summary>True if all votes are executed, or the rest cannot be decided, as while a zone is down.</summary>
-    public bool AreSettled => Count == 0 || _hasTimedOut;
+    public bool AreSettled => Count == (_hasTimedOut ? _blocked.Count : 0);
 
     private int Count => _waiting.Count + _settling.Count + _blocked.Count;
 

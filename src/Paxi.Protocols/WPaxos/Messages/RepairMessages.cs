@@ -71,7 +71,7 @@ internal sealed record BulkStates(ReplicaId From, long Number, int Handled, IRea
     public int SizeHint => 40 + States.Sum(static state => state.SizeHint);
 }
 
-/// <summary>Peers or the router's own timer → router: announce all decisions now.</summary>
+/// <summary>Peers or the router's own timer → router: announce the decisions.</summary>
 internal sealed record AnnounceDue : INoSerializationVerificationNeeded
 {
     public static readonly AnnounceDue Instance = new();
@@ -101,6 +101,9 @@ internal sealed record TableKnown(
     long Objects, ulong Digest, bool HasCaughtUp, long Dropped, bool HasSettled, bool IsFarBehind = false)
     : INoSerializationVerificationNeeded
 {
+    /// <summary>From the query. More members may allow votes to be settled that had been given up.</summary>
+    public VoteSet Reached { get; init; }
+
     /// <summary>Whether the learner had caught up when the previous epoch ended.</summary>
     public static bool HadCaughtUp(ReplicaContext context) =>
         context.KeptFromLastEpoch<TableKnown>(nameof(TableKnown)) is { HasCaughtUp: true };

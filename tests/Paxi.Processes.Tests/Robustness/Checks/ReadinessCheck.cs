@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
 
@@ -30,7 +31,7 @@ internal sealed class ReadinessCheck(ClusterUnderTest cluster, int keys)
     }
 
     /// <summary>Returns what a replica lacks although it passes <c>/health</c>, apart from watches, or null.</summary>
-    /// <exception cref="HttpRequestException">It does not pass.</exception>
+    /// <exception cref="HttpRequestException">It does not pass, or passes only for its own zone so far.</exception>
     public async Task<string?> FindLackAsync(Replica replica)
     {
         if (await replica.RequestVoterHeaderAsync() == "false")
@@ -45,6 +46,11 @@ internal sealed class ReadinessCheck(ClusterUnderTest cluster, int keys)
 
         // With fz = 0, a zone is ready for its own keys while those of another zone cannot be recovered.
         var mustBeComplete = cluster.HasQuorum || !cluster.Topology.HasIndependentZones;
+        if (mustBeComplete && cluster.Topology.HasIndependentZones && await IsZoneAloneAsync(replica))
+        {
+            throw new HttpRequestException($"{replica.Id} has yet to reach the zones that have just started.");
+        }
+
         var held = await replica.MetricAsync("paxi_keys");
         await replica.RequestAsync("/health");
         return mustBeComplete && held < keys ? $"has {held} of {keys} keys" : null;
@@ -60,6 +66,14 @@ internal sealed class ReadinessCheck(ClusterUnderTest cluster, int keys)
         {
             return false;
         }
+    }
+
+    private async Task<bool> IsZoneAloneAsync(Replica replica)
+    {
+        var status = JsonNode.Parse(await replica.RequestAsync("/status"));
+        var suspected = ((string?)status?["roles"]?["peers"]?["suspected"])?.Split(',') ?? [];
+        var others = cluster.All.Where(other => other.Zone != replica.Zone && !other.IsChanging).ToList();
+        return others.Count > 0 && others.TrueForAll(other => suspected.Contains(other.Id));
     }
 
     private async Task ExamineAsync(Replica replica, int start, Verdicts verdicts, CancellationToken stop)
