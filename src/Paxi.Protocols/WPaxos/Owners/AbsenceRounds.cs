@@ -32,6 +32,8 @@ internal sealed class AbsenceRounds(RouterContext router, OwnerPool owners, Acti
     /// <summary>Whether the own acceptor has a row for each object that was written before the last epoch.</summary>
     public bool KnowsOlderObjects { get; set; }
 
+    private Retransmissions<ReadRound> Retransmissions => field ??= new(router, _rounds);
+
     /// <summary>Returns false if the read needs an owner.</summary>
     public bool TryAdd(ObjectKey key, OwnedRequest request)
     {
@@ -64,6 +66,7 @@ internal sealed class AbsenceRounds(RouterContext router, OwnerPool owners, Acti
         }
 
         _answering = _answering.Union(round.Answered);
+        Retransmissions.OnAnswer(confirmed.From, round);
         foreach (var refused in confirmed.Refused)
         {
             if (!refused.Promised.IsZero)
@@ -110,7 +113,7 @@ internal sealed class AbsenceRounds(RouterContext router, OwnerPool owners, Acti
             }
         }
 
-        router.Counts.Resent += _rounds.AskAgain(now, router.Options.RetransmitInterval).Rounds;
+        Retransmissions.AskAgain();
     }
 
     private static Place PlaceOf(ObjectKey key) => new(key, default, 1);

@@ -149,6 +149,12 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
             case Preparing.RetransmitDue when _state is Preparing preparing:
                 OnRetransmitDue(preparing);
                 break;
+            case Preparing.Deferred deferred when _state is Preparing && deferred.Ballot == _highest:
+                Timers.Cancel(Preparing.RetransmitDue.Instance);
+                break;
+            case Preparing.Resumed resumed when _state is Preparing preparing && resumed.Ballot == _highest:
+                preparing.Start();
+                break;
             case Promise promise when _state is OwnerState.Elected elected:
                 OnLatePromise(elected, promise);
                 break;
@@ -177,7 +183,7 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
                 RetireIfIdle();
                 break;
             case SlotDecided or BackOffEnded or ObjectKnown or Promise or Preparing.RetransmitDue or Put
-                or AwaitingLease.CheckDue:
+                or AwaitingLease.CheckDue or Preparing.Deferred or Preparing.Resumed:
                 // The state that waited for it has ended.
                 break;
             default:

@@ -62,6 +62,9 @@ internal sealed class ActiveOwner(ObjectKey key, IActorRef actor)
     /// <summary>When they were first asked for it.</summary>
     public TimeSpan SolicitedAt { get; set; }
 
+    /// <summary>The ballot that waits for room in the window of phase 1; zero if none does.</summary>
+    public Ballot Deferred { get; set; }
+
     /// <summary>
     /// When the first message of phase 1 was sent. Null after a retransmission or once all have answered, because
     /// answers then do not measure a round trip.

@@ -29,6 +29,9 @@ internal sealed class OwnershipChanges(
     /// </summary>
     private const int MaxLosses = 6;
 
+    private readonly Phase1Window[] _windows =
+        [.. router.Neighbours.Groups.Select(voters => new Phase1Window(router, owners, voters))];
+
     /// <summary>
     /// Every phase 1 passes through here, so no ballot is sent without quorums. The owner actor retries for a while.
     /// </summary>
@@ -36,13 +39,17 @@ internal sealed class OwnershipChanges(
     {
         var ballot = solicit.Prepare.Ballot;
         if (owners.FindSender(solicit.Prepare.Object) is { } owner
-            && (router.VotersOf(owner.Key).HasQuorums || owner.Solicited == ballot))
+            && (owner.Solicited == ballot
+                || (router.VotersOf(owner.Key).HasQuorums && WindowOf(owner).TryAdmit(owner, ballot))))
         {
+            var busy = owner.Solicited == ballot ? WindowOf(owner).BusyBefore(owner.Key) : default;
             owner.SolicitedAt = owner.Solicited == ballot ? owner.SolicitedAt : router.Now;
             (owner.Solicited, owner.PreparedAt) = (ballot, solicit.IsFirst ? router.Now : null);
-            router.Send(solicit.Members, solicit.Prepare);
+            router.Send(solicit.Members.Except(busy), solicit.Prepare);
         }
     }
+
+    private Phase1Window WindowOf(ActiveOwner owner) => _windows[router.VotersOf(owner.Key).Group.Index];
 
     public void OnPromise(Promise promise)
     {
@@ -60,6 +67,7 @@ internal sealed class OwnershipChanges(
             router.Neighbours.Estimate(promise.From, router.Now - owner.SolicitedAt);
         }
 
+        WindowOf(owner).OnPromise(promise);
         owner.Actor.Tell(promise, router.Actor);
     }
 
@@ -78,6 +86,7 @@ internal sealed class OwnershipChanges(
             return;
         }
 
+        WindowOf(owner).End(owner, isWon: true);
         router.Counts.CountWon(won.Before, router.Now);
         (owner.IsPreparing, owner.PreparedAt, owner.MovingTo) = (false, null, null);
         if (owners.Table[won.Object].Ballot <= won.Ballot)
@@ -110,6 +119,7 @@ internal sealed class OwnershipChanges(
     {
         if (owners.FindSender(lost.Object) is { } owner)
         {
+            WindowOf(owner).End(owner, isWon: false);
             router.Counts.Losses.Add();
             owners.Unload(lost.Object, lost.Waited);
             BackOff(owner);

@@ -17,8 +17,7 @@ internal sealed class Preparing : OwnerState
     private TimeSpan _pause;
 
     private Preparing(IOwnerHost host, ObjectPhase1 promises, Ballot previous) =>
-        (_host, Promises, Previous, _advancedAt, _pause) =
-            (host, promises, previous, host.Now, host.Start.Options.RetransmitInterval);
+        (_host, Promises, Previous) = (host, promises, previous);
 
     public ObjectPhase1 Promises { get; }
 
@@ -43,9 +42,16 @@ internal sealed class Preparing : OwnerState
     {
         var quorums = host.Start.Context.KeyQuorums.Of(host.Start.Object).Quorums;
         var preparing = new Preparing(host, new ObjectPhase1(ballot, decided, quorums), previous);
-        preparing.SendPrepare(preparing.All, isFirst: true);
-        preparing.ScheduleRetransmit();
+        preparing.Start();
         return preparing;
+    }
+
+    /// <summary>Asks all voters. The timeouts count from here.</summary>
+    public void Start()
+    {
+        (_advancedAt, _pause) = (_host.Now, _host.Start.Options.RetransmitInterval);
+        SendPrepare(All, isFirst: true);
+        ScheduleRetransmit();
     }
 
     public void OnPromise(Promise promise)
@@ -104,6 +110,12 @@ internal sealed class Preparing : OwnerState
             members = members.Except(same);
         }
     }
+
+    /// <summary>Router → owner: the ballot was not sent, because the <see cref="Phase1Window"/> is full.</summary>
+    public sealed record Deferred(Ballot Ballot) : INoSerializationVerificationNeeded;
+
+    /// <summary>Router → owner: the deferred ballot may be sent.</summary>
+    public sealed record Resumed(Ballot Ballot) : INoSerializationVerificationNeeded;
 
     public sealed record RetransmitDue : INoSerializationVerificationNeeded
     {

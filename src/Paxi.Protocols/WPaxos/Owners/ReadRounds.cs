@@ -18,6 +18,8 @@ internal sealed class ReadRounds(RouterContext router, OwnerPool owners, Routes 
 
     public long Answered { get; private set; }
 
+    private Retransmissions<ReadRound> Retransmissions => field ??= new(router, _rounds);
+
     public void OnOfferRead(OfferRead offer)
     {
         var commands = offer.Request.Batch.Count;
@@ -78,7 +80,7 @@ internal sealed class ReadRounds(RouterContext router, OwnerPool owners, Routes 
             round.Drop(router.Counts);
         }
 
-        router.Counts.Resent += _rounds.AskAgain(router.Now, router.Options.RetransmitInterval).Rounds;
+        Retransmissions.AskAgain();
         routes.Absence.AskAgain();
     }
 
@@ -103,6 +105,7 @@ internal sealed class ReadRounds(RouterContext router, OwnerPool owners, Routes 
             return null;
         }
 
+        Retransmissions.OnAnswer(confirmed.From, round);
         foreach (var refused in confirmed.Refused)
         {
             owners.SeeBallot(refused.Object, refused.Promised);

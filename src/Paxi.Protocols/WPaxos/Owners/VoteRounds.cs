@@ -30,6 +30,8 @@ internal sealed class VoteRounds(RouterContext router, OwnerPool owners, Announc
 
     public long Proposed { get; private set; }
 
+    private Retransmissions<VoteRound> Retransmissions => field ??= new(router, _rounds);
+
     public void OnOffer(Offer offer, IActorRef owner)
     {
         if (offer.IsOwn)
@@ -77,6 +79,7 @@ internal sealed class VoteRounds(RouterContext router, OwnerPool owners, Announc
             return;
         }
 
+        Retransmissions.OnAnswer(accepted.From, round);
         if (round.Resent == 0)
         {
             router.Neighbours.Measure(accepted.From, router.Now - round.SentAt);
@@ -102,13 +105,13 @@ internal sealed class VoteRounds(RouterContext router, OwnerPool owners, Announc
     public void SendAgain()
     {
         var now = router.Now;
-        _rounds.GiveUp(round => IsDue(round) && !round.IsWanted(owners.Table));
-        foreach (var round in _rounds.All.Where(IsDue))
+        _rounds.GiveUp(round => now - round.SentAt >= PauseOf(round) && !round.IsWanted(owners.Table));
+        foreach (var round in Retransmissions.TakeDue(PauseOf))
         {
-            (round.SentAt, round.Resent, round.Targets) = (now, round.Resent + 1, round.Voters.All);
+            (round.Resent, round.Targets) = (round.Resent + 1, round.Voters.All);
             router.Counts.Resent += _rounds.Ask(round, round.Targets);
         }
 
-        bool IsDue(VoteRound round) => now - round.SentAt >= round.Pause(router.Options.RetransmitInterval);
+        TimeSpan PauseOf(VoteRound round) => round.Pause(router.Options.RetransmitInterval);
     }
 }

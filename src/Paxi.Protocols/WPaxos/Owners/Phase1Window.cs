@@ -1,0 +1,133 @@
+using Paxi.Actors;
+using Paxi.Actors.Quorums;
+using Paxi.Actors.StateMachines;
+
+namespace Paxi.Protocols.WPaxos.Owners;
+
+/// <summary>
+/// Limits how many objects of one placement rule are in phase 1 at a time. Phase 1 takes messages for each object, and
+/// heartbeats wait behind them. Without a limit, a burst of new keys on slow machines causes retransmissions,
+/// suspicions and steals, which add more messages until nothing completes.
+/// <para>
+/// A fixed limit would be too low for long links. The limit therefore grows with each round trip while phase 1 takes
+/// about as long as it does without load, and shrinks in proportion when it takes longer.
+/// </para>
+/// </summary>
+internal sealed class Phase1Window(RouterContext router, OwnerPool owners, KeyVoters voters)
+{
+    private const int MinLimit = 16, InitialLimit = 128, MaxLimit = 8192;
+
+    /// <summary>The factor for a round trip without queues. Clients try other replicas if a burst waits long.</summary>
+    private const int FastGrowth = 8;
+
+    private readonly Dictionary<ObjectKey, Run> _running = [];
+
+    /// <summary>For each member, the number of the latest run that it has answered.</summary>
+    private readonly long[] _answered = new long[router.Replica.Members.Length];
+
+    /// <summary>An entry is obsolete unless its ballot is the owner's <see cref="ActiveOwner.Deferred"/>.</summary>
+    private readonly Queue<(ObjectKey Object, Ballot Ballot)> _deferred = new();
+
+    private int _limit = InitialLimit;
+    private long _admitted;
+    private TimeSpan _unloadedDuration;
+
+    /// <summary>A peer counts as late after twice this delay.</summary>
+    private TimeSpan MaxQueueingDelay => router.Options.ElectionTimeout / 4;
+
+    /// <summary>Whether the ballot may be sent now. If not, the owner actor is paused until it is its turn.</summary>
+    public bool TryAdmit(ActiveOwner owner, Ballot ballot)
+    {
+        if (_running.ContainsKey(owner.Key))
+        {
+            return true;
+        }
+
+        if (_running.Count < _limit)
+        {
+            Admit(owner.Key);
+            return true;
+        }
+
+        if (owner.Deferred != ballot)
+        {
+            owner.Deferred = ballot;
+            _deferred.Enqueue((owner.Key, ballot));
+            owners.Tell(owner.Key, new Preparing.Deferred(ballot));
+        }
+
+        return false;
+    }
+
+    public void OnPromise(Promise promise)
+    {
+        ref var latest = ref _answered[router.Quorums.IndexOf(promise.From)];
+        latest = Math.Max(latest, _running.GetValueOrDefault(promise.Object).Number);
+    }
+
+    /// <summary>
+    /// The members that are probably still working on earlier objects of a burst, and should not be asked again. As in
+    /// <see cref="Retransmissions{T}"/>, the newest objects are always repeated, and their answers reveal losses.
+    /// </summary>
+    public VoteSet BusyBefore(ObjectKey key)
+    {
+        var busy = VoteSet.Empty;
+        if (_running.Count > MinLimit && _running.TryGetValue(key, out var run) && run.Number <= _admitted - MinLimit)
+        {
+            foreach (var member in router.Neighbours.All)
+            {
+                busy = _answered[member] < run.Number ? busy.With(member) : busy;
+            }
+        }
+
+        return busy;
+    }
+
+    /// <summary>Call this whenever the owner actor has won, lost or given up.</summary>
+    public void End(ActiveOwner owner, bool isWon)
+    {
+        owner.Deferred = default;
+        if (_running.Remove(owner.Key, out var run))
+        {
+            Adjust(router.Now - run.Since, run.Load, isWon);
+            ResumeDeferred();
+        }
+    }
+
+    private void Admit(ObjectKey key) => _running[key] = new Run(++_admitted, router.Now, _running.Count + 1);
+
+    private void Adjust(TimeSpan duration, int load, bool isWon)
+    {
+        _unloadedDuration = isWon && load <= MinLimit ? duration : _unloadedDuration;
+        var allowed = _unloadedDuration + MaxQueueingDelay;
+        if (duration > allowed && load > MinLimit)
+        {
+            _limit = Math.Clamp((int)(load * (allowed / duration)), MinLimit, _limit);
+        }
+        else if (isWon && _deferred.Count > 0)
+        {
+            var hasMuchRoom = duration - _unloadedDuration < MaxQueueingDelay / FastGrowth;
+            _limit = Math.Min(Math.Max(_limit + 1, hasMuchRoom ? FastGrowth * load : 0), MaxLimit);
+        }
+    }
+
+    /// <summary>Without quorums no ballot is sent, so all actors are resumed to let their requests time out.</summary>
+    private void ResumeDeferred()
+    {
+        while ((_running.Count < _limit || !voters.HasQuorums) && _deferred.TryDequeue(out var next))
+        {
+            if (owners.Table.Find(next.Object) is { } owner && owner.Deferred == next.Ballot)
+            {
+                owner.Deferred = default;
+                owners.Tell(owner.Key, new Preparing.Resumed(next.Ballot));
+                if (voters.HasQuorums)
+                {
+                    Admit(owner.Key);
+                }
+            }
+        }
+    }
+
+    /// <param name="Load">How many objects were in phase 1 when this one began.</param>
+    private readonly record struct Run(long Number, TimeSpan Since, int Load);
+}
