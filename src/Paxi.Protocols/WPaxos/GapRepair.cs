@@ -20,7 +20,7 @@ internal sealed class GapRepair(ReplicaContext context, WPaxosOptions options, C
     public long Requests { get; private set; }
 
     /// <summary>How long an announcement may take from the decision to this replica.</summary>
-    private TimeSpan Margin => options.AnnounceDelay + options.ElectionTimeout;
+    private TimeSpan Margin => options.AnnounceDelay + options.HeartbeatInterval + options.ElectionTimeout;
 
     public void Start(TimeSpan now) => Array.ForEach(_peers, peer => peer.CoveredUpTo = now);
 

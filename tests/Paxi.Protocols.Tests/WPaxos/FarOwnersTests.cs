@@ -32,7 +32,7 @@ public sealed class FarOwnersTests
     {
         var (self, other) = (new ReplicaId(1, 1), new ReplicaId(2, 1));
         var keys = new KeyQuorums(QuorumSystem.Majority([self, other]));
-        var neighbours = new Neighbours(self, keys, TimeSpan.FromMilliseconds(500));
+        var neighbours = new Neighbours(self, keys, TimeSpan.FromMilliseconds(500), isThrifty: false);
         neighbours.Measure(other, TimeSpan.FromMinutes(1));
         Assert.Equal(500, neighbours.LongestRoundTrip.TotalMilliseconds);
         neighbours.Measure(other, TimeSpan.FromMilliseconds(2));

@@ -6,22 +6,38 @@ namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Announces the decisions of the owner actors: to the local roles at the end of the burst, and to the peers with the
-/// next round or shortly after.
+/// next round or shortly after. While decisions are frequent, those for other zones share the packets of the
+/// heartbeats instead.
 /// </summary>
 internal sealed class Announcer(RouterContext router)
 {
     /// <summary>Announcements for the same members are sent immediately once they reach this size.</summary>
     private const int MaxBytes = 256 << 10;
 
+    /// <summary>Nothing waits for a heartbeat whose interval is longer than this many announcement delays.</summary>
+    private const int MaxDelaysPerHeartbeat = 10;
+
     private readonly List<(Proposal Proposal, bool IsOwn)> _decided = [];
 
     /// <summary>Keyed by the members that were asked for a vote.</summary>
-    private readonly Dictionary<VoteSet, Announcements> _announcements = [];
+    private readonly Dictionary<VoteSet, Pending> _announcements = [];
 
     /// <summary>For each member, as in <see cref="Announced"/>.</summary>
     private readonly ulong[] _checksums = new ulong[router.Replica.Members.Length];
 
     private readonly Queue<ExecuteDecided> _sent = new();
+
+    /// <summary>The last checksum that each member was sent.</summary>
+    private Announced[] _announced = [];
+
+    /// <summary>Until then, announcements for other zones wait for the next heartbeat.</summary>
+    private TimeSpan _batchUntil = TimeSpan.MinValue;
+
+    private bool _awaitsHeartbeat;
+
+    private VoteSet OwnZone => router.Neighbours.OwnZone;
+
+    private VoteSet OtherZones => router.Neighbours.All.Except(OwnZone);
 
     /// <summary>The decisions that may not have reached the learner.</summary>
     public Proposal[] Unexecuted() =>
@@ -31,11 +47,14 @@ internal sealed class Announcer(RouterContext router)
     {
         _decided.Add((decided.Proposal, decided.IsOwn));
         router.Flusher.Queue();
-        var announcements = CollectionsMarshal.GetValueRefOrAddDefault(_announcements, decided.Told, out _) ??= new();
-        announcements.Add(decided.Proposal, toOthers: decided.Told != router.Neighbours.All);
-        if (announcements.Bytes >= MaxBytes)
+        var told = decided.Told;
+        var pending = CollectionsMarshal.GetValueRefOrAddDefault(_announcements, told, out _) ??= new(new(), new());
+        pending.Local.Add(decided.Proposal, toOthers: !OwnZone.Except(told).IsEmpty);
+        pending.Remote.Add(decided.Proposal, toOthers: !OtherZones.Except(told).IsEmpty);
+        if (Math.Max(pending.Local.Bytes, pending.Remote.Bytes) >= MaxBytes)
         {
-            Announce(decided.Told, announcements);
+            Announce(told, pending.Local, OwnZone);
+            Announce(told, pending.Remote, OtherZones);
         }
         else if (!router.Timers.IsTimerActive(AnnounceDue.Instance))
         {
@@ -84,31 +103,66 @@ internal sealed class Announcer(RouterContext router)
     /// </summary>
     public IReadOnlyList<Place> TakePiggybacked(VoteSet targets, int room)
     {
-        if (!_announcements.TryGetValue(targets, out var waiting) || waiting.PlaceBytes == 0
-            || waiting.PlaceBytes > Math.Min(MaxBytes, room))
+        if (!_announcements.TryGetValue(targets, out var waiting) || waiting.Remote.PlaceBytes == 0
+            || waiting.Remote.PlaceBytes > Math.Min(MaxBytes, room))
         {
             return [];
         }
 
-        var places = waiting.TakePlaces();
+        waiting.Local.TakePlaces();
+        var places = waiting.Remote.TakePlaces();
         AddToChecksums(targets, places[0]);
         return places;
+    }
+
+    public void OnDue()
+    {
+        // A decision that only this zone has voted for would be lost with the zone, so it does not wait.
+        if (router.Now >= _batchUntil || _announcements.Keys.Any(told => told.Except(OwnZone).IsEmpty))
+        {
+            AnnounceAll();
+            return;
+        }
+
+        TellOwnRoles();
+        var informed = VoteSet.Empty;
+        foreach (var (told, pending) in _announcements)
+        {
+            informed = informed.Union(Announce(told, pending.Local, OwnZone));
+        }
+
+        SendChecksums(informed);
+        _awaitsHeartbeat = true;
+    }
+
+    public void OnTick()
+    {
+        if (_awaitsHeartbeat)
+        {
+            AnnounceAll();
+        }
     }
 
     public void AnnounceAll()
     {
         // A peer that finds a gap asks the learner, which must know these decisions by then.
         TellOwnRoles();
-        foreach (var (told, announcements) in _announcements)
+        foreach (var (told, pending) in _announcements)
         {
-            Announce(told, announcements);
+            Announce(told, pending.Local, OwnZone);
+            Announce(told, pending.Remote, OtherZones);
         }
 
         _announcements.Clear();
-        SendChecksums();
+        _awaitsHeartbeat = false;
+        SendChecksums(router.Neighbours.All);
+        if (router.Options.HeartbeatInterval <= MaxDelaysPerHeartbeat * router.Options.AnnounceDelay)
+        {
+            _batchUntil = router.Now + router.Options.HeartbeatInterval;
+        }
     }
 
-    private void SendChecksums()
+    private void SendChecksums(VoteSet members)
     {
         // Without a cluster ID, a voter may run release 0.1.0, which counts each unknown message as an error.
         if (router.Replica.Epoch.Identity is null || router.Quorums.IndexOf(router.Self) is not (>= 0 and var self))
@@ -117,13 +171,17 @@ internal sealed class Announcer(RouterContext router)
         }
 
         var round = router.NextRound();
-        var messages = Array.ConvertAll(_checksums, sum => new Announced(router.Self, router.Start, round, sum));
-        foreach (var member in router.Neighbours.All.Without(self))
+        _announced =
+        [
+            .. _checksums.Select((sum, member) =>
+                members.Contains(member) ? new Announced(router.Self, router.Start, round, sum) : _announced[member]),
+        ];
+        foreach (var member in members.Without(self))
         {
-            router.Replica.Links.Send(router.Replica.Members[member], messages[member]);
+            router.Replica.Links.Send(router.Replica.Members[member], _announced[member]);
         }
 
-        router.Tell(WPaxosRoles.Peers, new AnnouncedHere(messages));
+        router.Tell(WPaxosRoles.Peers, new AnnouncedHere(_announced));
     }
 
     private void AddToChecksums(VoteSet members, Place first)
@@ -135,27 +193,35 @@ internal sealed class Announcer(RouterContext router)
         }
     }
 
-    private void Announce(VoteSet told, Announcements announcements)
+    /// <returns>Those of the receivers that were sent anything.</returns>
+    private VoteSet Announce(VoteSet told, Announcements announcements, VoteSet receivers)
     {
         var places = announcements.TakePlaces();
         var proposals = announcements.TakeProposals();
-        var self = router.Quorums.IndexOf(router.Self);
+        var peers = receivers.Without(router.Quorums.IndexOf(router.Self));
+        var voters = places.Count > 0 ? peers.Intersect(told) : VoteSet.Empty;
+        var others = proposals.Count > 0 ? peers.Except(told) : VoteSet.Empty;
         for (var (from, count) = (0, 0); from < places.Count; from += count)
         {
             count = WPaxosWire.CountFitting(places, from, places.Count, VoteRounds.MaxBytes, WPaxosWire.SizeOf);
-            router.Send(told.Without(self), new DecidedUpTo(router.Self, places.GetRange(from, count)));
-            AddToChecksums(told, places[from]);
+            router.Send(voters, new DecidedUpTo(router.Self, places.GetRange(from, count)));
+            AddToChecksums(voters, places[from]);
         }
 
         for (var (from, count) = (0, 0); from < proposals.Count; from += count)
         {
             count = WPaxosWire.CountFitting(
                 proposals, from, proposals.Count, VoteRounds.MaxBytes, static proposal => proposal.Size);
-            var others = router.Neighbours.All.Except(told).Without(self);
             router.Send(others, new Decided(router.Self, proposals.GetRange(from, count)));
             AddToChecksums(others, proposals[from].Place);
         }
+
+        return voters.Union(others);
     }
+
+    /// <param name="Local">For this replica's zone.</param>
+    /// <param name="Remote">For the other zones. Its places include the local ones.</param>
+    private sealed record Pending(Announcements Local, Announcements Remote);
 }
 
 /// <summary>

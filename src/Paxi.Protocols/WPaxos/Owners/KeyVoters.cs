@@ -9,7 +9,7 @@ namespace Paxi.Protocols.WPaxos;
 /// This replica's view of the voters of the keys under one placement rule: whether they have quorums, whom to ask for
 /// votes, and which of them should own the keys. Ownership by any other member is safe, but slow.
 /// </summary>
-internal sealed class KeyVoters(ReplicaId self, KeyGroup group, Neighbours neighbours)
+internal sealed class KeyVoters(ReplicaId self, KeyGroup group, Neighbours neighbours, bool isThrifty)
 {
     private static readonly TimeSpan s_probeInterval = TimeSpan.FromSeconds(2);
 
@@ -29,7 +29,7 @@ internal sealed class KeyVoters(ReplicaId self, KeyGroup group, Neighbours neigh
 
     /// <summary>
     /// A phase-2 quorum of whole zones that is believed to be alive: the local zone, and then the nearest ones. All
-    /// voters if there is none.
+    /// voters if there is none. With <c>thrifty</c>, it has only as many members of those zones as a quorum needs.
     /// </summary>
     public VoteSet Targets { get; private set; }
 
@@ -115,7 +115,20 @@ internal sealed class KeyVoters(ReplicaId self, KeyGroup group, Neighbours neigh
 
         _needsOtherZone = count > 1;
         CanCommit = Quorums.IsPhase2Quorum(targets);
-        Targets = CanCommit ? targets : All;
+        Targets = !CanCommit ? All : isThrifty ? SmallestQuorumIn(targets) : targets;
         HasQuorums = CanCommit && Quorums.IsPhase1Quorum(Alive);
+    }
+
+    /// <summary>Leaves out the late members first, then the farthest ones, and never this replica.</summary>
+    private VoteSet SmallestQuorumIn(VoteSet members)
+    {
+        foreach (var member in Enumerable.Range(0, Quorums.Members.Length).Where(member => member != _self)
+            .OrderByDescending(member =>
+                (neighbours.Late.Contains(member), neighbours.DistanceTo(Quorums.Members[member].Zone), member)))
+        {
+            members = Quorums.IsPhase2Quorum(members.Without(member)) ? members.Without(member) : members;
+        }
+
+        return members;
     }
 }

@@ -27,7 +27,7 @@ internal sealed class Neighbours
     /// <param name="longest">
     /// The cap for a measurement. A slower answer indicates a paused replica, and backoffs last many round trips.
     /// </param>
-    public Neighbours(ReplicaId self, KeyQuorums keys, TimeSpan longest)
+    public Neighbours(ReplicaId self, KeyQuorums keys, TimeSpan longest, bool isThrifty)
     {
         var quorums = keys.Groups[0].Quorums;
         (_self, _quorums, _longest) = (self, quorums, longest);
@@ -37,13 +37,15 @@ internal sealed class Neighbours
         _roundTrips = new double[_zones.Length];
         _estimates = new long[_zones.Length];
         Array.Fill(_roundTrips, double.MaxValue);
-        All = VoteSet.All(quorums.Members.Length);
-        Groups = [.. keys.Groups.Select(group => new KeyVoters(self, group, this))];
+        (All, OwnZone) = (VoteSet.All(quorums.Members.Length), MembersOf(self.Zone));
+        Groups = [.. keys.Groups.Select(group => new KeyVoters(self, group, this, isThrifty))];
         ChooseTargets();
     }
 
     /// <summary>Every member.</summary>
     public VoteSet All { get; }
+
+    public VoteSet OwnZone { get; }
 
     /// <summary>The members that are silent, or do not hear this replica.</summary>
     public VoteSet Suspected { get; private set; }

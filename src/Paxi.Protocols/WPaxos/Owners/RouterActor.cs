@@ -167,7 +167,7 @@ internal sealed class RouterActor : RoleActor
                 _neighbours.SetReach(reach.Peer, reach.Members);
                 break;
             case AnnounceDue:
-                _announcer.AnnounceAll();
+                _announcer.OnDue();
                 break;
             case HandOver:
                 _leases.End();
@@ -288,6 +288,7 @@ internal sealed class RouterActor : RoleActor
         _votes.SendAgain();
         _reads.AskAgain();
         _leases.OnTick();
+        _announcer.OnTick();
         _coordinator.OnTick();
         _owners.PassivateIdle();
         _inheritance?.Inherit();

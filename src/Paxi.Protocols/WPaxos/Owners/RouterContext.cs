@@ -23,7 +23,7 @@ internal sealed class RouterContext
         (Replica, Options, Actor) = (replica, options, actor.Self);
         (_clock, _timers) = (actor.System.Scheduler, timers);
         _keys = replica.KeyQuorums;
-        Neighbours = new Neighbours(replica.Self, _keys, options.ElectionTimeout);
+        Neighbours = new Neighbours(replica.Self, _keys, options.ElectionTimeout, options.IsThrifty);
         Demand = options is { IsAdaptive: true, Policy: Policies.StealPolicies.Share }
             ? new ZoneDemand(replica.Self, options.ElectionTimeout, Now)
             : null;

@@ -15,6 +15,7 @@ public sealed record WPaxosOptions : ProtocolOptions
     {
         Pipeline = Whole(paxi, "owners.pipeline", 1, 64);
         IsAdaptive = paxi.GetBoolean("steal.adaptive");
+        IsThrifty = paxi.GetBoolean("thrifty");
         ZoneFaults = Whole(paxi, "grid.fz", 0, 63);
         NodeFaults = Whole(paxi, "grid.fn", -1, 63);
         HasRows = paxi.GetBoolean("grid.rows");
@@ -38,6 +39,9 @@ public sealed record WPaxosOptions : ProtocolOptions
 
     /// <summary>The result of a write is kept for one to two times this long.</summary>
     internal TimeSpan ResultRetention { get; init; }
+
+    /// <summary>Whether a round goes only to a quorum at first, instead of whole zones.</summary>
+    internal bool IsThrifty { get; }
 
     /// <summary>Whether the replica takes part in sweeps of deleted keys.</summary>
     internal bool Reclaims { get; init; }
