@@ -1,14 +1,16 @@
 # Checks against the releases: their programs, built from this repository's history, and their stored data.
-# build_releases and check_releases use step and count of .ci/run and the functions of .ci/live.sh.
+# start_release_builds and the checks use the functions of .ci/run and .ci/live.sh.
 
 declare -gA release_commit=([0.1.0]=a502d1f [0.2.0]=679b48a [0.3.0]=ac8a013 [0.4.0]=7a57e6f)
 releases=($(printf '%s\n' "${!release_commit[@]}" | sort -V))
 declare -gA release_program=()
+release_cache=${XDG_CACHE_HOME:-$HOME/.cache}/paxi/released
+program_in_release=src/Paxi.Node/bin/Release/net10.0/paxi.dll
 
-build_release() { # build_release FOLDER NUMBER|COMMIT [env SETTING...]: builds paxi there and sets $released to it
+build_release() { # build_release FOLDER NUMBER|COMMIT: builds paxi there and sets $released to it
   local folder=$1 commit=${release_commit[$2]:-$2} version=0.0.0-commit log=$1.log
   [ "$commit" = "$2" ] || version=$2
-  released=$folder/src/Paxi.Node/bin/Release/net10.0/paxi.dll
+  released=$folder/$program_in_release
   [ -f "$folder/built-$commit" ] && return
   if ! git cat-file -e "$commit^{commit}" 2>/dev/null; then
     echo "Commit $commit is not in this clone. Run 'git fetch --unshallow'."
@@ -17,29 +19,52 @@ build_release() { # build_release FOLDER NUMBER|COMMIT [env SETTING...]: builds 
   mkdir -p "$folder"
   git archive "$commit" | tar x -C "$folder" || return 1
   # In that folder, so that the release's own global.json applies. A later advisory must not fail its restore.
-  (cd "$folder" && "${@:3}" timeout 10m dotnet build src/Paxi.Node -c Release -p:RunAnalyzers=false \
+  (cd "$folder" && timeout --foreground 60m dotnet build src/Paxi.Node -c Release -p:RunAnalyzers=false \
     -p:GenerateDocumentationFile=false -p:NuGetAudit=false "-p:MinVerVersionOverride=$version") >"$log" 2>&1 ||
     { grep -m 5 error "$log"; return 1; }
   touch "$folder/built-$commit"
 }
 
-build_releases() { # build_releases FOLDER [env SETTING...]: a release that is already built in FOLDER is reused
+build_releases() { # a release that is already in the cache is reused
   local number
+  for number in "${releases[@]}"; do build_release "$release_cache/$number" "$number"; done
+}
+
+start_release_builds() { # start_release_builds [env SETTING...]
+  in_background count_releases "releases" "$@" bash -uc 'source .ci/released.sh && build_releases'
+}
+
+count_releases() { # count_releases NAME STATUS LOG
+  local number
+  cat "$3"
   for number in "${releases[@]}"; do
-    echo "----- release $number, after $SECONDS s"
-    build_release "$1/$number" "$number" "${@:2}" && release_program[$number]=$released
+    [ -f "$release_cache/$number/built-${release_commit[$number]}" ] &&
+      release_program[$number]=$release_cache/$number/$program_in_release
     count "release $number is built" $?
   done
 }
 
-check_releases() { # check_releases PAXI_DLL: call build_releases first
-  local number rollback
-  step "released data opens" 15 env DOTNET_TieredPGO=0 .ci/opens "$1"
+check_released_data() { # check_released_data PAXI_DLL
+  local samples=('*/paxos' '*/raft' '*/wpaxos*')
+  [ -z "${PAXI_EXTENDED:-}" ] || samples=('*/*')
+  step "released data opens" 15 env DOTNET_TieredPGO=0 .ci/opens "$1" "${samples[@]}"
+}
+
+check_released_clients() { # check_released_clients PAXI_DLL: call start_release_builds first
+  local number
+  await_background "releases"
   for number in "${releases[@]}"; do
     [ -n "${release_program[$number]:-}" ] || { count "release $number was built before its checks" 1; continue; }
     check_released_client "$1" "$number"
-    # Only the oldest and the newest release, so that this takes no longer with each release.
-    [[ $number == "${releases[0]}" || $number == "${releases[-1]}" ]] || continue
+  done
+}
+
+check_upgrades() { # check_upgrades PAXI_DLL: call start_release_builds first
+  local number rollback
+  await_background "releases"
+  # Only the oldest and the newest release, so that this takes no longer with each release.
+  for number in "${releases[0]}" "${releases[-1]}"; do
+    [ -n "${release_program[$number]:-}" ] || { count "release $number was built before its upgrade" 1; continue; }
     [ "$number" = "${releases[-1]}" ] && rollback=rollback || rollback=
     step "upgrade from $number under load" 12 .ci/upgrade "$1" paxos,wpaxos 4 "${release_program[$number]}" $rollback
   done

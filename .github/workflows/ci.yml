@@ -50,4 +50,4 @@ jobs:
           init-shell: none
       - name: Trust the checkout, which belongs to the runner's user
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: .ci/run ${{ matrix.parts }}
+      - run: .ci/run extended ${{ matrix.parts }}

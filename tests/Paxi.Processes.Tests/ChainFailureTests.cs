@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Paxi.Tests;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -11,7 +12,7 @@ public sealed class ChainFailureTests(ITestOutputHelper output)
     private const int Middle = 1;
     private const int Tail = 2;
 
-    [Theory]
+    [ExtendedTheory]
     [InlineData("off")]
     [InlineData("on")]
     public async Task Head_middle_and_tail_are_killed_in_turn_and_come_back_at_the_end(string craq)
@@ -38,7 +39,7 @@ public sealed class ChainFailureTests(ITestOutputHelper output)
         await clients.FinishAsync(0, 1, 2);
     }
 
-    [Fact]
+    [ExtendedFact]
     public async Task Two_of_five_are_killed_at_once_and_one_that_stood_still_does_not_answer_from_the_past()
     {
         await using var cluster = new ProcessCluster(5, "protocol.chain.craq = on", algorithm: "chain");

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Text;
 using System.Text.Json;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Processes.Tests;
@@ -27,7 +28,7 @@ public sealed class DynamoFailureTests : IAsyncLifetime, IDisposable
 
     public void Dispose() => _http.Dispose();
 
-    [Fact]
+    [ExtendedFact]
     public async Task No_acknowledged_item_is_lost_when_a_coordinator_and_then_the_zone_with_its_hints_are_killed()
     {
         await _cluster.StartAllAsync();

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Paxi.Tests;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -7,7 +8,7 @@ namespace Paxi.Processes.Tests;
 /// <summary><c>abd</c> in processes: any replica serves, so whichever is killed while clients read and write, the others go on; what the clients saw must be linearizable.</summary>
 public sealed class EqualReplicasTests(ITestOutputHelper output)
 {
-    [Fact]
+    [ExtendedFact]
     public async Task Each_replica_is_killed_in_turn_and_then_all_of_them()
     {
         await using var cluster = new ProcessCluster(3, algorithm: "abd");

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Paxi.Tests;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -13,9 +14,10 @@ public sealed class FailoverMeasurement(ITestOutputHelper output)
     /// <summary>Ten are for figures, with PAXI_MEASURE set; three show that it works.</summary>
     private static readonly int Kills = RecordedClients.IsMeasuring ? 10 : 3;
 
+    public static TheoryData<int> Sizes => ExtendedRun.IsOn || MeasurementSwitch.IsOn ? [3, 9] : [3];
+
     [Theory]
-    [InlineData(3)]
-    [InlineData(9)]
+    [MemberData(nameof(Sizes))]
     public async Task Leaders_are_killed_one_after_another(int replicas)
     {
         await using var cluster = new ProcessCluster(replicas);

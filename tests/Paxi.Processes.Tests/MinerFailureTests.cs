@@ -1,3 +1,4 @@
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Processes.Tests;
@@ -5,7 +6,7 @@ namespace Paxi.Processes.Tests;
 /// <summary><c>blockchain</c> in three zones of one process; what the clients saw must be linearizable.</summary>
 public sealed class MinerFailureTests
 {
-    [Fact]
+    [ExtendedFact]
     public async Task A_miner_is_killed_and_comes_back_and_then_another_zone_stays_away()
     {
         await using var cluster = new ProcessCluster(3, algorithm: "blockchain", nodes: 1);

@@ -1,3 +1,4 @@
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Processes.Tests;
@@ -8,7 +9,7 @@ namespace Paxi.Processes.Tests;
 /// </summary>
 public sealed class ZoneFailureTests
 {
-    [Theory]
+    [ExtendedTheory]
     [InlineData("vpaxos")]
     [InlineData("wankeeper")]
     public async Task A_leader_is_killed_and_then_the_zone_that_leads_all(string algorithm)

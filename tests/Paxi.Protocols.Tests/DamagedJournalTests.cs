@@ -6,6 +6,7 @@ using Paxi.Actors.Logs;
 using Paxi.Actors.Replicas;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Protocols.Tests;
@@ -219,7 +220,7 @@ public sealed class DamagedJournalTests
     public void Survives_the_swarm_with_corrupted_records(string algorithm)
     {
         var (corrupted, faults) = (0L, FaultChoice.Parse("swarm,corrupt"));
-        for (var seed = 1UL; seed <= 5; seed++)
+        foreach (var seed in ExtendedRun.Seeds(2, 5, () => corrupted > 0))
         {
             var options = new RunOptions { Seed = seed, Zones = 1, Operations = 300, Faults = faults };
             var report = SimulationRun.Run(ProtocolList.Find(algorithm), options);

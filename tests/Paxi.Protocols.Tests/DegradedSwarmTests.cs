@@ -3,6 +3,7 @@ using Paxi.Actors.Replicas;
 using Paxi.Protocols.Paxos;
 using Paxi.Protocols.Tests.Planted;
 using Paxi.TestKit.Simulation;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Protocols.Tests;
@@ -18,7 +19,7 @@ public sealed class DegradedSwarmTests
     [Trait("Category", "swarm")]
     public void Healthy_replicas_serve_within_the_bounds(string protocol)
     {
-        for (var seed = 1UL; seed <= 3; seed++)
+        foreach (var seed in ExtendedRun.Seeds(1, 3))
         {
             var coverage = Run(protocol, seed, "swarm,degraded", operations: 30);
             Assert.Equal(1, coverage["fault degraded"]);

@@ -12,6 +12,7 @@ using Paxi.Actors.Wire;
 using Paxi.Protocols.Paxos;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Protocols.Tests;
@@ -405,7 +406,7 @@ public sealed class DivergenceTests
         foreach (var family in (string[])[FaultPlan.OldDisks, FaultPlan.DuplicateDisks])
         {
             var (stopped, faults) = (0L, FaultChoice.Parse($"swarm,{family}"));
-            for (var seed = 1UL; seed <= 5; seed++)
+            foreach (var seed in ExtendedRun.Seeds(2, 5, () => stopped > 0))
             {
                 var options = new RunOptions { Seed = seed, Zones = 1, Operations = 300, Faults = faults };
                 var report = SimulationRun.Run(ProtocolList.Find(algorithm), options);

@@ -8,6 +8,7 @@ using Paxi.Actors.Quotas;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
 using Paxi.TestKit.Simulation;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Protocols.Tests;
@@ -293,7 +294,7 @@ public sealed class QuotaTests
     public void Runs_with_faults_at_the_quota_pass_every_check(string name)
     {
         var refused = 0;
-        for (var seed = 1UL; seed <= 3; seed++)
+        foreach (var seed in ExtendedRun.Seeds(1, 3, () => refused > 0))
         {
             var report = SimulationRun.Run(ProtocolList.Find(name), new RunOptions
             {

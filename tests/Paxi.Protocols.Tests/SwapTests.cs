@@ -2,6 +2,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Epochs;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Protocols.Tests;
@@ -69,7 +70,8 @@ public sealed class SwapTests
     public void Survives_the_swarm_with_swaps(string algorithm, int zones)
     {
         var coverage = new Coverage();
-        for (var seed = 1UL; seed <= 10; seed++)
+        bool IsCovered() => coverage["voters swapped"] > 0 && coverage["removed replicas exited"] > 0;
+        foreach (var seed in ExtendedRun.Seeds(4, 10, IsCovered))
         {
             var report = SimulationRun.Run(ProtocolList.Find(algorithm), new RunOptions
             {

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Quorums;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Epochs;
@@ -175,7 +176,7 @@ public sealed class EpochsTests
     [Trait("Category", "swarm")]
     public void Epochs_are_agreed_under_faults()
     {
-        for (ulong seed = 1; seed <= 60; seed++)
+        foreach (var seed in ExtendedRun.Seeds(20, 60))
         {
             using var cluster = new EpochsCluster(seed, s_three, Grid1, loss: (int)(seed % 4) * 10);
             var random = cluster.World.Random.Fork("faults");

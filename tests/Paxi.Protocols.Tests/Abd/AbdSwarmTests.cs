@@ -1,5 +1,6 @@
 using Paxi.Protocols.Abd;
 using Paxi.TestKit.Simulation;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.Abd;
@@ -12,7 +13,9 @@ public sealed class AbdSwarmTests
     public void Survives_the_swarm()
     {
         var coverage = new Coverage();
-        for (var seed = 1UL; seed <= 24; seed++)
+        string[] required = ["registers forgotten", "members changed", "fault crash", "fault lostdisk"];
+        bool IsCovered() => required.All(name => coverage[name] > 0);
+        foreach (var seed in ExtendedRun.Seeds(9, 24, IsCovered))
         {
             var report = SimulationRun.Run(new AbdProtocol(), new RunOptions { Seed = seed, Zones = 1 + (int)(seed % 3), Nodes = 3, Operations = 300, Clients = 8 });
             Assert.True(report.Passed, $"seed {seed}: {report.Violation?.ToString() ?? report.Undecided}");
@@ -20,7 +23,7 @@ public sealed class AbdSwarmTests
         }
 
         // What never happened is not proven.
-        Assert.All(["registers forgotten", "members changed", "fault crash", "fault lostdisk"], name => Assert.True(coverage[name] > 0, name));
+        Assert.All(required, name => Assert.True(coverage[name] > 0, name));
     }
 
     [Fact]

@@ -1,6 +1,7 @@
 using Paxi.Actors.Clients;
 using Paxi.Protocols.EPaxos;
 using Paxi.TestKit.Simulation;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.EPaxos;
@@ -13,7 +14,9 @@ public sealed class EPaxosSwarmTests
     public void Survives_the_swarm()
     {
         var coverage = new Coverage();
-        for (var seed = 1UL; seed <= 21; seed++)
+        string[] required = ["members changed", "fault crash", "fault lostdisk"];
+        bool IsCovered() => required.All(name => coverage[name] > 0) && coverage.SnapshotsFromPeers > 0;
+        foreach (var seed in ExtendedRun.Seeds(7, 21, IsCovered))
         {
             var options = new RunOptions { Seed = seed, Zones = 1, Nodes = 1 + (int)(seed % 7), Operations = 200, Clients = 8 };
             var report = SimulationRun.Run(new EPaxosProtocol(), options with { Faults = FaultChoice.Parse("swarm,lasting") });
@@ -22,7 +25,7 @@ public sealed class EPaxosSwarmTests
         }
 
         // What never happened is not proven.
-        Assert.All(["members changed", "fault crash", "fault lostdisk"], name => Assert.True(coverage[name] > 0, name));
+        Assert.All(required, name => Assert.True(coverage[name] > 0, name));
         Assert.True(coverage.SnapshotsFromPeers > 0);
     }
 

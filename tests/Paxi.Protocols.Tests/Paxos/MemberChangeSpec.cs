@@ -6,6 +6,7 @@ using Paxi.Actors.Replicas;
 using Paxi.TestKit.Linearizability;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
+using Paxi.Tests;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -46,7 +47,7 @@ public abstract class MemberChangeSpec(ITestOutputHelper output, IProtocol proto
     /// <summary>A zone joins while messages are lost and replicas crash; it may take longer than a change may, and goes back then.</summary>
     protected void JoinAmongFaults(string settings, ulong seeds)
     {
-        for (ulong seed = 1; seed <= seeds; seed++)
+        foreach (var seed in ExtendedRun.Seeds(seeds / 3, seeds))
         {
             Start(settings, seed, new NetworkOptions { Delay = DelayDistribution.Uniform(TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(20)), Loss = 0.05 });
             var random = Cluster.World.Random.Fork("crashes");

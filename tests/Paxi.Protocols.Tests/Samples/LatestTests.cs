@@ -1,5 +1,6 @@
 using Paxi.TestKit.Linearizability;
 using Paxi.TestKit.Simulation;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.Samples;
@@ -14,7 +15,8 @@ public sealed class LatestTests
     public void The_latest_keeps_its_promises(int zones, int nodes, string faults)
     {
         var coverage = new Coverage();
-        for (var seed = 1UL; seed <= 20; seed++)
+        bool IsCovered() => coverage["operations done"] > 5_000 && (faults != "swarm" || coverage["fault crash"] > 0);
+        foreach (var seed in ExtendedRun.Seeds(10, 20, IsCovered))
         {
             var report = Run(seed, new LatestProtocol(), zones, nodes, faults);
             Assert.True(report.Passed, $"seed {seed}: {report.Violation} {report.Undecided}");

@@ -1,5 +1,6 @@
 using Paxi.Actors.Commands;
 using Paxi.TestKit.Simulation;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.Samples;
@@ -15,7 +16,9 @@ public sealed class SequencerTests
     public void PassesEverySeed(string faults, int zones, int nodes)
     {
         var coverage = new Coverage();
-        for (var seed = 1UL; seed <= 20; seed++)
+        bool IsCovered() => faults != "swarm" || (coverage is { CaughtUp: > 0, SnapshotsFromPeers: > 0 }
+            && coverage.SnapshotsRestored > coverage.SnapshotsFromPeers);
+        foreach (var seed in ExtendedRun.Seeds(5, 20, IsCovered))
         {
             var report = SimulationRun.Run(new SequencerProtocol(), new RunOptions
             {

@@ -4,6 +4,7 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.TestKit.Linearizability;
 using Paxi.TestKit.Simulation;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.TestKit.Tests.Simulation;
@@ -49,7 +50,8 @@ public sealed class ObjectLogTests
     public void The_decided_order_explains_several_logs(string algorithm)
     {
         var proven = 0L;
-        for (var seed = 1UL; seed <= 8; seed++)
+        var seeds = ExtendedRun.Seeds(3, 8).ToList();
+        foreach (var seed in seeds)
         {
             var report = SimulationRun.Run(TestProtocols.Find(algorithm), new RunOptions
             {
@@ -63,7 +65,7 @@ public sealed class ObjectLogTests
             proven += report.Coverage["proven by the decided order"];
         }
 
-        Assert.Equal(8, proven);
+        Assert.Equal(seeds.Count, proven);
     }
 
     [Fact]

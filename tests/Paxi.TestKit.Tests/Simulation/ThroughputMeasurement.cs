@@ -3,6 +3,7 @@ using System.Globalization;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.TestKit.Simulation;
+using Paxi.Tests;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -13,7 +14,9 @@ public sealed class ThroughputMeasurement(ITestOutputHelper output)
 {
     private const int Operations = 20_000;
     private const int Clients = 64;
-    private const int Rounds = 6;
+
+    /// <summary>Every round is the same simulation, so further rounds only improve the figures.</summary>
+    private static int Rounds => MeasurementSwitch.IsOn ? 6 : 1;
 
     /// <summary>Multi-Paxos on 3 x 3 replicas, a command a slot and a deep pipeline, so that the protocol's own messages dominate; every check is on.</summary>
     [Theory]

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Paxi.Protocols;
 using Paxi.TestKit.Simulation;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.TestKit.Tests.Simulation;
@@ -8,8 +9,19 @@ namespace Paxi.TestKit.Tests.Simulation;
 /// <summary>The same seeds give the same trace in another process, where hash codes of strings, addresses and thread numbers are others.</summary>
 public sealed class TwoProcessTests
 {
-    /// <summary>Every protocol there is, by its name: one that is added to the list is tested here with every kind of fault.</summary>
-    public static TheoryData<string> Protocols() => [.. ProtocolList.All.Select(protocol => protocol.Name), "primary-copy"];
+    private static readonly string[] s_usual = ["paxos", "raft", "wpaxos", "primary-copy"];
+
+    public static TheoryData<string> Protocols() => [.. s_usual];
+
+    /// <summary>A protocol that is added to the list is tested here with every kind of fault.</summary>
+    public static TheoryData<string> OtherProtocols() =>
+        [.. ProtocolList.All.Select(protocol => protocol.Name).Except(s_usual)];
+
+    [ExtendedTheory]
+    [MemberData(nameof(OtherProtocols))]
+    [Trait("Category", "processes")]
+    public void The_trace_of_every_other_protocol_is_the_same_in_two_processes(string algorithm) =>
+        The_trace_is_the_same_in_two_processes_whatever_the_faults(algorithm);
 
     [Theory]
     [MemberData(nameof(Protocols))]

@@ -1,0 +1,36 @@
+using Xunit;
+
+namespace Paxi.Tests;
+
+/// <summary>The switch that repeats scenarios with more seeds and protocols. CONTRIBUTING.md says when.</summary>
+internal static class ExtendedRun
+{
+    public static bool IsOn { get; } = Environment.GetEnvironmentVariable("PAXI_EXTENDED") is { Length: > 0 };
+
+    public static string? SkipReason => IsOn ? null : "This test is in the part 'extended'. Set PAXI_EXTENDED=1.";
+
+    /// <summary>Returns the seeds from 1 to <paramref name="usual"/>, or to <paramref name="extended"/>.</summary>
+    /// <param name="isCovered">
+    /// Whether the seeds so far have exercised what the test requires. Until they have, a usual run continues into the
+    /// extended range, so a change that alters what the first seeds do does not fail the test.
+    /// </param>
+    public static IEnumerable<ulong> Seeds(ulong usual, ulong extended, Func<bool>? isCovered = null)
+    {
+        for (var seed = 1UL; seed <= extended && (IsOn || seed <= usual || isCovered?.Invoke() == false); seed++)
+        {
+            yield return seed;
+        }
+    }
+}
+
+/// <summary>A test that is skipped unless <c>PAXI_EXTENDED</c> is set.</summary>
+internal sealed class ExtendedFactAttribute : FactAttribute
+{
+    public ExtendedFactAttribute() => Skip = ExtendedRun.SkipReason;
+}
+
+/// <inheritdoc cref="ExtendedFactAttribute"/>
+internal sealed class ExtendedTheoryAttribute : TheoryAttribute
+{
+    public ExtendedTheoryAttribute() => Skip = ExtendedRun.SkipReason;
+}
