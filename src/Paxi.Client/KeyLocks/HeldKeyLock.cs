@@ -1,5 +1,6 @@
 using System.Text;
 using Paxi.Actors.Clients;
+using Paxi.Client.Locks;
 
 namespace Paxi.Actors.Store;
 
@@ -53,6 +54,12 @@ internal sealed class HeldKeyLock(KeyLockClient locks, LockTenure tenure, HeldLe
     }
 
     public void Lose() => locks.Store.Leases.Lose(lease);
+
+    public LockHandle Detach()
+    {
+        lease.Detach();
+        return new LockHandle(Name, Fence, tenure.First.Holder, lease.TimeToLive);
+    }
 
     public async ValueTask DisposeAsync()
     {

@@ -1,5 +1,6 @@
 using System.Text;
 using Paxi.Actors.Clients;
+using Paxi.Client.Locks;
 
 namespace Paxi.Actors.Store;
 
@@ -99,6 +100,12 @@ internal sealed class HeldLock : IClientLock
     }
 
     public void Lose() => _store.Leases.Lose(_lease);
+
+    public LockHandle Detach()
+    {
+        _lease.Detach();
+        return new LockHandle(Name, Fence, _lease.Id, _lease.TimeToLive);
+    }
 
     public ValueTask DisposeAsync() => _lease.DisposeAsync();
 

@@ -1,3 +1,5 @@
+using Paxi.Client.Locks;
+
 namespace Paxi.Actors.Store;
 
 /// <summary>What both kinds of the client's own locks offer beyond the public interfaces.</summary>
@@ -8,4 +10,7 @@ internal interface IClientLock : ILeadership
 
     /// <summary>Reports the lock as lost and stops renewing it. Disposing of it then releases it at once.</summary>
     void Lose();
+
+    /// <summary>Stops renewing the lock without releasing it, so that another process can continue.</summary>
+    LockHandle Detach();
 }

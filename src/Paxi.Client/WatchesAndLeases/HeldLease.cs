@@ -48,10 +48,16 @@ internal sealed class HeldLease(StoreClient store, long id, TimeSpan timeToLive,
     /// <summary>Records that a grant or renewal sent at that time has succeeded.</summary>
     public void Confirm(long sentAt) => Volatile.Write(ref _lostAt, sentAt + Validity(timeToLive));
 
-    public ValueTask DisposeAsync()
+    /// <summary>Stops renewing the lease without revoking it.</summary>
+    public void Detach()
     {
         store.Leases.Release(this);
         _ = _lost.CancelAsync();
+    }
+
+    public ValueTask DisposeAsync()
+    {
+        Detach();
         return new ValueTask(_revoked ??= store.CleanUpAsync((StoreCommand?)key?.Release() ?? new RevokeLease(id)));
     }
 

@@ -86,6 +86,16 @@ internal sealed class KeyCursor
 
     public WatchCursor Position { get; private set; }
 
+    /// <summary>
+    /// If set, collects the keys from which the watch starts. A batch with a gap comes first, and discards the earlier
+    /// batches whenever the first scan begins again.
+    /// </summary>
+    public Queue<WatchBatch>? InitialState
+    {
+        get;
+        init => (field, _needsValues) = (value, value is not null);
+    }
+
     private bool Polls => _keys.IsPolled;
 
     /// <summary>Whether <see cref="Take"/> can continue after this failure.</summary>
@@ -194,6 +204,7 @@ internal sealed class KeyCursor
         if (!_reports)
         {
             _keys.Clear();
+            InitialState?.Enqueue(new WatchBatch([], 0) { HasGap = true });
         }
 
         // A key that was created and deleted in the meantime has left no trace.
@@ -314,6 +325,7 @@ internal sealed class KeyCursor
             _keys.StartAt(state);
         }
 
+        InitialState?.Enqueue(new WatchBatch([.. states.Where(static state => state.Entry is not null)], 0));
         return null;
     }
 }

@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Revisions;
 using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Store;
@@ -22,6 +23,7 @@ internal sealed class StoreClient
     private readonly RangeReader _ranges;
     private volatile bool _hasSeenRevisions;
     private volatile StoreKind _kind;
+    private long _watchAnsweredAt;
 
     public StoreClient(Func<Command, CancellationToken, Task<Reply>> send, TimeProvider time)
     {
@@ -48,6 +50,9 @@ internal sealed class StoreClient
 
     /// <summary>The monotonic clock, in ticks.</summary>
     public long Now => Time.GetElapsedTime(_origin).Ticks;
+
+    /// <summary>When a replica last answered a read of any watch, in ticks of <see cref="Now"/>.</summary>
+    public long WatchAnsweredAt => Volatile.Read(ref _watchAnsweredAt);
 
     /// <summary>Runs a loop that serves many callers, outside the trace of the one that happens to start it.</summary>
     public static void Detach(Func<Task> loop) =>
@@ -97,6 +102,11 @@ internal sealed class StoreClient
         if (!_hasSeenRevisions && reply.Store is { Revision: > 0 })
         {
             _hasSeenRevisions = true;
+        }
+
+        if (reply.Outcome == Outcome.Done && command is ReadChanges or ScanKeys { WantsDeleted: true })
+        {
+            Volatile.Write(ref _watchAnsweredAt, Now);
         }
 
         if (reply.FailureKind == FailureKind.ClientStopped)

@@ -251,10 +251,17 @@ internal sealed class Watch
         }
 
         // It joins a channel right away, or the replica could close its feed before the listener asks again.
-        _keys = new KeyCursor(Range, _options.FromRevision);
+        _keys = new KeyCursor(Range, _options.FromRevision)
+        {
+            InitialState = _options.OnInitialState is null ? null : new(),
+        };
         while (!_keys.IsUpToDate && _buffer.Count == 0)
         {
             await ReadKeysAsync(_keys, cancellation).ConfigureAwait(false);
+            while (_keys.InitialState?.TryDequeue(out var state) == true)
+            {
+                await _options.OnInitialState!(state).ConfigureAwait(false);
+            }
         }
 
         _store.Watches.IsPerKey = true;

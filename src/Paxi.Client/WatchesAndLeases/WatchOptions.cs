@@ -20,6 +20,11 @@ public sealed record WatchOptions
 
     /// <summary>Whether past changes come from the nearest replica's own state, which needs no quorum.</summary>
     internal bool BeginsLocally { get; init; }
+
+    /// <summary>
+    /// Where each key has its own log, receives <see cref="KeyCursor.InitialState"/> before the first batch.
+    /// </summary>
+    internal Func<WatchBatch, Task>? OnInitialState { get; init; }
 }
 
 /// <summary>

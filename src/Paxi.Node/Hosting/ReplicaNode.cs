@@ -413,6 +413,9 @@ internal sealed class ReplicaNode : IAsyncDisposable
             Tls = settings.Tls,
         };
         _rest = RestHandler.Of(access, settings, _requests.OfRest(client.SendAsync), local.SendAsync, _security, metrics);
+        _rest.Api = new HttpApi.ApiEndpoint(
+            client.Store, _deployment.Protocol.Promises.OneLog, settings.ReadMode, () => _roster.Now.Deployment,
+            _requests, Ended);
         _rest.ClusterInfo = new ClusterInfoEndpoint(() => _roster.Now);
         var identity = AgreedSettings.Of(_deployment.Protocol, settings.Section).Identity(_self.Id, settings.Algorithm);
         _rest.Journal = new JournalEndpoint(system, _replica, _store, identity);

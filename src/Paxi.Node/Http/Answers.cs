@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Microsoft.AspNetCore.Http;
+using Paxi.Node.Http;
 
 namespace Paxi.Node.Rest;
 
@@ -25,8 +26,14 @@ internal static class Answers
     public static bool Takes(string method, bool changes) =>
         changes ? HttpMethods.IsGet(method) || HttpMethods.IsPost(method) : IsGetOrHead(method);
 
+    /// <summary>Sends a line of text, or problem details if the request is for the versioned API.</summary>
     public static Task TextAsync(HttpContext context, int code, string text)
     {
+        if (ApiVersion.IsConfirmed(context.Response))
+        {
+            return Problem.Of(code, text).SendAsync(context);
+        }
+
         var body = Encoding.UTF8.GetBytes(text + "\n");
         context.Response.StatusCode = code;
         context.Response.ContentType = PlainText;

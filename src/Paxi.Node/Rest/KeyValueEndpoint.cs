@@ -230,7 +230,7 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
     }
 
     /// <summary>The whole body, or null after an answer of 413.</summary>
-    private static async ValueTask<byte[]?> ReadBodyAsync(HttpContext context, int limit, string what)
+    public static async ValueTask<byte[]?> ReadBodyAsync(HttpContext context, int limit, string what)
     {
         if (context.Request.ContentLength is { } announced && announced > limit)
         {

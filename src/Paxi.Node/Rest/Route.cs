@@ -11,6 +11,9 @@ internal enum Route
 {
     Key,
     Json,
+
+    /// <summary>The versioned API. Without its header, the same paths are keys.</summary>
+    Api,
     Health,
     Status,
     Members,
@@ -53,8 +56,10 @@ internal static class Routes
             return new CommandAccess(caller).Check(new Scan(range));
         }
 
-        // KeyValueEndpoint checks each of its commands.
-        var held = route is Route.Key or Route.Json or Route.Members ? caller?.RightsOnAnyKey : caller?.Rights;
+        // The endpoints of the store check each of their commands.
+        var held = route is Route.Key or Route.Json or Route.Api or Route.Members
+            ? caller?.RightsOnAnyKey
+            : caller?.Rights;
         var anyOf = AnyOf(route, method);
         return (held & anyOf) is null or Rights.None ? Denial.OfAny(anyOf) : null;
     }
@@ -62,7 +67,7 @@ internal static class Routes
     /// <summary>The rights of which a caller needs one. A route that is not named here has none, and is served to nobody.</summary>
     public static Rights AnyOf(Route route, string method) => route switch
     {
-        Route.Key => Answers.IsGetOrHead(method) ? Rights.Read : Rights.Write,
+        Route.Key or Route.Api => Answers.IsGetOrHead(method) ? Rights.Read : Rights.Write,
         // Its body tells which of the two.
         Route.Json => Rights.Read | Rights.Write,
         Route.Health or Route.Status => Rights.Read | Rights.Monitor,

@@ -6,6 +6,8 @@ using Paxi.Actors.Epochs;
 using Paxi.Actors.Security;
 using Paxi.Actors.StateMachines;
 using Paxi.Node.Backups;
+using Paxi.Node.Http;
+using Paxi.Node.HttpApi;
 using Paxi.Node.Live;
 using Paxi.Node.Monitoring;
 using Paxi.Remoting.Discovery;
@@ -59,6 +61,9 @@ internal sealed class RestHandler(
     /// <summary>Set by a node before the first request.</summary>
     public FrozenEndpoint? Frozen { get; set; }
 
+    /// <summary>Set by a node before the first request.</summary>
+    public ApiEndpoint? Api { get; set; }
+
     public async Task HandleAsync(HttpContext context)
     {
         Answers.Protect(context);
@@ -91,11 +96,13 @@ internal sealed class RestHandler(
                 AccessGuard.Dismiss(context);
             }
 
+            ApiVersion.ConfirmIfRequested(context);
             return Answers.TextAsync(
                 context, StatusCodes.Status400BadRequest, "the path must be / and a percent-encoded key");
         }
 
         var route = (Page is null ? null : PageEndpoint.RouteOf(context.Request, path)) ?? Routes.Of(path);
+        route = route == Route.Key && ApiVersion.ConfirmIfRequested(context) ? Route.Api : route;
         return accessGuard is null
             ? ServeAsync(context, path, route, store, caller: null)
             : GuardAsync(context, path, route, accessGuard);
@@ -131,6 +138,7 @@ internal sealed class RestHandler(
         return refusal is not null ? Answers.TextAsync(context, StatusCodes.Status403Forbidden, refusal) : route switch
         {
             Route.Key => keys.HandleAsync(context, path),
+            Route.Api => Api!.HandleAsync(context, path, caller, accessGuard),
             Route.Json => keys.PostJsonAsync(context),
             Route.Health or Route.Status => status.HandleAsync(context, path),
             Route.Members when ClusterInfo is not null && ClusterInfoEndpoint.Serves(context.Request, path) =>

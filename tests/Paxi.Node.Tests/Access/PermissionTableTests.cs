@@ -131,6 +131,15 @@ public sealed partial class PermissionTableTests(SharedStore store) : IClassFixt
     }
 
     [Fact]
+    public async Task A_lock_handle_does_not_revoke_a_foreign_lease()
+    {
+        await store.ResetAsync();
+        using var response = await RestAsync("tenant", $"DELETE /v1/lock/a/e lock=1.{SharedStore.LeaseOfB}.3e8.YS9l");
+        Assert.Equal(403, (int)response.StatusCode);
+        Assert.NotNull(await store.ClientOf("admin").GetEntryAsync("b/e/2"));
+    }
+
+    [Fact]
     public void A_user_with_a_prefix_cannot_use_up_the_session_ids()
     {
         var access = RemoteAccess.Of(store.Cluster[1].System);
@@ -195,6 +204,16 @@ public sealed partial class PermissionTableTests(SharedStore store) : IClassFixt
         if (body == "if-absent")
         {
             request.Headers.Add("If-None-Match", "*");
+        }
+
+        if (body?.Split('=') is ["lock", var handle])
+        {
+            request.Headers.Add("Paxi-Lock", handle);
+        }
+
+        if (address.AbsolutePath.StartsWith("/v1/", StringComparison.Ordinal))
+        {
+            request.Headers.Add("Paxi-Api", "1");
         }
 
         request.Headers.Authorization = user.Length == 0 ? null : new("Bearer", user);

@@ -79,7 +79,9 @@ public sealed class AccessTests(RestFixture server) : IClassFixture<RestFixture>
 
         var covered = Table.Select(static row => RestPath.TryParse(row.Target, out var path)
             ? PageEndpoint.RouteOf(new DefaultHttpContext().Request, path) ?? Routes.Of(path) : default);
-        Assert.Equal([Route.Health, Route.Page], Enum.GetValues<Route>().Except(covered));
+
+        // PermissionTableTests covers Route.Api, which needs a real store.
+        Assert.Equal([Route.Api, Route.Health, Route.Page], Enum.GetValues<Route>().Except(covered));
         Assert.Equal(Rights.None, Routes.AnyOf((Route)99, "GET"));
     }
 

@@ -1,0 +1,5 @@
+namespace Paxi.Client.Locks;
+
+/// <summary>Identifies one acquisition of a lock, so that any client can renew or release it.</summary>
+/// <param name="Holder">The ID of the lock's lease or, without a total order, the holder in its record.</param>
+internal sealed record LockHandle(string Name, long Fence, long Holder, TimeSpan TimeToLive);

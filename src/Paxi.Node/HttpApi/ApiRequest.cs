@@ -1,0 +1,103 @@
+using System.Globalization;
+using Microsoft.AspNetCore.Http;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Security;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
+using Paxi.Client.Locks;
+using Paxi.Core.Commands;
+using Paxi.Node.Common;
+using Paxi.Node.Rest;
+using Paxi.Remoting.Security;
+
+namespace Paxi.Node.HttpApi;
+
+/// <summary>The inputs and permissions of a request. An invalid input throws <see cref="ApiException"/>.</summary>
+/// <param name="caller">Null if access control is off.</param>
+internal sealed class ApiRequest(HttpContext context, RestPath path, ApiRoute route, Caller? caller, EntryLimits limits)
+{
+    public HttpContext Context => context;
+
+    public CancellationToken Aborted => context.RequestAborted;
+
+    public EntryLimits Limits => limits;
+
+    /// <summary>Keeps the caller from renewing or revoking a lease that has keys of other users.</summary>
+    public RangeSet? LeaseScope => caller is null ? null : new CommandAccess(caller).WriteScope;
+
+    public string Key() => CheckKey(route.ArgumentOf(path.Segment));
+
+    public string Prefix() => route.ArgumentOf(path.Segment) is { Length: > 0 } prefix ? CheckKey(prefix) : "";
+
+    public string CheckKey(string key) =>
+        KeyEncoding.GetByteCount(key) is var bytes && (bytes == 0 || bytes > limits.KeyBytes)
+            ? throw ApiException.Invalid(limits.KeyError(bytes))
+        : !limits.IsExtended && KeyEncoding.IsBinary(key)
+            ? throw ApiException.Invalid("the protocol has no total order, so a key must be UTF-8")
+        : key;
+
+    /// <summary>Refuses what the route would ignore, because a misspelled option must not change a write.</summary>
+    public void CheckOptions()
+    {
+        var seen = new HashSet<string>();
+        foreach (var part in path.Query.Split('&', StringSplitOptions.RemoveEmptyEntries))
+        {
+            var name = part.Split('=', 2)[0];
+            if (!route.Query.Contains(name))
+            {
+                throw ApiException.Invalid($"{route.Method} {route.Template} has no parameter '{name}'; "
+                    + $"it accepts {string.Join(", ", route.Query.DefaultIfEmpty("none"))}");
+            }
+
+            if (!seen.Add(name) || path.Parameter(name) is null)
+            {
+                throw ApiException.Invalid($"the parameter {name} needs exactly one percent-encoded value");
+            }
+        }
+
+        if (!HttpMethods.IsGet(route.Method) && Array.Find(
+            ApiRoute.Preconditions, name => Header(name) is not null && !route.Headers.Contains(name)) is { } header)
+        {
+            throw ApiException.Invalid($"{route.Method} {route.Template} does not support the header {header}");
+        }
+    }
+
+    public string? Header(string name) =>
+        context.Request.Headers.TryGetValue(name, out var values) ? values.ToString() : null;
+
+    public string? Parameter(string name) => path.Parameter(name);
+
+    public bool Flag(string name) => Parameter(name) is { } text
+        && (bool.TryParse(text, out var flag) ? flag : throw ApiException.Invalid($"{name} must be true or false"));
+
+    public long? Number(string name) => Parameter(name) is not { } text ? null
+        : long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number
+        : throw ApiException.Invalid($"{name} must be a whole number of 0 or more");
+
+    public LockHandle? Handle() => Header(HandleText.Header) is { } text ? HandleText.Parse(text) : null;
+
+    public static TimeSpan? TimeToLive(string? text) => text is null ? null
+        : Durations.TryTimeToLive(text, out var time) ? time
+        : throw ApiException.Invalid($"ttl must be {Durations.TimeToLive}");
+
+    public bool May(Command command) => DenialOf(command) is null;
+
+    public void Authorize(Command command)
+    {
+        if (DenialOf(command) is { } denial)
+        {
+            throw ApiException.Denied(denial);
+        }
+    }
+
+    public void AuthorizeReadAndWrite(KeyRange range) => Authorize(new DeleteRange(range) { WantsPrevious = true });
+
+    /// <summary>Returns null after it has answered that the body is too large.</summary>
+    public ValueTask<byte[]?> ReadBodyAsync(int limit, string what) =>
+        KeyValueEndpoint.ReadBodyAsync(context, limit, what);
+
+    /// <summary>Answers with an error that is an ordinary result, such as an absent key.</summary>
+    public Task RefuseAsync(int status, string detail) => Answers.TextAsync(context, status, detail);
+
+    private Denial? DenialOf(Command command) => caller is null ? null : new CommandAccess(caller).Check(command);
+}

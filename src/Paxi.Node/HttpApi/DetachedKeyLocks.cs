@@ -1,0 +1,64 @@
+using Microsoft.AspNetCore.Http;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Store;
+using Paxi.Client.Locks;
+using Paxi.Core.Commands;
+
+namespace Paxi.Node.HttpApi;
+
+/// <summary>The locks of a protocol without a total order; see <see cref="LockRecord"/>.</summary>
+internal sealed class DetachedKeyLocks(StoreClient store) : IDetachedLocks
+{
+    private const int MaxRenewalAttempts = 8;
+
+    private readonly KeyLockClient _locks = KeyLockClient.Of(store);
+
+    /// <summary>Unlike <see cref="KeyLock.IsHeld"/>, these are false for a handle that was never issued.</summary>
+    public IReadOnlyList<Condition> IsHeld(LockHandle handle) => TenureOf(handle).Release().When;
+
+    public async Task<TimeSpan> RenewAsync(LockHandle handle, RangeSet? leaseScope, CancellationToken cancellation)
+    {
+        // The handle never changes, so the number of the last write and the value come from the stored record.
+        var tenure = TenureOf(handle);
+        var record = OwnRecord(await SendAsync(tenure.Keys.ReadState(ReadMode.Any), cancellation))
+            ?? OwnRecord(await SendAsync(tenure.Keys.ReadState(ReadMode.Log), cancellation));
+        for (var attempt = 0; record is not null; attempt++)
+        {
+            if (attempt == MaxRenewalAttempts)
+            {
+                throw new ApiException(
+                    StatusCodes.Status503ServiceUnavailable, "other requests keep renewing this lock; try again");
+            }
+
+            // Only this write counts. A later record of the same holder may have been written before this request.
+            var result = await SendAsync(new LockTenure(tenure.Keys, _locks.Clock, record).Renewal(), cancellation);
+            if (result.Succeeded)
+            {
+                return record.TimeToLive;
+            }
+
+            record = OwnRecord(result);
+        }
+
+        return TimeSpan.Zero;
+
+        LockRecord? OwnRecord(ConditionalResult result) =>
+            KeyLock.Found(result) is { } bytes && LockRecord.Parse(bytes) is var found
+            && tenure.First.IsSameTenure(found) ? found : null;
+    }
+
+    public async Task ReleaseAsync(LockHandle handle, RangeSet? leaseScope)
+    {
+        var tenure = TenureOf(handle);
+        if ((await SendAsync(tenure.Release(), CancellationToken.None)).Succeeded)
+        {
+            _locks.RememberRelease(handle.Name, tenure.Released);
+        }
+    }
+
+    private LockTenure TenureOf(LockHandle handle) => new(new KeyLock(handle.Name), _locks.Clock, new LockRecord(
+        handle.Fence, IsHeld: true, handle.Holder, Write: 1, handle.TimeToLive, WrittenAt: 0, Version: 1, default));
+
+    private Task<ConditionalResult> SendAsync(Conditional command, CancellationToken cancellation) =>
+        store.DoAsync<ConditionalResult>(command with { HasPriority = true }, cancellation);
+}

@@ -1,0 +1,36 @@
+using Paxi.Actors.Store;
+using Paxi.Client.Locks;
+using Paxi.Core.Commands;
+
+namespace Paxi.Node.HttpApi;
+
+/// <summary>The locks of a protocol with a total order; see <see cref="HeldLock"/>.</summary>
+internal sealed class DetachedLeaseLocks(StoreClient store) : IDetachedLocks
+{
+    public IReadOnlyList<Condition> IsHeld(LockHandle handle) =>
+        [Condition.CreatedAt(new LockKeys(store, handle.Name).KeyOf(handle.Holder), handle.Fence)];
+
+    public async Task<TimeSpan> RenewAsync(LockHandle handle, RangeSet? leaseScope, CancellationToken cancellation)
+    {
+        // The lease outlives a key that somebody has deleted.
+        var check = store.DoAsync<ConditionalResult>(
+            new Conditional(IsHeld(handle), [], []) { HasPriority = true }, cancellation);
+        var renewal = store.DoAsync<RenewResult>(
+            new RenewLeases([handle.Holder]) { LeaseScope = leaseScope }, cancellation);
+        await Task.WhenAll(renewal, check);
+        return (await check).Succeeded ? (await renewal).TimesToLive[0] : TimeSpan.Zero;
+    }
+
+    public async Task ReleaseAsync(LockHandle handle, RangeSet? leaseScope)
+    {
+        try
+        {
+            await store.DoAsync<StoreResult>(
+                new RevokeLease(handle.Holder) { LeaseScope = leaseScope, HasPriority = true }, CancellationToken.None);
+        }
+        catch (StoreRefusedException refused) when (refused.Fault == StoreFault.NoSuchLease)
+        {
+            // The lock has expired, or this is a retry.
+        }
+    }
+}

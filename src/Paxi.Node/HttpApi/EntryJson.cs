@@ -1,0 +1,32 @@
+using System.Text.Json;
+using System.Text.Unicode;
+using Paxi.Actors.Store;
+using Paxi.Node.Common;
+
+namespace Paxi.Node.HttpApi;
+
+/// <summary>The properties of a key in lists, transactions and events.</summary>
+internal static class EntryJson
+{
+    public const string Text = "value";
+    public const string Binary = "value_base64";
+
+    public static void Write(Utf8JsonWriter json, StoreEntry entry)
+    {
+        json.WriteKey("key", entry.Key);
+        json.WriteNumber("revision", entry.ModRevision);
+        WriteValue(json, entry.Value.Span);
+    }
+
+    public static void WriteValue(Utf8JsonWriter json, ReadOnlySpan<byte> value)
+    {
+        if (Utf8.IsValid(value))
+        {
+            json.WriteString(Text, value);
+        }
+        else
+        {
+            json.WriteBase64String(Binary, value);
+        }
+    }
+}

@@ -1,0 +1,17 @@
+using Paxi.Actors.Store;
+using Paxi.Client.Locks;
+using Paxi.Core.Commands;
+
+namespace Paxi.Node.HttpApi;
+
+/// <summary>The operations on a lock of which only the handle is known. All of them are idempotent.</summary>
+internal interface IDetachedLocks
+{
+    /// <summary>Conditions that all hold until the lock is released or expires.</summary>
+    IReadOnlyList<Condition> IsHeld(LockHandle handle);
+
+    /// <returns>The time to live, which began after this call did; zero if the lock is lost.</returns>
+    Task<TimeSpan> RenewAsync(LockHandle handle, RangeSet? leaseScope, CancellationToken cancellation);
+
+    Task ReleaseAsync(LockHandle handle, RangeSet? leaseScope);
+}

@@ -1,0 +1,147 @@
+using System.Text;
+using System.Text.Unicode;
+using Microsoft.AspNetCore.Http;
+using Paxi.Actors.Store;
+using Paxi.Client.Locks;
+using Paxi.Node.Common;
+using Paxi.Node.Http;
+
+namespace Paxi.Node.HttpApi;
+
+/// <summary>Acquires a lock as the .NET client does, and then leaves its renewal to the caller.</summary>
+internal sealed class LockRoutes(StoreClient store, IDetachedLocks detached, CancellationToken stopping)
+{
+    private const int MaxValueBytes = 64 << 10;
+    private const int MaxWaitSeconds = 3600;
+
+    /// <summary>The longest key of a lock adds a slash and a lease ID to its name.</summary>
+    private const int KeySuffixBytes = 17;
+
+    /// <summary>In an outage, the client would keep trying for the lock's whole time to live.</summary>
+    private static readonly TimeSpan AttemptTimeout = TimeSpan.FromSeconds(30);
+
+    public async Task GetAsync(ApiRequest request)
+    {
+        var name = NameOf(request);
+        request.Authorize(new Scan(KeysOf(name)));
+        await (await ClientLocks.LeaderAsync(store, name, request.Aborted) is { } holder
+            ? JsonBody.SendAsync(request.Context, json =>
+            {
+                json.WriteNumber("fence", holder.CreateRevision);
+                EntryJson.WriteValue(json, holder.Value.Span);
+            })
+            : request.RefuseAsync(StatusCodes.Status404NotFound, "nobody holds the lock"));
+    }
+
+    public async Task AcquireAsync(ApiRequest request)
+    {
+        var (name, options) = (NameOf(request), new LockOptions());
+        request.AuthorizeReadAndWrite(KeysOf(name));
+        if (!Durations.TryParse(request.Parameter("wait") ?? "0", 0, MaxWaitSeconds, out var wait))
+        {
+            throw ApiException.Invalid($"wait must be 0 to {MaxWaitSeconds} seconds, or a duration such as 30s or 5m");
+        }
+
+        if (await request.ReadBodyAsync(MaxValueBytes, "the value of a lock") is not { } value)
+        {
+            return;
+        }
+
+        options = options with
+        {
+            TimeToLive = ApiRequest.TimeToLive(request.Parameter("ttl")) ?? options.TimeToLive,
+            Value = Utf8.IsValid(value)
+                ? Encoding.UTF8.GetString(value)
+                : throw ApiException.Invalid("the value of a lock must be UTF-8"),
+        };
+
+        // The attempt after the wait distinguishes a held lock from an outage.
+        var held = (wait > 0 ? await WaitAsync(name, options, TimeSpan.FromSeconds(wait), request.Aborted) : null)
+            ?? await TryAsync(name, options, request.Aborted);
+        if (held is null)
+        {
+            await request.RefuseAsync(StatusCodes.Status409Conflict, "another caller holds the lock or waits for it");
+        }
+        else if (request.Aborted.IsCancellationRequested)
+        {
+            await held.DisposeAsync();
+        }
+        else
+        {
+            request.Context.Response.StatusCode = StatusCodes.Status201Created;
+            await AnswerAsync(request, ((IClientLock)held).Detach());
+        }
+    }
+
+    public async Task RenewAsync(ApiRequest request)
+    {
+        var handle = AuthorizedHandle(request);
+        var timeToLive = await detached.RenewAsync(handle, request.LeaseScope, request.Aborted);
+        await AnswerAsync(request, timeToLive > TimeSpan.Zero
+            ? handle with { TimeToLive = timeToLive }
+            : throw ApiException.LockLost());
+    }
+
+    public async Task ReleaseAsync(ApiRequest request)
+    {
+        await detached.ReleaseAsync(AuthorizedHandle(request), request.LeaseScope);
+        request.Context.Response.StatusCode = StatusCodes.Status204NoContent;
+    }
+
+    private static KeyRange KeysOf(string name) => KeyRange.Prefix(name + '/');
+
+    private static string NameOf(ApiRequest request)
+    {
+        var (name, limit) = (request.Key(), request.Limits.KeyBytes - KeySuffixBytes);
+        return KeyEncoding.GetByteCount(name) <= limit
+            ? name
+            : throw ApiException.Invalid($"the name of a lock has at most {limit} bytes");
+    }
+
+    private static LockHandle AuthorizedHandle(ApiRequest request)
+    {
+        var name = NameOf(request);
+        request.AuthorizeReadAndWrite(KeysOf(name));
+        return request.Handle() is { } handle && handle.Name == name
+            ? handle
+            : throw ApiException.Invalid($"the header {HandleText.Header} must have the handle of this lock");
+    }
+
+    private static Task AnswerAsync(ApiRequest request, LockHandle held) => JsonBody.SendAsync(request.Context, json =>
+    {
+        json.WriteString("handle", HandleText.Format(held));
+        json.WriteNumber("fence", held.Fence);
+        json.WriteNumber("ttl", held.TimeToLive.TotalSeconds);
+        json.WriteNumber("valid_for", TimeSpan.FromTicks(HeldLease.Validity(held.TimeToLive)).TotalSeconds);
+    });
+
+    private async Task<IHeldLock?> WaitAsync(string name, LockOptions options, TimeSpan wait, CancellationToken aborted)
+    {
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(aborted, stopping);
+        ended.CancelAfter(wait);
+        try
+        {
+            return await ClientLocks.AcquireAsync(store, name, options, ended.Token);
+        }
+        catch (OperationCanceledException) when (!aborted.IsCancellationRequested)
+        {
+            return null;
+        }
+    }
+
+    private async Task<IHeldLock?> TryAsync(string name, LockOptions options, CancellationToken aborted)
+    {
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(aborted, stopping);
+        ended.CancelAfter(AttemptTimeout);
+        try
+        {
+            return await ClientLocks.TryAcquireAsync(store, name, options, ended.Token);
+        }
+        catch (OperationCanceledException) when (!aborted.IsCancellationRequested)
+        {
+            throw stopping.IsCancellationRequested
+                ? ApiException.Stopping()
+                : new ApiException(StatusCodes.Status504GatewayTimeout, "the cluster did not answer; try again");
+        }
+    }
+}

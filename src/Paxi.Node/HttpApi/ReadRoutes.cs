@@ -1,0 +1,76 @@
+using Microsoft.AspNetCore.Http;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Store;
+using Paxi.Node.Common;
+using Paxi.Node.Http;
+using Paxi.Node.Rest;
+
+namespace Paxi.Node.HttpApi;
+
+/// <summary>Reads a key or a prefix. A read is linearizable unless the request accepts a stale result.</summary>
+internal sealed class ReadRoutes(StoreClient store, ReadMode clusterMode)
+{
+    private const int DefaultLimit = 1000;
+
+    private readonly ReadMode _linearizable = clusterMode == ReadMode.Leader ? ReadMode.Leader : ReadMode.Log;
+
+    public async Task GetAsync(ApiRequest request)
+    {
+        var (key, isStale) = (request.Key(), request.Flag("stale"));
+        var scan = new Scan(KeyRange.Of(key)) { Mode = isStale ? ReadMode.Any : _linearizable };
+        request.Authorize(scan);
+        var entry = (await store.DoAsync<ScanResult>(scan, request.Aborted)).Entries.SingleOrDefault();
+        if (entry is { ModRevision: 0 } && !isStale && request.May(StoreClient.StartingRevisions(scan)))
+        {
+            // The key was written before revisions were enabled, and this call gives it one.
+            entry = await store.GetEntryAsync(key, request.Aborted);
+        }
+
+        if (entry is null)
+        {
+            await request.RefuseAsync(StatusCodes.Status404NotFound, "the key does not exist");
+            return;
+        }
+
+        var response = request.Context.Response;
+        EntityTags.Set(request, entry.ModRevision);
+        (response.ContentType, response.ContentLength) = (Answers.PlainText, entry.Value.Length);
+        await response.Body.WriteAsync(entry.Value, request.Aborted);
+    }
+
+    public async Task ListAsync(ApiRequest request)
+    {
+        var scan = new Scan(KeyRange.Prefix(request.Prefix()))
+        {
+            Limit = request.Number("limit") ?? DefaultLimit,
+            Revision = request.Number("revision") ?? 0,
+            Mode = request.Flag("stale") ? ReadMode.Any : ReadMode.Log,
+        };
+        request.Authorize(scan);
+        if (request.Parameter("after") is { Length: > 0 } after)
+        {
+            scan = scan.Range.Contains(KeyEncoding.GetBytes(request.CheckKey(after)))
+                ? scan with { Range = scan.Range.After(after) }
+                : throw ApiException.Invalid("after must be a key with the prefix");
+        }
+
+        var page = await store.ScanPageAsync(scan, request.Aborted);
+        await JsonBody.SendAsync(request.Context, json =>
+        {
+            json.WriteStartArray("entries");
+            foreach (var entry in page.Entries)
+            {
+                json.WriteStartObject();
+                EntryJson.Write(json, entry);
+                json.WriteEndObject();
+            }
+
+            json.WriteEndArray();
+            json.WriteNumber("revision", scan.Revision > 0 ? scan.Revision : page.Revision);
+            if (page.HasMore)
+            {
+                json.WriteKey("next", page.Entries[^1].Key);
+            }
+        });
+    }
+}

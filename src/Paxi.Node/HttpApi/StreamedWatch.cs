@@ -1,0 +1,115 @@
+using System.Globalization;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Store;
+using Paxi.Node.Rest;
+
+namespace Paxi.Node.HttpApi;
+
+/// <summary>
+/// Turns a watch into events. The ID of an event is the cluster ID and the last revision of the store that has been
+/// sent completely. Where there is no such revision, the ID is <see cref="NoPosition"/>, so that a reader who
+/// reconnects still sends one and gets a reset.
+/// </summary>
+internal sealed class StreamedWatch(
+    StoreClient store, KeyRange range, EventStream events, bool hasTotalOrder, ulong clusterId)
+{
+    private const string NoPosition = "none";
+
+    private static readonly WatchOptions Options = new() { ProgressInterval = TimeSpan.FromSeconds(2) };
+
+    private readonly string _idPrefix = DeploymentIdentity.Show(clusterId) + '-';
+
+    /// <summary>Ends only with an exception.</summary>
+    /// <param name="lastId">The ID of the last event of an earlier connection, or null.</param>
+    public async Task RunAsync(string? lastId, bool wantsState, CancellationToken cancellation)
+    {
+        if (RevisionOf(lastId) is { } revision)
+        {
+            await ResumeAsync(revision, cancellation);
+        }
+
+        var options = wantsState ? Options with { OnInitialState = SendStateAsync } : Options;
+        await using var batches = Begin(options, cancellation);
+        await batches.MoveNextAsync();
+        if (wantsState && hasTotalOrder)
+        {
+            await ResetAsync();
+            var scan = new Scan(range) { Revision = batches.Current.Revision };
+            await foreach (var entry in store.ScanAsync(scan, cancellation))
+            {
+                await events.WriteAsync(new KeyChange(entry.Key, entry.ModRevision, entry, null), NoPosition);
+            }
+        }
+        else if (!wantsState && !string.IsNullOrEmpty(lastId))
+        {
+            await ResetAsync();
+        }
+
+        await FollowAsync(batches);
+    }
+
+    /// <summary>Returns only if the store does not have the changes that the reader needs next.</summary>
+    private async Task ResumeAsync(long revision, CancellationToken cancellation)
+    {
+        await using var batches = Begin(Options with { FromRevision = revision + 1 }, cancellation);
+        try
+        {
+            // A store that was restored may be at an earlier revision.
+            if (await batches.MoveNextAsync() && batches.Current.Revision >= revision)
+            {
+                await FollowAsync(batches);
+            }
+        }
+        catch (StoreRefusedException refused) when (refused.Fault == StoreFault.Compacted)
+        {
+            // The caller starts again.
+        }
+    }
+
+    private async Task FollowAsync(IAsyncEnumerator<WatchBatch> batches)
+    {
+        await events.SendAsync("ready", IdOf(batches.Current.Revision));
+        while (await batches.MoveNextAsync())
+        {
+            var (changes, revision) = batches.Current;
+            if (changes.Count == 0)
+            {
+                await events.SendAsync(batches.Current.HasGap ? "gap" : "progress", IdOf(revision));
+                continue;
+            }
+
+            for (var index = 0; index < changes.Count; index++)
+            {
+                var complete = index + 1 < changes.Count ? changes[index + 1].Revision - 1 : revision;
+                await events.WriteAsync(changes[index], IdOf(complete));
+            }
+
+            await events.FlushAsync();
+        }
+    }
+
+    private async Task SendStateAsync(WatchBatch state)
+    {
+        if (state.HasGap)
+        {
+            await ResetAsync();
+        }
+
+        foreach (var change in state.Changes)
+        {
+            await events.WriteAsync(change, NoPosition);
+        }
+    }
+
+    private Task ResetAsync() => events.SendAsync("reset", NoPosition);
+
+    private IAsyncEnumerator<WatchBatch> Begin(WatchOptions options, CancellationToken cancellation) =>
+        Watch.BatchesAsync(store, range, options, cancellation).GetAsyncEnumerator(cancellation);
+
+    private string IdOf(long revision) => hasTotalOrder ? _idPrefix + Answers.Number(revision) : NoPosition;
+
+    private long? RevisionOf(string? id) =>
+        hasTotalOrder && id is not null && id.StartsWith(_idPrefix, StringComparison.Ordinal)
+        && long.TryParse(id.AsSpan(_idPrefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var revision)
+        && revision < long.MaxValue ? revision : null;
+}

@@ -1,0 +1,112 @@
+using System.Text;
+using System.Text.Json;
+using Paxi.Actors.Store;
+using Paxi.Node.Common;
+
+namespace Paxi.Node.HttpApi;
+
+/// <summary>Transactions in JSON. An unknown property is an error, because it may be a misspelled condition.</summary>
+internal static class TransactionJson
+{
+    private static readonly JsonDocumentOptions Options = new() { AllowDuplicateProperties = false };
+
+    /// <exception cref="ApiException">The body is not a transaction.</exception>
+    public static Conditional Parse(byte[] body, Func<string, string> checkKey)
+    {
+        var place = "the body";
+        try
+        {
+            using var document = JsonDocument.Parse(body, Options);
+            var root = Only(document.RootElement, "if", "then", "else");
+            var parsed = new Conditional(
+                Items(root, "if", ConditionOf), Items(root, "then", OperationOf), Items(root, "else", OperationOf));
+            return parsed is { When: [], Then: [], Else: [] } ? throw new FormatException("it is empty") : parsed;
+        }
+        catch (Exception fault) when (fault is JsonException or InvalidOperationException or FormatException)
+        {
+            throw ApiException.Invalid($"{place} of the transaction is invalid: {fault.Message}");
+        }
+
+        List<T> Items<T>(JsonElement root, string name, Func<JsonElement, string, T> parse)
+        {
+            List<T> items = [];
+            if (root.TryGetProperty(name, out var array))
+            {
+                place = $"'{name}'";
+                foreach (var item in array.EnumerateArray())
+                {
+                    place = $"{name}[{items.Count}]";
+                    items.Add(parse(item, checkKey(KeyOf(item))));
+                }
+            }
+
+            return items;
+        }
+    }
+
+    public static void Write(Utf8JsonWriter json, ConditionalResult result)
+    {
+        json.WriteBoolean("succeeded", result.Succeeded);
+        json.WriteStartArray("results");
+        foreach (var one in result.Results)
+        {
+            json.WriteStartObject();
+            if (one is ScanResult { Entries: [var entry] })
+            {
+                EntryJson.Write(json, entry);
+            }
+            else if (one is PutResult)
+            {
+                json.WriteNumber("revision", one.Revision);
+            }
+
+            json.WriteEndObject();
+        }
+
+        json.WriteEndArray();
+    }
+
+    private static Condition ConditionOf(JsonElement item, string key) =>
+        Only(item, "key", "revision", "exists", EntryJson.Text, EntryJson.Binary).GetPropertyCount() != 2
+            ? throw new FormatException("it needs exactly one of revision, exists, value and value_base64")
+        : item.TryGetProperty("revision", out var revision) ? Condition.ModifiedAt(key, revision.GetInt64())
+        : !item.TryGetProperty("exists", out var exists) ? Condition.Holds(key, ValueOf(item))
+        : exists.GetBoolean() ? Condition.Present(key)
+        : Condition.Absent(key);
+
+    private static StoreOperation OperationOf(JsonElement item, string key)
+    {
+        var name = item.TryGetProperty("op", out var op) ? op.GetString() : null;
+        StoreOperation operation = name switch
+        {
+            "get" => new Scan(KeyRange.Of(key)),
+            "delete" => new DeleteRange(KeyRange.Of(key)),
+            "put" => new Put(key, ValueOf(item))
+            {
+                TimeToLive = ApiRequest.TimeToLive(item.TryGetProperty("ttl", out var ttl) ? ttl.ToString() : null),
+            },
+            _ => throw new FormatException("op must be get, put or delete"),
+        };
+        Only(item, operation is Put ? ["op", "key", EntryJson.Text, EntryJson.Binary, "ttl"] : ["op", "key"]);
+        return operation;
+    }
+
+    private static string KeyOf(JsonElement item) =>
+        item.TryGetProperty("key", out var key) && key.ValueKind == JsonValueKind.String
+        && KeyText.Unescape(key.GetRawText().AsSpan()[1..^1]) is { } text
+            ? text
+            : throw new FormatException("key must be a string");
+
+    private static byte[] ValueOf(JsonElement item) =>
+        (item.TryGetProperty(EntryJson.Text, out var text), item.TryGetProperty(EntryJson.Binary, out var bytes)) switch
+        {
+            (true, false) when text.ValueKind == JsonValueKind.String => Encoding.UTF8.GetBytes(text.GetString()!),
+            (false, true) => bytes.GetBytesFromBase64(),
+            _ => throw new FormatException("it needs a string in either value or value_base64"),
+        };
+
+    private static JsonElement Only(JsonElement item, params string[] names) =>
+        item.EnumerateObject().All(property => names.Contains(property.Name))
+            ? item
+            : throw new FormatException($"it may have only the properties {string.Join(", ", names)}");
+}

@@ -1,0 +1,127 @@
+using Microsoft.AspNetCore.Http;
+using Paxi.Actors.Revisions;
+using Paxi.Actors.Store;
+using Paxi.Node.Http;
+
+namespace Paxi.Node.HttpApi;
+
+/// <summary>Writes keys, optionally under conditions and under a lock.</summary>
+internal sealed class WriteRoutes(StoreClient store, IDetachedLocks locks, bool hasTotalOrder)
+{
+    /// <summary>Enough for the largest command in base64.</summary>
+    private const int MaxTransactionBytes = 2 * StoreLimits.PageBytes;
+
+    public async Task PutAsync(ApiRequest request)
+    {
+        var put = new Put(request.Key(), "") { TimeToLive = ApiRequest.TimeToLive(request.Parameter("ttl")) };
+        request.Authorize(put);
+        if (await request.ReadBodyAsync(request.Limits.ValueBytes, "a value") is { } value
+            && await WriteAsync(request, put.Key, put with { Value = value }) is { } result)
+        {
+            EntityTags.Set(request, result.Revision);
+            request.Context.Response.StatusCode = StatusCodes.Status204NoContent;
+        }
+    }
+
+    public async Task DeleteAsync(ApiRequest request)
+    {
+        var key = request.Key();
+        if (await WriteAsync(request, key, new DeleteRange(KeyRange.Of(key))) is not null)
+        {
+            request.Context.Response.StatusCode = StatusCodes.Status204NoContent;
+        }
+    }
+
+    public async Task TransactAsync(ApiRequest request)
+    {
+        if (await request.ReadBodyAsync(MaxTransactionBytes, "a transaction") is { } body)
+        {
+            var transaction = TransactionJson.Parse(body, request.CheckKey);
+            var result = await ExecuteAsync(request, transaction);
+            await JsonBody.SendAsync(request.Context, json => TransactionJson.Write(json, result));
+        }
+    }
+
+    public async Task RenewAsync(ApiRequest request)
+    {
+        var key = request.Key();
+        var read = new Scan(KeyRange.Of(key)) { KeysOnly = true };
+        request.AuthorizeReadAndWrite(read.Range);
+        var found = await store.DoAsync<ConditionalResult>(
+            new Conditional(EntityTags.ConditionsOf(request, key), [read], [read]), request.Aborted);
+        if (found.Results is not [ScanResult { Entries: [var entry] }])
+        {
+            await request.RefuseAsync(StatusCodes.Status404NotFound, "the key does not exist; write it again");
+        }
+        else if (!found.Succeeded)
+        {
+            await RefuseUnmetAsync(request);
+        }
+        else if (entry.Lease == 0)
+        {
+            await request.RefuseAsync(StatusCodes.Status409Conflict, "the key has no time to live; write it with ttl");
+        }
+        else
+        {
+            await (await RenewLeaseAsync(request, entry) is { Ticks: > 0 } time
+                ? JsonBody.SendAsync(request.Context, json => json.WriteNumber("ttl", time.TotalSeconds))
+                : request.RefuseAsync(StatusCodes.Status404NotFound, "the key's lease has ended; write the key again"));
+        }
+    }
+
+    private static Task RefuseUnmetAsync(ApiRequest request) => request.RefuseAsync(
+        StatusCodes.Status412PreconditionFailed, "the key does not meet the precondition; read it again");
+
+    /// <returns>The time to live, or zero if the lease has ended.</returns>
+    private async Task<TimeSpan> RenewLeaseAsync(ApiRequest request, StoreEntry entry)
+    {
+        if (hasTotalOrder)
+        {
+            var renew = new RenewLeases([entry.Lease]) { LeaseScope = request.LeaseScope };
+            return (await store.DoAsync<RenewResult>(renew, request.Aborted)).TimesToLive[0];
+        }
+
+        var result = await store.DoAsync<ConditionalResult>(KeyLeases.Renewal(entry.Key, entry.Lease), request.Aborted);
+        return result.Succeeded ? KeyLeases.TimeToLiveOf(entry.Lease) : TimeSpan.Zero;
+    }
+
+    /// <summary>Returns null after it has answered that a precondition is not met.</summary>
+    private async Task<StoreResult?> WriteAsync(ApiRequest request, string key, StoreOperation write)
+    {
+        var result = await ExecuteAsync(request, new Conditional(EntityTags.ConditionsOf(request, key), [write], []));
+        if (!result.Succeeded)
+        {
+            await RefuseUnmetAsync(request);
+        }
+
+        return result.Results.SingleOrDefault();
+    }
+
+    /// <summary>Executes neither branch unless the request's lock is held. Each put returns its revision.</summary>
+    private async Task<ConditionalResult> ExecuteAsync(ApiRequest request, Conditional transaction)
+    {
+        var guard = request.Handle() is { } handle ? locks.IsHeld(handle) : [];
+        Condition[] when = [.. guard, .. transaction.When];
+        request.Authorize(transaction with { When = when });
+
+        // The guard cannot enclose the transaction, because only the outermost branch may have a time to live.
+        var (then, otherwise) = (WithRevisionReads(transaction.Then), WithRevisionReads(transaction.Else));
+        var command = new Conditional(when, then, guard is [] ? otherwise : [new Conditional(guard, otherwise, [])]);
+        var result = await store.DoAsync<ConditionalResult>(command, request.Aborted);
+        var results = result.Succeeded || guard is [] ? result.Results
+            : result.Results is [ConditionalResult { Succeeded: true } guarded] ? guarded.Results
+            : throw ApiException.LockLost();
+        var count = (result.Succeeded ? transaction.Then : transaction.Else).Count;
+        var reads = new Queue<ScanResult>(results.Skip(count).Cast<ScanResult>());
+        return result with { Results = [.. results.Take(count).Select(WithRevision)] };
+
+        StoreResult WithRevision(StoreResult one) => one is PutResult
+            ? one with { Revision = hasTotalOrder ? result.Revision : reads.Dequeue().Entries[0].ModRevision }
+            : one;
+    }
+
+    /// <summary>Without a total order, only a read shows the revision that a transaction gave a key.</summary>
+    private IReadOnlyList<StoreOperation> WithRevisionReads(IReadOnlyList<StoreOperation> branch) => hasTotalOrder
+        ? branch
+        : [.. branch, .. branch.OfType<Put>().Select(static put => new Scan(KeyRange.Of(put.Key)) { KeysOnly = true })];
+}

@@ -1,0 +1,237 @@
+using Paxi.Actors.Store;
+using Xunit;
+
+namespace Paxi.Node.Tests.HttpApi;
+
+[Trait("Category", "processes")]
+public sealed class ApiTests(ApiReplicas replicas) : IClassFixture<ApiReplicas>
+{
+    private const string WPaxos = "wpaxos, read = leader";
+
+    public static TheoryData<string> Protocols => ["paxos", "raft", WPaxos];
+
+    [Theory]
+    [MemberData(nameof(Protocols))]
+    public async Task A_key_is_written_and_deleted_under_its_revision(string protocol)
+    {
+        var api = await replicas.OfAsync(protocol);
+        await api.ExpectAsync(404, "GET kv/cas");
+        await api.ExpectAsync(412, "PUT kv/cas zero", "If-Match: *");
+        var first = await api.ExpectAsync(204, "PUT kv/cas one", "If-None-Match: *");
+        await api.ExpectAsync(412, "PUT kv/cas again", "If-None-Match: *");
+        var second = await api.ExpectAsync(204, "PUT kv/cas two", $"If-Match: {first.Tag}");
+        await api.ExpectAsync(412, "PUT kv/cas three", $"If-Match: {first.Tag}");
+        await api.ExpectAsync(412, "DELETE kv/cas", $"If-Match: {first.Tag}");
+        Assert.Equal(new ApiAnswer(200, "two", second.Tag), await api.SendAsync("GET kv/cas"));
+        await api.ExpectAsync(204, "DELETE kv/cas", $"If-Match: {second.Tag}");
+        await api.ExpectAsync(404, "GET kv/cas?stale=true");
+    }
+
+    [Theory]
+    [MemberData(nameof(Protocols))]
+    public async Task A_renewal_keeps_the_revision_and_needs_a_time_to_live(string protocol)
+    {
+        var api = await replicas.OfAsync(protocol);
+        await api.ExpectAsync(404, "POST renew/ttl");
+        var permanent = await api.ExpectAsync(204, "PUT kv/ttl v");
+        await api.ExpectAsync(409, "POST renew/ttl");
+        var written = await api.ExpectAsync(204, "PUT kv/ttl?ttl=1h v");
+        await api.ExpectAsync(412, "POST renew/ttl", $"If-Match: {permanent.Tag}");
+        Assert.Equal(3600, (int?)(await api.ExpectAsync(200, "POST renew/ttl", $"If-Match: {written.Tag}"))["ttl"]);
+        Assert.Equal(written.Tag, (await api.SendAsync("GET kv/ttl")).Tag);
+    }
+
+    [Theory]
+    [MemberData(nameof(Protocols))]
+    public async Task A_transaction_takes_one_branch_and_a_list_pages_through_its_keys(string protocol)
+    {
+        const string transaction = """
+            POST txn {"if": [{"key": "t/a", "exists": false}],
+              "then": [{"op": "put", "key": "t/a", "value": "1", "ttl": 3600}, {"op": "delete", "key": "t/c"},
+                       {"op": "put", "key": "t/b", "value_base64": "/w==", "ttl": 3600}],
+              "else": [{"op": "get", "key": "t/b"}, {"op": "get", "key": "t/c"}]}
+            """;
+        var api = await replicas.OfAsync(protocol);
+        await api.ExpectAsync(204, "PUT kv/t/b old");
+        await api.ExpectAsync(204, "PUT kv/t/c old");
+        var revision = (await api.ExpectAsync(200, transaction))["results"]![2]!["revision"];
+        var entry = $$"""{"key":"t/b","revision":{{revision}},"value_base64":"/w=="}""";
+        Assert.Equal(
+            $$"""{"succeeded":false,"results":[{{entry}},{}]}""", (await api.SendAsync(transaction)).Body.TrimEnd());
+
+        var first = await api.ExpectAsync(200, "GET list/t/?limit=1");
+        Assert.Equal("1", (string?)Assert.Single(first["entries"]!.AsArray())!["value"]);
+        var last = await api.ExpectAsync(200, $"GET list/t/?after={first["next"]}&revision={first["revision"]}");
+        Assert.Equal($"[{entry}]", last["entries"]!.ToJsonString());
+        Assert.Null(last["next"]);
+    }
+
+    [Theory]
+    [MemberData(nameof(Protocols))]
+    public async Task Holders_exclude_each_other_and_a_lost_lock_guards_nothing(string protocol)
+    {
+        const string otherwise = """
+            POST txn {"if": [{"key": "guarded", "value": "no"}], "else": [{"op": "put", "key": "else", "value": ""}]}
+            """;
+        var api = await replicas.OfAsync(protocol);
+        var held = await api.ExpectAsync(201, "POST lock/jobs?ttl=1000 me");
+        Assert.Equal(900, (int?)held["valid_for"]);
+        Assert.Null(await api.Client.TryAcquireLockAsync("jobs"));
+        Assert.Equal(held.Body, (await api.ExpectAsync(200, "PUT lock/jobs", held.LockHeader)).Body);
+        await api.ExpectAsync(200, "PUT lock/jobs", held.LockHeader);
+        await api.ExpectAsync(400, "PUT lock/other", held.LockHeader);
+        Assert.Equal("me", (string?)(await api.SendAsync("GET lock/jobs"))["value"]);
+        var written = await api.ExpectAsync(204, "PUT kv/guarded?ttl=1h mine", held.LockHeader);
+        await api.ExpectAsync(412, "PUT kv/guarded no", held.LockHeader, "If-None-Match: *");
+        await api.ExpectAsync(410, "PUT kv/guarded no", held.LockHeader.Replace(": ", ": 1"));
+        await api.ExpectAsync(200, otherwise, held.LockHeader);
+        await api.ExpectAsync(204, "DELETE kv/else", held.LockHeader, "If-Match: *");
+        await api.ExpectAsync(204, "DELETE lock/jobs", held.LockHeader);
+        await api.ExpectAsync(404, "GET lock/jobs");
+
+        var next = await api.Client.AcquireLockAsync("jobs", new LockOptions { TimeToLive = TimeSpan.FromHours(1) });
+        Assert.True(next.Fence > (long?)held["fence"]);
+        await api.ExpectAsync(204, "DELETE lock/jobs", held.LockHeader);
+        await api.ExpectAsync(409, "POST lock/jobs");
+        await api.ExpectAsync(409, "POST lock/jobs?wait=50ms");
+        await api.ExpectAsync(410, "PUT lock/jobs", held.LockHeader);
+        await api.ExpectAsync(410, "DELETE kv/guarded", held.LockHeader);
+        await api.ExpectAsync(410, otherwise, held.LockHeader);
+        await api.ExpectAsync(404, "GET kv/else");
+        Assert.Equal(new ApiAnswer(200, "mine", written.Tag), await api.SendAsync("GET kv/guarded"));
+
+        var waiting = api.ExpectAsync(201, "POST lock/jobs?wait=90&ttl=1");
+        await next.DisposeAsync();
+        var expiring = await waiting;
+
+        // The replica does not renew the lock for its holder.
+        await api.ExpectAsync(201, "POST lock/jobs?wait=90");
+        await api.ExpectAsync(410, "PUT lock/jobs", expiring.LockHeader);
+    }
+
+    [Theory]
+    [MemberData(nameof(Protocols))]
+    public async Task A_watch_begins_with_the_state_and_resumes_or_resets(string protocol)
+    {
+        const string target = "w/?prefix=true&state=true", injection = "\r\n\nevent:reset\ndata:{}\n\n";
+        var api = await replicas.OfAsync(protocol);
+        await api.ExpectAsync(204, "PUT kv/w/a 1");
+        await api.ExpectAsync(204, "PUT kv/w/gone 1");
+        await api.ExpectAsync(204, "DELETE kv/w/gone");
+        using var first = await api.WatchAsync(target);
+        await first.ExpectAsync("reset", "put w/a 1");
+        using var interrupted = await api.WatchAsync("w/a?state=true", first.LastId);
+        await interrupted.ExpectAsync("reset", "put w/a 1", "ready");
+        await api.ExpectAsync(204, $"PUT kv/w/{Uri.EscapeDataString(injection)} {injection}");
+        var injected = $"put w/{injection} {injection}";
+        await first.ExpectAsync("ready", injected);
+
+        await api.ExpectAsync(204, "DELETE kv/w/a");
+        await interrupted.ExpectAsync("delete w/a");
+        using var second = await api.WatchAsync(target, first.LastId);
+        await second.ExpectAsync(protocol == WPaxos ? ["reset", injected, "ready"] : ["ready", "delete w/a"]);
+        using var foreign = await api.WatchAsync("w/a", "0123456789abcdef-2");
+        await foreign.ExpectAsync("reset", "ready");
+    }
+
+    [Fact]
+    public async Task A_watch_repeats_an_incomplete_revision_and_resets_without_its_history()
+    {
+        var api = await replicas.OfAsync("paxos");
+        using var first = await api.WatchAsync("r/?prefix=true");
+        await first.ExpectAsync("ready");
+        await api.Client.TransactIfAsync([], [new Put("r/a", "1"), new Put("r/b", "2")]);
+        await first.ExpectAsync("put r/a 1");
+        using var second = await api.WatchAsync("r/?prefix=true", first.LastId);
+        await second.ExpectAsync("ready", "put r/a 1", "put r/b 2");
+
+        await api.Client.SendAsync(new Compact((await api.Client.PutAsync(new Put("later", ""))).Revision));
+        foreach (var id in new[] { first.LastId, first.LastId + "000" })
+        {
+            using var watch = await api.WatchAsync("r/?prefix=true", id);
+            await watch.ExpectAsync("reset", "ready");
+        }
+    }
+
+    [Fact]
+    public async Task A_stopping_replica_ends_its_watches_and_waits()
+    {
+        await using var api = await new ApiReplica("algorithm = paxos").StartAsync();
+        await api.ExpectAsync(201, "POST lock/l?ttl=1h");
+        using var watch = await api.WatchAsync("other");
+        await watch.ExpectAsync("ready");
+        var waiting = api.ExpectAsync(503, "POST lock/l?wait=1h");
+        await api.Cluster.UntilAsync(
+            "the request waits", async () => (await api.SendAsync("GET list/l/"))["entries"]!.AsArray().Count == 2);
+        await api.Cluster.StopAsync(1);
+        await watch.ExpectAsync("error");
+        await waiting;
+    }
+
+    [Fact]
+    public async Task Without_the_header_the_routes_are_keys()
+    {
+        var api = await replicas.OfAsync("paxos");
+        foreach (var key in new[] { "v1/kv/plain", "v1/txn", "v1/watch/plain", "v1/lock/plain" })
+        {
+            await api.Cluster.PutAsync(1, key, "value");
+            Assert.Equal("value", await api.Cluster.GetAsync(1, key));
+            Assert.Equal("value", (await api.SendAsync($"GET kv/{key}")).Body);
+        }
+
+        await api.ExpectAsync(404, "GET kv/plain");
+    }
+
+    [Fact]
+    public async Task Binary_keys_and_the_largest_value_are_accepted()
+    {
+        var api = await replicas.OfAsync("paxos");
+        await api.ExpectAsync(200, """POST txn {"then": [{"op": "put", "key": "bin/\udcfd\n", "value": "v"}]}""");
+        await api.ExpectAsync(200, "GET kv/bin/%FD%0A");
+        Assert.Contains(@"bin/\udcfd\u000a", (await api.SendAsync("GET list/bin/")).Body, StringComparison.Ordinal);
+        await api.ExpectAsync(204, $"PUT kv/large {new string('v', 3 << 19)}");
+        await api.ExpectAsync(413, $"PUT kv/large {new string('v', (3 << 19) + 1)}");
+        await api.ExpectAsync(400, $"GET kv/{new string('k', 4097)}");
+    }
+
+    [Theory]
+    [InlineData(400, "GET keys/bad")]
+    [InlineData(400, "GET kv/")]
+    [InlineData(405, "POST kv/bad v")]
+    [InlineData(400, "PUT kv/bad v", "Paxi-Api: 2")]
+    [InlineData(400, "PUT kv/bad?tll=5 v")]
+    [InlineData(400, "PUT kv/bad?ttl v")]
+    [InlineData(400, "PUT kv/bad?ttl=0 v")]
+    [InlineData(400, "PUT kv/bad v", "If-Match: \"0\"")]
+    [InlineData(400, "PUT kv/bad v", "If-None-Match: \"3\"")]
+    [InlineData(400, "PUT kv/bad v", "Paxi-Lock: ")]
+    [InlineData(400, "PUT kv/bad v", "Paxi-Lock: 1.1.1.!")]
+    [InlineData(400, "DELETE kv/bad", "If-None-Match: *")]
+    [InlineData(400, "GET list/b/?after=a")]
+    [InlineData(400, "GET watch/bad?state=yes")]
+    [InlineData(400, "POST lock/bad?wait=2h")]
+    [InlineData(403, "POST lock/bad", "Sec-Fetch-Site: cross-site")]
+    [InlineData(405, "OPTIONS kv/bad", "Sec-Fetch-Site: cross-site")]
+    [InlineData(400, "POST txn []")]
+    [InlineData(400, """POST txn {"when": [], "then": [{"op": "put", "key": "bad", "value": ""}]}""")]
+    [InlineData(400, """POST txn {"if": [{"key": "bad"}]}""")]
+    [InlineData(400, """POST txn {"then": [{"op": "put", "key": "bad", "value": null}]}""")]
+    public async Task A_bad_request_has_no_effect(int status, string request, string? header = null)
+    {
+        var api = await replicas.OfAsync("paxos");
+        Assert.Equal("failed", (string?)(await api.ExpectAsync(status, request, [header ?? "Accept: */*"]))["outcome"]);
+        Assert.Empty((await api.SendAsync("GET list/bad"))["entries"]!.AsArray());
+    }
+
+    [Theory]
+    [InlineData("epaxos", "GET kv/k", "PUT kv/k?ttl=5 v", "GET watch/k")]
+    [InlineData("abd", "GET kv/k", "PUT kv/k v", "GET watch/k", "POST lock/k?wait=1h", "GET list/k")]
+    public async Task A_protocol_refuses_what_it_lacks(string protocol, params string[] requests)
+    {
+        var api = await replicas.OfAsync(protocol);
+        foreach (var request in requests)
+        {
+            Assert.Equal("unsupported", (string?)(await api.ExpectAsync(501, request))["kind"]);
+        }
+    }
+}
