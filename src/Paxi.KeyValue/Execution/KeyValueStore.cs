@@ -294,7 +294,7 @@ public sealed partial class KeyValueStore : IBuiltInStore
             case KeyValueOperation.CompareAndSet:
                 CompareAndSet(in command, number, in before, result);
                 break;
-            case KeyValueOperation.History when number >= 0 && _mvcc is { History.Oldest: > 1 }:
+            case KeyValueOperation.History when number >= 0 && _mvcc is { History.HidesVersions: true }:
                 // Compacted versions stay in the state, which must be the same in every release.
                 var count = _mvcc.History.CountVersions(_mvcc.Slots.Read(number).LastChange, MaxVersions);
                 before.Take(count).Write(result);

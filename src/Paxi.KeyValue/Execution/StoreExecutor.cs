@@ -277,5 +277,6 @@ internal sealed class StoreExecutor
         }
 
         _store.History.Compact(revision);
+        _store.History.HidesVersions |= revision > 1;
     }
 }

@@ -31,6 +31,12 @@ internal sealed class History(long maxBytes, long oldest)
     /// </summary>
     public long Oldest { get; private set; } = oldest;
 
+    /// <summary>
+    /// Whether a client has ever compacted. Only then are the old versions before <see cref="Oldest"/> hidden. They
+    /// have no revisions of their own, so those that the size limit has passed since cannot be distinguished.
+    /// </summary>
+    public bool HidesVersions { get; set; }
+
     /// <summary>The last change of the key of that number in <see cref="Deleted"/>.</summary>
     public long LastChangeOf(int deleted) => BinaryPrimitives.ReadInt64LittleEndian(Deleted.VersionsOf(deleted).Newest);
 

@@ -13,6 +13,8 @@ namespace Paxi.Actors.Revisions;
 /// keys     := count, (key, create revision, mod revision, version, lease, versions){count}
 /// changes  := (length, <see cref="Change"/>)*
 /// </code>
+/// With <see cref="History.HidesVersions"/>, the varint of the form is padded to two bytes. Earlier releases reject any
+/// new field, but read this as the same number, so a rollback remains possible.
 /// </summary>
 internal sealed class MvccSnapshot : ISnapshotParts
 {
@@ -39,6 +41,8 @@ internal sealed class MvccSnapshot : ISnapshotParts
     }
 
     public static ReadOnlySpan<byte> Mark => [1, 0];
+
+    public static ReadOnlySpan<byte> PaddedForm => [0x80 | Form, 0];
 
     /// <summary>Writes the complete snapshot at once.</summary>
     public static void Write(MvccStore store, IBufferWriter<byte> writer)
@@ -91,9 +95,10 @@ internal sealed class MvccSnapshot : ISnapshotParts
     {
         var (history, leases) = (store.History, store.Leases);
         writer.Write(Mark);
+        writer.Write(history.HidesVersions ? PaddedForm : [Form]);
         ReadOnlySpan<long> numbers =
         [
-            Form, store.Revision, history.Oldest, history.MaxBytes, leases.LastTick, leases.Clock, leases.IdCounter,
+            store.Revision, history.Oldest, history.MaxBytes, leases.LastTick, leases.Clock, leases.IdCounter,
             history.Changes.End - history.Changes.First,
         ];
         foreach (var number in numbers)

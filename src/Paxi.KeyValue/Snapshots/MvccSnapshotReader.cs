@@ -73,6 +73,7 @@ internal sealed class MvccSnapshotReader(int maxVersions, EntryLimits limits)
 
     private bool TryHead(PartReader reader)
     {
+        var start = reader.Position;
         if (!reader.TryVarInt(out var form))
         {
             return false;
@@ -84,6 +85,7 @@ internal sealed class MvccSnapshotReader(int maxVersions, EntryLimits limits)
                 $"a snapshot of the store has form {form}; this version knows up to {RetentionSnapshot.Form}");
         }
 
+        var hidesVersions = reader.Position - start == MvccSnapshot.PaddedForm.Length;
         if (!(reader.TryVarInt(out var revision) && reader.TryVarInt(out var oldest)
             && reader.TryVarInt(out var historyBytes)
             && reader.TryVarInt(out var tick) && reader.TryVarInt(out var clock) && reader.TryVarInt(out var idCounter)
@@ -97,6 +99,7 @@ internal sealed class MvccSnapshotReader(int maxVersions, EntryLimits limits)
             && idCounter <= MaxNumber,
             "the numbers of the head are within their ranges");
         _store = new MvccStore(new StoredKeys(), revision, new History(historyBytes, oldest));
+        _store.History.HidesVersions = hidesVersions;
         (_store.Leases.LastTick, _store.Leases.Clock, _store.Leases.IdCounter) = (tick, clock, idCounter);
         _lastRevision = Math.Max(oldest, 2);
         return true;

@@ -18,6 +18,7 @@ internal sealed class RevisionsModel(int maxVersions, long mostBytes)
     private readonly List<Keys> _past = [Keys.Empty];
     private readonly SortedDictionary<long, (TimeSpan TimeToLive, TimeSpan? Left)> _leases = [];
     private Keys _keys = Keys.Empty.WithComparers(StringComparer.Ordinal);
+    private bool _isCompactedByClient;
 
     public long Revision => _past.Count - 1;
 
@@ -121,7 +122,7 @@ internal sealed class RevisionsModel(int maxVersions, long mostBytes)
         var found = Done() with { Value = held?.Entry.Value };
         switch (command)
         {
-            case GetHistory when held is not null && Oldest > 1:
+            case GetHistory when held is not null && _isCompactedByClient:
                 var kept = 1 + _changes.Count(change => change.Key == key && change.Revision > Oldest);
                 return Done() with { Versions = [.. held.Versions.TakeLast(kept)] };
             case GetHistory:
@@ -153,6 +154,7 @@ internal sealed class RevisionsModel(int maxVersions, long mostBytes)
                 Refuse(compact.Revision > Revision, StoreFault.FutureRevision);
                 Refuse(compact.Revision <= Oldest && (compact.Revision, Oldest) != (1, 1), StoreFault.Compacted);
                 Oldest = compact.Revision;
+                _isCompactedByClient |= Oldest > 1;
                 return new StoreResult();
             case ReadChanges read:
                 var from = read.FromRevision == 0 ? Revision + 1 : read.FromRevision;

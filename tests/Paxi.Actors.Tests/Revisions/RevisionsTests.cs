@@ -50,8 +50,11 @@ public sealed class RevisionsTests
     public void The_sample_of_form_2_opens()
     {
         var (store, expected) = (new KeyValueStore(), Sample());
-        Assert.Equal(SampleOfForm2, Convert.ToHexString(expected.Snapshot()));
+
+        // The sample is compacted, which only pads the number of its form.
+        Assert.Equal($"01008200{SampleOfForm2[6..]}", Convert.ToHexString(expected.Snapshot()));
         store.ReadSnapshot(Convert.FromHexString(SampleOfForm2));
+        Assert.Equal(SampleOfForm2, Convert.ToHexString(store.Snapshot()));
         Assert.Equal(new StoreNotification(5, 1, 2, false), store.Notification);
         Assert.Equal(["a", "old"], store.Do<ScanResult>(new Scan(KeyRange.All)).Entries.Select(entry => entry.Key));
         Command[] commands =
@@ -83,6 +86,32 @@ public sealed class RevisionsTests
         Assert.Equal([null, 2], changes.Select(change => change.Previous?.Value.Length - size));
 
         IEnumerable<int> Versions() => store.Send(new GetHistory("k")).Versions!.Select(value => value.Length - size);
+    }
+
+    [Fact]
+    public void A_full_history_hides_no_version_until_a_client_compacts()
+    {
+        var store = Begun(historyBytes: 4096);
+        store.Put("k", 1);
+        store.Put("k", 2);
+        FillHistoryAndRestart();
+        Assert.Equal(2, store.Send(new GetHistory("k")).Versions!.Count);
+
+        store.Do<StoreResult>(new Compact(store.Notification.Revision));
+        FillHistoryAndRestart();
+        Assert.Single(store.Send(new GetHistory("k")).Versions!);
+
+        void FillHistoryAndRestart()
+        {
+            var before = store.Notification.Revision;
+            for (var write = 0; write < 100; write++)
+            {
+                store.Put("other", 100);
+            }
+
+            Assert.True(store.Do<StoreStatus>(new GetStoreStatus()).OldestRevision > before);
+            store.ReadSnapshot(store.Snapshot());
+        }
     }
 
     [Fact]
