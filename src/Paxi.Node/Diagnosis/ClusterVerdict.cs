@@ -85,7 +85,7 @@ internal sealed record ClusterVerdict(Severity Severity, string Title, string Ca
                 "Restart each with the paxi.access of the other replicas.");
         }
 
-        if (Replicas(static line => Access(line) is { HasFailedReload: true }) is { } stale)
+        if (Replicas(HasFailedReload) is { } stale)
         {
             return new(Severity.Warning, "Access rules not reloaded", $"no change of users takes effect at {stale}",
                 "Correct the problem that each has logged.");
@@ -102,13 +102,15 @@ internal sealed record ClusterVerdict(Severity Severity, string Title, string Ca
                 "This is normal up to release 0.4.0. Check that each has paxi.access.users.")
             : null;
 
-        static AccessStatus? Access(ReplicaLine line) =>
-            AccessStatus.Read(line.Status?.Roles.GetValueOrDefault(AccessStatus.Role));
-
         string? Replicas(Func<ReplicaLine, bool> matches) => status.Replicas.Any(matches)
             ? string.Join(", ", status.Replicas.Where(matches).Select(static line => line.Id))
             : null;
     }
+
+    public static bool HasFailedReload(ReplicaLine line) => Access(line) is { HasFailedReload: true };
+
+    private static AccessStatus? Access(ReplicaLine line) =>
+        AccessStatus.Read(line.Status?.Roles.GetValueOrDefault(AccessStatus.Role));
 
     /// <summary>This includes a replica without a vote, which may be replacing a voter.</summary>
     private static ReplicaLine? FindUnready(ClusterStatus status) =>

@@ -101,6 +101,20 @@ public sealed class QuorumCheckTests : CommandLineSpec
     }
 
     [Fact]
+    public async Task A_failed_reload_fails_the_check_of_the_cluster_but_not_that_of_a_rolling_restart()
+    {
+        Answer(new() { Reload = "ok" }, new() { Reload = "ok" }, new());
+        Assert.Equal(0, await CheckAsync());
+
+        Answer(new() { Reload = "ok" }, new() { Reload = "failed" }, null);
+        var ran = await RunAsync("status --check --json");
+        Assert.Equal((1, true), (ran.Status, ran.Json.GetProperty("quorum").GetBoolean()));
+        Assert.Contains("cannot be reloaded at 1.2;", ran.Error);
+        Assert.Equal(0, (await RunAsync("status --check --id 1.2")).Status);
+        Assert.Equal(0, (await RunAsync("status")).Status);
+    }
+
+    [Fact]
     public async Task Only_the_check_fails_without_a_quorum()
     {
         Answer(new(), null, null);
@@ -240,11 +254,17 @@ public sealed class QuorumCheckTests : CommandLineSpec
 
         public string Ballot { get; init; } = "1.1.1";
 
+        /// <summary>Null without access control.</summary>
+        public string? Reload { get; init; }
+
         public bool IsFull { get; init; }
 
         public bool IsJoint { get; init; }
 
         public bool IsDiverged { get; init; }
+
+        private string Access => Reload is null ? ""
+            : $""" "control": "on", "same_peers": "2", "different_peers": "0", "reload": "{Reload}" """;
 
         public string ToJson(string id) => $$"""
             {
@@ -252,6 +272,7 @@ public sealed class QuorumCheckTests : CommandLineSpec
               "members": [], "leader": "1.1", "ballot": "{{Ballot}}",
               "roles": {
                 "gateway": { {{(IsFull ? "\"quota_full\": \"1.1\"," : "")}} "quota": "100", "quota_used": "99" },
+                "access": { {{Access}} },
                 "learner": { "catch_up": "{{CatchUp}}" },
                 "links": {
                   {{(Hears is null ? "" : $"\"hears\": \"{Hears}\",")}}

@@ -34,7 +34,8 @@ internal static class StatusSubcommands
                 "Protocols such as wpaxos add three columns: owns (keys that the replica leads), "
                 + "steals/min (keys that it took over in the last minute) and holds (keys that it stores).",
                 "Exit status: 0 at least one replica answers, 1 none does. With --check: 0 the cluster has a quorum, "
-                + "1 it has none or the replica of --id is not healthy, 3 that cannot be determined.",
+                + "1 it has none or the replica of --id is not healthy, 3 that cannot be determined. "
+                + "Without --id, the check also exits with 1 if a replica cannot reload its access rules.",
             ],
         };
         foreach (var option in (Option[])[id, check, timeout, config, json])
@@ -104,6 +105,14 @@ internal static class StatusSubcommands
             {
                 context.Error.WriteLine(
                     $"{context.NameOf(verb.Name)}: replica {only} is not healthy: {ValueText.Escape(problem)}");
+                return ExitStatus.Failed;
+            }
+
+            // A rolling restart asks with --id whether a replica serves, which it does with its previous rules.
+            if (only is null && all.Replicas.Where(ClusterVerdict.HasFailedReload).ToArray() is [_, ..] stale)
+            {
+                context.Error.WriteLine($"{context.NameOf(verb.Name)}: the access rules cannot be reloaded at "
+                    + $"{string.Join(", ", stale.Select(static line => line.Id))}; see the log there for the reason");
                 return ExitStatus.Failed;
             }
 
