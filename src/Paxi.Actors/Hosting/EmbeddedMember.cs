@@ -19,6 +19,7 @@ internal sealed class EmbeddedMember : IReplicaObserver
     private readonly PaxiSettings _settings;
     private readonly PaxiOptions _options;
     private readonly IJournalStore _store;
+    private readonly AkkaTransport _transport;
     private readonly AddressBook _addresses;
     private readonly IActorRef _addressBookActor;
     private readonly ILoggingAdapter _log;
@@ -31,7 +32,7 @@ internal sealed class EmbeddedMember : IReplicaObserver
         EmbeddedActors actors, AkkaTransport transport)
     {
         (_system, _settings, _options, _log) = (system, settings, options, Logging.GetLogger(system, this));
-        _store = store;
+        (_store, _transport) = (store, transport);
 
         // A journal that the application opens has no known directory.
         var file = options.Store is null
@@ -65,6 +66,7 @@ internal sealed class EmbeddedMember : IReplicaObserver
     {
         var previous = _epoch;
         _epoch = epoch;
+        _transport.SetOtherVoters(epoch.Members.Remove(Self));
         _addressBookActor.Tell(epoch, ActorRefs.NoSender);
 
         // Only a start asks for a vote, or an operator could not remove a running replica.

@@ -13,6 +13,7 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using Paxi.Client.Members;
+using Paxi.Remoting.Transport;
 
 namespace Paxi.Actors.Hosting;
 
@@ -132,13 +133,12 @@ public sealed partial class PaxiExtension : IExtension
     /// <summary>Stops a replica without users that finds itself in a cluster with access control.</summary>
     private async Task StopIfExcludedAsync(ReplicaHandle replica)
     {
-        if (Security.RemoteAccess.Find(_system) is { } access)
-        {
-            _whyExcluded = await access.Control.Protection.Excluded.ConfigureAwait(false);
-            _system.Log.Log(Akka.Event.LogLevel.ErrorLevel, null, $"Paxi stops replica {_self}: {_whyExcluded}");
-            replica.Replica.Tell(PoisonPill.Instance, ActorRefs.NoSender);
-            replica.Links.Tell(PoisonPill.Instance, ActorRefs.NoSender);
-        }
+        var protection = Security.RemoteAccess.Find(_system)?.Control.Protection ?? new(hasUsers: false);
+        _ = DotNettyAccessCheck.RunAsync(_system, _settings.Value, protection);
+        _whyExcluded = await protection.Excluded.ConfigureAwait(false);
+        _system.Log.Log(Akka.Event.LogLevel.ErrorLevel, null, $"Paxi stops replica {_self}: {_whyExcluded}");
+        replica.Replica.Tell(PoisonPill.Instance, ActorRefs.NoSender);
+        replica.Links.Tell(PoisonPill.Instance, ActorRefs.NoSender);
     }
 
     /// <summary>
@@ -180,6 +180,11 @@ public sealed partial class PaxiExtension : IExtension
         if (options.Store is null && settings.Journal == JournalKind.Disk)
         {
             AccessMark.Enforce(Path.Combine(settings.DataDirectory, options.Self.ToString()), settings);
+            if (Security.RemoteAccess.Find(_system) is { } access)
+            {
+                _ = AccessMark.KeepCompletionAsync(settings, options.Self, access.Control.Replicas,
+                    line => _system.Log.Log(Akka.Event.LogLevel.WarningLevel, null, $"Paxi: {line}"));
+            }
         }
 
         if (options is { Joins: false, Protocol.Promises.PlacementRules: true } && EpochJournal.Find(store) is null)

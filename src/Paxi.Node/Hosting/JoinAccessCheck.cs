@@ -7,8 +7,8 @@ using Paxi.Remoting.Discovery;
 namespace Paxi.Node.Hosting;
 
 /// <summary>
-/// Stops a node without users before it joins a cluster that has them. The handshake cannot do that on DotNetty, or
-/// with replicas of release 0.4.0. However, every release denies an unknown token if and only if it has users.
+/// Stops a node without users before it joins a cluster that has them. Every release denies an unknown token if and
+/// only if it has users.
 /// </summary>
 internal static class JoinAccessCheck
 {

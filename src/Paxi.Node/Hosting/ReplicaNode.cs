@@ -29,6 +29,7 @@ using Paxi.Node.Monitoring;
 using Paxi.Node.Rest;
 using Paxi.Remoting.Discovery;
 using Paxi.Remoting.Security;
+using Paxi.Remoting.Transport;
 
 namespace Paxi.Node.Hosting;
 
@@ -85,6 +86,8 @@ internal sealed class ReplicaNode : IAsyncDisposable
         Access = access ?? new AccessControl(
             deployment.Settings.Access,
             line => output.Line($"{self.Id} {line}"), line => output.Error($"{self.Id} warning: {line}"));
+        _ = AccessMark.KeepCompletionAsync(
+            deployment.Settings, self.Id, Access.Replicas, line => output.Error($"{self.Id} warning: {line}"));
         _budget = budget ?? ConnectionBudget.Unlimited;
         (_arrival, _first) = (arrival, arrival?.Epoch);
         _deployment = deployment;
@@ -363,6 +366,8 @@ internal sealed class ReplicaNode : IAsyncDisposable
         var settings = _deployment.Settings;
         var transport = new AkkaTransport(system, settings);
         _roster.AddUnlistedTo(transport);
+        _observer.EpochBegan += epoch => transport.SetOtherVoters(epoch.Members.Remove(_self.Id));
+        _ = DotNettyAccessCheck.RunAsync((ExtendedActorSystem)system, settings, Access.Protection);
         _rosterActor = system.ActorOf(AddressBookActor.Props(_roster, _keep), AddressBookActor.Name);
         system.EventStream.Subscribe(_rosterActor, typeof(MembershipView));
         var memoryBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / ReplicasInProcess;

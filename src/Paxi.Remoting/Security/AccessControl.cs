@@ -32,6 +32,8 @@ internal sealed class AccessControl(AccessRules initial, Action<string> inform, 
 
     public ClusterProtection Protection { get; } = new(initial.IsOn);
 
+    public ReplicaAdmission Replicas { get; } = new();
+
     /// <summary>Whether the files were unusable when they were last read, so that no change takes effect.</summary>
     public bool HasFailedReload => _problem is not null;
 

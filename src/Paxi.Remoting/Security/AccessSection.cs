@@ -20,7 +20,9 @@ internal sealed partial class AccessSection(Config section, string source, Func<
 
     private const string Root = "paxi.access";
 
-    private static readonly string[] Keys = ["anonymous", "open-member-list", "token", "token-file", "users"];
+    private static readonly string[] RuleKeys = ["anonymous", "open-member-list", "users"];
+    private static readonly string[] Keys =
+        ["anonymous", "open-member-list", "token", "token-file", "users", "rules-file"];
     private static readonly string[] UserKeys =
         ["token", "token-sha256", "token-file", "password-file", "certificate", "may", "keys"];
 
@@ -52,6 +54,12 @@ internal sealed partial class AccessSection(Config section, string source, Func<
     public AccessRules Read(string? tokenFile, string? variable)
     {
         var access = Entries(Root, section.HasPath("access") ? section.GetValue("access") : null, Keys);
+        var rulesFile = Text(Root, access, "rules-file");
+        if (rulesFile is not null)
+        {
+            AddRulesFrom(rulesFile, access);
+        }
+
         var anonymous = RightsOf(Root, access, "anonymous");
         var named = Entries($"{Root}.users", access.GetValueOrDefault("users"), null);
         if (named.Count == 0 && anonymous != Rights.None)
@@ -76,7 +84,7 @@ internal sealed partial class AccessSection(Config section, string source, Func<
                 Pipes = Pipes,
                 IsReload = true,
             }.Read(tokenFile, variable),
-            ReadOnce = readSection is null ? [Root, .. Pipes.Keys] : [.. Pipes.Keys],
+            ReadOnce = readSection is null && rulesFile is null ? [Root, .. Pipes.Keys] : [.. Pipes.Keys],
             OpensMemberList = Text(Root, access, "open-member-list")?.Trim() switch
             {
                 "on" or "true" or "yes" => true,
@@ -84,6 +92,34 @@ internal sealed partial class AccessSection(Config section, string source, Func<
                 _ => throw Wrong($"{Root}.open-member-list: it must be on or off"),
             },
         };
+    }
+
+    private void AddRulesFrom(string path, Dictionary<string, HoconValue> access)
+    {
+        // Otherwise a user who is removed from the file could remain valid.
+        if (HasUsers() || RightsOf(Root, access, "anonymous") != Rights.None)
+        {
+            throw Wrong($"{Root}.rules-file is set, so move users and anonymous into that file");
+        }
+
+        var what = $"{Root}.rules-file {path}";
+        if (!File.Exists(path) || SecretFile.IsEmptyOrPipe(path)
+            || HoconFile.Load(path) is not { IsRegular: true } file)
+        {
+            throw Wrong($"{what} is missing, empty or a pipe; write the rules to a regular file");
+        }
+
+        foreach (var (key, value) in Entries(what, file.Content.Root, RuleKeys))
+        {
+            access[key] = value;
+        }
+
+        if (!HasUsers())
+        {
+            throw Wrong($"{what} has no users, so every caller would have full access; add a section users");
+        }
+
+        bool HasUsers() => Entries($"{Root}.users", access.GetValueOrDefault("users"), null).Count > 0;
     }
 
     private string? OwnToken(Dictionary<string, HoconValue> access, string? tokenFile, string? variable)

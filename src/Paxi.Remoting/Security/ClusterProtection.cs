@@ -28,7 +28,7 @@ internal sealed class ClusterProtection(bool hasUsers)
         : Stopwatch.GetTimestamp() - (long)(ageMilliseconds / 1000.0 * Stopwatch.Frequency);
 
     /// <summary>Returns whether this replica may exchange messages with another one of its cluster.</summary>
-    /// <param name="protectedSince">Null if the peer has no users, or is too old to say so.</param>
+    /// <param name="protectedSince">Null if the peer has no users.</param>
     public bool Meet(string peer, long? protectedSince)
     {
         if (protectedSince is null)
@@ -37,10 +37,14 @@ internal sealed class ClusterProtection(bool hasUsers)
         }
         else if (!hasUsers && protectedSince < Volatile.Read(ref _openSince))
         {
-            _excluded.TrySetResult($"the replica at {peer} has access control, but this one has no users and would "
-                + "give every caller full access; start it with the cluster's section paxi.access");
+            Exclude(peer);
         }
 
         return !Excluded.IsCompleted;
     }
+
+    /// <param name="peer">The host and port of a replica that has users.</param>
+    public void Exclude(string peer) => _excluded.TrySetResult(
+        $"the replica at {peer} has access control, but this one has no users and would give every caller full "
+        + "access; start it with the cluster's section paxi.access");
 }

@@ -132,6 +132,11 @@ public sealed class AkkaTransport : ITransport, IClientTransport
     internal IEnumerable<ReplicaId> ReplicasAt(string name) =>
         _peers.Where(peer => PeerInfo.NameOf(peer.Value.Address) == name).Select(static peer => peer.Key);
 
+    /// <summary>Tells access control which other replicas vote.</summary>
+    internal void SetOtherVoters(ImmutableArray<ReplicaId> voters) =>
+        Security.RemoteAccess.Find(_system)?.Control.Replicas.SetVoters(
+            () => [.. voters.Select(voter => Find(voter) is { } address ? PeerInfo.NameOf(address) : "")]);
+
     internal bool HasDuplicates(ReplicaId id) => _duplicates.TryGetValue(id, out var others) && others.Length > 0;
 
     public void Send(ReplicaId to, Envelope envelope)

@@ -4,7 +4,7 @@ using Google.Protobuf;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Security;
 using Paxi.Actors.Wire;
-using Paxi.Remoting.Security;
+using Paxi.Remoting.Transport;
 
 namespace Paxi.Actors.Remoting;
 
@@ -16,7 +16,7 @@ namespace Paxi.Actors.Remoting;
 /// cluster ID conflict. The links drop the rest. Client requests and the messages of Akka.Cluster are dropped here. The
 /// messages of an application that embeds Paxi always pass. Thread-safe.
 /// </para>
-/// <para>None of Paxi's messages pass if <see cref="ClusterProtection"/> excludes this replica.</para>
+/// <para>None of Paxi's messages pass unless the <see cref="PeerAccessCheck"/> allows them.</para>
 /// </summary>
 /// <param name="system">The actor system that has the connection.</param>
 /// <param name="remote">The address that was dialled, or the one that the dialling peer gave as its own.</param>
@@ -43,7 +43,8 @@ internal sealed class ClusterGate(
     private volatile ForeignPeer? _foreign;
     private volatile string? _dropReason;
     private ulong _uid;
-    private long? _peerProtectedSince;
+    private bool _hasHandshake;
+    private volatile bool _hasCarriedEnvelope;
 
     /// <summary>What each end said last; null before its handshake, and for a peer that says nothing.</summary>
     private PeerInfo? _sent;
@@ -67,6 +68,8 @@ internal sealed class ClusterGate(
     /// <summary>Whether the peer has the permission <c>replicate</c>.</summary>
     public bool IsTrusted { get; init; }
 
+    public required PeerAccessCheck AccessCheck { get; init; }
+
     /// <summary>The hash is 0 unless the peer is a replica of this cluster with users.</summary>
     public (Address Address, ulong Hash) PeerAccess => (remote, _state.PeerAccessHash);
 
@@ -79,7 +82,11 @@ internal sealed class ClusterGate(
     /// <summary>The peer's cluster ID; 0 if it reports none, or if the connection leads to another address.</summary>
     public ulong ReportedBy(Address peer) => PeerInfo.NameOf(peer) == PeerInfo.NameOf(remote) ? _state.Peer : 0;
 
-    public void Attach(SocketConnection connection) => _connection = connection;
+    public void Attach(SocketConnection connection)
+    {
+        _connection = connection;
+        AccessCheck.Attach(() => connection.IsClosed, Refresh);
+    }
 
     public IHandleEventListener Before(IHandleEventListener akka)
     {
@@ -92,7 +99,7 @@ internal sealed class ClusterGate(
     {
         if (AkkaMessage.IsOne(frame.Span))
         {
-            var state = _state;
+            var state = StateFor(frame);
             if (state.IsExcluded)
             {
                 return IsPaxis(AkkaMessage.Find(frame.Memory)) || _connection.WriteUnchecked(frame);
@@ -170,8 +177,8 @@ internal sealed class ClusterGate(
             }
 
             var state = new State(own.Cluster, peer?.Cluster ?? 0, RequestsOf(pin, own, peer));
-            _state = state = own.IsReplica && peer is { IsReplica: true } ? CheckAccess(state, peer) : state;
-            _isOpen = _sent is not null && state is { Requests: Requests.Pass, IsExcluded: false }
+            _state = state = own.IsReplica && _hasHandshake ? CheckAccess(state, peer) : state;
+            _isOpen = _sent is not null && state is { Requests: Requests.Pass, IsExcluded: false, MayBeReplica: false }
                 && (own.IsClient || !state.IsUnverified);
             if (state.Requests == Requests.Pass && _dropReason is { } reason && _access.ConnectionError == reason)
             {
@@ -205,7 +212,8 @@ internal sealed class ClusterGate(
     private static bool IsRequest(AkkaMessage? message) =>
         message?.Payload is { Serializer: PaxiSerializer.FixedIdentifier, Manifest: PaxiSerializer.RequestsManifest };
 
-    private bool IsPaxis(AkkaMessage? message) => IsExclusive
+    /// <summary>A refused peer stays reachable for Akka.Cluster, which could otherwise down the wrong side.</summary>
+    private bool IsPaxis(AkkaMessage? message) => (IsExclusive && _access.Control.Protection.Excluded.IsCompleted)
         || message?.Payload is { Serializer: PaxiSerializer.FixedIdentifier or HyperionSerializer.FixedIdentifier };
 
     private PeerInfo InfoOf(ClusterPin? pin) => pin is null
@@ -214,23 +222,35 @@ internal sealed class ClusterGate(
 
     private PeerInfo WithAge(PeerInfo info) => info with { AccessAge = _access.Control.Protection.AgeMilliseconds };
 
-    /// <summary>Another cluster that dials a reassigned address must not stop the replica there.</summary>
-    private State CheckAccess(State state, PeerInfo peer)
+    private State CheckAccess(State state, PeerInfo? peer)
     {
-        if (state.Own != state.Peer && (state.Own != 0 || (!isDialled && state.Requests == Requests.Drop)))
+        var hash = IsTrusted ? peer?.AccessHash ?? 0 : 0;
+        if (!_access.Control.IsOn)
         {
-            return state;
+            // Another cluster that dials a reassigned address must not stop the replica there.
+            var isOwnCluster = state.Own == state.Peer
+                || (state.Own == 0 && (isDialled || state.Requests != Requests.Drop));
+            return isOwnCluster && peer is { IsReplica: true } ? Checked() : state;
         }
 
-        var place = Refused.Line(FormattableString.Invariant($"{remote.Host}:{remote.Port}"));
-        var mayServe = _access.Control.Protection.Meet(place, _peerProtectedSince);
-        if (mayServe && !_access.Control.IsOn && _peerProtectedSince is not null)
+        return !IsTrusted || state.IsForeign ? state
+            : peer?.IsReplica ?? (_hasCarriedEnvelope || AccessCheck.IsKnownReplica) ? Checked()
+            : state with { MayBeReplica = peer is null };
+
+        State Checked() => state with { IsExcluded = !AccessCheck.Allows(), PeerAccessHash = hash };
+    }
+
+    /// <summary>On Akka's transport, only an envelope distinguishes a replica from another actor system.</summary>
+    private State StateFor(ByteString message)
+    {
+        if (_state.MayBeReplica && AkkaMessage.Find(message.Memory)?.Payload is
+            { Serializer: PaxiSerializer.FixedIdentifier, Manifest: PaxiSerializer.EnvelopeManifest })
         {
-            warnings.Warn($"{place} has enabled access control, but this replica still gives every caller full "
-                + "access. Restart it with the same paxi.access");
+            _hasCarriedEnvelope = true;
+            Refresh();
         }
 
-        return state with { IsExcluded = !mayServe, PeerAccessHash = IsTrusted ? peer.AccessHash : 0 };
+        return _state;
     }
 
     private Requests RequestsOf(ClusterPin? pin, PeerInfo own, PeerInfo? peer)
@@ -249,12 +269,14 @@ internal sealed class ClusterGate(
 
     private void Hear(ByteString instruction)
     {
-        if (PeerInfo.Find(instruction.Memory) is { } info)
+        var (handshake, info) = (AkkaHandshake.Find(instruction.Memory), PeerInfo.Find(instruction.Memory));
+        if (handshake is not null || info is not null)
         {
             lock (_lock)
             {
-                (_received, _uid) = (info with { AccessAge = 0 }, AkkaHandshake.Find(instruction.Memory)?.Uid ?? _uid);
-                _peerProtectedSince ??= ClusterProtection.StartOf(info.AccessAge);
+                _received = info is null ? _received : info with { AccessAge = null };
+                (_uid, _hasHandshake) = (handshake?.Uid ?? _uid, true);
+                AccessCheck.Hear(handshake, info);
             }
 
             Refresh();
@@ -264,9 +286,9 @@ internal sealed class ClusterGate(
     /// <summary>Returns null for a message that is dropped.</summary>
     private ByteString? Screen(ByteString frame)
     {
-        var state = _state;
         try
         {
+            var state = StateFor(frame);
             if (state.IsExcluded)
             {
                 return IsPaxis(AkkaMessage.Find(frame.Memory)) ? null : frame;
@@ -391,6 +413,9 @@ internal sealed class ClusterGate(
         public bool IsForeign => IsUnverified && Own != 0;
 
         public bool IsExcluded { get; init; }
+
+        /// <summary>Whether the peer has said nothing about itself, and must be checked if it is a replica.</summary>
+        public bool MayBeReplica { get; init; }
 
         public ulong PeerAccessHash { get; init; }
     }

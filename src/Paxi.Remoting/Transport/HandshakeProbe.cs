@@ -8,18 +8,26 @@ namespace Paxi.Actors.Remoting;
 
 /// <summary>Exchanges one handshake with a replica to learn its name and cluster ID, and disconnects.</summary>
 /// <param name="origin">The address that this end gives as its own.</param>
-/// <param name="sendsToken">Without the token a replica may deny the caller, but still gives its name and UID.</param>
-internal sealed class HandshakeProbe(Address origin, bool sendsToken) : IHandleEventListener
+/// <param name="chooseToken">
+/// Gets this process's token, and returns the one to send. A replica that denies it still gives its name and UID.
+/// </param>
+internal sealed class HandshakeProbe(Address origin, Func<string?, string?> chooseToken) : IHandleEventListener
 {
+    /// <summary>No user can have this token, because it contains a space.</summary>
+    public const string UnknownToken = "no user";
+
     private readonly TaskCompletionSource<ByteString?> _answer =
         new(TaskCreationOptions.RunContinuationsAsynchronously);
     private SocketConnection _connection = null!;
     private string? _token;
 
+    public static ByteString ToFrame(Address origin, string token) =>
+        new PeerInfo(0, 0, IsClient: true) { IsProbe = true }.AppendTo(new AkkaHandshake(origin, 1, token).ToFrame());
+
     /// <param name="connection">To the replica, with nothing sent yet.</param>
     /// <param name="token">What the replica is shown; null for none.</param>
     public void Use(SocketConnection connection, string? token) =>
-        (_connection, _token) = (connection, sendsToken ? token : null);
+        (_connection, _token) = (connection, chooseToken(token));
 
     public void Notify(IHandleEvent ev) => _answer.TrySetResult((ev as InboundPayload)?.Payload);
 
@@ -30,9 +38,8 @@ internal sealed class HandshakeProbe(Address origin, bool sendsToken) : IHandleE
         try
         {
             _connection.ReadHandlerSource.SetResult(this);
-            var info = new PeerInfo(0, 0, IsClient: true) { IsProbe = true };
             var sentAt = Stopwatch.GetTimestamp();
-            _connection.Write(info.AppendTo(new AkkaHandshake(origin, 1, _token ?? "").ToFrame()));
+            _connection.Write(ToFrame(origin, _token ?? ""));
             var frame = await _answer.Task.WaitAsync(cancellation).ConfigureAwait(false);
             var roundTrip = Stopwatch.GetElapsedTime(sentAt);
             if (frame is null || AkkaHandshake.Find(frame.Memory) is not { } handshake)

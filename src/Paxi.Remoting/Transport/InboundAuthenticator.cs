@@ -168,7 +168,7 @@ internal sealed class InboundAuthenticator(ActorSystem system, TrustPolicy trust
     }
 
     /// <exception cref="WireFormatException">The frame exceeds the limit for unauthenticated peers.</exception>
-    private static async Task<byte[]> ReadFrameAsync(Stream stream, CancellationToken end)
+    public static async Task<byte[]> ReadFrameAsync(Stream stream, CancellationToken end)
     {
         var header = new byte[FrameReader.HeaderBytes];
         await stream.ReadExactlyAsync(header, end).ConfigureAwait(false);
@@ -180,7 +180,7 @@ internal sealed class InboundAuthenticator(ActorSystem system, TrustPolicy trust
         return frame;
     }
 
-    private static ValueTask WriteFrameAsync(Stream stream, ByteString frame, CancellationToken end)
+    public static ValueTask WriteFrameAsync(Stream stream, ByteString frame, CancellationToken end)
     {
         var buffer = new FrameBuffer();
         buffer.Add(frame);

@@ -25,8 +25,8 @@ internal sealed record PeerInfo(ulong Cluster, ulong Addresses, bool IsClient)
     /// <summary>Whether the sender wants only the answer to its handshake.</summary>
     public bool IsProbe { get; init; }
 
-    /// <summary>For how many milliseconds the sender has had access control; 0 if it has none.</summary>
-    public ulong AccessAge { get; init; }
+    /// <summary>For how many milliseconds the sender has had users; 0 if it has none, null up to 0.4.0.</summary>
+    public ulong? AccessAge { get; init; }
 
     /// <summary>The secret hash of the sender's access rules; 0 unless both ends are replicas.</summary>
     public ulong AccessHash { get; init; }
@@ -75,9 +75,9 @@ internal sealed record PeerInfo(ulong Cluster, ulong Addresses, bool IsClient)
         ProtoFields.WriteVarint(info, 3, IsClient ? 1UL : 0);
         ProtoFields.Write(info, 4, Dialled);
         ProtoFields.WriteVarint(info, 5, IsProbe ? 1UL : 0);
-        if (AccessAge != 0)
+        if (AccessAge is { } age)
         {
-            ProtoFields.WriteVarint(info, 6, AccessAge);
+            ProtoFields.WriteVarint(info, 6, age);
             ProtoFields.WriteFixed(info, 7, AccessHash);
         }
 

@@ -80,6 +80,7 @@ public sealed partial class SocketTransport
             Cluster = new ClusterGate(System, admitted.Handshake.Origin, isDialled: false, ProbeAsync, _warnings)
             {
                 IsTrusted = !hasAlias,
+                AccessCheck = CheckOf(admitted.Handshake.Origin),
             },
             Handoffs = hasAlias ? null : _handoffs.Track(admitted.Handshake.Origin, isInbound: true),
         };
@@ -162,9 +163,16 @@ public sealed partial class SocketTransport
             ? answer.Ids
             : default;
 
+    private PeerAccessCheck CheckOf(Address peer) => new(
+        _trust.Access, peer, hasCredentials: _trust.Tls is not null || _trust.Token is not null, _warnings,
+        cancellation => HandshakeAsync(peer, static _ => HandshakeProbe.UnknownToken, cancellation));
+
+    private Task<HandshakeAnswer?> HandshakeAsync(Address replica, bool sendsToken, CancellationToken cancellation) =>
+        HandshakeAsync(replica, token => sendsToken ? token : null, cancellation);
+
     /// <summary>A connection for one handshake, of which Akka hears nothing on this side.</summary>
     private async Task<HandshakeAnswer?> HandshakeAsync(
-        Address replica, bool sendsToken, CancellationToken cancellation)
+        Address replica, Func<string?, string?> chooseToken, CancellationToken cancellation)
     {
         try
         {
@@ -173,7 +181,7 @@ public sealed partial class SocketTransport
             using var socket = await ConnectAsync(place, other, cancellation).ConfigureAwait(false);
             // An older replica hands the connection to Akka, which must not take it for this system's real one.
             var origin = _address!.WithPort(((IPEndPoint)socket.LocalEndPoint!).Port);
-            var probe = new HandshakeProbe(origin, sendsToken);
+            var probe = new HandshakeProbe(origin, chooseToken);
             await AuthenticateOutboundAsync(socket, replica, replica, probe, null, null, cancellation)
                 .ConfigureAwait(false);
             return await probe.AskAsync(cancellation).ConfigureAwait(false);
@@ -238,6 +246,7 @@ public sealed partial class SocketTransport
                         ? new ClusterGate(System, remote, isDialled: true, ProbeAsync, _warnings)
                         {
                             IsTrusted = caller.May(Rights.Replicate),
+                            AccessCheck = CheckOf(remote),
                         }
                         : null,
                 });

@@ -123,6 +123,7 @@ public sealed partial class SocketTransport : Transport
         }
 
         _trust.Access.Changed += _clusters.Refresh;
+        _trust.Access.Replicas.Changed += _clusters.Refresh;
         if (_trust.Tls is not null || _trust.Access.IsOn)
         {
             // Connections are long-lived, so a broken file is reported now instead of at the next connection.
@@ -192,6 +193,7 @@ public sealed partial class SocketTransport : Transport
         _silenceChecks?.Cancel();
         _rereading?.Cancel();
         _trust.Access.Changed -= _clusters.Refresh;
+        _trust.Access.Replicas.Changed -= _clusters.Refresh;
         _ = _shutdown.CancelAsync();
         _listeners?.Dispose();
         foreach (var connection in _connections.Keys)
@@ -218,6 +220,8 @@ public sealed partial class SocketTransport : Transport
         _trust.Tls?.Current();
         if (_clusters.HostsReplica)
         {
+            // A voter may have moved to the address of a peer that is refused.
+            _clusters.Refresh();
             _trust.Access.Poll();
         }
     }

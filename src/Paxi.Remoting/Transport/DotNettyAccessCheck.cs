@@ -1,0 +1,89 @@
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using Akka.Actor;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Remoting;
+using Paxi.Actors.Security;
+using Paxi.Actors.Wire;
+using Paxi.Remoting.Security;
+
+namespace Paxi.Remoting.Transport;
+
+/// <summary>
+/// A replica on Akka's transport cannot have users, and does not see the handshakes of its peers. When it starts, it
+/// therefore probes them as <see cref="PeerAccessCheck"/> does, on sockets of its own.
+/// </summary>
+internal static class DotNettyAccessCheck
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
+
+    /// <summary>Asks until a peer answers or the system ends, and excludes the replica if they have users.</summary>
+    public static async Task RunAsync(ExtendedActorSystem system, PaxiSettings settings, ClusterProtection protection)
+    {
+        // With Akka's own TLS settings, Paxi has neither the certificate nor the rules to verify a peer.
+        var own = system.Provider.DefaultAddress;
+        if (RemoteAccess.Find(system) is not null
+            || own.Protocol != (settings.Tls is null ? ReplicaAddresses.Plain : ReplicaAddresses.Secure))
+        {
+            return;
+        }
+
+        var peers = settings.Replicas.Select(static replica => replica.Remote).Where(peer => peer != own).ToArray();
+        while (peers.Length > 0 && !system.WhenTerminated.IsCompleted)
+        {
+            var answers = await Task.WhenAll(peers.Select(peer => HasUsersAsync(own, peer, settings.Tls)))
+                .ConfigureAwait(false);
+
+            // A denial has no cluster ID, so one alone may come from another cluster at a reassigned address.
+            if (answers.Count(static answer => answer == true) > answers.Count(static answer => answer == false))
+            {
+                var peer = peers[Array.IndexOf(answers, true)];
+                protection.Exclude(FormattableString.Invariant($"{peer.Host}:{peer.Port}"));
+            }
+
+            if (answers.Any(static answer => answer is not null))
+            {
+                return;
+            }
+
+            await Task.Delay(Interval).ConfigureAwait(false);
+        }
+    }
+
+    /// <returns>Null if that replica does not answer.</returns>
+    private static async Task<bool?> HasUsersAsync(Address own, Address peer, TlsFiles? files)
+    {
+        using var end = new CancellationTokenSource(Timeout);
+        try
+        {
+            using var client = new TcpClient();
+            await client.ConnectAsync(peer.Host!.Trim('[', ']'), peer.Port ?? 0, end.Token).ConfigureAwait(false);
+            using var tls = files is null ? null : new SslStream(client.GetStream());
+            if (tls is not null)
+            {
+                await tls.AuthenticateAsClientAsync(files!.ClientOptions(peer.Host), end.Token).ConfigureAwait(false);
+            }
+
+            // The peer's Akka must not take this connection for the system's real one.
+            var origin = own.WithProtocol(tls is null ? "tcp" : "ssl.tcp")
+                .WithPort(((IPEndPoint)client.Client.LocalEndPoint!).Port);
+            var stream = tls ?? (Stream)client.GetStream();
+            var question = HandshakeProbe.ToFrame(origin, HandshakeProbe.UnknownToken);
+            await InboundAuthenticator.WriteFrameAsync(stream, question, end.Token).ConfigureAwait(false);
+            var frame = await InboundAuthenticator.ReadFrameAsync(stream, end.Token).ConfigureAwait(false);
+            await InboundAuthenticator.WriteFrameAsync(stream, AkkaInstruction.ShuttingDown, end.Token)
+                .ConfigureAwait(false);
+            return AkkaHandshake.Find(frame) is { } answer && PeerInfo.NameOf(answer.Origin) == PeerInfo.NameOf(peer)
+                ? answer.Cookie.Length > 0
+                : null;
+        }
+        catch (Exception fault) when (fault is SocketException or IOException or OperationCanceledException
+            or AuthenticationException or WireFormatException)
+        {
+            return null;
+        }
+    }
+}

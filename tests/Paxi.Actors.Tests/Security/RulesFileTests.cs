@@ -1,0 +1,54 @@
+using Paxi.Actors.Clients;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Security;
+using Xunit;
+
+namespace Paxi.Actors.Tests.Security;
+
+public sealed class RulesFileTests : IDisposable
+{
+    private const string Shop = """users { shop { token = t, keys = [{ prefix = "a/", may = [read, write] }] } }""";
+
+    private readonly string _path = Path.GetTempFileName();
+
+    private string Setting => $"paxi.access.rules-file = {SettingsLoader.Quote(_path)}";
+
+    public void Dispose() => File.Delete(_path);
+
+    [Fact]
+    [Trait("Category", "processes")]
+    public async Task An_embedded_replica_reloads_users_and_prefixes_and_ignores_a_partial_file()
+    {
+        await File.WriteAllTextAsync(_path, "users.old { token = old, may = [read] }");
+        await using var node = new SecureNode(null, Setting).WithReplica();
+        var access = RemoteAccess.Of(node.System).Control;
+        for (var length = 0; length < Shop.Length; length++)
+        {
+            await File.WriteAllTextAsync(_path, Shop[..length]);
+            access.Reload();
+            Assert.NotNull(access.Rules.Identify("old", null));
+        }
+
+        await File.WriteAllTextAsync(_path, Shop);
+        await SecureNode.UntilAsync(() => access.Rules.Identify("old", null) is null);
+
+        await using var client = node.Connect(null, "t");
+        Assert.Equal(Outcome.Done, (await client.SendAsync(new Set("a/k", new byte[1]))).Outcome);
+        Assert.Equal(Outcome.Failed, (await client.SendAsync(new Set("b/k", new byte[1]))).Outcome);
+    }
+
+    [Theory]
+    [InlineData("", "", "missing, empty or a pipe")]
+    [InlineData("# nothing", "", "has no users")]
+    [InlineData("users {}", "", "has no users")]
+    [InlineData($"paxi.access.{Shop}", "", "the known settings are")]
+    [InlineData(Shop, $"paxi.access.{Shop}", "move users")]
+    [InlineData(Shop, "paxi.access.anonymous = [read]", "move users")]
+    public void A_wrong_file_prevents_the_start(string content, string beside, string reason)
+    {
+        File.WriteAllText(_path, content);
+        var fault = Assert.Throws<ConfigurationException>(
+            () => SecureNode.SettingsOf([1], null, $"{Setting}\n{beside}"));
+        Assert.Contains(reason, fault.Message, StringComparison.Ordinal);
+    }
+}
