@@ -36,6 +36,9 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
     /// <summary>Whether every peer has been heard since the start, or has had its time.</summary>
     private bool _isConnected;
 
+    /// <summary>Whether this replica has had all of a peer's table after that peer had caught up.</summary>
+    private bool _hasCompleteCopy;
+
     /// <summary>The number of comparisons since the start.</summary>
     public long Count { get; private set; }
 
@@ -51,17 +54,16 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
     /// </summary>
     public bool HavePeersSettled(TimeSpan now) =>
         Array.Exists(_peers, static peer => peer is { IsCompared: true, HasCaughtUp: true })
-        || !Array.Exists(_peers, peer => peer is { IsReachable: true, HasSettled: false } && now <= peer.SettledBy);
+        || !Array.Exists(_peers, peer => peer.IsSettling(now));
 
     /// <summary>
     /// Whether the comparisons cover the writes of a quorum. A zone that starts alone serves watches without that, but
     /// lacks keys until other zones arrive and settle their votes.
     /// </summary>
-    public bool CoversQuorum(TimeSpan now) =>
-        Array.Exists(_peers, static peer => peer is { IsCompared: true, HasCaughtUp: true })
-        || (!Array.Exists(_peers, static peer => peer.IsAwaited) && HavePeersSettled(now)
+    public bool CoversQuorum(TimeSpan now) => _hasCompleteCopy
+        || (!Array.Exists(_peers, peer => peer.IsAwaited || (peer.IsSettling(now) && !peer.HasCaughtUp))
             && context.KeyQuorums.Groups[0].Quorums.IsPhase2Quorum(context.Members
-                .Where(id => id == context.Self || Find(id) is { IsCompared: true } or { HasFailed: true })
+                .Where(id => id == context.Self || Find(id).IsComparedOrGivenUp(now))
                 .Aggregate(VoteSet.Empty, (set, id) => set.With(context.Quorums.IndexOf(id)))));
 
     public void Want(ReplicaId id) => Find(id).IsWanted = true;
@@ -75,7 +77,8 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
         var peer = Find(result.Announced.From);
         peer.SettledBy ??= now + (SettleTimeouts * options.ElectionTimeout);
         peer.HasCaughtUp = result.Announced.HasCaughtUp || (peer.HasCaughtUp && !result.IsNewStart);
-        peer.HasSettled = result.Announced.HasSettled || (peer.HasSettled == true && !result.IsNewStart);
+        peer.HasSettled = result.Announced.HasSettled
+            || (peer.HasSettled == true && !result.IsNewStart && !result.IsRepeated);
     }
 
     /// <summary>A difference is usually on its way. Once nothing moves any more, it was lost.</summary>
@@ -93,6 +96,7 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
             // The first heartbeats of a replica show an empty table, until its learner has read the journal.
             peer.IsWanted &= beat.Objects == 0;
             peer.IsCompared |= beat.Objects > 0;
+            _hasCompleteCopy |= beat.Objects > 0 && peer.HasCaughtUp;
             peer.DiffersSince = null;
             return true;
         }
@@ -121,6 +125,7 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
         peer.HasFailed |= !result.IsComplete;
         peer.IsWanted |= !result.IsComplete;
         HasCompared |= result.IsComplete && hadCaughtUp;
+        _hasCompleteCopy |= result.IsComplete && hadCaughtUp;
     }
 
     /// <summary>Starts the next comparison if one is due.</summary>
@@ -183,5 +188,9 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
         public TimeSpan MovedAt { get; set; }
 
         public TimeSpan? DiffersSince { get; set; }
+
+        public bool IsSettling(TimeSpan now) => IsReachable == true && HasSettled == false && now <= SettledBy;
+
+        public bool IsComparedOrGivenUp(TimeSpan now) => IsCompared || (HasFailed && !(now <= SettledBy));
     }
 }

@@ -43,13 +43,16 @@ internal sealed class PeersActor : RoleActor
     public PeersActor(ReplicaContext context, WPaxosOptions options)
     {
         (_context, _options) = (context, options);
-        var kept = KeptTables.Take<Peer?[]>(context);
+        var kept = KeptTables.Take<Kept>(context);
         _isResumed = kept is not null && KeptTables.QuorumsRemain(context);
-        _peers = _isResumed ? kept! : [.. context.Members.Select(id => id == context.Self ? null : new Peer(id))];
+        _peers = _isResumed
+            ? kept!.Peers
+            : [.. context.Members.Select(id => id == context.Self ? null : new Peer(id))];
         _comparisons = new ComparisonSchedule(context, options);
         _gaps = new GapRepair(context, options, _comparisons);
         _pace = new HeartbeatPace(options);
-        _isComplete = _hasCaughtUp = TableKnown.HadCaughtUp(context);
+        _hasCaughtUp = TableKnown.HadCaughtUp(context);
+        _isComplete = _hasCaughtUp && kept is not { IsComplete: false };
     }
 
     private bool CanVote => !_isStopping && !_context.IsDiskStalled;
@@ -111,7 +114,7 @@ internal sealed class PeersActor : RoleActor
         }
     }
 
-    protected override void PostStop() => KeptTables.Keep(_context, _peers);
+    protected override void PostStop() => KeptTables.Keep(_context, new Kept(_peers, _isComplete));
 
     private void OnStarted()
     {
@@ -363,6 +366,8 @@ internal sealed class PeersActor : RoleActor
         ("compared", _comparisons.Count),
         ("gap-requests", _gaps.Requests),
         ("refused", _refused));
+
+    private sealed record Kept(Peer?[] Peers, bool IsComplete);
 
     private sealed class Peer(ReplicaId id)
     {

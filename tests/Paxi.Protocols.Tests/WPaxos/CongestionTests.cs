@@ -33,6 +33,24 @@ public sealed class CongestionTests
         Assert.Equal(1500, Write(cluster, keys: 1500, seconds: 2));
     }
 
+    [Fact]
+    public void A_burst_that_is_lost_in_a_short_cut_is_sent_again()
+    {
+        using var cluster = Start(nodes: 1, new NetworkOptions());
+        var (client, written) = (cluster.ClientAt("1.1"), 0);
+        cluster.Network.CutOneWay(["1.1"], ["2.1"]);
+        for (var key = 0; key < 100; key++)
+        {
+            client.Send(new Set($"key/{key}", new byte[8]), reply => written += reply.Outcome == Outcome.Done ? 1 : 0);
+        }
+
+        cluster.World.Advance(TimeSpan.FromMilliseconds(300));
+        cluster.Network.Heal();
+        cluster.World.Advance(TimeSpan.FromMilliseconds(700));
+
+        Assert.Equal(100, written);
+    }
+
     private static SimulatedCluster Start(int nodes, NetworkOptions network)
     {
         var cluster = new SimulatedCluster(WPaxosProtocol.WPaxos, new ClusterOptions

@@ -42,7 +42,7 @@ internal sealed class AnnouncementCheck(ReplicaContext context)
             owner = new Owner(announced.Start, announced.Checksum, announced.Round, announced.Round);
         }
 
-        return new AnnouncementsChecked(announced, isIntact, isNewStart);
+        return new AnnouncementsChecked(announced, isIntact, isNewStart, isRepeated);
     }
 
     private void Add(ReplicaId from, Place first, long? round = null)

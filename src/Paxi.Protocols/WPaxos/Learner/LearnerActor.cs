@@ -195,7 +195,7 @@ internal sealed class LearnerActor : RoleActor
                 _reader.OnStatesQuery(query, Sender, Self);
                 break;
             case DeadKeysQuery query:
-                _sweep.OnQuery(query, isCatchingUp: !_hasCaughtUp || _isFarBehind, Now);
+                _sweep.OnQuery(query, isCatchingUp: !_hasCaughtUp || _isFarBehind || !_recovered.AreSettled, Now);
                 break;
             case Freeze freeze:
                 _sweep.OnFreeze(freeze);

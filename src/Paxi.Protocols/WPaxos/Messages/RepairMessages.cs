@@ -83,7 +83,8 @@ internal sealed record AnnouncedHere(IReadOnlyList<Announced> ByMember) : INoSer
 /// <summary>Acceptor → peers: the result of comparing an <see cref="Announced"/> with what has arrived.</summary>
 /// <param name="IsIntact">Whether every announcement since the previous result has arrived.</param>
 /// <param name="IsNewStart">Whether this is the first result for this start of the sender.</param>
-internal sealed record AnnouncementsChecked(Announced Announced, bool IsIntact, bool IsNewStart)
+/// <param name="IsRepeated">Whether it repeats an earlier one, as that of a heartbeat does.</param>
+internal sealed record AnnouncementsChecked(Announced Announced, bool IsIntact, bool IsNewStart, bool IsRepeated)
     : INoSerializationVerificationNeeded;
 
 /// <summary>Peers → learner: answer with <see cref="TableKnown"/>.</summary>

@@ -42,10 +42,16 @@ internal sealed class OwnershipChanges(
             && (owner.Solicited == ballot
                 || (router.VotersOf(owner.Key).HasQuorums && WindowOf(owner).TryAdmit(owner, ballot))))
         {
-            var busy = owner.Solicited == ballot ? WindowOf(owner).BusyBefore(owner.Key) : default;
-            owner.SolicitedAt = owner.Solicited == ballot ? owner.SolicitedAt : router.Now;
-            (owner.Solicited, owner.PreparedAt) = (ballot, solicit.IsFirst ? router.Now : null);
-            router.Send(solicit.Members.Except(busy), solicit.Prepare);
+            owner.PreparedAt = solicit.IsFirst ? router.Now : null;
+            if (owner.Solicited == ballot)
+            {
+                WindowOf(owner).Repeat(solicit.Members, solicit.Prepare);
+            }
+            else
+            {
+                (owner.Solicited, owner.SolicitedAt) = (ballot, router.Now);
+                router.Send(solicit.Members, solicit.Prepare);
+            }
         }
     }
 

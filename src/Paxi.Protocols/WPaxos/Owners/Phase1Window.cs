@@ -28,6 +28,12 @@ internal sealed class Phase1Window(RouterContext router, OwnerPool owners, KeyVo
     /// <summary>An entry is obsolete unless its ballot is the owner's <see cref="ActiveOwner.Deferred"/>.</summary>
     private readonly Queue<(ObjectKey Object, Ballot Ballot)> _deferred = new();
 
+    /// <summary>The retransmissions that were not sent, by the number of their run.</summary>
+    private readonly Dictionary<long, Prepare> _withheld = [];
+
+    /// <summary>Runs up to this one began under a higher limit, and say nothing about the current one.</summary>
+    private long _reducedAfter;
+
     private int _limit = InitialLimit;
     private long _admitted;
     private TimeSpan _unloadedDuration;
@@ -59,28 +65,41 @@ internal sealed class Phase1Window(RouterContext router, OwnerPool owners, KeyVo
         return false;
     }
 
+    /// <summary>If the member has skipped earlier objects, their messages were lost, and are sent again.</summary>
     public void OnPromise(Promise promise)
     {
-        ref var latest = ref _answered[router.Quorums.IndexOf(promise.From)];
-        latest = Math.Max(latest, _running.GetValueOrDefault(promise.Object).Number);
-    }
-
-    /// <summary>
-    /// The members that are probably still working on earlier objects of a burst, and should not be asked again. As in
-    /// <see cref="Retransmissions{T}"/>, the newest objects are always repeated, and their answers reveal losses.
-    /// </summary>
-    public VoteSet BusyBefore(ObjectKey key)
-    {
-        var busy = VoteSet.Empty;
-        if (_running.Count > MinLimit && _running.TryGetValue(key, out var run) && run.Number <= _admitted - MinLimit)
+        var member = router.Quorums.IndexOf(promise.From);
+        var number = _running.GetValueOrDefault(promise.Object).Number;
+        for (var skipped = Math.Max(_answered[member] + 1, number - MaxLimit); skipped < number; skipped++)
         {
-            foreach (var member in router.Neighbours.All)
+            if (_withheld.TryGetValue(skipped, out var prepare))
             {
-                busy = _answered[member] < run.Number ? busy.With(member) : busy;
+                router.Replica.Links.Send(promise.From, prepare);
             }
         }
 
-        return busy;
+        _answered[member] = Math.Max(_answered[member], number);
+    }
+
+    /// <summary>
+    /// Sends a ballot again, except to members that are probably still working on earlier objects of a burst. As in
+    /// <see cref="Retransmissions{T}"/>, the newest objects are always repeated, and their answers reveal losses.
+    /// </summary>
+    public void Repeat(VoteSet members, Prepare prepare)
+    {
+        var isInBurst = _running.TryGetValue(prepare.Object, out var run) && _running.Count > MinLimit
+            && run.Number <= _admitted - MinLimit;
+        foreach (var member in members)
+        {
+            if (isInBurst && _answered[member] < run.Number)
+            {
+                _withheld[run.Number] = prepare;
+            }
+            else
+            {
+                router.Replica.Links.Send(router.Replica.Members[member], prepare);
+            }
+        }
     }
 
     /// <summary>Call this whenever the owner actor has won, lost or given up.</summary>
@@ -89,20 +108,29 @@ internal sealed class Phase1Window(RouterContext router, OwnerPool owners, KeyVo
         owner.Deferred = default;
         if (_running.Remove(owner.Key, out var run))
         {
-            Adjust(router.Now - run.Since, run.Load, isWon);
+            _withheld.Remove(run.Number);
+            Adjust(run, isWon);
             ResumeDeferred();
         }
     }
 
     private void Admit(ObjectKey key) => _running[key] = new Run(++_admitted, router.Now, _running.Count + 1);
 
-    private void Adjust(TimeSpan duration, int load, bool isWon)
+    private void Adjust(Run run, bool isWon)
     {
+        if (run.Number <= _reducedAfter)
+        {
+            return;
+        }
+
+        var (duration, load) = (router.Now - run.Since, run.Load);
         _unloadedDuration = isWon && load <= MinLimit ? duration : _unloadedDuration;
         var allowed = _unloadedDuration + MaxQueueingDelay;
         if (duration > allowed && load > MinLimit)
         {
-            _limit = Math.Clamp((int)(load * (allowed / duration)), MinLimit, _limit);
+            // One object may be slow for a reason of its own, so a single reduction is bounded.
+            var fitting = Math.Max((int)(load * (allowed / duration)), _running.Count / 4);
+            (_limit, _reducedAfter) = (Math.Clamp(fitting, MinLimit, _limit), _admitted);
         }
         else if (isWon && _deferred.Count > 0)
         {
