@@ -33,7 +33,9 @@ internal sealed class ReplicaAdmission
             _peers.Clear();
         }
 
-        _peers[address] = new Peer(uid, hasUsers, WasOpen: !hasUsers || Find(address) is { WasOpen: true });
+        var before = Find(address);
+        _peers[address] = new Peer(uid, hasUsers,
+            WasOpen: !hasUsers || before is { WasOpen: true }, HadUsers: hasUsers || before is { HadUsers: true });
     });
 
     public Peer? Find(string address)
@@ -53,8 +55,8 @@ internal sealed class ReplicaAdmission
             var seen = voters.Select(Find).OfType<Peer>().ToArray();
 
             // A voter that has been down since the upgrade must not leave the cluster open to new replicas.
-            return !IsComplete()
-                && (voters.Contains(address) || seen.Length == 0 || seen.Any(static voter => !voter.HasUsers));
+            return !IsComplete() && Find(address) is not { HadUsers: true }
+                && (voters.Contains(address) || seen.Length == 0 || seen.Any(static voter => !voter.HadUsers));
         }
     }
 
@@ -82,5 +84,6 @@ internal sealed class ReplicaAdmission
 
     /// <summary>The last process at an address.</summary>
     /// <param name="WasOpen">Whether this process or an earlier one there had no users.</param>
-    public sealed record Peer(ulong Uid, bool HasUsers, bool WasOpen);
+    /// <param name="HadUsers">Whether this process or an earlier one there had users.</param>
+    public sealed record Peer(ulong Uid, bool HasUsers, bool WasOpen, bool HadUsers);
 }

@@ -37,7 +37,7 @@ internal static class DotNettyAccessCheck
             var answers = await Task.WhenAll(peers.Select(peer => HasUsersAsync(own, peer, settings.Tls)))
                 .ConfigureAwait(false);
 
-            // A denial has no cluster ID, so one alone may come from another cluster at a reassigned address.
+            // A denial has no cluster ID, and may come from another cluster at a reassigned address.
             if (answers.Count(static answer => answer == true) > answers.Count(static answer => answer == false))
             {
                 var peer = peers[Array.IndexOf(answers, true)];

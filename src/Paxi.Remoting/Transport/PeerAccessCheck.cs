@@ -103,6 +103,12 @@ internal sealed class PeerAccessCheck(
 
     private bool AllowsWithoutUsers()
     {
+        if (_finding == Finding.Unanswered)
+        {
+            warnings.Warn($"this replica gives every caller full access, and cannot connect to {_place} to check "
+                + "whether the cluster has users. Allow that connection, or upgrade that replica");
+        }
+
         if (_finding is Finding.Probing or Finding.Unanswered)
         {
             // An open cluster must keep working where connections can be opened in only one direction.

@@ -36,6 +36,17 @@ public sealed class OpenReplicaTests
     }
 
     [Fact]
+    public void A_voter_that_had_users_cannot_return_without_them_while_another_is_down()
+    {
+        var admission = new ReplicaAdmission();
+        admission.SetVoters(static () => ["b", "c"]);
+        admission.Record("b", 1, hasUsers: true);
+        admission.Record("b", 2, hasUsers: false);
+
+        Assert.Equal("c", string.Join(' ', "b c new".Split(' ').Where(admission.AllowsOpen)));
+    }
+
+    [Fact]
     public async Task A_restarted_replica_knows_that_all_voters_had_users()
     {
         var data = Directory.CreateTempSubdirectory("paxi-mark-");
