@@ -1,6 +1,8 @@
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Event;
+using Paxi.Actors.Administration;
+using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
@@ -9,6 +11,7 @@ using Paxi.Actors.Links;
 using Paxi.Actors.Membership;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
+using Paxi.Remoting.Security;
 
 namespace Paxi.Actors.Hosting;
 
@@ -23,6 +26,7 @@ internal sealed class EmbeddedMember : IReplicaObserver
     private readonly AddressBook _addresses;
     private readonly IActorRef _addressBookActor;
     private readonly ILoggingAdapter _log;
+    private volatile ReplicaAdmin? _admin;
     private volatile Epoch? _epoch;
     private volatile string? _whyNotJoined;
 
@@ -41,7 +45,7 @@ internal sealed class EmbeddedMember : IReplicaObserver
         _addresses = new AddressBook(settings, options.Protocol, Self, file?.ReadUnlessMoved(), settings.Ids[0]);
         _addresses.AddUnlistedTo(transport);
         _addressBookActor = actors.Start(
-            AddressBookActor.Props(_addresses, info => file?.WriteIfNeeded(info)), AddressBookActor.Name,
+            AddressBookActor.Props(_addresses, info => file?.WriteIfNeeded(info), Administer), AddressBookActor.Name,
             "paxi-roster");
         system.EventStream.Subscribe(_addressBookActor, typeof(MembershipView));
         if (options.Joins)
@@ -61,6 +65,18 @@ internal sealed class EmbeddedMember : IReplicaObserver
     public bool NamesLogs => false;
 
     private ReplicaId Self => _options.Self;
+
+    /// <summary>From now on, the <c>paxi</c> command can administer the replica.</summary>
+    /// <param name="membership">Null without Akka.Cluster.</param>
+    /// <param name="localClient">Starts a client that asks only this replica, for the first large backup.</param>
+    public void ServeAdmin(
+        ReplicaStart start, IActorRef replica, IActorRef? membership, Func<IPaxiClient> localClient) =>
+        _admin = new ReplicaAdmin(start, replica, _settings.Find(Self).Remote)
+        {
+            Membership = membership,
+            CurrentEpoch = () => _epoch,
+            Frozen = new(() => new FrozenCursors(new FrozenStore(_system, localClient(), () => start.Usage.Stores))),
+        };
 
     public void Began(ReplicaId replica, Epoch epoch, QuorumSystem quorums)
     {
@@ -96,6 +112,13 @@ internal sealed class EmbeddedMember : IReplicaObserver
 
     /// <summary>A joint epoch may be rolled back, so a voter that it adds must keep asking.</summary>
     private static Epoch Settled(Epoch epoch) => epoch.IsJoint ? new Epoch(epoch.Number - 1, epoch.Before) : epoch;
+
+    private void Administer(byte[] request, IActorRef sender)
+    {
+        var reply = _admin?.ServeAsync(request, sender)
+            ?? Task.FromResult(AdminWire.Failure(AdminOutcome.Refused, "the replica has not started yet"));
+        _ = reply.PipeTo(sender, failure: static fault => AdminWire.Failure(AdminOutcome.Unknown, fault.Message));
+    }
 
     private bool HasLostJournal()
     {

@@ -193,7 +193,7 @@ public sealed partial class PaxiExtension : IExtension
         }
 
         _member = new EmbeddedMember(_system, settings, options, store, _actors, _transport.Value);
-        var replica = Start(new ReplicaStart
+        var start = new ReplicaStart
         {
             Self = options.Self,
             Joins = options.Joins,
@@ -209,13 +209,13 @@ public sealed partial class PaxiExtension : IExtension
             OwnMachine = options.StateMachine?.Invoke() is { } own and not KeyValueStore ? own : null,
             MemoryBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes,
             Seed = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))),
-        });
-        if (_system.HasExtension<Cluster>())
-        {
-            _actors.Start(
-                MembershipActor.Props(_transport.Value, replica.Links), MembershipActor.Name, "paxi-membership");
-        }
-
+        };
+        var replica = Start(start);
+        var membership = !_system.HasExtension<Cluster>() ? null : _actors.Start(
+            MembershipActor.Props(_transport.Value, replica.Links), MembershipActor.Name, "paxi-membership");
+        _member.ServeAdmin(start, replica.Replica, membership, () => PaxiClient.Start(
+            ClientSettings.Create(settings.Section, [options.Self]), _transport.Value,
+            props => _actors.Start(props, "local-client", "paxi-local-client")));
         return replica;
     }
 

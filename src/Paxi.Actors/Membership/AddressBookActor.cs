@@ -14,9 +14,13 @@ internal sealed class AddressBookActor : ReceiveActor
     public const string Question = ClusterInfo.Question;
 
     /// <param name="keep">Called with the configuration whenever it may have changed.</param>
-    public AddressBookActor(AddressBook addressBook, Action<ClusterInfo> keep)
+    /// <param name="administer">Gets each request of <c>AdminWire</c> with its sender; null in a server.</param>
+    public AddressBookActor(AddressBook addressBook, Action<ClusterInfo> keep, Action<byte[], IActorRef>? administer)
     {
-        Receive<string>(static text => text == Question, _ => Sender.Tell(addressBook.Now.ToJson()));
+        Receive<string>(
+            static text => text == Question,
+            _ => Sender.Tell((addressBook.Now with { ServesAdmin = administer is not null }).ToJson()));
+        Receive<byte[]>(request => administer?.Invoke(request, Sender));
         Receive<Epoch>(epoch =>
         {
             addressBook.Begin(epoch);
@@ -29,6 +33,7 @@ internal sealed class AddressBookActor : ReceiveActor
         });
     }
 
-    public static Props Props(AddressBook addressBook, Action<ClusterInfo> keep) =>
-        Akka.Actor.Props.Create(() => new AddressBookActor(addressBook, keep));
+    public static Props Props(
+        AddressBook addressBook, Action<ClusterInfo> keep, Action<byte[], IActorRef>? administer = null) =>
+        Akka.Actor.Props.Create(() => new AddressBookActor(addressBook, keep, administer));
 }

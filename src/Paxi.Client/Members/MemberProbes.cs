@@ -1,6 +1,4 @@
 using Akka.Actor;
-using Paxi.Actors.Configuration;
-using Paxi.Actors.Hosting;
 using Paxi.Actors.Remoting;
 using Paxi.Remoting.Discovery;
 using Paxi.Remoting.Transport;
@@ -77,20 +75,10 @@ internal sealed class MemberProbes(ActorSystem system, ClusterPin pin)
 
     private async Task<ClusterInfo?> AskAsync(Address address)
     {
-        // In an application's actor system, the top-level name may belong to the application.
-        string[] parents = address.System == PaxiSettings.SystemName
-            ? [$"user/{EmbeddedActors.Name}", "user"]
-            : [$"user/{EmbeddedActors.Name}"];
         try
         {
-            var actors = Array.ConvertAll(
-                parents, parent => system.ActorSelection($"{address}/{parent}/{ClusterInfo.ActorName}"));
-            var found = await Task.WhenAll(actors.Select(static one => one.Ask<object>(new Identify(null), Timeout)))
-                .ConfigureAwait(false);
-            var index = Array.FindIndex(found, static answer => answer is ActorIdentity { Subject: not null });
-            return index >= 0
-                && await actors[index].Ask<object>(ClusterInfo.Question, Timeout).ConfigureAwait(false) is string json
-                ? ClusterInfo.Parse(json)
+            return await RosterLookup.FindAsync(system, address, Timeout, default).ConfigureAwait(false) is { } roster
+                ? await RosterLookup.DescribeAsync(roster, Timeout, default).ConfigureAwait(false)
                 : null;
         }
         catch (Exception silence)

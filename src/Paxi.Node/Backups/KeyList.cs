@@ -1,16 +1,21 @@
 using System.Net.Sockets;
 using System.Text;
+using Paxi.Actors;
+using Paxi.Actors.Administration;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Node.Cli;
 using Paxi.Node.Configuration;
+using Paxi.Node.Embedded;
 using Paxi.Node.Export;
+using Paxi.Remoting.Security;
 
 namespace Paxi.Node.Backups;
 
 /// <summary>What one replica has answered at <see cref="KeysEndpoint"/>, kept in a temporary file without a name.</summary>
-internal sealed class KeyList(ReplicaAddress replica) : IDisposable
+/// <param name="admin">For a replica without a REST port; null if that cannot be asked.</param>
+internal sealed class KeyList(ReplicaAddress replica, AdminChannel? admin) : IDisposable
 {
     /// <summary>For the next bytes. The replica may wait for its turn, and then for its roles.</summary>
     private static readonly TimeSpan Patience = 2 * KeysEndpoint.Patience;
@@ -56,10 +61,10 @@ internal sealed class KeyList(ReplicaAddress replica) : IDisposable
     }
 
     /// <summary>Throws nothing for a replica that is down, nor when it is cancelled.</summary>
-    /// <param name="query">Empty, or with its question mark.</param>
-    public async Task FetchAsync(HttpClient http, string query, CancellationToken cancellation)
+    /// <param name="answered">If set, it only asks whether the lists of these replicas are enough.</param>
+    public async Task FetchAsync(HttpClient http, ReplicaId[]? answered, CancellationToken cancellation)
     {
-        if (replica.Rest is null)
+        if (replica.Rest is null && admin is null)
         {
             Problem = "has no http-address in the configuration";
             return;
@@ -69,6 +74,13 @@ internal sealed class KeyList(ReplicaAddress replica) : IDisposable
         patience.CancelAfter(Patience);
         try
         {
+            if (replica.Rest is null)
+            {
+                await SavePagesAsync(await admin!.ConnectAsync(replica, null, cancellation), answered, cancellation);
+                return;
+            }
+
+            var query = answered is null ? "" : $"?of={string.Join(',', answered)}";
             var address = new Uri(replica.Rest, $"/{KeysEndpoint.Path}{query}");
             using var response = await http.GetAsync(address, HttpCompletionOption.ResponseHeadersRead, patience.Token);
             if (!response.IsSuccessStatusCode)
@@ -96,6 +108,7 @@ internal sealed class KeyList(ReplicaAddress replica) : IDisposable
         catch (Exception problem) when (problem is HttpRequestException or SocketException or IOException or UnauthorizedAccessException)
         {
             Problem = ReplicaApi.Reason(problem);
+            IsDenied = problem is AdminException { Outcome: AdminOutcome.Denied };
         }
     }
 
@@ -103,6 +116,28 @@ internal sealed class KeyList(ReplicaAddress replica) : IDisposable
 
     private static string? Header(HttpResponseMessage response, string name) =>
         response.Headers.TryGetValues(name, out var values) ? values.First() : null;
+
+    private async Task SavePagesAsync(AdminConnection connection, ReplicaId[]? answered, CancellationToken cancellation)
+    {
+        _file = TemporaryFile.Create(bufferSize: 64 << 10);
+        using var writer = new BinaryWriter(_file, Encoding.UTF8, leaveOpen: true);
+        string? epoch = null;
+        for (byte[]? start = []; start is not null;)
+        {
+            var page = await connection.AskAsync<KeyNames>(
+                AdminOperation.ListKeys, new KeyNamesRequest(start, answered), Patience, cancellation);
+            start = page.Epoch == (epoch ??= page.Epoch) ? page.Next : throw new IOException("its epoch has changed");
+            foreach (var key in page.Keys)
+            {
+                writer.Write((ushort)key.Length);
+                writer.Write(key);
+            }
+        }
+
+        writer.Write((ushort)0);
+        writer.Flush();
+        Epoch = epoch;
+    }
 
     private async Task SaveAsync(Stream body, CancellationTokenSource patience)
     {

@@ -1,10 +1,10 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.IO.Pipelines;
-using System.Text.Unicode;
 using Akka.Actor;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors;
+using Paxi.Actors.Administration;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Node.Rest;
@@ -34,12 +34,9 @@ internal sealed class KeysEndpoint(ReplicaAccess access)
 
     public const string OutdatedReader = "the store has binary keys or other data of feature level 4; use a newer paxi";
 
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    public static readonly TimeSpan Patience = KeyListing.Timeout;
 
     private const int FlushBytes = 256 << 10;
-
-    /// <summary>One page at a time is in the memory of a process.</summary>
-    private static readonly SemaphoreSlim Turn = new(1);
 
     /// <summary>Of a page in memory. For each page the roles go through all their keys, so it is large: about a million short ones.</summary>
     public long PageBytes { get; init; } = 64 << 20;
@@ -54,7 +51,7 @@ internal sealed class KeysEndpoint(ReplicaAccess access)
         {
             await JudgeAsync(context, of);
         }
-        else if (await Turn.WaitAsync(Patience, context.RequestAborted))
+        else if (await KeyListing.Turn.WaitAsync(Patience, context.RequestAborted))
         {
             try
             {
@@ -62,13 +59,12 @@ internal sealed class KeysEndpoint(ReplicaAccess access)
             }
             finally
             {
-                Turn.Release();
+                KeyListing.Turn.Release();
             }
         }
         else
         {
-            await Answers.TextAsync(context, StatusCodes.Status503ServiceUnavailable,
-                "another backup is listing its keys; try again");
+            await Answers.TextAsync(context, StatusCodes.Status503ServiceUnavailable, KeyListing.Busy);
         }
     }
 
@@ -89,11 +85,9 @@ internal sealed class KeysEndpoint(ReplicaAccess access)
 
         if (await AskAsync(context, wantsKeys: false) is { } query)
         {
-            await (query.AreEnough(ids)
-                ? Answers.TextAsync(context, StatusCodes.Status200OK, "enough")
-                : Answers.TextAsync(context, StatusCodes.Status409Conflict,
-                    $"{access.Algorithm} needs more replicas; "
-                    + $"missing are {string.Join(", ", query.Epoch!.Members.Except(ids))}"));
+            await (KeyListing.WhyNotEnough(query, ids, access.Algorithm) is { } missing
+                ? Answers.TextAsync(context, StatusCodes.Status409Conflict, missing)
+                : Answers.TextAsync(context, StatusCodes.Status200OK, "enough"));
         }
     }
 
@@ -127,13 +121,10 @@ internal sealed class KeysEndpoint(ReplicaAccess access)
     private async Task WritePageAsync(HttpContext context, KeysQuery page)
     {
         var hasBinaryKeys = KnownProtocols.Named(access.Algorithm) is { Promises.OneLog: true };
-        page.Keys.RemoveAll(key => !page.IsOfPage(key) || key.Length is 0 or > KeyValueStore.MaxLargeKeyBytes
-            || !(hasBinaryKeys || Utf8.IsValid(key.Span)));
-        page.Keys.Sort();
-        var (body, last, unflushed) = (context.Response.BodyWriter, default(ObjectKey), 0);
-        foreach (var key in page.Keys)
+        var (body, unflushed) = (context.Response.BodyWriter, 0);
+        foreach (var key in KeyListing.Sorted(page, hasBinaryKeys))
         {
-            unflushed += key == last ? 0 : Write(body, last = key);
+            unflushed += Write(body, key);
             if (unflushed >= FlushBytes)
             {
                 unflushed = 0;
@@ -160,7 +151,7 @@ internal sealed class KeysEndpoint(ReplicaAccess access)
         if (query is { Refusal: null, Epoch: { } epoch })
         {
             context.Response.Headers[ReplicaHeader] = access.Self.ToString();
-            context.Response.Headers[EpochHeader] = $"{epoch.Number} {epoch.Identity}".TrimEnd();
+            context.Response.Headers[EpochHeader] = KeyListing.EpochOf(epoch);
             return query;
         }
 

@@ -5,6 +5,7 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Store;
 using Paxi.Node.Cli;
 using Paxi.Node.Configuration;
+using Paxi.Node.Embedded;
 using Paxi.Node.Export;
 
 namespace Paxi.Node.Backups;
@@ -23,23 +24,29 @@ internal sealed class ListedKeys : IDisposable
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
     private readonly KeyList[] _all;
+    private readonly AdminChannel? _admin;
     private KeyList[] _enough = [];
     private volatile bool _mayHaveLeases = true;
 
-    private ListedKeys(PaxiSettings settings) => _all = [.. settings.Replicas.Select(static replica => new KeyList(replica))];
+    private ListedKeys(PaxiSettings settings, AdminChannel? admin)
+    {
+        _admin = admin;
+        _all = [.. settings.Replicas.Select(replica => new KeyList(replica, admin))];
+    }
 
     /// <summary>The highest revision of the keys that have been read.</summary>
     public long HighestRevision { get; private set; }
 
     /// <exception cref="PaxiFailedException">Too few replicas have listed theirs.</exception>
     /// <exception cref="DeniedException">The caller may not read.</exception>
-    public static async Task<ListedKeys> FetchAsync(PaxiSettings settings, CancellationToken cancellation)
+    public static async Task<ListedKeys> FetchAsync(
+        PaxiSettings settings, AdminChannel? admin, CancellationToken cancellation)
     {
         using var http = RestClient.Create(
             new SocketsHttpHandler(), settings.Access, settings.Tls, connectTimeout: ReplicaApi.CallTimeout);
         for (var attempt = 1; ; attempt++)
         {
-            var keys = new ListedKeys(settings);
+            var keys = new ListedKeys(settings, admin);
             if (await keys.FetchAsync(http, cancellation) is not { } problem)
             {
                 return keys;
@@ -142,7 +149,7 @@ internal sealed class ListedKeys : IDisposable
     private async Task<string?> FetchAsync(HttpClient http, CancellationToken cancellation)
     {
         using var rest = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        Task[] fetches = [.. _all.Select(list => list.FetchAsync(http, "", rest.Token))];
+        Task[] fetches = [.. _all.Select(list => list.FetchAsync(http, answered: null, rest.Token))];
         var verdict = "none has answered";
         await foreach (var fetch in Task.WhenEach(fetches))
         {
@@ -152,8 +159,8 @@ internal sealed class ListedKeys : IDisposable
             }
 
             KeyList[] together = [.. _all.Where(list => list.Epoch == epoch)];
-            using var judge = new KeyList(last.Replica);
-            await judge.FetchAsync(http, $"?of={string.Join(',', together.Select(static list => list.Replica.Id))}", cancellation);
+            using var judge = new KeyList(last.Replica, _admin);
+            await judge.FetchAsync(http, [.. together.Select(static list => list.Replica.Id)], cancellation);
             if (judge.Epoch == epoch)
             {
                 _enough = together;

@@ -36,6 +36,7 @@ internal static class AtOption
         };
 
         DiscoveryClient Ask(string option, string text) => new(
-            option, Contact.ParseList(option, text), patience ?? Patience, MachineSettings.Load(null, credentials ?? SettingsOverrides.None));
+            option, Contact.ParseList(option, text, anySystem: true), patience ?? Patience,
+            MachineSettings.Load(null, credentials ?? SettingsOverrides.None));
     }
 }

@@ -105,7 +105,7 @@ internal sealed class CliContext
             StandardStreams.Output(), StandardStreams.Writer(StandardStreams.Error()), StandardStreams.Input(),
             !System.Console.IsOutputRedirected && Environment.GetEnvironmentVariable("TERM") != "dumb", ConsoleWidth)
         {
-            OpenCluster = static config => new ClusterAccess(PaxiSettings.Load(config, SettingsOverrides.None)),
+            OpenCluster = static config => ClusterAccess.Load(config, SettingsOverrides.None),
             FindsLocalCluster = true,
             At = Environment.GetEnvironmentVariable(AtOption.Variable),
             OutIsFile = StandardStreams.IsFile(1),

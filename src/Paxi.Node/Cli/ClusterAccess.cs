@@ -4,6 +4,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Client.Members;
 using Paxi.Node.Configuration;
+using Paxi.Node.Embedded;
 
 namespace Paxi.Node.Cli;
 
@@ -13,6 +14,9 @@ internal interface IClusterAccess : IAsyncDisposable
     PaxiSettings Settings { get; }
 
     ReplicaApi Rest { get; }
+
+    /// <summary>The way to the replicas without a REST port; null if there is none.</summary>
+    AdminChannel? Admin => null;
 
     /// <summary>The replica that sent the configuration; null if that came from a file.</summary>
     ReplicaId? Nearest => null;
@@ -41,6 +45,7 @@ internal sealed class ClusterAccess(PaxiSettings settings, ReplicaId? nearest = 
     /// <summary>By the replica that is asked first; at most one for each replica of the configuration.</summary>
     private readonly Dictionary<ReplicaId, PaxiClient> _clients = [];
 
+    private readonly AdminChannel _admin = new(settings);
     private ReplicaApi? _rest;
 
     public PaxiSettings Settings { get; } = SystemConfiguration.Check(settings);
@@ -50,13 +55,26 @@ internal sealed class ClusterAccess(PaxiSettings settings, ReplicaId? nearest = 
     /// <summary>Whether the only address in the settings is a forwarded Akka.Remote port.</summary>
     public bool IsForwarded { get; init; }
 
+    public AdminChannel? Admin => IsForwarded ? null : _admin;
+
     public ReplicaApi Rest => _rest ??= IsForwarded
         ? throw NoRest()
-        : new ReplicaApi(((IClusterAccess)this).CreateHttpClient()) { ResolvesFirst = true };
+        : new ReplicaApi(((IClusterAccess)this).CreateHttpClient())
+        {
+            ResolvesFirst = true,
+            Substitute = EmbeddedCall.Over(Admin),
+        };
+
+    /// <summary>Reads a configuration file, whose replicas may be in actor systems of any name.</summary>
+    public static ClusterAccess Load(string? config, SettingsOverrides credentials) =>
+        new(SettingsLoader.Load(config, credentials, anySystem: true));
 
     public ReplicaApi CreateRest(TimeSpan timeout) => IsForwarded
         ? throw NoRest()
-        : new ReplicaApi(RestClient.Create(new SocketsHttpHandler(), Settings.Access, Settings.Tls), timeout);
+        : new ReplicaApi(RestClient.Create(new SocketsHttpHandler(), Settings.Access, Settings.Tls), timeout)
+        {
+            Substitute = EmbeddedCall.Over(Admin),
+        };
 
     public async Task<Reply> SendAsync(Command command, ReplicaId? first, CancellationToken cancellation)
     {
@@ -94,6 +112,7 @@ internal sealed class ClusterAccess(PaxiSettings settings, ReplicaId? nearest = 
     public async ValueTask DisposeAsync()
     {
         _rest?.Dispose();
+        await _admin.DisposeAsync();
         foreach (var client in _clients.Values)
         {
             await client.DisposeAsync();
@@ -101,6 +120,6 @@ internal sealed class ClusterAccess(PaxiSettings settings, ReplicaId? nearest = 
     }
 
     private ConfigurationException NoRest() => new(
-        $"this command needs the replicas' REST addresses, so it cannot use {Settings.Source}; "
+        $"this command must reach each replica, so it cannot use {Settings.Source}; "
         + "run it on the cluster's network");
 }

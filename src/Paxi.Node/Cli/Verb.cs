@@ -85,7 +85,7 @@ internal sealed class Verb : Command
             }
 
             return await Files.LoadAsync(
-                () => hasCredentials ? new ClusterAccess(PaxiSettings.Load(config, credentials))
+                () => hasCredentials ? ClusterAccess.Load(config, credentials)
                     : context.OpenCluster(config),
                 cancellation);
         }

@@ -134,8 +134,8 @@ internal sealed record ClusterStatus(
     private static readonly JsonSerializerOptions Json =
         new() { PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower };
 
-    /// <summary>Whether the replicas without a REST address were asked too.</summary>
-    public bool AskedAll { get; init; }
+    /// <summary>The replicas that have no port for the request.</summary>
+    public IReadOnlyList<ReplicaId> Unasked { get; init; } = [];
 
     /// <summary>Whether most requests timed out, which may be a fault of the asking machine.</summary>
     public bool TimedOut { get; init; }
@@ -192,7 +192,8 @@ internal sealed record ClusterStatus(
         Of(algorithm, replicas, [.. answers.Select(Read)]) with
         {
             TimedOut = 2 * answers.Count(static answer => answer.IsLate || answer.IsLookupLate)
-                > replicas.Count(static replica => replica.Rest is not null),
+                > answers.Count(static answer => !answer.IsUnsupported),
+            Unasked = [.. answers.Where(static answer => answer.IsUnsupported).Select(static answer => answer.Id)],
             Unresolved = [.. replicas.Where((_, index) => answers[index].IsLookupLate).Select(static one => one.Id)],
         };
 

@@ -58,6 +58,7 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
         {
             return status.TimedOut
                 ? Unknown("no replica answered in time; check this machine's network and DNS, or raise --timeout")
+                : status.Unasked.Count > 0 ? Unknown($"{string.Join(", ", status.Unasked)} cannot report a status")
                 : new(false, "no running replica answers");
         }
 
@@ -118,8 +119,7 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
             };
         }
 
-        var asked = status.Replicas.Where(line => status.AskedAll || line.Replica.Rest is not null)
-            .Select(static line => line.Id);
+        var asked = status.Replicas.Select(static line => line.Id).Except(status.Unasked);
         var unasked = voters.Except(asked).ToArray();
         var result = unasked.Length > 0 && IsEnough([.. available, .. unasked])
             ? Unknown($"the configuration has no http-address for {string.Join(", ", unasked)}")

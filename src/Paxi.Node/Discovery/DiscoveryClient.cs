@@ -7,9 +7,9 @@ using System.Text;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Membership;
 using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
+using Paxi.Client.Members;
 using Paxi.Node.Cli;
 using Paxi.Node.Discovery;
 using Paxi.Node.Rest;
@@ -42,11 +42,13 @@ internal sealed class DiscoveryClient(
     private static readonly Answer Starting = new(null, "the replica there has not started yet");
     private static readonly Answer TooOld = new(
         null,
-        "the replica there is embedded, or too old to provide its configuration; upgrade it, or use --config FILE",
+        "the replica there is too old to provide its configuration; upgrade it, or use --config FILE",
         IsFinal: true);
+    private static readonly Answer NotAServer = new(
+        null, "the replica there is embedded in an application, and this needs a paxi server", IsFinal: true);
 
-    /// <summary>Keyed by the local address that they use.</summary>
-    private readonly ConcurrentDictionary<string, Lazy<ActorSystem>> _systems = new(StringComparer.Ordinal);
+    /// <summary>One for each replica, because a system sends its token only to the addresses in its settings.</summary>
+    private readonly ConcurrentDictionary<(Contact There, string Here), Lazy<ActorSystem>> _systems = new();
 
     /// <summary>Whether a replica that is down, or knows no epoch yet, is retried until the timeout.</summary>
     public bool Waits { get; init; }
@@ -63,7 +65,7 @@ internal sealed class DiscoveryClient(
         return (answer.ClusterInfo!, source);
     }
 
-    /// <summary>The same for a client, which can also use a forwarded port.</summary>
+    /// <summary>The same for a client, which can also use a forwarded port or an embedded replica.</summary>
     /// <returns>Behind a forwarded port, the answer lists only that port.</returns>
     public async Task<(ClusterInfo ClusterInfo, string Source, bool IsForwarded)> AskAsClientAsync(
         CancellationToken cancellation)
@@ -76,7 +78,7 @@ internal sealed class DiscoveryClient(
             : (info, source, false);
     }
 
-    /// <param name="forwarded">Null if the advertised address must be reachable.</param>
+    /// <param name="forwarded">Null if it must be a server, and its advertised address must be reachable.</param>
     private async Task<(Answer Answer, string Source)> AskAllAsync(
         ForwardedPorts? forwarded, CancellationToken cancellation)
     {
@@ -121,7 +123,9 @@ internal sealed class DiscoveryClient(
                     continue;
                 }
 
-                answer = Waits && said.ClusterInfo is { Epoch: null } ? Starting : said;
+                answer = said.IsEmbedded && forwarded is null ? NotAServer
+                    : Waits && said.ClusterInfo is { Epoch: null } ? Starting
+                    : said;
                 if (answer.ClusterInfo is not null)
                 {
                     await end.CancelAsync();
@@ -167,7 +171,9 @@ internal sealed class DiscoveryClient(
             var system = SystemFor(there, here);
             if ((there.Host, there.Port) == (contact.Host, contact.Port))
             {
-                return await ByRemotingAsync(system, there, cancellation) ?? Starting;
+                return await ByRemotingAsync(system, there, cancellation)
+                    ?? (there.Remote.System == PaxiSettings.SystemName ? Starting : new Answer(
+                        null, $"the actor system {there.Remote.System} there hosts no replica, or is still starting"));
             }
 
             redirected(there);
@@ -232,7 +238,7 @@ internal sealed class DiscoveryClient(
     }
 
     private ActorSystem SystemFor(Contact there, string here) =>
-        _systems.GetOrAdd(here, _ => new Lazy<ActorSystem>(() =>
+        _systems.GetOrAdd((there, here), _ => new Lazy<ActorSystem>(() =>
         {
             var settings = SharedSettings.Create(
                 option, [new ReplicaAddress(new ReplicaId(1, 1), there.Remote, null)], [], own);
@@ -248,10 +254,18 @@ internal sealed class DiscoveryClient(
         try
         {
             // A node starts its address book before its replica, so a replica without one will never have one.
-            return await FindAsync(ReplicaHandle.ReplicaName) is null ? null
-                : await FindAsync(AddressBookActor.Name) is not { } addressBook ? TooOld
-                : Read(
-                    await addressBook.Ask<object>(AddressBookActor.Question, AskTimeout, cancellation) as string ?? "");
+            var hasReplica = there.Remote.System == PaxiSettings.SystemName
+                && await FindAsync(ReplicaHandle.ReplicaName) is not null;
+            if (await RosterLookup.FindAsync(system, there.Remote, AskTimeout, cancellation) is not { } roster)
+            {
+                return hasReplica ? TooOld : null;
+            }
+
+            var isEmbedded = RosterLookup.IsEmbedded(roster);
+            return !hasReplica && !isEmbedded ? null
+                : await RosterLookup.DescribeAsync(roster, AskTimeout, cancellation) is { } info
+                    ? new Answer(info, "") { IsEmbedded = isEmbedded }
+                : NotANode;
         }
         catch (AskTimeoutException) when (SocketTransport.FindObstacle(system) is { } obstacle
             && obstacle.StartsWith($"{route.Host}:{route.Port} ", StringComparison.Ordinal))
@@ -270,5 +284,7 @@ internal sealed class DiscoveryClient(
     private sealed record Answer(ClusterInfo? ClusterInfo, string Problem, bool IsFinal = false, bool IsDenied = false)
     {
         public Address? ForwardedPort { get; init; }
+
+        public bool IsEmbedded { get; init; }
     }
 }

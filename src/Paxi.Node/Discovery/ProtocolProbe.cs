@@ -67,7 +67,7 @@ internal static class ProtocolProbe
         var body = new byte[length];
         await stream.ReadExactlyAsync(body, cancellation);
         return (tls is not null && Origin(body) is { } secure
-            ? secure with { Scheme = Contact.SecureRemoteScheme }
+            ? secure with { Scheme = $"{ReplicaAddresses.Secure}://{secure.Remote.System}@" }
             : Origin(body), here);
     }
 
@@ -87,17 +87,16 @@ internal static class ProtocolProbe
         return frame;
     }
 
-    /// <summary>The sender of the frame with this body; null if it is not a node's handshake.</summary>
+    /// <summary>The sender of the frame with this body; null if it is not an actor system's handshake.</summary>
     public static Contact? Origin(byte[] body)
     {
         try
         {
             var origin = Inner(Inner(Inner(body, 2), 2), 1);
             var host = Read(origin, 2, static from => from.ReadString()) ?? "";
-            return Read(origin, 1, static from => from.ReadString()) == PaxiSettings.SystemName
-                ? Contact.Find(
-                    $"{Contact.RemoteScheme}{Bracketed(host)}:{Read(origin, 3, static from => from.ReadInt32())}")
-                : null;
+            var name = Read(origin, 1, static from => from.ReadString());
+            var port = Read(origin, 3, static from => from.ReadInt32());
+            return Contact.FindActorSystem($"{ReplicaAddresses.Plain}://{name}@{Bracketed(host)}:{port}");
         }
         catch (InvalidProtocolBufferException)
         {

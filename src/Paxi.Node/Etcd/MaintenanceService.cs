@@ -96,7 +96,7 @@ internal sealed class MaintenanceService(Backend backend) : Maintenance.Maintena
         // No replica has the ID 0.0.
         var target = request.TargetId <= uint.MaxValue ? ReplicaId.FromPacked((uint)request.TargetId) : default;
         var result = await LeaderTransfer.RequestAsync(access, target, context.CancellationToken);
-        var text = LeaderTransfer.Explain(result, access, target);
+        var text = LeaderTransfer.Explain(result, access.Self, access.Algorithm, target);
         return result.Outcome switch
         {
             TransferOutcome.Transferred or TransferOutcome.AlreadyLeader =>

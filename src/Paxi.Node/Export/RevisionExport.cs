@@ -4,8 +4,8 @@ using Paxi.Actors.Store;
 
 namespace Paxi.Node.Export;
 
-// A range of more than 2 MiB comes from the frozen state of one replica, through its REST port. If no REST port is
-// reachable, the keys are scanned instead, which fails if the revision is compacted before the scan ends.
+// A range of more than 2 MiB comes from the frozen state of one replica. If no replica sends that, the keys are
+// scanned instead, which fails if the revision is compacted before the scan ends.
 
 /// <summary>
 /// Reads a range from one replica as it is at <paramref name="minRevision"/> or a later one, in at least one page.

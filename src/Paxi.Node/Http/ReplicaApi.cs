@@ -29,6 +29,9 @@ internal sealed record RestAnswer(ReplicaId Id, string? Body, string? Problem)
     /// <summary>The replica has begun the work, and has responded before its end.</summary>
     public bool IsInProgress { get; init; }
 
+    /// <summary>The replica has no port for this request, so it may well be running.</summary>
+    public bool IsUnsupported { get; init; }
+
     /// <summary>The request timed out.</summary>
     public bool IsLate { get; init; }
 
@@ -42,6 +45,11 @@ internal sealed record RestAnswer(ReplicaId Id, string? Body, string? Problem)
     /// <exception cref="DeniedException">The request was denied.</exception>
     public RestAnswer UnlessDenied() => IsDenied ? throw new DeniedException(Problem!) : this;
 }
+
+/// <summary>Performs a request at a replica that has no REST port.</summary>
+/// <param name="timeout">Null for the default.</param>
+internal delegate Task<RestAnswer> RestSubstitute(
+    ReplicaAddress replica, string path, TimeSpan? timeout, CancellationToken cancellation);
 
 /// <summary>
 /// Sends REST requests to individual replicas. Every call is bounded in time and size and returns a result, even if the
@@ -64,11 +72,18 @@ internal sealed class ReplicaApi : IDisposable
     private const string NoNameServer = "no answer from DNS";
 
     private readonly HttpClient _client;
+    private readonly TimeSpan? _timeout;
 
     /// <param name="client">An unused client, which this instance then owns.</param>
     /// <param name="timeout">Null for <see cref="CallTimeout"/>.</param>
-    public ReplicaApi(HttpClient client, TimeSpan? timeout = null) =>
-        (_client, client.Timeout, client.MaxResponseContentBufferSize) = (client, timeout ?? CallTimeout, MaxBodyBytes);
+    public ReplicaApi(HttpClient client, TimeSpan? timeout = null)
+    {
+        (_client, _timeout) = (client, timeout);
+        (client.Timeout, client.MaxResponseContentBufferSize) = (timeout ?? CallTimeout, MaxBodyBytes);
+    }
+
+    /// <summary>Null if a replica without a REST address cannot be asked.</summary>
+    public RestSubstitute? Substitute { get; init; }
 
     /// <summary>Whether the timeout of a call starts only when the host name is resolved.</summary>
     public bool ResolvesFirst { get; init; }
@@ -87,6 +102,17 @@ internal sealed class ReplicaApi : IDisposable
         }
     }
 
+    /// <summary>Keeps a subcommand from reporting replicas as silent if they cannot take its request.</summary>
+    /// <exception cref="NoAnswerException">There is no response, and a replica does not support it.</exception>
+    public static void RequireSupport(ImmutableArray<RestAnswer> answers)
+    {
+        if (answers.All(static answer => answer.Body is null)
+            && answers.FirstOrDefault(static answer => answer.IsUnsupported) is { } unsupported)
+        {
+            throw new NoAnswerException($"{unsupported.Id}: {unsupported.Problem}");
+        }
+    }
+
     /// <summary>Queries all replicas concurrently. The answers are in the order of the replicas.</summary>
     /// <exception cref="DeniedException">All reachable replicas deny the request.</exception>
     public async Task<ImmutableArray<RestAnswer>> GetAllAsync(
@@ -102,23 +128,24 @@ internal sealed class ReplicaApi : IDisposable
     /// <param name="path">Path and query, escaped.</param>
     /// <exception cref="OperationCanceledException">The caller's own cancellation.</exception>
     public Task<RestAnswer> GetAsync(ReplicaAddress replica, string path, CancellationToken cancellation) =>
-        SendAsync(replica, rest => _client.GetAsync(new Uri(rest, path), cancellation), cancellation);
+        SendAsync(replica, path, address => _client.GetAsync(address, cancellation), cancellation);
 
     /// <inheritdoc cref="GetAsync"/>
     public async Task<RestAnswer> PostAsync(
         ReplicaAddress replica, string path, string json, CancellationToken cancellation)
     {
         using var body = new StringContent(json, Encoding.UTF8, "application/json");
-        return await SendAsync(
-            replica, rest => _client.PostAsync(new Uri(rest, path), body, cancellation), cancellation);
+        return await SendAsync(replica, path, address => _client.PostAsync(address, body, cancellation), cancellation);
     }
 
     private async Task<RestAnswer> SendAsync(
-        ReplicaAddress replica, Func<Uri, Task<HttpResponseMessage>> send, CancellationToken cancellation)
+        ReplicaAddress replica, string path, Func<Uri, Task<HttpResponseMessage>> send, CancellationToken cancellation)
     {
         if (replica.Rest is null)
         {
-            return new RestAnswer(replica.Id, null, "has no http-address in the configuration");
+            return Substitute is null
+                ? new RestAnswer(replica.Id, null, "has no http-address in the configuration") { IsUnsupported = true }
+                : await Substitute(replica, path, _timeout, cancellation);
         }
 
         try
@@ -129,23 +156,11 @@ internal sealed class ReplicaApi : IDisposable
                     .WaitAsync(LookupTimeout, cancellation);
             }
 
-            using var response = await send(replica.Rest);
+            using var response = await send(new Uri(replica.Rest, path));
             var body = await response.Content.ReadAsStringAsync(cancellation);
-            return response.IsSuccessStatusCode
-                ? new RestAnswer(replica.Id, body, null)
-                {
-                    IsInProgress = response.StatusCode == HttpStatusCode.Accepted,
-                }
-                : RestClient.Denial(response, body) is { } denial ? new RestAnswer(replica.Id, null, denial)
-                {
-                    IsDenied = true,
-                }
-                : new RestAnswer(replica.Id, null, Refusal(response.StatusCode, body))
-                {
-                    IsForbidden = response.StatusCode == HttpStatusCode.Forbidden,
-                    IsConflict = response.StatusCode == HttpStatusCode.Conflict,
-                    IsUndecided = response.StatusCode >= HttpStatusCode.InternalServerError,
-                };
+            return RestClient.Denial(response, body) is { } denial
+                ? new RestAnswer(replica.Id, null, denial) { IsDenied = true }
+                : AnswerOf(replica.Id, response.StatusCode, body);
         }
         catch (TimeoutException)
         {
@@ -172,6 +187,16 @@ internal sealed class ReplicaApi : IDisposable
             };
         }
     }
+
+    public static RestAnswer AnswerOf(ReplicaId id, HttpStatusCode status, string body) =>
+        status is >= HttpStatusCode.OK and < HttpStatusCode.MultipleChoices
+            ? new RestAnswer(id, body, null) { IsInProgress = status == HttpStatusCode.Accepted }
+            : new RestAnswer(id, null, Refusal(status, body))
+            {
+                IsForbidden = status == HttpStatusCode.Forbidden,
+                IsConflict = status == HttpStatusCode.Conflict,
+                IsUndecided = status >= HttpStatusCode.InternalServerError,
+            };
 
     public void Dispose() => _client.Dispose();
 

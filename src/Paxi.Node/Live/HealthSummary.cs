@@ -19,7 +19,7 @@ internal sealed class HealthSummary(ReplicaAccess access, Config settings)
             access.Algorithm,
             [.. reports.Select(static one => one.Replica)],
             [.. reports.Select(one => (Read(one.Replica, one.Report), (string?)null))]);
-        var verdict = ClusterVerdict.Of(status, QuorumCheck.Of(status with { AskedAll = true }, settings));
+        var verdict = ClusterVerdict.Of(status, QuorumCheck.Of(status, settings));
         json.WriteStartObject("verdict");
         json.WriteString("severity", verdict.Severity.ToString().ToLowerInvariant());
         json.WriteString("title", verdict.Title);

@@ -3,6 +3,7 @@ using System.Text.Json;
 using Akka.Actor;
 using Akka.Configuration;
 using Microsoft.AspNetCore.Http;
+using Paxi.Actors;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Revisions;
 using Paxi.Remoting.Configuration;
@@ -48,6 +49,19 @@ internal sealed class FloorsEndpoint(ReplicaAccess access, Config settings)
     public static string PathOf(RaiseFloors floors) =>
         FormattableString.Invariant($"/members?{Parameter}={floors.Revision},{floors.Fence}");
 
+    /// <summary>Null if the value of <see cref="Parameter"/> is invalid.</summary>
+    public static RaiseFloors? ChangeOf(string text) =>
+        Array.ConvertAll(text.Split(','), Floor) is [{ } revision, { } fence] ? new RaiseFloors(revision, fence) : null;
+
+    /// <param name="ended">Null if the replica has not answered.</param>
+    public static (int Code, string Text) ResponseTo(ChangeEnded? ended) => ended is { Outcome: ChangeOutcome.Refused }
+        ? (StatusCodes.Status409Conflict, ended.Reason)
+        : (StatusCodes.Status202Accepted, $"requested; {ReadPath} shows the result");
+
+    /// <summary>The body of <see cref="ReadPath"/>.</summary>
+    public static string Format(ReplicaId self, Epoch epoch, Config settings) =>
+        JsonSerializer.Serialize(StatusOf(self, epoch, settings), PlacementDocument.Json);
+
     public Task HandleAsync(HttpContext context, RestPath path)
     {
         var wanted = path.Parameter(Parameter);
@@ -67,13 +81,13 @@ internal sealed class FloorsEndpoint(ReplicaAccess access, Config settings)
             return ShowAsync(context);
         }
 
-        if (Array.ConvertAll(wanted.Split(','), Floor) is not [{ } revision, { } fence])
+        if (ChangeOf(wanted) is not { } floors)
         {
             return Answers.TextAsync(context, StatusCodes.Status400BadRequest,
                 $"use /members?{Parameter}=REVISION,FENCE with numbers from 0 to {StoreLimits.MaxBumpedRevision}");
         }
 
-        return RaiseAsync(context, new RaiseFloors(revision, fence));
+        return RaiseAsync(context, floors);
     }
 
     private static long? Floor(string text) =>
@@ -82,20 +96,17 @@ internal sealed class FloorsEndpoint(ReplicaAccess access, Config settings)
 
     private async Task RaiseAsync(HttpContext context, RaiseFloors floors)
     {
-        var (code, text) = (StatusCodes.Status202Accepted, $"requested; {ReadPath} shows the result");
+        ChangeEnded? ended = null;
         try
         {
-            if (await access.Replica.Ask<ChangeEnded>(floors, s_askTimeout, context.RequestAborted)
-                is { Outcome: ChangeOutcome.Refused } refusal)
-            {
-                (code, text) = (StatusCodes.Status409Conflict, refusal.Reason);
-            }
+            ended = await access.Replica.Ask<ChangeEnded>(floors, s_askTimeout, context.RequestAborted);
         }
         catch (AskTimeoutException)
         {
             // The replica may still process the request.
         }
 
+        var (code, text) = ResponseTo(ended);
         await Answers.TextAsync(context, code, text);
     }
 
@@ -106,8 +117,7 @@ internal sealed class FloorsEndpoint(ReplicaAccess access, Config settings)
             var answer = await access.Replica.Ask<PlacementAnswer>(
                 PlacementRequest.Instance, s_askTimeout, context.RequestAborted);
             context.Response.ContentType = "application/json";
-            await JsonSerializer.SerializeAsync(
-                context.Response.Body, StatusOf(answer.Epoch), PlacementDocument.Json, context.RequestAborted);
+            await context.Response.WriteAsync(Format(access.Self, answer.Epoch, settings), context.RequestAborted);
         }
         catch (AskTimeoutException)
         {
@@ -116,7 +126,7 @@ internal sealed class FloorsEndpoint(ReplicaAccess access, Config settings)
         }
     }
 
-    private FloorsStatus StatusOf(Epoch epoch)
+    private static FloorsStatus StatusOf(ReplicaId self, Epoch epoch, Config settings)
     {
         var placement = (epoch.IsJoint ? epoch.PlacementBefore : epoch.Placement) is { } stored
             ? PlacementDocument.Of(stored)
@@ -125,6 +135,6 @@ internal sealed class FloorsEndpoint(ReplicaAccess access, Config settings)
         return new FloorsStatus(
             epoch.Number, epoch.Generation.RevisionFloor, epoch.Generation.FenceFloor,
             settings.GetLong(StoreBodies.RevisionFloorSetting),
-            RaiseFloors.IsPossibleIn(epoch) && epoch.Voters.Contains(access.Self), placement);
+            RaiseFloors.IsPossibleIn(epoch) && epoch.Voters.Contains(self), placement);
     }
 }

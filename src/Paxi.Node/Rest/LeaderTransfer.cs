@@ -40,20 +40,21 @@ internal static class LeaderTransfer
     /// <summary>The response to a successful transfer.</summary>
     public static string Success(ReplicaId target) => $"{target} is the leader";
 
-    public static string Explain(TransferResult result, ReplicaAccess access, ReplicaId target) => result.Outcome switch
-    {
-        TransferOutcome.Transferred or TransferOutcome.AlreadyLeader => Success(target),
-        TransferOutcome.NotLeader when result.Leader is { } leader =>
-            $"{access.Self} is not the leader; send the request to {leader}",
-        TransferOutcome.NotLeader => $"{access.Self} knows no leader; try again when one is elected",
-        TransferOutcome.InvalidTarget => $"{target} is not a voter; only a voter can be the leader",
-        TransferOutcome.NotSupported => $"{access.Algorithm} has no single leader that can be moved",
-        TransferOutcome.InProgress => "another leadership transfer is in progress; try again when it has ended",
-        TransferOutcome.TargetUnavailable =>
-            $"{target} cannot take over: it is unreachable, lagging or stopping, does not reach a quorum, "
-            + "or runs release 0.2.0 or earlier",
-        _ => $"the transfer to {target} timed out and may still complete",
-    };
+    public static string Explain(TransferResult result, ReplicaId self, string algorithm, ReplicaId target) =>
+        result.Outcome switch
+        {
+            TransferOutcome.Transferred or TransferOutcome.AlreadyLeader => Success(target),
+            TransferOutcome.NotLeader when result.Leader is { } leader =>
+                $"{self} is not the leader; send the request to {leader}",
+            TransferOutcome.NotLeader => $"{self} knows no leader; try again when one is elected",
+            TransferOutcome.InvalidTarget => $"{target} is not a voter; only a voter can be the leader",
+            TransferOutcome.NotSupported => $"{algorithm} has no single leader that can be moved",
+            TransferOutcome.InProgress => "another leadership transfer is in progress; try again when it has ended",
+            TransferOutcome.TargetUnavailable =>
+                $"{target} cannot take over: it is unreachable, lagging or stopping, does not reach a quorum, "
+                + "or runs release 0.2.0 or earlier",
+            _ => $"the transfer to {target} timed out and may still complete",
+        };
 
     /// <summary>Serves <c>/members?leader=ID</c>.</summary>
     public static async Task<(int Code, string Text)> ServeAsync(
@@ -72,12 +73,18 @@ internal static class LeaderTransfer
         }
 
         var result = await RequestAsync(access, target, context.RequestAborted);
+        return ResponseTo(result, access.Self, access.Algorithm, target);
+    }
+
+    public static (int Code, string Text) ResponseTo(
+        TransferResult result, ReplicaId self, string algorithm, ReplicaId target)
+    {
         var code = result.Outcome switch
         {
             TransferOutcome.Transferred or TransferOutcome.AlreadyLeader => StatusCodes.Status200OK,
             TransferOutcome.TimedOut => StatusCodes.Status202Accepted,
             _ => StatusCodes.Status409Conflict,
         };
-        return (code, Explain(result, access, target));
+        return (code, Explain(result, self, algorithm, target));
     }
 }

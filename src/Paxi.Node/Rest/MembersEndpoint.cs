@@ -49,6 +49,9 @@ internal sealed class MembersEndpoint(ReplicaAccess access, MemberChangeAccess c
         _ => (StatusCodes.Status503ServiceUnavailable, ended.Reason),
     };
 
+    public static (int Code, string Text) ResponseTo(ChangeEnded ended) =>
+        FailureOf(ended) ?? (StatusCodes.Status200OK, MembersLine.Format(ended.Epoch.ToEpoch()));
+
     /// <summary>How long to hold the request for a change; null if the parameter <c>wait</c> is invalid.</summary>
     public static TimeSpan? WaitOf(RestPath path, TimeSpan byDefault) =>
         path.Parameter("wait") is not { } wait ? byDefault
@@ -99,7 +102,7 @@ internal sealed class MembersEndpoint(ReplicaAccess access, MemberChangeAccess c
             : null;
 
     /// <summary>Null if the parameters are invalid.</summary>
-    private static object? ChangeOf(RestPath path) =>
+    public static object? ChangeOf(RestPath path) =>
         !TryIds(path.Parameter("add"), out var add) || !TryIds(path.Parameter("remove"), out var remove) ? null
         : path.Parameter("upgrade") is { } step
             ? step == "finish" && add.Length + remove.Length == 0 && path.Parameter("accept-loss") is null
@@ -151,7 +154,7 @@ internal sealed class MembersEndpoint(ReplicaAccess access, MemberChangeAccess c
         try
         {
             var ended = await access.Replica.Ask<ChangeEnded>(change, timeout, context.RequestAborted);
-            var (code, text) = FailureOf(ended) ?? (StatusCodes.Status200OK, MembersLine.Format(ended.Epoch.ToEpoch()));
+            var (code, text) = ResponseTo(ended);
             await Answers.TextAsync(context, code, text);
         }
         catch (AskTimeoutException)

@@ -26,6 +26,16 @@ internal sealed class QuotaEndpoint(ReplicaAccess access, MemberChangeAccess cha
     public static bool TryParseSize(string text, out long bytes) =>
         StoreQuota.TryParse(text, out bytes) || text == Default;
 
+    /// <summary>Null if the parameters are invalid.</summary>
+    public static ChangeQuota? ChangeOf(RestPath path) => TryParseSize(path.Parameter("size")!, out var bytes)
+        && long.TryParse(path.Parameter("version"), CultureInfo.InvariantCulture, out var version)
+        ? new ChangeQuota(version, bytes)
+        : null;
+
+    public static (int Code, string Text) ResponseTo(QuotaChanged changed) => changed.Error is { } error
+        ? (StatusCodes.Status409Conflict, error)
+        : (StatusCodes.Status200OK, "the replica has accepted the change and is passing it to the others");
+
     public async Task HandleAsync(HttpContext context, RestPath path)
     {
         if (!Answers.Takes(context.Request.Method, changes: true))
@@ -46,8 +56,7 @@ internal sealed class QuotaEndpoint(ReplicaAccess access, MemberChangeAccess cha
                 $"a quota change has the same restrictions as a membership change: {refusal}");
         }
 
-        if (!TryParseSize(path.Parameter("size")!, out var bytes)
-            || !long.TryParse(path.Parameter("version"), CultureInfo.InvariantCulture, out var version))
+        if (ChangeOf(path) is not { } change)
         {
             return (StatusCodes.Status400BadRequest,
                 $"use /{Path}?size=SIZE&version=N, with a size such as 2g or {Default}, and N one above the highest "
@@ -56,11 +65,7 @@ internal sealed class QuotaEndpoint(ReplicaAccess access, MemberChangeAccess cha
 
         try
         {
-            var changed = await access.Replica.Ask<QuotaChanged>(
-                new ChangeQuota(version, bytes), Timeout, context.RequestAborted);
-            return changed.Error is { } error
-                ? (StatusCodes.Status409Conflict, error)
-                : (StatusCodes.Status200OK, "the replica has accepted the change and is passing it to the others");
+            return ResponseTo(await access.Replica.Ask<QuotaChanged>(change, Timeout, context.RequestAborted));
         }
         catch (AskTimeoutException)
         {

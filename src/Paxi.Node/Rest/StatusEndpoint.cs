@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Akka.Actor;
 using Microsoft.AspNetCore.Http;
+using Paxi.Actors.Administration;
 using Paxi.Actors.Membership;
 using Paxi.Actors.Replicas;
 using Paxi.Node.Monitoring;
@@ -26,6 +27,9 @@ internal sealed class StatusEndpoint(ReplicaAccess access, ReplicaMetrics? metri
     private readonly HealthProbe _probe = new(access);
 
     public static bool Serves(string segment) => segment is "status" or "health" or "metrics";
+
+    /// <summary>The body of <c>/status</c>.</summary>
+    public static string Format(StatusReport report) => JsonSerializer.Serialize(StatusOf(report), Json);
 
     public async Task HandleAsync(HttpContext context, RestPath path)
     {
@@ -93,23 +97,25 @@ internal sealed class StatusEndpoint(ReplicaAccess access, ReplicaMetrics? metri
     {
         var replica = await access.Replica.Ask<ReplicaStatus>(StatusRequest.Instance, Patience, cancellation);
         var members = await access.Membership.Ask<MembershipView>(MembershipQuery.Instance, Patience, cancellation);
+        return StatusOf(new(access.Algorithm, replica, MemberState.Of(access.Members, members), access.Epoch()));
+    }
+
+    private static NodeStatus StatusOf(StatusReport report)
+    {
+        var replica = report.Replica;
         var leader = replica.Find(KernelRoles.Gateway, "leader");
         return new NodeStatus(
-            access.Self.ToString(), access.Algorithm, replica.State.ToString().ToLowerInvariant(), replica.Reason,
+            replica.Id.ToString(), report.Algorithm, replica.State.ToString().ToLowerInvariant(), replica.Reason,
             leader is null or "none" ? null : leader,
             replica.Find(KernelRoles.Gateway, "ballot"),
-            [.. access.Members.Union(members.Members.Select(static member => member.Id)).Select(id =>
-            {
-                var seen = members.Members.FirstOrDefault(member => member.Id == id);
-                return new MemberStatus(id.ToString(), seen?.Status.ToLowerInvariant() ?? "absent", seen?.Reachable ?? false);
-            })],
+            [.. report.Members.Select(static one => new MemberStatus(one.Id.ToString(), one.Cluster, one.Reachable))],
             OwnershipStatus.Of(replica),
             replica.Roles.ToDictionary(
                 role => role.Role,
                 role => (IReadOnlyDictionary<string, string>)role.Values.ToDictionary(StringComparer.Ordinal)))
         {
-            Leaderless = ClusterOrder.IsLeaderless(access.Algorithm),
-            Placement = access.Epoch()?.Placement is { } placement ? PlacementDocument.Of(placement) : null,
+            Leaderless = ClusterOrder.IsLeaderless(report.Algorithm),
+            Placement = report.Epoch?.Placement is { } placement ? PlacementDocument.Of(placement) : null,
         };
     }
 }

@@ -16,7 +16,7 @@ internal static class SettingsLoader
     private static readonly string[] OfAkka = ["akka", "paxi.dispatcher", "paxi.client.dispatcher"];
 
     /// <inheritdoc cref="PaxiSettings.Load"/>
-    public static PaxiSettings Load(string? configPath, SettingsOverrides overrides)
+    public static PaxiSettings Load(string? configPath, SettingsOverrides overrides, bool anySystem = false)
     {
         var local = Local(overrides);
         CheckOptions(overrides);
@@ -27,7 +27,7 @@ internal static class SettingsLoader
         }
 
         var file = Read(path);
-        return FromFile(path, file, local, overrides, SectionReader(path, file));
+        return FromFile(path, file, local, overrides, SectionReader(path, file), anySystem);
     }
 
     /// <inheritdoc cref="PaxiSettings.Parse"/>
@@ -41,10 +41,12 @@ internal static class SettingsLoader
     /// <param name="local">The replicas that take the place of the file's; null for none.</param>
     private static PaxiSettings FromFile(
         string path, HoconFile file, ImmutableArray<ReplicaAddress>? local, SettingsOverrides overrides,
-        Func<Config>? readSection = null)
+        Func<Config>? readSection = null, bool anySystem = false)
     {
         var (section, akka) = Sections(file);
-        var listed = local is null ? ReplicaAddresses.Read(file) : ReplicaAddresses.Secured(local.Value, section, akka);
+        var listed = local is null
+            ? ReplicaAddresses.Read(file, anySystem)
+            : ReplicaAddresses.Secured(local.Value, section, akka);
         var access = ReadAccess(section, path, overrides, readSection);
         return CreateFromFile(path, listed, section, akka, overrides, access) with { Warnings = [.. file.Warnings] };
     }

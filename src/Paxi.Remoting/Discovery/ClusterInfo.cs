@@ -36,6 +36,9 @@ internal sealed partial record ClusterInfo(
     private const int MaxSettings = 512;
     private const string ClusterIdKey = "client.cluster-id";
 
+    /// <summary>Whether that actor also takes the requests of <c>AdminWire</c>.</summary>
+    public bool ServesAdmin { get; init; }
+
     public ReplicaAddress? Find(ReplicaId id) => Replicas.FirstOrDefault(replica => replica.Id == id);
 
     public bool HasVote(ReplicaId id) => Epoch?.Members.Contains(id) ?? true;
@@ -63,6 +66,11 @@ internal sealed partial record ClusterInfo(
             json.WriteNumber("epoch", Epoch?.Number ?? 0);
             WriteIds(json, "voters", Epoch?.Voters ?? []);
             WriteIds(json, "before", Epoch?.Before ?? []);
+            if (ServesAdmin)
+            {
+                json.WriteBoolean("serves_admin", true);
+            }
+
             json.WriteStartArray("replicas");
             foreach (var replica in Replicas)
             {
@@ -109,7 +117,10 @@ internal sealed partial record ClusterInfo(
                     : new Epoch(number, Ids(root.GetProperty("voters")), Ids(root.GetProperty("before"))),
                 [.. root.GetProperty("replicas").EnumerateArray().Select(Replica)],
                 root.GetProperty("settings").EnumerateObject().ToImmutableSortedDictionary(
-                    static pair => pair.Name, static pair => Text(pair.Value), StringComparer.Ordinal));
+                    static pair => pair.Name, static pair => Text(pair.Value), StringComparer.Ordinal))
+            {
+                ServesAdmin = root.TryGetProperty("serves_admin", out var serves) && serves.GetBoolean(),
+            };
             Require(info.Replicas.Length <= MaxReplicas && info.Find(info.From) is not null);
             Require(info.Replicas.DistinctBy(static replica => replica.Id).Count() == info.Replicas.Length);
             Require(info.Settings.Count <= MaxSettings && info.Settings.Keys.All(KeyForm().IsMatch));

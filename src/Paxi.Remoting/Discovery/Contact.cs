@@ -35,13 +35,15 @@ internal sealed partial record Contact(string Scheme, string Host, int Port)
     public Contact Or(string scheme) => Scheme.Length == 0 ? this with { Scheme = scheme } : this;
 
     /// <param name="option">Where the text was given, for the message.</param>
+    /// <param name="anySystem">Whether an actor system may have another name than a node's.</param>
     /// <exception cref="ConfigurationException">One of them is no address, or there is none, or too many.</exception>
-    public static ImmutableArray<Contact> ParseList(string option, string text)
+    public static ImmutableArray<Contact> ParseList(string option, string text, bool anySystem = false)
     {
         var words = text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
         return words.Length is 0 or > VoteSet.MaxMembers
             ? throw new ConfigurationException($"{option} takes 1 to {VoteSet.MaxMembers} addresses: {Forms}")
-            : [.. words.Select(word => Find(word) ?? throw Wrong(option, word, Forms)).Distinct()];
+            : [.. words.Select(word =>
+                (anySystem ? Read(word) : Find(word)) ?? throw Wrong(option, word, Forms)).Distinct()];
     }
 
     /// <summary>One address of that scheme, which may be left out.</summary>

@@ -27,6 +27,7 @@ namespace Paxi.Actors.Security;
 /// the status                                                   monitor or read
 /// a change of the members                                      members
 /// a fault                                                      faults
+/// administration of an embedded replica                        see AdminWire
 /// </code>
 /// </summary>
 /// <param name="system">The actor system that receives the messages.</param>
@@ -40,6 +41,7 @@ internal sealed partial class ClientFilter(
     private const string UnknownToken = "the token matches no user in paxi.access.users";
 
     // Akka's numbers of its serializers.
+    private const int ByteArrays = 4;
     private const int Selections = 6;
     private const int Miscellaneous = 16;
     private const int Primitives = 17;
@@ -81,6 +83,8 @@ internal sealed partial class ClientFilter(
             { Serializer: PaxiSerializer.FixedIdentifier, Manifest: "T" } =>
                 (HasAnyPermission ? payload : null, null),
             { Serializer: HyperionSerializer.FixedIdentifier } => CheckControlMessage(payload with { Manifest = "" }),
+            { Serializer: ByteArrays, Bytes.IsEmpty: false } when path.Contains("/roster", StringComparison.Ordinal) =>
+                CheckAdminRequest(payload with { Manifest = "" }),
             { Serializer: Miscellaneous, Manifest: "ID" } => (MayAny() ? Identify(payload) : null, null),
             { Serializer: Primitives } when payload.Bytes.Span.SequenceEqual("configuration"u8) =>
                 (MayAny() ? payload : null, null),
@@ -157,6 +161,19 @@ internal sealed partial class ClientFilter(
             new EpochView(0, Array.Empty<ReplicaId>(), Array.Empty<ReplicaId>()), Refusal(Rights.Members)))),
         var other => throw new WireFormatException($"a {other.GetType().Name}"),
     };
+
+    private (AkkaPayload? Passed, AkkaPayload? Answer) CheckAdminRequest(AkkaPayload payload)
+    {
+        if (AdminWire.RightsFor((AdminOperation)payload.Bytes.Span[0]) is not { } needed)
+        {
+            return (null, payload with { Bytes = AdminWire.Unsupported });
+        }
+
+        needed = needed == Rights.None && !HasAnyPermission ? Rights.Read : needed;
+        return May(needed)
+            ? (payload, null)
+            : (null, payload with { Bytes = AdminWire.Failure(AdminOutcome.Denied, Refusal(needed)) });
+    }
 
     /// <summary>A block may mix reads and writes, so each command is checked separately.</summary>
     private (AkkaPayload? Passed, AkkaPayload? Answer) CheckRequests(AkkaPayload payload)

@@ -63,7 +63,7 @@ public sealed class ContactTests
         Contact.Forms, Assert.Throws<ConfigurationException>(() => Contact.ParseList("--at", text)).Message, StringComparison.Ordinal);
 
     [Fact]
-    public void A_handshake_names_a_node_only_when_it_is_whole_and_of_Paxi()
+    public void A_handshake_names_an_actor_system_only_when_it_is_whole()
     {
         Gen.Select(Contacts, ByteEdit.Of(EditKind.Truncate), Gen.Byte.Array[1, 80]).ForAll(500, static sample =>
         {
@@ -72,7 +72,9 @@ public sealed class ContactTests
             var body = ProtocolProbe.Frame("paxi", node.Host, node.Port)[4..];
             Assert.Equal(node, ProtocolProbe.Origin(body));
             Assert.Null(ProtocolProbe.Origin(cut.Apply(body)));
-            Assert.Null(ProtocolProbe.Origin(ProtocolProbe.Frame("other", node.Host, node.Port)[4..]));
+            Assert.Equal(
+                node.Remote.WithSystem("other"),
+                ProtocolProbe.Origin(ProtocolProbe.Frame("other", node.Host, node.Port)[4..])?.Remote);
             Assert.Null(ProtocolProbe.Origin(noise));
         });
     }

@@ -123,7 +123,7 @@ internal static class BackupSubcommands
                 var restore = await Files.LoadAsync(
                     () => Prepare(context, cluster, input, cancellation), cancellation);
                 return await StoreCall.RunAsync(context, common, parsed, cluster, async call =>
-                    !parsed.GetValue(overwrite) && await AnyKeyAsync(call, cluster.Settings, cancellation) is { } key
+                    !parsed.GetValue(overwrite) && await AnyKeyAsync(call, cluster, cancellation) is { } key
                         ? call.NotDone(Outcome.Failed, "failed, without effect",
                             $"the cluster already has keys, such as {Inputs.Quote(key)}; restore into a new one"
                             + (input.IsOfEtcd
@@ -211,7 +211,7 @@ internal static class BackupSubcommands
         var hasQuorum = false;
         try
         {
-            using var listed = await ListUnlessScannedAsync(call, cluster.Settings, cancellation);
+            using var listed = await ListUnlessScannedAsync(call, cluster, cancellation);
             hasQuorum = listed is null;
             var scan = new Scan(KeyRange.All) { Timeout = call.Timeout };
             var frozen = new FrozenDownload(cluster, call.Client, first);
@@ -258,7 +258,7 @@ internal static class BackupSubcommands
 
     /// <returns>Null if the store can be scanned.</returns>
     private static async Task<ListedKeys?> ListUnlessScannedAsync(
-        StoreCall call, PaxiSettings settings, CancellationToken cancellation)
+        StoreCall call, IClusterAccess cluster, CancellationToken cancellation)
     {
         var reply = await call.Client.SendAsync(First with { Timeout = call.Timeout }, cancellation);
         cancellation.ThrowIfCancellationRequested();
@@ -274,7 +274,7 @@ internal static class BackupSubcommands
 
         try
         {
-            return await ListedKeys.FetchAsync(settings, cancellation);
+            return await ListedKeys.FetchAsync(cluster.Settings, cluster.Admin, cancellation);
         }
         catch (PaxiFailedException few) when (refusal.Fault == StoreFault.NotBegun)
         {
@@ -288,9 +288,9 @@ internal static class BackupSubcommands
     private static Scan First => new(KeyRange.All) { Limit = 1, Mode = ReadMode.Log };
 
     private static async Task<string?> AnyKeyAsync(
-        StoreCall call, PaxiSettings settings, CancellationToken cancellation)
+        StoreCall call, IClusterAccess cluster, CancellationToken cancellation)
     {
-        using var listed = await ListUnlessScannedAsync(call, settings, cancellation);
+        using var listed = await ListUnlessScannedAsync(call, cluster, cancellation);
         return listed is null
             ? (await call.DoAsync<ScanResult>(First)).Entries is [var first, ..] ? first.Key : null
             : (await listed.ReadAsync(call.Client, call.Timeout, cancellation).FirstOrDefaultAsync(cancellation))?.Key;

@@ -64,7 +64,10 @@ internal sealed class ChangeRequest(IClusterAccess cluster, string query)
         var path = FormattableString.Invariant($"/members?{query}&wait={MembersEndpoint.MaxWaitSeconds}");
         var timeout = EpochOptions.Create(cluster.Settings.Section).ChangeTimeout + ExtraTime;
         using var api = new ReplicaApi(
-            cluster.CreateHttpClient(), TimeSpan.FromSeconds(MembersEndpoint.MaxWaitSeconds) + ReplicaApi.CallTimeout);
+            cluster.CreateHttpClient(), TimeSpan.FromSeconds(MembersEndpoint.MaxWaitSeconds) + ReplicaApi.CallTimeout)
+        {
+            Substitute = EmbeddedCall.Over(cluster.Admin),
+        };
         try
         {
             var answer = await ReplicaApi.AskUntilAllowedAsync(

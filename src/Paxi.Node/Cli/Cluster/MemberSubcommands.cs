@@ -36,6 +36,7 @@ internal static class MemberSubcommands
         {
             var answers = await cluster.Rest.GetAllAsync(
                 cluster.Settings.Replicas, static _ => "/members", cancellation);
+            ReplicaApi.RequireSupport(answers);
             if (Newest(answers) is not { } newest)
             {
                 context.Error.WriteLine($"{context.NameOf("members")}: no replica answers");
@@ -126,6 +127,7 @@ internal static class MemberSubcommands
         {
             var answers = await cluster.Rest.GetAllAsync(
                 cluster.Settings.Replicas, static _ => "/members", cancellation);
+            ReplicaApi.RequireSupport(answers);
             if (Newest(answers) is not { } before)
             {
                 context.Error.WriteLine($"{context.NameOf(verb.Name)}: no replica answers");

@@ -211,6 +211,7 @@ internal static class StatusSubcommands
     {
         var answers = await cluster.Rest.GetAllAsync(
             cluster.Settings.Replicas, _ => $"/owner?key={Uri.EscapeDataString(key)}", cancellation);
+        ReplicaApi.RequireSupport(answers);
         OwnerLine? best = null;
         foreach (var answer in answers)
         {

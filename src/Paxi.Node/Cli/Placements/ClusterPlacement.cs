@@ -17,6 +17,7 @@ internal sealed record ClusterPlacement(PlacementStatus Status, ReplicaId[] Driv
     {
         var answers = await cluster.Rest.GetAllAsync(
             cluster.Settings.Replicas, static _ => PlacementEndpoint.ReadPath, cancellation);
+        ReplicaApi.RequireSupport(answers);
 
         // Earlier releases ignore the parameter, and list the voters.
         var outdated = answers

@@ -4,6 +4,7 @@ using System.Text;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
+using Paxi.Node.Embedded;
 
 namespace Paxi.Node.Cli.Shell;
 
@@ -182,6 +183,8 @@ internal sealed class ShellSession
         public PaxiSettings Settings => cluster.Settings;
 
         public ReplicaApi Rest => cluster.Rest;
+
+        public AdminChannel? Admin => cluster.Admin;
 
         public ReplicaApi CreateRest(TimeSpan timeout) => cluster.CreateRest(timeout);
 

@@ -1,11 +1,13 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using Paxi.Actors;
+using Paxi.Actors.Administration;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
 using Paxi.Node.Backups;
 using Paxi.Node.Configuration;
+using Paxi.Node.Embedded;
 using Paxi.Node.Export;
 
 namespace Paxi.Node.Cli.Coordination;
@@ -17,12 +19,22 @@ internal sealed class FrozenDownload(IClusterAccess cluster, IPaxiClient client,
 {
     private const int PageBytes = 256 << 10;
 
+    private string? ClusterId => (client as PaxiClient)?.ClusterId;
+
+    private ReplicaId First => first ?? cluster.Nearest ?? cluster.Settings.Ids[0];
+
     /// <inheritdoc cref="FrozenSource"/>
-    public async IAsyncEnumerable<FrozenPage> ReadAsync(
+    public IAsyncEnumerable<FrozenPage> ReadAsync(KeyRange range, long minRevision, CancellationToken cancellation) =>
+        cluster.Admin is { } admin && cluster.Settings.Replicas.All(static replica => replica.Rest is null)
+            ? new EmbeddedFrozenState(admin, cluster.Settings.IdsFrom(First).Select(cluster.Settings.Find), ClusterId)
+                .ReadAsync(range, minRevision, cancellation)
+            : ReadByRestAsync(range, minRevision, cancellation);
+
+    private async IAsyncEnumerable<FrozenPage> ReadByRestAsync(
         KeyRange range, long minRevision, [EnumeratorCancellation] CancellationToken cancellation)
     {
         using var http = cluster.CreateHttpClient();
-        var target = FrozenEndpoint.Target(range, minRevision, (client as PaxiClient)?.ClusterId);
+        var target = FrozenEndpoint.Target(range, minRevision, ClusterId);
         var (id, response, revision) = await OpenAsync(http, target, cancellation);
         using (response)
         {
@@ -78,7 +90,7 @@ internal sealed class FrozenDownload(IClusterAccess cluster, IPaxiClient client,
         HttpClient http, string target, CancellationToken cancellation)
     {
         var (settings, problems) = (cluster.Settings, new List<string>());
-        foreach (var id in settings.IdsFrom(first ?? cluster.Nearest ?? settings.Ids[0]))
+        foreach (var id in settings.IdsFrom(First))
         {
             using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
             timeout.CancelAfter(2 * FrozenStore.CatchUpTimeout);

@@ -8,7 +8,7 @@ using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 
-namespace Paxi.Node.Export;
+namespace Paxi.Actors.Administration;
 
 /// <summary>Reads a <see cref="FrozenRange"/> of this node's replica.</summary>
 /// <param name="local">Asks this replica alone.</param>
@@ -27,7 +27,8 @@ internal sealed class FrozenStore(ActorSystem system, IPaxiClient local, Func<IE
 
     private int _readers;
 
-    /// <inheritdoc cref="FrozenSource"/>
+    /// <summary>Reads a range at <paramref name="minRevision"/> or a later one, in at least one page.</summary>
+    /// <exception cref="IOException">The replica cannot send it, or it ends early.</exception>
     public async IAsyncEnumerable<FrozenPage> ReadAsync(
         KeyRange range, long minRevision, [EnumeratorCancellation] CancellationToken cancellation)
     {

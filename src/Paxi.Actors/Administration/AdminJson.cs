@@ -1,0 +1,56 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Actors.Administration;
+
+/// <summary>Encodes the messages of administration: one byte, and then JSON. Unknown properties are ignored.</summary>
+internal static class AdminJson
+{
+    private static readonly JsonSerializerOptions s_options = new()
+    {
+        RespectNullableAnnotations = true,
+        RespectRequiredConstructorParameters = true,
+        Converters = { new IdConverter(), new EpochConverter() },
+    };
+
+    public static byte[] Write(byte head, object? body) =>
+        [head, .. JsonSerializer.SerializeToUtf8Bytes(body, s_options)];
+
+    /// <exception cref="JsonException">The body is not a <typeparamref name="T"/>.</exception>
+    public static T Read<T>(byte[] message) =>
+        JsonSerializer.Deserialize<T>(message.AsSpan(1), s_options) ?? throw new JsonException("it is empty");
+
+    private sealed class IdConverter : JsonConverter<ReplicaId>
+    {
+        public override ReplicaId Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            ReplicaId.TryParse(reader.GetString(), out var id) ? id : throw new JsonException("an invalid replica ID");
+
+        public override void Write(Utf8JsonWriter writer, ReplicaId value, JsonSerializerOptions options) =>
+            writer.WriteStringValue(value.ToString());
+    }
+
+    private sealed class EpochConverter : JsonConverter<Epoch>
+    {
+        public override Epoch Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
+        {
+            try
+            {
+                var bytes = new WireReader(reader.GetBytesFromBase64());
+                return Epoch.Read(ref bytes);
+            }
+            catch (WireFormatException fault)
+            {
+                throw new JsonException(fault.Message, fault);
+            }
+        }
+
+        public override void Write(Utf8JsonWriter writer, Epoch value, JsonSerializerOptions options)
+        {
+            var bytes = new WireWriter();
+            value.Write(bytes);
+            writer.WriteBase64StringValue(bytes.WrittenSpan);
+        }
+    }
+}

@@ -1,0 +1,52 @@
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Membership;
+using Paxi.Actors.Replicas;
+
+namespace Paxi.Actors.Administration;
+
+// The arguments and results of the operations of AdminWire. Their property names are part of the wire format.
+//
+//   Operation            Arguments            Result
+//   ReadStatus                                StatusReport
+//   ReadEpoch                                 PlacementAnswer
+//   ListKeys             KeyNamesRequest      KeyNames
+//   ReadFrozen           FrozenRequest        FrozenChunk
+//   ChangeMembers        ChangeMembers        ChangeEnded
+//   FinishUpgrade                             ChangeEnded
+//   ChangeQuota          ChangeQuota          QuotaChanged
+//   TransferLeadership   TransferLeadership   TransferResult
+//   RaiseFloors          RaiseFloors          ChangeEnded
+
+/// <summary>What <c>paxi status</c> shows of one replica.</summary>
+/// <param name="Epoch">The epoch of its roles; null until they have started.</param>
+internal sealed record StatusReport(string Algorithm, ReplicaStatus Replica, MemberState[] Members, Epoch? Epoch);
+
+/// <summary>The state of a replica in Akka.Cluster.</summary>
+internal sealed record MemberState(ReplicaId Id, string Cluster, bool Reachable)
+{
+    /// <param name="view">Null if the actor system does not use Akka.Cluster.</param>
+    public static MemberState[] Of(IEnumerable<ReplicaId> known, MembershipView? view) =>
+    [
+        .. known.Union(view?.Members.Select(static member => member.Id) ?? []).Select(id =>
+            view?.Members.FirstOrDefault(member => member.Id == id) is { } seen
+                ? new MemberState(id, seen.Status.ToLowerInvariant(), seen.Reachable)
+                : new MemberState(id, view is null ? "none" : "absent", Reachable: false)),
+    ];
+}
+
+/// <param name="From">The lowest key of the page.</param>
+/// <param name="Answered">If set, the page is empty, and is refused unless these replicas know all keys.</param>
+internal sealed record KeyNamesRequest(byte[] From, ReplicaId[]? Answered);
+
+/// <param name="Epoch">See <see cref="KeyListing.EpochOf"/>.</param>
+/// <param name="Next">Where the next page begins; null after the last.</param>
+internal sealed record KeyNames(string Epoch, byte[][] Keys, byte[]? Next);
+
+/// <param name="Cursor">That of the previous chunk; null to freeze the range.</param>
+internal sealed record FrozenRequest(byte[] Start, byte[] End, long MinRevision, Guid? Cursor);
+
+/// <summary>A page of a frozen range.</summary>
+/// <param name="Cursor">Valid for one request. If it is null, the range has ended, and this is not a page.</param>
+internal sealed record FrozenChunk(Guid? Cursor, long Revision, FrozenKey[] Keys, bool IsInOrder);
+
+internal sealed record FrozenKey(byte[] Key, ReadOnlyMemory<byte> Value, long Lease);

@@ -1,0 +1,47 @@
+using System.Collections.Concurrent;
+using Paxi.Actors.Revisions;
+using Paxi.Actors.Store;
+
+namespace Paxi.Actors.Administration;
+
+/// <summary>
+/// Keeps frozen ranges open between the requests for their pages. <see cref="FrozenStore"/> limits their number, and a
+/// range that is not read for <see cref="FrozenStore.PageTimeout"/> is closed. Thread-safe.
+/// </summary>
+internal sealed class FrozenCursors(FrozenStore store)
+{
+    private readonly ConcurrentDictionary<Guid, IAsyncEnumerator<FrozenPage>> _open = new();
+
+    /// <exception cref="IOException">The range cannot be frozen, or is closed.</exception>
+    public async Task<FrozenChunk> ReadAsync(FrozenRequest request)
+    {
+        var pages = request.Cursor is not { } cursor
+            ? store.ReadAsync(new KeyRange(request.Start, request.End), Math.Max(1, request.MinRevision), default)
+                .GetAsyncEnumerator()
+            : _open.TryRemove(cursor, out var open) ? open
+            : throw new IOException("it has closed the frozen state, because the next page was requested too late");
+
+        // An enumerator that ends or throws has released the range.
+        if (!await pages.MoveNextAsync().ConfigureAwait(false))
+        {
+            return new FrozenChunk(Cursor: null, Revision: 0, [], IsInOrder: true);
+        }
+
+        var (page, next) = (pages.Current, Guid.NewGuid());
+        _open[next] = pages;
+        _ = CloseIfUnusedAsync(next);
+        return new FrozenChunk(
+            next, page.Revision,
+            [.. page.Entries.Select(static one => new FrozenKey(KeyEncoding.GetBytes(one.Key), one.Value, one.Lease))],
+            page.IsInOrder);
+    }
+
+    private async Task CloseIfUnusedAsync(Guid cursor)
+    {
+        await Task.Delay(FrozenStore.PageTimeout).ConfigureAwait(false);
+        if (_open.TryRemove(cursor, out var pages))
+        {
+            await pages.DisposeAsync().ConfigureAwait(false);
+        }
+    }
+}

@@ -1,0 +1,34 @@
+using System.Text.Unicode;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
+
+namespace Paxi.Actors.Administration;
+
+/// <summary>Prepares the answer to a <see cref="KeysQuery"/> for a backup, over REST or Akka.Remote.</summary>
+internal static class KeyListing
+{
+    public const string Busy = "another backup is listing its keys; try again";
+
+    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
+
+    /// <summary>One page at a time is in the memory of a process.</summary>
+    public static readonly SemaphoreSlim Turn = new(1);
+
+    /// <summary>The epoch's number and the cluster. Only lists with the same text count together.</summary>
+    public static string EpochOf(Epoch epoch) => $"{epoch.Number} {epoch.Identity}".TrimEnd();
+
+    /// <summary>Null if the lists of these replicas name all keys together.</summary>
+    public static string? WhyNotEnough(KeysQuery query, IReadOnlyCollection<ReplicaId> answered, string algorithm) =>
+        query.AreEnough(answered) ? null
+        : $"{algorithm} needs more replicas; missing are {string.Join(", ", query.Epoch!.Members.Except(answered))}";
+
+    /// <summary>The valid keys of a page in the order of their bytes, each once.</summary>
+    public static IEnumerable<ObjectKey> Sorted(KeysQuery page, bool hasBinaryKeys)
+    {
+        page.Keys.RemoveAll(key => !page.IsOfPage(key) || key.Length is 0 or > KeyValueStore.MaxLargeKeyBytes
+            || !(hasBinaryKeys || Utf8.IsValid(key.Span)));
+        page.Keys.Sort();
+        return page.Keys.Where((key, index) => index == 0 || key != page.Keys[index - 1]);
+    }
+}

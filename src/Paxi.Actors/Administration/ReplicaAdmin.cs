@@ -1,0 +1,144 @@
+using System.Text.Json;
+using Akka.Actor;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Membership;
+using Paxi.Actors.Quotas;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Revisions;
+using Paxi.Actors.StateMachines;
+using Paxi.Remoting.Security;
+
+namespace Paxi.Actors.Administration;
+
+/// <summary>
+/// Serves the requests of <see cref="AdminWire"/> for an embedded replica. It sends the replica the same messages as
+/// the REST endpoints of a server. The transport has checked the permission, and this class checks
+/// <c>epochs.changes</c>. Thread-safe.
+/// </summary>
+/// <param name="own">The address of the replica's actor system.</param>
+internal sealed class ReplicaAdmin(ReplicaStart start, IActorRef replica, Address own)
+{
+    private const int MaxRequests = 256;
+
+    /// <summary>In Base64, a page still fits into a frame.</summary>
+    private const int KeyPageBytes = 2 << 20;
+
+    private static readonly TimeSpan s_askTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan s_changeTimeout = TimeSpan.FromHours(1);
+
+    private readonly MemberChangeAccess _changes = MemberChanges.Read(start.Settings);
+    private int _requests;
+
+    /// <summary>Null without Akka.Cluster.</summary>
+    public required IActorRef? Membership { get; init; }
+
+    /// <summary>The epoch of the replica's roles; null until they have started.</summary>
+    public required Func<Epoch?> CurrentEpoch { get; init; }
+
+    public required Lazy<FrozenCursors> Frozen { get; init; }
+
+    /// <summary>Returns the reply. The work does not run on the caller's thread.</summary>
+    public async Task<byte[]> ServeAsync(byte[] request, IActorRef sender)
+    {
+        if (request.Length is 0 or > AdminWire.MaxRequestBytes || !Enum.IsDefined((AdminOperation)request[0]))
+        {
+            return AdminWire.Unsupported;
+        }
+
+        try
+        {
+            if (Interlocked.Increment(ref _requests) > MaxRequests)
+            {
+                return AdminWire.Failure(AdminOutcome.Refused, "it has too many open requests; try again");
+            }
+
+            await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+            var operation = (AdminOperation)request[0];
+            return AdminWire.IsRestricted(operation) && !_changes.Permits(operation, sender, own)
+                ? AdminWire.Failure(AdminOutcome.Forbidden, operation == AdminOperation.ChangeMembers
+                    ? _changes.Refusal()
+                    : $"this request is restricted like a membership change: {_changes.Refusal()}")
+                : AdminJson.Write((byte)AdminOutcome.Done, await RunAsync(operation, request).ConfigureAwait(false));
+        }
+        catch (JsonException fault)
+        {
+            return AdminWire.Failure(AdminOutcome.Refused, $"the request is invalid: {fault.Message}");
+        }
+        catch (IOException fault)
+        {
+            return AdminWire.Failure(AdminOutcome.Refused, fault.Message);
+        }
+        catch (AskTimeoutException)
+        {
+            return AdminWire.Failure(AdminOutcome.Unknown, "the replica does not answer");
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _requests);
+        }
+    }
+
+    private static RaiseFloors Checked(RaiseFloors floors) =>
+        Math.Min(floors.Revision, floors.Fence) >= 0
+        && Math.Max(floors.Revision, floors.Fence) <= StoreLimits.MaxBumpedRevision
+            ? floors
+            : throw new JsonException($"a floor must be from 0 to {StoreLimits.MaxBumpedRevision}");
+
+    private Task<object> RunAsync(AdminOperation operation, byte[] request) => operation switch
+    {
+        AdminOperation.ReadStatus => ReadStatusAsync(),
+        AdminOperation.ReadEpoch => AskAsync(PlacementRequest.Instance),
+        AdminOperation.ListKeys => ListKeysAsync(AdminJson.Read<KeyNamesRequest>(request)),
+        AdminOperation.ReadFrozen => ReadFrozenAsync(AdminJson.Read<FrozenRequest>(request)),
+        AdminOperation.ChangeMembers => AskAsync(AdminJson.Read<ChangeMembers>(request), s_changeTimeout),
+        AdminOperation.FinishUpgrade => AskAsync(FinishUpgrade.Instance, s_changeTimeout),
+        AdminOperation.ChangeQuota => AskAsync(AdminJson.Read<ChangeQuota>(request)),
+        AdminOperation.TransferLeadership => AskAsync(AdminJson.Read<TransferLeadership>(request)),
+        AdminOperation.RaiseFloors => AskAsync(Checked(AdminJson.Read<RaiseFloors>(request))),
+        _ => throw new ArgumentOutOfRangeException(nameof(operation)),
+    };
+
+    /// <summary>What follows the answer must not run on the thread of the roles.</summary>
+    private async Task<object> AskAsync(object message, TimeSpan? timeout = null) =>
+        await replica.Ask<object>(message, timeout ?? s_askTimeout).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+
+    private async Task<object> ReadStatusAsync()
+    {
+        var view = Membership is null ? null
+            : await Membership.Ask<MembershipView>(MembershipQuery.Instance, s_askTimeout).ConfigureAwait(false);
+        var status = (ReplicaStatus)await AskAsync(StatusRequest.Instance).ConfigureAwait(false);
+        var members = MemberState.Of(start.Quorums.Members, view);
+        return new StatusReport(start.Protocol.Name, status, members, CurrentEpoch());
+    }
+
+    private async Task<object> ReadFrozenAsync(FrozenRequest request) =>
+        await Frozen.Value.ReadAsync(request).ConfigureAwait(false);
+
+    private async Task<object> ListKeysAsync(KeyNamesRequest request)
+    {
+        if (!await KeyListing.Turn.WaitAsync(KeyListing.Timeout).ConfigureAwait(false))
+        {
+            throw new IOException(KeyListing.Busy);
+        }
+
+        try
+        {
+            var query = new KeysQuery(wantsKeys: request.Answered is null)
+            {
+                From = new ObjectKey(request.From),
+                MaxBytes = KeyPageBytes,
+            };
+            await AskAsync(query, KeyListing.Timeout).ConfigureAwait(false);
+            var refusal = query.Refusal
+                ?? (request.Answered is { } ids ? KeyListing.WhyNotEnough(query, ids, start.Protocol.Name) : null);
+            return refusal is not null ? throw new IOException(refusal) : new KeyNames(
+                KeyListing.EpochOf(query.Epoch!),
+                [.. KeyListing.Sorted(query, start.Protocol.Promises.OneLog).Select(static key => key.Bytes)],
+                query.Next?.Bytes);
+        }
+        finally
+        {
+            KeyListing.Turn.Release();
+        }
+    }
+}

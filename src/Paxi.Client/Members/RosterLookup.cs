@@ -1,0 +1,38 @@
+using Akka.Actor;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Hosting;
+using Paxi.Remoting.Discovery;
+
+namespace Paxi.Client.Members;
+
+/// <summary>
+/// Finds the actor that describes a cluster, in a server or in an application. The client and the <c>paxi</c> command
+/// both use it.
+/// </summary>
+internal static class RosterLookup
+{
+    /// <returns>Null if the system has no such actor, or cannot be connected to.</returns>
+    /// <exception cref="AskTimeoutException">The system does not answer.</exception>
+    public static async Task<IActorRef?> FindAsync(
+        ActorSystem system, Address address, TimeSpan timeout, CancellationToken cancellation)
+    {
+        // In an application's actor system, the top-level name may belong to the application.
+        string[] parents = address.System == PaxiSettings.SystemName
+            ? [$"user/{EmbeddedActors.Name}", "user"]
+            : [$"user/{EmbeddedActors.Name}"];
+        var found = await Task.WhenAll(parents.Select(parent => system
+            .ActorSelection($"{address}/{parent}/{ClusterInfo.ActorName}")
+            .Ask<object>(new Identify(null), timeout, cancellation))).ConfigureAwait(false);
+        return found.OfType<ActorIdentity>().FirstOrDefault(static one => one.Subject is not null)?.Subject;
+    }
+
+    public static bool IsEmbedded(IActorRef roster) => roster.Path.Parent.Name == EmbeddedActors.Name;
+
+    /// <returns>Null if the answer is not a description.</returns>
+    /// <exception cref="AskTimeoutException">The actor does not answer.</exception>
+    public static async Task<ClusterInfo?> DescribeAsync(
+        IActorRef roster, TimeSpan timeout, CancellationToken cancellation) =>
+        await roster.Ask<object>(ClusterInfo.Question, timeout, cancellation).ConfigureAwait(false) is string json
+            ? ClusterInfo.Parse(json)
+            : null;
+}

@@ -1,0 +1,89 @@
+using Microsoft.AspNetCore.Http;
+using Paxi.Actors;
+using Paxi.Actors.Administration;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Quotas;
+using Paxi.Actors.Replicas;
+using Paxi.Node.Embedded;
+using Paxi.Node.Rest;
+using Paxi.Remoting.Security;
+
+namespace Paxi.Node.Cli;
+
+/// <summary>
+/// Performs one REST request of a subcommand at an embedded replica, over Akka.Remote. The REST endpoints' own code
+/// reads the request and formats the response, so the subcommands do not distinguish the two kinds of replica.
+/// </summary>
+internal sealed class EmbeddedCall(AdminConnection connection, TimeSpan timeout, CancellationToken cancellation)
+{
+    private ReplicaId Id => connection.Info.From;
+
+    /// <summary>The settings that this replica has reported.</summary>
+    private PaxiSettings Settings => field ??= connection.Info.ForClient($"replica {Id}");
+
+    public static RestSubstitute? Over(AdminChannel? channel) => channel is null ? null
+        : (replica, target, limit, token) => SendAsync(channel, replica, target, limit, token);
+
+    private static async Task<RestAnswer> SendAsync(
+        AdminChannel channel, ReplicaAddress replica, string target, TimeSpan? limit, CancellationToken token)
+    {
+        var path = RestPath.TryParse(target, out var parsed) ? parsed
+            : throw new ArgumentException($"{target} is not a path", nameof(target));
+        try
+        {
+            // The long timeout of a change is for its outcome, and not for the connection.
+            var found = await channel.ConnectAsync(replica, MembersEndpoint.Changes(path) ? null : limit, token);
+            var (code, text) = await new EmbeddedCall(found, limit ?? AdminChannel.DefaultTimeout, token)
+                .RunAsync(target, path);
+            return ReplicaApi.AnswerOf(replica.Id, (System.Net.HttpStatusCode)code, text);
+        }
+        catch (AdminException failure)
+        {
+            return new RestAnswer(replica.Id, null, failure.Message)
+            {
+                IsConflict = failure.Outcome == AdminOutcome.Refused,
+                IsForbidden = failure.Outcome == AdminOutcome.Forbidden,
+                IsDenied = failure.Outcome == AdminOutcome.Denied,
+                IsUnsupported = failure.Outcome == AdminOutcome.Unsupported,
+                IsLate = failure.Outcome == AdminOutcome.Silent,
+                IsUndecided = failure.Outcome == AdminOutcome.Unknown,
+            };
+        }
+    }
+
+    private static (int Code, string Text) Ok(string text) => (StatusCodes.Status200OK, text);
+
+    private static object? ChangeOf(RestPath path) =>
+        QuotaEndpoint.Serves(path) ? QuotaEndpoint.ChangeOf(path)
+        : !MembersEndpoint.Changes(path) || PlacementEndpoint.Serves(path) ? null
+        : path.Parameter(FloorsEndpoint.Parameter) is { } floors ? FloorsEndpoint.ChangeOf(floors)
+        : path.Parameter(LeaderTransfer.Parameter) is { } leader ? new TransferLeadership(ReplicaId.Parse(leader))
+        : MembersEndpoint.ChangeOf(path);
+
+    private async Task<(int Code, string Text)> RunAsync(string target, RestPath path) => target switch
+    {
+        "/status" => Ok(StatusEndpoint.Format(await AskAsync<StatusReport>(AdminOperation.ReadStatus))),
+        "/members" => Ok(MembersLine.Format(await ReadEpochAsync())),
+        FloorsEndpoint.ReadPath when KnownProtocols.Named(Settings.Algorithm) is { Promises.PlacementRules: true } =>
+            Ok(FloorsEndpoint.Format(Id, await ReadEpochAsync(), Settings.Section)),
+        _ => await ChangeAsync(ChangeOf(path)),
+    };
+
+    private async Task<(int Code, string Text)> ChangeAsync(object? change) => change switch
+    {
+        ChangeMembers => MembersEndpoint.ResponseTo(await AskAsync<ChangeEnded>(AdminOperation.ChangeMembers, change)),
+        FinishUpgrade => MembersEndpoint.ResponseTo(await AskAsync<ChangeEnded>(AdminOperation.FinishUpgrade)),
+        ChangeQuota => QuotaEndpoint.ResponseTo(await AskAsync<QuotaChanged>(AdminOperation.ChangeQuota, change)),
+        RaiseFloors => FloorsEndpoint.ResponseTo(await AskAsync<ChangeEnded>(AdminOperation.RaiseFloors, change)),
+        TransferLeadership { Target: { } next } => LeaderTransfer.ResponseTo(
+            await AskAsync<TransferResult>(AdminOperation.TransferLeadership, change), Id, Settings.Algorithm, next),
+        _ => throw new AdminException(
+            AdminOutcome.Unsupported, "this command needs a REST port, which an embedded replica does not have"),
+    };
+
+    private async Task<Epoch> ReadEpochAsync() => (await AskAsync<PlacementAnswer>(AdminOperation.ReadEpoch)).Epoch;
+
+    private Task<T> AskAsync<T>(AdminOperation operation, object? arguments = null) =>
+        connection.AskAsync<T>(operation, arguments, timeout, cancellation);
+}

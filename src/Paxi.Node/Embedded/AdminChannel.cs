@@ -1,0 +1,101 @@
+using Akka.Actor;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Remoting;
+using Paxi.Client.Members;
+using Paxi.Node.Cli;
+using Paxi.Node.Configuration;
+using Paxi.Remoting.Discovery;
+using Paxi.Remoting.Security;
+using Paxi.Remoting.Transport;
+
+namespace Paxi.Node.Embedded;
+
+/// <summary>
+/// Connects to the replicas that have no REST port, over Akka.Remote. Its actor system starts with the first request.
+/// Thread-safe.
+/// </summary>
+internal sealed class AdminChannel(PaxiSettings settings) : IAsyncDisposable
+{
+    /// <summary>For one answer. The first one includes the handshake.</summary>
+    public static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(10);
+
+    private readonly Lazy<ActorSystem> _system = new(() => SystemConfiguration.Start(
+        PaxiClient.SystemName, settings,
+        AkkaLog.Off.WithFallback(SystemConfiguration.Client(settings, LocalHost.TowardsOrAny(settings.Replicas)))));
+
+    /// <summary>
+    /// Identifies the replica first, so that a change is sent only to the right one, and so that a replica that is down
+    /// does not cause an unknown outcome.
+    /// </summary>
+    /// <param name="timeout">Null for <see cref="DefaultTimeout"/>.</param>
+    /// <exception cref="AdminException">The replica cannot be asked.</exception>
+    public async Task<AdminConnection> ConnectAsync(
+        ReplicaAddress replica, TimeSpan? timeout, CancellationToken cancellation)
+    {
+        var (system, limit) = (_system.Value, timeout ?? DefaultTimeout);
+        try
+        {
+            if (await RosterLookup.FindAsync(system, replica.Remote, limit, cancellation) is { } roster
+                && await RosterLookup.DescribeAsync(roster, limit, cancellation) is { } info)
+            {
+                return new AdminConnection(system, roster, Checked(info, replica, RosterLookup.IsEmbedded(roster)));
+            }
+        }
+        catch (AskTimeoutException)
+        {
+            throw await FindRejectionAsync(replica.Remote, cancellation)
+                ?? AdminException.TimedOut(AdminOutcome.Silent, limit);
+        }
+
+        throw await FindRejectionAsync(replica.Remote, cancellation) ?? new AdminException(
+            AdminOutcome.Unreachable,
+            await Listeners.ListensAsync(replica, cancellation) == true
+                ? "the port is open, but no replica answers; it may be starting, or need TLS"
+                : "cannot connect");
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        if (_system.IsValueCreated)
+        {
+            await _system.Value.Terminate();
+        }
+    }
+
+    private ClusterInfo Checked(ClusterInfo info, ReplicaAddress replica, bool isEmbedded)
+    {
+        if (!info.ServesAdmin)
+        {
+            throw new AdminException(AdminOutcome.Unsupported, isEmbedded
+                ? "its release of Paxi does not support this command; upgrade the application"
+                : "has no http-address in the configuration");
+        }
+
+        var isForeign = ClusterIdSetting.Read(settings.Section) is > 0 and var expected
+            && info.Deployment != 0 && info.Deployment != expected;
+        var mismatch = isForeign ? $"cluster ID mismatch: it has {DeploymentIdentity.Show(info.Deployment)}"
+            : info.From != replica.Id ? $"replica {info.From} answers at its address"
+            : null;
+        return mismatch is null ? info : throw new AdminException(AdminOutcome.Unreachable, mismatch);
+    }
+
+    /// <summary>Null unless one side has rejected the other's token, certificate or name.</summary>
+    private async Task<AdminException?> FindRejectionAsync(Address address, CancellationToken cancellation)
+    {
+        if (SocketTransport.FindObstacle(_system.Value) is not { } obstacle)
+        {
+            return null;
+        }
+
+        // The transport remembers only the last rejection, which may be that of another replica.
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        timeout.CancelAfter(DefaultTimeout);
+        var answer = await ContactRoutes.Of(_system.Value).ProbeAsync(address, sendsToken: true, timeout.Token);
+        return answer is { IsDenied: true } ? new AdminException(AdminOutcome.Denied, obstacle)
+            : obstacle.StartsWith($"{address.Host}:{address.Port} ", StringComparison.Ordinal)
+                ? new AdminException(AdminOutcome.Unreachable, obstacle)
+            : null;
+    }
+}

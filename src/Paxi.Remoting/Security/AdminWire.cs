@@ -1,0 +1,81 @@
+using System.Text;
+using Paxi.Actors.Security;
+
+namespace Paxi.Remoting.Security;
+
+/// <summary>What the <c>paxi</c> command asks of an embedded replica. The numbers are part of the format.</summary>
+internal enum AdminOperation : byte
+{
+    ReadStatus = 1,
+    ReadEpoch = 2,
+    ListKeys = 3,
+    ReadFrozen = 4,
+    ChangeMembers = 5,
+    FinishUpgrade = 6,
+    ChangeQuota = 7,
+    TransferLeadership = 8,
+    RaiseFloors = 9,
+}
+
+/// <summary>How an <see cref="AdminOperation"/> ended. The numbers are part of the format.</summary>
+internal enum AdminOutcome : byte
+{
+    /// <summary>The replica has answered.</summary>
+    Done = 0,
+
+    /// <summary>The request may have taken effect, or may do so later. All later values mean that it has not.</summary>
+    Unknown = 1,
+
+    /// <summary>The request is invalid, or not possible now.</summary>
+    Refused = 2,
+
+    /// <summary><c>epochs.changes</c> does not allow it from the caller's machine.</summary>
+    Forbidden = 3,
+
+    /// <summary>The caller lacks a permission.</summary>
+    Denied = 4,
+
+    /// <summary>The replica does not offer the operation.</summary>
+    Unsupported = 5,
+
+    /// <summary>The request was not sent, because the connection failed.</summary>
+    Unreachable = 6,
+
+    /// <summary>The request was not sent, because the replica did not identify itself in time.</summary>
+    Silent = 7,
+}
+
+/// <summary>
+/// The administration of a replica that has no REST port. Both messages are byte arrays, which every actor system can
+/// serialize. The transport checks the permission by the first byte, before anything is parsed.
+/// <code>
+/// request := operation u8, arguments as JSON
+/// reply   := outcome u8, the result as JSON or the reason in UTF-8
+/// </code>
+/// </summary>
+internal static class AdminWire
+{
+    public const int MaxRequestBytes = 64 << 10;
+
+    /// <summary>The reply to an operation of a later release.</summary>
+    public static byte[] Unsupported =>
+        Failure(AdminOutcome.Unsupported, "its release does not support this request; upgrade it");
+
+    /// <summary>The permission of the equivalent REST route. None means that any permission is enough.</summary>
+    /// <returns>Null for an unknown operation.</returns>
+    public static Rights? RightsFor(AdminOperation operation) => operation switch
+    {
+        AdminOperation.ReadEpoch => Rights.None,
+        AdminOperation.ReadStatus => Rights.Monitor,
+        AdminOperation.ListKeys or AdminOperation.ReadFrozen => Rights.Read,
+        AdminOperation.RaiseFloors => Rights.Members,
+        _ => IsRestricted(operation) ? Rights.Members : null,
+    };
+
+    /// <summary>Whether <c>epochs.changes</c> applies to it.</summary>
+    public static bool IsRestricted(AdminOperation operation) => operation is AdminOperation.ChangeMembers
+        or AdminOperation.FinishUpgrade or AdminOperation.ChangeQuota or AdminOperation.TransferLeadership;
+
+    public static byte[] Failure(AdminOutcome outcome, string reason) =>
+        [(byte)outcome, .. Encoding.UTF8.GetBytes(reason)];
+}

@@ -1,0 +1,259 @@
+using Akka.Actor;
+using Paxi.Actors.Administration;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Hosting;
+using Paxi.Actors.Quotas;
+using Paxi.Actors.Security;
+using Paxi.Actors.Store;
+using Paxi.Actors.Tests.Security;
+using Paxi.Node.Cli;
+using Paxi.Node.Cli.Coordination;
+using Paxi.Node.Rest;
+using Paxi.Node.Tests.Cli;
+using Paxi.Remoting.Security;
+using Xunit;
+
+namespace Paxi.Node.Tests.Embedded;
+
+/// <summary>The <c>paxi</c> command operates replicas that run inside an application.</summary>
+[Trait("Category", "processes")]
+public sealed class EmbeddedCommandTests : CommandLineSpec
+{
+    private const string Users = """
+        access.token = node
+        access.users {
+          node { token = node, may = [replicate] }
+          operator { token = operator, may = [read, members] }
+          watcher { token = watcher, may = [monitor] }
+          writer { token = writer, may = [write] }
+        }
+        """;
+
+    private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(2);
+
+    [Fact]
+    public async Task A_cluster_is_inspected_and_changed()
+    {
+        await using var shop = new Application(3) { UsesDotNetty = true };
+        await shop.StartAsync();
+
+        await ExpectAsync(0, "3 of 3", $"status --timeout 60 --at {shop.At}");
+        await ExpectAsync(0, "paxi quota", $"quota 64m --at akka.tcp://shop@{shop.At}");
+        await SetAsync(shop, "cart", "tea");
+        await ExpectAsync(0, "tea", $"get cart --at {shop.At.Replace("127.0.0.1", "localhost")}");
+        await ExpectAsync(0, "", $"delete cart --prefix --at {shop.At}");
+        Assert.Null((await shop.Client.SendAsync(new Get("cart"))).Text);
+
+        await shop.Systems[2].Terminate();
+        await ExpectAsync(0, "1.1, 1.2\n", $"remove 1.3 --at {shop.At}");
+        await ExpectAsync(0, "1.1, 1.2\n", $"members --at {shop.At}");
+    }
+
+    [Theory]
+    [InlineData("paxos")]
+    [InlineData("wpaxos")]
+    public async Task A_backup_of_several_pages_is_restored(string protocol)
+    {
+        await using var shop = new Application(1) { Protocol = protocol, UsesDotNetty = true };
+        await using var next = new Application(1) { Protocol = protocol, Name = "paxi" };
+        await Task.WhenAll(shop.StartAsync(), next.StartAsync());
+        var keys = Enumerable.Range(0, 2500).Select(static number => $"{number}".PadRight(1000, 'k')).ToArray();
+        await Task.WhenAll(keys.Select(key => SetAsync(shop, key, key)));
+
+        await ExpectAsync(0, "saved 2", $"backup {PathOf("keys")} --at {shop.At}");
+        var restored = await ExpectAsync(0, "", $"restore {PathOf("keys")} --json --at {next.At}");
+
+        // A warning would mean that the revisions or floors were not raised.
+        Assert.Equal(("", keys.Length), (restored.Error, restored.Json.GetProperty("restored").GetInt32()));
+        var values = await Task.WhenAll(keys.Select(key => next.Client.SendAsync(new Get(key))));
+        Assert.Equal(keys, values.Select(static reply => reply.Text!));
+        await ExpectAsync(0, "finish", $"upgrade finish --at {next.At}");
+    }
+
+    [Fact]
+    public async Task A_frozen_state_with_the_largest_values_outlives_a_compaction()
+    {
+        await using var shop = new Application(1) { UsesDotNetty = true };
+        await shop.StartAsync();
+        await shop.Client.SendAsync(new Scan(KeyRange.All));
+        int[] sizes = [(1 << 20) - 100, 3 << 19, 7];
+        await Task.WhenAll(sizes.Select((size, index) => SetAsync(shop, $"k{index}", new string('v', size))));
+        await using var access = Open(shop);
+        List<int> read = [];
+
+        await foreach (var page in new FrozenDownload(access, shop.Client, null).ReadAsync(KeyRange.All, 1, default))
+        {
+            if (read.Count == 0)
+            {
+                await SetAsync(shop, "k2", "changed later");
+                await ExpectAsync(0, "", $"compact {page.Revision + 1} --at {shop.At}");
+            }
+
+            read.AddRange(page.Entries.Select(static entry => entry.Value.Length));
+        }
+
+        Assert.Equal(sizes, read);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task TLS_works_on_both_transports(bool usesDotNetty)
+    {
+        using var authority = new TestAuthority();
+        await using var shop = new Application(1) { UsesDotNetty = usesDotNetty, Tls = authority.Issue("node") };
+        await shop.StartAsync();
+
+        await ExpectAsync(0, "paxi quota", $"quota 64m --at {shop.At} {OptionsFor(authority.Issue("operator"))}");
+    }
+
+    [Fact]
+    public async Task Users_need_their_permissions()
+    {
+        using var authority = new TestAuthority();
+        await using var shop = new Application(1) { Settings = Users, Tls = authority.Issue("node") };
+        await shop.StartAsync();
+        var (tls, file) = (OptionsFor(authority.Issue("anyone")), $"--config {Write("shop.hocon", shop.Hocon)}");
+
+        await ExpectAsync(1, "the token matches no user", $"members {file} {As("nobody")}");
+        await ExpectAsync(1, "writer lacks the permission monitor", $"status {file} {As("writer")}");
+        await ExpectAsync(0, "1.1", $"members {file} {As("writer")}");
+        await ExpectAsync(1, "watcher lacks the permission members", $"quota 1m {file} {As("watcher")}");
+        await ExpectAsync(0, "default", $"quota {file} {As("watcher")}");
+        await ExpectAsync(0, "paxi quota", $"quota 64m --at {shop.At} {As("operator")}");
+        await ExpectAsync(0, "saved 0", $"backup {PathOf("keys")} --at {shop.At} {As("operator")}");
+
+        string As(string user) => $"{tls} --token-file {Write(user, user)}";
+    }
+
+    [Fact]
+    public void Each_operation_needs_the_permission_of_its_REST_route()
+    {
+        foreach (var operation in Enum.GetValues<AdminOperation>())
+        {
+            var route = operation switch
+            {
+                AdminOperation.ReadStatus => Route.Status,
+                AdminOperation.ReadEpoch => Route.Members,
+                AdminOperation.ListKeys => Route.Keys,
+                AdminOperation.ReadFrozen => Route.Frozen,
+                AdminOperation.ChangeQuota => Route.ChangeQuota,
+                _ => Route.ChangeMembers,
+            };
+            Assert.All([Rights.Read, Rights.Write, Rights.Members, Rights.Faults, Rights.Monitor], held => Assert.Equal(
+                (Routes.AnyOf(route, "GET") & held) != Rights.None,
+                new Caller("user", held).May(AdminWire.RightsFor(operation)!.Value)));
+        }
+    }
+
+    [Theory]
+    [InlineData("off", true, true)]
+    [InlineData("local", false, true)]
+    [InlineData("on", false, false)]
+    public async Task The_replica_applies_epochs_changes(string setting, bool forbidsLocal, bool forbidsOthers)
+    {
+        await using var shop = new Application(1) { Settings = $"epochs.changes = {setting}" };
+        await shop.StartAsync();
+        await using var access = Open(shop);
+        string[] changes =
+            ["/members?remove=1.9", "/members?upgrade=finish", "/members?leader=1.1", "/_paxi/quota?size=1g&version=1"];
+
+        foreach (var change in changes)
+        {
+            var answer = await access.Rest.GetAsync(access.Settings.Replicas[0], change, default);
+            Assert.Equal((change, forbidsLocal, false), (change, answer.IsForbidden, answer.IsUndecided));
+            Assert.True(forbidsLocal || change == changes[0] || answer.Body is not null, answer.Problem);
+        }
+
+        Assert.Equal(
+            forbidsOthers ? AdminOutcome.Forbidden : AdminOutcome.Done,
+            await SendFromElsewhereAsync(shop, AdminOperation.ChangeQuota, new ChangeQuota(2, 0)));
+        Assert.Equal(AdminOutcome.Done, await SendFromElsewhereAsync(shop, AdminOperation.ReadStatus, null));
+    }
+
+    [Fact]
+    public async Task Invalid_and_unsupported_requests_are_refused()
+    {
+        await using var shop = new Application(1);
+        await shop.StartAsync();
+
+        Assert.Equal(AdminOutcome.Unsupported, await SendFromElsewhereAsync(shop, (AdminOperation)200, null));
+        foreach (var arguments in (object?[])[null, "text", new { Revision = 1 }, new RaiseFloors(-1, 0)])
+        {
+            var outcome = await SendFromElsewhereAsync(shop, AdminOperation.RaiseFloors, arguments);
+            Assert.Equal(AdminOutcome.Refused, outcome);
+        }
+
+        await ExpectAsync(1, "needs a REST port", $"placement --at {shop.At}");
+        var join = await Assert.ThrowsAsync<ConfigurationException>(
+            () => AtOption.Choose(shop.At, null, null, s_timeout)!.AskAsync(default));
+        Assert.Contains("embedded in an application", join.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_change_is_unknown_only_if_it_was_sent()
+    {
+        await using var shop = new Application(1);
+        await shop.StartAsync();
+        await using var access = Open(shop);
+        var (system, listener) = (shop.Systems[0], new Mailbox(shop.Systems[0]));
+
+        // The request reaches a replica that cannot answer, and then the process ends.
+        await PaxiExtension.Get(system).Replica!.Replica.GracefulStop(s_timeout);
+        system.EventStream.Subscribe(listener, typeof(Akka.Event.DeadLetter));
+        var sent = new ChangeRequest(access, "remove=1.9").SendAsync(access.Settings.Ids, default);
+        await listener.Received.Task.WaitAsync(s_timeout);
+        await system.Terminate();
+
+        Assert.Equal(new ChangeResult(ChangeOutcome.Unknown, "connection closed"), await sent);
+        var unsent = await new ChangeRequest(access, "remove=1.9").SendAsync(access.Settings.Ids, default);
+        Assert.Equal(ChangeOutcome.Refused, unsent.Outcome);
+    }
+
+    private static string OptionsFor(PaxiTlsOptions tls) =>
+        $"--authority {tls.Authority} --certificate {tls.Certificate} --key {tls.Key}";
+
+    private static async Task SetAsync(Application shop, string key, string value) =>
+        Assert.Null((await shop.Client.SendAsync(new Set(key, value))).Error);
+
+    private static async Task<AdminOutcome> SendFromElsewhereAsync(
+        Application shop, AdminOperation operation, object? arguments)
+    {
+        var sender = new Mailbox(shop.Systems[0]);
+        shop.Systems[0].ActorSelection("/user/paxi/roster").Tell(AdminJson.Write((byte)operation, arguments), sender);
+        return (AdminOutcome)((byte[])await sender.Received.Task.WaitAsync(s_timeout))[0];
+    }
+
+    private ClusterAccess Open(Application shop) =>
+        ClusterAccess.Load(Write("shop.hocon", shop.Hocon), SettingsOverrides.None);
+
+    private async Task<Ran> ExpectAsync(int status, string text, string line)
+    {
+        var ran = await RunAsync(line);
+        Assert.True(
+            ran.Status == status && (ran.Out + ran.Error).Contains(text, StringComparison.Ordinal),
+            $"paxi {line} ended with {ran.Status}:\n{ran.Out}{ran.Error}");
+        return ran;
+    }
+
+    /// <summary>Stands for an actor on another machine. It receives in this process, so nothing is connected.</summary>
+    private sealed class Mailbox(ActorSystem system) : MinimalActorRef
+    {
+        public TaskCompletionSource<object> Received { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public override ActorPath Path { get; } = ActorPath.Parse("akka.tcp://other@elsewhere.invalid:1/user/a");
+
+        public override IActorRefProvider Provider => ((ExtendedActorSystem)system).Provider;
+
+        protected override void TellInternal(object message, IActorRef sender)
+        {
+            if (message is byte[] or Akka.Event.DeadLetter { Message: ChangeMembers })
+            {
+                Received.TrySetResult(message);
+            }
+        }
+    }
+}
