@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using Google.Protobuf;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Security;
 using Paxi.Remoting.Discovery;
 using Paxi.Remoting.Transport;
@@ -49,7 +50,13 @@ internal static class ProtocolProbe
             : await RestClient.SecureAsync(client.GetStream(), contact.Host, tls, cancellation);
         await stream.WriteAsync(Frame(SystemName, here, local.Port), cancellation);
         var head = new byte[sizeof(int)];
-        await stream.ReadExactlyAsync(head, cancellation);
+        var answered = stream.ReadExactlyAsync(head, cancellation).AsTask();
+        if (tls is not null)
+        {
+            await TlsWakeUp.RunAsync(answered, () => TrySend(stream, AkkaInstruction.Heartbeat));
+        }
+
+        await answered;
         if (head is [0x15, 0x03, _, _])
         {
             // A TLS alert.
@@ -66,6 +73,9 @@ internal static class ProtocolProbe
 
         var body = new byte[length];
         await stream.ReadExactlyAsync(body, cancellation);
+
+        // Otherwise an application logs the end of the connection as an error.
+        _ = TrySend(stream, AkkaInstruction.ShuttingDown);
         return (tls is not null && Origin(body) is { } secure
             ? secure with { Scheme = $"{ReplicaAddresses.Secure}://{secure.Remote.System}@" }
             : Origin(body), here);
@@ -101,6 +111,22 @@ internal static class ProtocolProbe
         catch (InvalidProtocolBufferException)
         {
             return null;
+        }
+    }
+
+    /// <summary>These few bytes fit into the socket's buffer, so it does not block.</summary>
+    private static bool TrySend(Stream stream, ByteString instruction)
+    {
+        var frame = new FrameBuffer();
+        frame.Add(instruction);
+        try
+        {
+            stream.Write(frame.Written.Span);
+            return true;
+        }
+        catch (IOException)
+        {
+            return false;
         }
     }
 

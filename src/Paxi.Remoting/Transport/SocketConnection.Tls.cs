@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography;
 using Akka.Remote.Transport;
+using Paxi.Remoting.Transport;
 
 namespace Paxi.Actors.Remoting;
 
@@ -10,6 +11,9 @@ namespace Paxi.Actors.Remoting;
 /// it.</content>
 internal sealed partial class SocketConnection
 {
+    /// <summary>Null until this side has begun a TLS connection with its first frame.</summary>
+    private volatile TaskCompletionSource? _firstBytes;
+
     private static bool IsEnd(Exception fault) =>
         fault is IOException or InvalidOperationException or AuthenticationException or CryptographicException
             or NotSupportedException;
@@ -57,6 +61,12 @@ internal sealed partial class SocketConnection
     /// <inheritdoc cref="Send"/>
     private async Task SendAsync(SslStream tls)
     {
+        if (Answered is not null && _firstBytes is null)
+        {
+            _firstBytes = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            _ = TlsWakeUp.RunAsync(_firstBytes.Task, () => WriteUnchecked(AkkaInstruction.Heartbeat));
+        }
+
         try
         {
             while (TakeWaiting())

@@ -349,6 +349,7 @@ internal sealed partial class SocketConnection : AssociationHandle
 
     private bool Take(int bytes)
     {
+        _firstBytes?.TrySetResult();
         if (!_frames.TryTake(bytes))
         {
             if (_listener is FirstEvent first && AnsweredNoFrame is not null)
