@@ -139,8 +139,11 @@ internal sealed class KeyLockClient
                 await Store.SleepAsync(step.Pause, ended.Token).ConfigureAwait(false);
             }
 
+            // A blocking call cannot send a command before it has the reply to the previous one.
+            var followed = BlockingCall.IsActive ? 0 : step.Commands.Count - 1;
             var sent = step.Commands
-                .Select(command => Store.SendAsync(command with { HasPriority = true }, ended.Token))
+                .Select((command, index) => command with { HasPriority = true, IsFollowed = index < followed })
+                .Select(command => Store.SendAsync(command, ended.Token))
                 .ToArray();
             for (var index = 0; index < sent.Length; index++)
             {

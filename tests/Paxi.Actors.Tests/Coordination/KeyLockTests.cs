@@ -74,6 +74,21 @@ public sealed class KeyLockTests : IDisposable
     }
 
     [Fact]
+    public async Task The_two_reads_of_a_lock_are_sent_together_unless_the_call_blocks()
+    {
+        await AcquireAsync();
+        var sent = _store.Sent.OfType<Conditional>().ToList();
+        var first = Assert.Single(sent, static command => command.IsFollowed);
+        var second = sent[sent.IndexOf(first) + 1];
+        Assert.All([first, second], static read => Assert.Equal(ReadMode.Any, read.Mode));
+
+        _store.Sent.Clear();
+        var locks = KeyLockClient.Of(StoreClient.Of(_store));
+        BlockingCall.Run(() => locks.RunAsync([LockStep.Send(first, second)], false, _timeout.Token));
+        Assert.Equal([false, false], _store.Sent.OfType<Conditional>().Select(static read => read.IsFollowed));
+    }
+
+    [Fact]
     public async Task A_waiter_sends_nothing_but_local_reads_to_the_key_and_takes_its_claim_back()
     {
         Put(Old with { WrittenAt = _store.Clock.GetUtcNow().ToUnixTimeMilliseconds() * 1000 });
