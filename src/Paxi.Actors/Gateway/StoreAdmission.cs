@@ -3,7 +3,7 @@ using System.Text;
 using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Configuration;
+using Paxi.Actors.Gateway;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
@@ -14,8 +14,8 @@ namespace Paxi.Actors.StoreGates;
 
 /// <summary>
 /// Admits a <see cref="StoreCommand"/> only if the protocol supports it and the voters have agreed on its feature level
-/// (<see cref="FeatureNegotiation"/>). It also proposes the store's maintenance commands: enabling revisions, ticks,
-/// and trimming old versions. Until one of those is needed, it has no timer and sends nothing.
+/// (<see cref="FeatureNegotiation"/>). It passes what concerns the gateway's own commands on to
+/// <see cref="StoreMaintenance"/>.
 /// </summary>
 /// <param name="actor">The gateway's actor context.</param>
 internal sealed class StoreAdmission(
@@ -24,21 +24,13 @@ internal sealed class StoreAdmission(
     : AdmissionFilter(pass, answer, actor.System.Scheduler)
 {
     private static readonly TimeSpan AskInterval = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan BeginInterval = TimeSpan.FromSeconds(1);
 
-    private readonly IActorRef _self = actor.Self;
-    private readonly TimeSpan _startedAt = actor.System.Scheduler.MonotonicClock;
-    private readonly string _revisions = context.Settings.GetString("store.revisions");
-    private readonly long _floor = context.Settings.GetLong(StoreBodies.RevisionFloorSetting);
+    private readonly StoreFeatures _features = new(context, protocol, actor.Self);
     private readonly bool _hasTotalOrder = protocol.Promises.OneLog;
     private readonly bool _hasKeyLogs = protocol.Promises.HasKeyLogs;
 
     /// <summary>The levels for which commands have waited since the queue was last empty.</summary>
     private readonly SortedSet<FeatureLevel> _awaited = [];
-    private LeaseClock? _clock;
-    private KeyExpirer[]? _expirers;
-    private long _quotaBytes = long.MaxValue;
-    private ReplicaId? _leader;
 
     public override IEnumerable<KeyValuePair<string, string>> Status
     {
@@ -49,54 +41,21 @@ internal sealed class StoreAdmission(
                 yield return new("revision", monitor.Revision.ToString(CultureInfo.InvariantCulture));
             }
 
-            if (_clock is { IsTicking: true })
+            if (Maintenance.IsTicking)
             {
                 yield return new("ticks", "yes");
             }
         }
     }
 
-    private bool Agrees => _revisions != "off" && IsStore;
+    private FeatureNegotiation Consent => _features.Consent;
 
-    /// <summary>Whether plain writes are wrapped too, so that every key that is written has a revision.</summary>
-    private bool CountsKeys => _hasKeyLogs && context.StoreMonitor?.Level >= FeatureLevel.PerKey && IsStore;
-
-    /// <summary>
-    /// An upgraded cluster may lack this level. It needs every voter, so a zone that is cut off could not enable it.
-    /// </summary>
-    private bool NeedsKeyRevisions => context.Epoch is { HasPlacement: true, IsJoint: false, Number: > 1 }
-        && context.StoreMonitor?.Level < FeatureLevel.PerKey && _revisions != "off";
-
-    private FeatureNegotiation Consent => field ??= new FeatureNegotiation(context, _self, Agrees);
-
-    private GatewaySession Session =>
-        field ??= new GatewaySession(_self, Time, context.Random("gateway session"), Pass);
-
-    /// <summary>Null without a total order, and while a voter may be of release 0.1.0.</summary>
-    private VersionTrimmer? Trimmer =>
-        field ??= _hasTotalOrder && context is { StoreMonitor: { } monitor, Epoch.Identity: not null }
-        ? new VersionTrimmer(
-            monitor, Consent, gateway.Timers,
-            () => new GatewaySession(_self, Time, context.Random("trim session"), Pass))
-        : null;
-
-    private bool IsStore
-    {
-        get
-        {
-            if (context.StoreMonitor is { IsStore: null })
-            {
-                // No role has made its state machine yet.
-                _ = context.OwnStateMachine;
-            }
-
-            return context.StoreMonitor is { IsStore: true };
-        }
-    }
+    private StoreMaintenance Maintenance =>
+        field ??= new StoreMaintenance(context, protocol, _features, gateway, actor.Self, Time, Pass);
 
     public override void Start()
     {
-        if (_revisions != "off")
+        if (!_features.AreOff)
         {
             context.StoreMonitor?.Raise(context.Bootstrapped.Level);
         }
@@ -106,26 +65,15 @@ internal sealed class StoreAdmission(
             context.StoreMonitor?.Raise(FeatureNegotiation.InJournal(context));
         }
 
-        if (protocol.Promises.HasKeyLocks)
-        {
-            StartExpiry();
-        }
-
-        FollowStore();
-        CheckVersions();
-        if ((_revisions == "on" || NeedsKeyRevisions)
-            && context.StoreMonitor is not null && protocol.Promises.Transactions)
-        {
-            gateway.Timers.StartPeriodicTimer(StoreSignal.BeginDue, StoreSignal.BeginDue, AskInterval, BeginInterval);
-        }
+        Maintenance.Start();
     }
 
     public override void Take(IncomingBatch batch)
     {
-        CheckVersions();
+        Maintenance.CheckVersions();
         var reader = new BatchReader(batch);
         reader.NextBlock();
-        var countsKeys = CountsKeys;
+        var countsKeys = _features.CountsKeys;
         while (reader.NextCommand())
         {
             if (IsGated(reader.Body.Span) || (countsKeys && IsPlainWrite(reader.Body.Span)))
@@ -138,47 +86,22 @@ internal sealed class StoreAdmission(
         Pass(batch);
     }
 
-    public override void Take(IClientReply reply)
-    {
-        Session.Take(reply);
-        Trimmer?.Take(reply);
-        foreach (var expirer in _expirers ?? [])
-        {
-            expirer.Take(reply);
-        }
-    }
+    public override void Take(IClientReply reply) => Maintenance.Take(reply);
 
     public override void Take(IAdmissionMessage message)
     {
-        var signal = message as StoreSignal;
         if (message is ConsentNote note)
         {
             Consent.Take(note);
             if (note.Level <= FeatureLevel.Supported && Consent.IsGiven(note.Level))
             {
                 Release(TimeSpan.MaxValue);
-                Trimmer?.Resume(_quotaBytes);
+                Maintenance.ResumeTrimming();
             }
         }
-        else if (signal == StoreSignal.TrimBegan || signal == StoreSignal.TrimDue)
+        else if (message is StoreSignal signal && signal != StoreSignal.AskDue)
         {
-            Trimmer?.Resume(_quotaBytes);
-        }
-        else if (signal == StoreSignal.ExpiryDue)
-        {
-            ExpireKeys();
-        }
-        else if (signal == StoreSignal.Ticked)
-        {
-            FollowStore();
-        }
-        else if (signal == StoreSignal.TickDue)
-        {
-            _clock!.Propose();
-        }
-        else if (signal == StoreSignal.BeginDue)
-        {
-            Begin();
+            Maintenance.Take(signal);
         }
         else
         {
@@ -187,21 +110,9 @@ internal sealed class StoreAdmission(
         }
     }
 
-    public override void Follow(ReplicaId? leader)
-    {
-        if (leader == context.Self && _leader != leader)
-        {
-            _clock?.Lead();
-        }
+    public override void Follow(ReplicaId? leader) => Maintenance.Follow(leader);
 
-        _leader = leader;
-    }
-
-    public override void FollowQuota(long bytes)
-    {
-        _quotaBytes = bytes;
-        CheckVersions();
-    }
+    public override void FollowQuota(long bytes) => Maintenance.FollowQuota(bytes);
 
     /// <summary>Answers the waiting commands.</summary>
     public override void Interrupt() => Release(TimeSpan.MaxValue);
@@ -217,105 +128,7 @@ internal sealed class StoreAdmission(
             + "no bulk delete";
 
     private bool IsGated(ReadOnlySpan<byte> body) =>
-        StoreRequest.IsOne(body) || (StoreBodies.CodeOf(body) != StoreCode.None && IsStore);
-
-    /// <summary>A store that has no old versions may not have been made yet, and the consent needs it.</summary>
-    private void CheckVersions()
-    {
-        if (context.StoreMonitor is { OldVersionBytes: > 0 } or { IsTrimming: true })
-        {
-            Trimmer?.Check(_quotaBytes);
-        }
-    }
-
-    private void StartExpiry()
-    {
-        if (context.StoreMonitor?.DeadlinesOf(context) is { } deadlines && context.Quorums.IndexOf(context.Self) >= 0)
-        {
-            context.CountTowardsQuota(() => deadlines.Bytes);
-            deadlines.Attach(_self, context.KeyQuorums);
-            ScheduleExpiry(deadlines);
-        }
-    }
-
-    private void ExpireKeys()
-    {
-        var deadlines = context.StoreMonitor!.DeadlinesOf(context);
-        if (!Consent.IsGiven(FeatureLevel.Revisions))
-        {
-            // This replica has missed the agreement, or a restore has written a held lock with a plain command.
-            if (Agrees && context.Epoch.Identity is not null)
-            {
-                Consent.Ask(FeatureLevel.Revisions);
-            }
-
-            gateway.Timers.StartSingleTimer(StoreSignal.ExpiryDue, StoreSignal.ExpiryDue, BeginInterval);
-            return;
-        }
-
-        _expirers ??=
-        [
-            .. context.KeyQuorums.Groups
-                .SelectMany(static group => new ExpiryQueue[] { new(group.Index, true), new(group.Index, false) })
-                .Select(queue => new KeyExpirer(context, deadlines, queue, _self, Time, OnSingleKeys, Pass)
-                {
-                    OpensSession = !_hasKeyLogs,
-                }),
-        ];
-        Array.ForEach(_expirers, static expirer => expirer.Propose());
-        ScheduleExpiry(deadlines);
-    }
-
-    private void ScheduleExpiry(KeyDeadlines deadlines)
-    {
-        if (!deadlines.IsEmpty)
-        {
-            gateway.Timers.StartSingleTimer(StoreSignal.ExpiryDue, StoreSignal.ExpiryDue, KeyExpirer.Interval);
-        }
-    }
-
-    private void FollowStore()
-    {
-        if (!_hasTotalOrder || context.StoreMonitor is not { } monitor || context.Quorums.IndexOf(context.Self) < 0)
-        {
-            return;
-        }
-
-        var notification = monitor.Read(_self);
-        _clock ??= notification.Leases > 0 ? new LeaseClock(context, WakeClock, Time, Session, _startedAt) : null;
-        _clock?.Follow(notification, isFirst: (_leader ?? context.Members[0]) == context.Self);
-    }
-
-    private void WakeClock(TimeSpan after) =>
-        gateway.Timers.StartSingleTimer(StoreSignal.TickDue, StoreSignal.TickDue, after);
-
-    private void Begin()
-    {
-        if (NeedsKeyRevisions && IsStore)
-        {
-            Consent.Ask(FeatureLevel.PerKey);
-            return;
-        }
-
-        // Without a cluster ID, a voter may run release 0.1.0, which counts each query as an error.
-        if (IsStore && context.Epoch.Identity is not null)
-        {
-            Consent.Ask(FeatureLevel.Revisions);
-        }
-
-        if (!IsStore || (_hasTotalOrder ? context.StoreMonitor!.HasBegun : Consent.IsGiven(FeatureLevel.Revisions)))
-        {
-            gateway.Timers.Cancel(StoreSignal.BeginDue);
-        }
-        else if (Consent.IsGiven(FeatureLevel.Revisions))
-        {
-            Session.Propose(MarkedBegin());
-        }
-    }
-
-    private byte[] MarkedBegin() => StoreBodies.MarkedBegin(
-        context.Settings.GetSize("store.history-bytes") ?? StoreLimits.DefaultHistoryBytes,
-        unchecked((long)(context.Epoch.Identity?.Id ?? 0)));
+        StoreRequest.IsOne(body) || (StoreBodies.CodeOf(body) != StoreCode.None && _features.IsStore);
 
     private void Ask()
     {
@@ -357,10 +170,10 @@ internal sealed class StoreAdmission(
     {
         // Only a block far larger than a client makes has no room. Its writes still count for keys that have a
         // revision. The length of a command may take one byte more, too.
-        var added = batch.Count * (StoreBodies.KeyedBytes(_floor) + 1L);
-        var wraps = CountsKeys && batch.Payload.Length + added <= BatchReader.MaxBlockBytes;
+        var added = batch.Count * (StoreBodies.KeyedBytes(_features.Floor) + 1L);
+        var wraps = _features.CountsKeys && batch.Payload.Length + added <= BatchReader.MaxBlockBytes;
         if (Sort(batch, body => wraps && IsPlainWrite(body.Span)
-            ? new(Route.Pass, StoreBodies.Keyed(body.Span, _floor))
+            ? new(Route.Pass, StoreBodies.Keyed(body.Span, _features.Floor))
             : Classify(batch, body, mayWait)))
         {
             Ask();
@@ -431,7 +244,7 @@ internal sealed class StoreAdmission(
     /// <summary>The reason why every gateway refuses the command permanently; null if there is none.</summary>
     private byte[]? WhyNever(IncomingBatch batch, ReadOnlyMemory<byte> body)
     {
-        if (!IsStore)
+        if (!_features.IsStore)
         {
             return StoreRequest.NoStore.ToArray();
         }
@@ -492,11 +305,8 @@ internal sealed class StoreAdmission(
         }
 
         var command = StoreRequest.CommandOf(body);
-        return StoreBodies.CodeOf(command.Span) == StoreCode.Begin ? MarkedBegin()
+        return StoreBodies.CodeOf(command.Span) == StoreCode.Begin ? _features.MarkedBegin()
             : _hasTotalOrder ? command
-            : OnSingleKeys(command);
+            : _features.OnSingleKeys(command);
     }
-
-    private byte[] OnSingleKeys(ReadOnlyMemory<byte> command) =>
-        CountsKeys ? StoreBodies.Keyed(command.Span, _floor) : StoreBodies.Mark(command.Span);
 }

@@ -1,0 +1,52 @@
+using Akka.Actor;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Revisions;
+using Paxi.Actors.Store;
+using Paxi.Actors.StoreGates;
+
+namespace Paxi.Actors.Gateway;
+
+/// <summary>
+/// Which features of the store a gateway may use, and how it encodes commands for them. The commands of clients and
+/// the gateway's own follow the same rules.
+/// </summary>
+internal sealed class StoreFeatures(ReplicaContext context, IProtocol protocol, IActorRef gateway)
+{
+    private readonly string _revisions = context.Settings.GetString("store.revisions");
+    private readonly bool _hasKeyLogs = protocol.Promises.HasKeyLogs;
+
+    public long Floor { get; } = context.Settings.GetLong(StoreBodies.RevisionFloorSetting);
+
+    public bool AreOff => _revisions == "off";
+
+    public bool BeginAtStart => _revisions == "on";
+
+    public bool Agrees => !AreOff && IsStore;
+
+    public FeatureNegotiation Consent => field ??= new FeatureNegotiation(context, gateway, Agrees);
+
+    /// <summary>Whether plain writes are wrapped too, so that every key that is written has a revision.</summary>
+    public bool CountsKeys => _hasKeyLogs && context.StoreMonitor?.Level >= FeatureLevel.PerKey && IsStore;
+
+    public bool IsStore
+    {
+        get
+        {
+            if (context.StoreMonitor is { IsStore: null })
+            {
+                // No role has made its state machine yet.
+                _ = context.OwnStateMachine;
+            }
+
+            return context.StoreMonitor is { IsStore: true };
+        }
+    }
+
+    public byte[] MarkedBegin() => StoreBodies.MarkedBegin(
+        context.Settings.GetSize("store.history-bytes") ?? StoreLimits.DefaultHistoryBytes,
+        unchecked((long)(context.Epoch.Identity?.Id ?? 0)));
+
+    public byte[] OnSingleKeys(ReadOnlyMemory<byte> command) =>
+        CountsKeys ? StoreBodies.Keyed(command.Span, Floor) : StoreBodies.Mark(command.Span);
+}

@@ -1,0 +1,213 @@
+using Akka.Actor;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Revisions;
+using Paxi.Actors.Store;
+using Paxi.Actors.StoreGates;
+
+namespace Paxi.Actors.Gateway;
+
+/// <summary>
+/// Proposes the store's maintenance commands: enabling revisions, ticks, the expiry of keys, and trimming old versions.
+/// Until one of those is needed, it has no timer and sends nothing.
+/// </summary>
+/// <param name="self">The gateway.</param>
+/// <param name="pass">Receives a block on its way to the log.</param>
+internal sealed class StoreMaintenance(
+    ReplicaContext context, IProtocol protocol, StoreFeatures features, IWithTimers gateway, IActorRef self,
+    ITimeProvider time, Action<IncomingBatch> pass)
+{
+    private static readonly TimeSpan BeginDelay = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan BeginInterval = TimeSpan.FromSeconds(1);
+
+    private readonly TimeSpan _startedAt = time.MonotonicClock;
+    private readonly bool _hasTotalOrder = protocol.Promises.OneLog;
+    private LeaseClock? _clock;
+    private KeyExpirer[]? _expirers;
+    private long _quotaBytes = long.MaxValue;
+    private ReplicaId? _leader;
+
+    public bool IsTicking => _clock is { IsTicking: true };
+
+    /// <summary>
+    /// An upgraded cluster may lack this level. It needs every voter, so a zone that is cut off could not enable it.
+    /// </summary>
+    private bool NeedsKeyRevisions => context.Epoch is { HasPlacement: true, IsJoint: false, Number: > 1 }
+        && context.StoreMonitor?.Level < FeatureLevel.PerKey && !features.AreOff;
+
+    private FeatureNegotiation Consent => features.Consent;
+
+    private GatewaySession Session =>
+        field ??= new GatewaySession(self, time, context.Random("gateway session"), pass);
+
+    /// <summary>Null without a total order, and while a voter may be of release 0.1.0.</summary>
+    private VersionTrimmer? Trimmer =>
+        field ??= _hasTotalOrder && context is { StoreMonitor: { } monitor, Epoch.Identity: not null }
+        ? new VersionTrimmer(
+            monitor, Consent, gateway.Timers,
+            () => new GatewaySession(self, time, context.Random("trim session"), pass))
+        : null;
+
+    public void Start()
+    {
+        if (protocol.Promises.HasKeyLocks)
+        {
+            StartExpiry();
+        }
+
+        FollowStore();
+        CheckVersions();
+        if ((features.BeginAtStart || NeedsKeyRevisions)
+            && context.StoreMonitor is not null && protocol.Promises.Transactions)
+        {
+            gateway.Timers.StartPeriodicTimer(StoreSignal.BeginDue, StoreSignal.BeginDue, BeginDelay, BeginInterval);
+        }
+    }
+
+    public void Take(IClientReply reply)
+    {
+        Session.Take(reply);
+        Trimmer?.Take(reply);
+        foreach (var expirer in _expirers ?? [])
+        {
+            expirer.Take(reply);
+        }
+    }
+
+    public void Take(StoreSignal signal)
+    {
+        if (signal == StoreSignal.TrimBegan || signal == StoreSignal.TrimDue)
+        {
+            ResumeTrimming();
+        }
+        else if (signal == StoreSignal.ExpiryDue)
+        {
+            ExpireKeys();
+        }
+        else if (signal == StoreSignal.Ticked)
+        {
+            FollowStore();
+        }
+        else if (signal == StoreSignal.TickDue)
+        {
+            _clock!.Propose();
+        }
+        else if (signal == StoreSignal.BeginDue)
+        {
+            Begin();
+        }
+    }
+
+    public void Follow(ReplicaId? leader)
+    {
+        if (leader == context.Self && _leader != leader)
+        {
+            _clock?.Lead();
+        }
+
+        _leader = leader;
+    }
+
+    public void FollowQuota(long bytes)
+    {
+        _quotaBytes = bytes;
+        CheckVersions();
+    }
+
+    public void ResumeTrimming() => Trimmer?.Resume(_quotaBytes);
+
+    /// <summary>A store that has no old versions may not have been made yet, and the consent needs it.</summary>
+    public void CheckVersions()
+    {
+        if (context.StoreMonitor is { OldVersionBytes: > 0 } or { IsTrimming: true })
+        {
+            Trimmer?.Check(_quotaBytes);
+        }
+    }
+
+    private void StartExpiry()
+    {
+        if (context.StoreMonitor?.DeadlinesOf(context) is { } deadlines && context.Quorums.IndexOf(context.Self) >= 0)
+        {
+            context.CountTowardsQuota(() => deadlines.Bytes);
+            deadlines.Attach(self, context.KeyQuorums);
+            ScheduleExpiry(deadlines);
+        }
+    }
+
+    private void ExpireKeys()
+    {
+        var deadlines = context.StoreMonitor!.DeadlinesOf(context);
+        if (!Consent.IsGiven(FeatureLevel.Revisions))
+        {
+            // This replica has missed the agreement, or a restore has written a held lock with a plain command.
+            if (features.Agrees && context.Epoch.Identity is not null)
+            {
+                Consent.Ask(FeatureLevel.Revisions);
+            }
+
+            gateway.Timers.StartSingleTimer(StoreSignal.ExpiryDue, StoreSignal.ExpiryDue, BeginInterval);
+            return;
+        }
+
+        _expirers ??=
+        [
+            .. context.KeyQuorums.Groups
+                .SelectMany(static group => new ExpiryQueue[] { new(group.Index, true), new(group.Index, false) })
+                .Select(queue => new KeyExpirer(context, deadlines, queue, self, time, features.OnSingleKeys, pass)
+                {
+                    OpensSession = !protocol.Promises.HasKeyLogs,
+                }),
+        ];
+        Array.ForEach(_expirers, static expirer => expirer.Propose());
+        ScheduleExpiry(deadlines);
+    }
+
+    private void ScheduleExpiry(KeyDeadlines deadlines)
+    {
+        if (!deadlines.IsEmpty)
+        {
+            gateway.Timers.StartSingleTimer(StoreSignal.ExpiryDue, StoreSignal.ExpiryDue, KeyExpirer.Interval);
+        }
+    }
+
+    private void FollowStore()
+    {
+        if (!_hasTotalOrder || context.StoreMonitor is not { } monitor || context.Quorums.IndexOf(context.Self) < 0)
+        {
+            return;
+        }
+
+        var notification = monitor.Read(self);
+        _clock ??= notification.Leases > 0 ? new LeaseClock(context, WakeClock, time, Session, _startedAt) : null;
+        _clock?.Follow(notification, isFirst: (_leader ?? context.Members[0]) == context.Self);
+    }
+
+    private void WakeClock(TimeSpan after) =>
+        gateway.Timers.StartSingleTimer(StoreSignal.TickDue, StoreSignal.TickDue, after);
+
+    private void Begin()
+    {
+        if (NeedsKeyRevisions && features.IsStore)
+        {
+            Consent.Ask(FeatureLevel.PerKey);
+            return;
+        }
+
+        // Without a cluster ID, a voter may run release 0.1.0, which counts each query as an error.
+        if (features.IsStore && context.Epoch.Identity is not null)
+        {
+            Consent.Ask(FeatureLevel.Revisions);
+        }
+
+        if (!features.IsStore
+            || (_hasTotalOrder ? context.StoreMonitor!.HasBegun : Consent.IsGiven(FeatureLevel.Revisions)))
+        {
+            gateway.Timers.Cancel(StoreSignal.BeginDue);
+        }
+        else if (Consent.IsGiven(FeatureLevel.Revisions))
+        {
+            Session.Propose(features.MarkedBegin());
+        }
+    }
+}
