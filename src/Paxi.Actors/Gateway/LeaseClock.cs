@@ -15,6 +15,9 @@ namespace Paxi.Actors.StoreGates;
 // This alone would lose the round trips. So the replica whose own tick n has counted adds the round trip of n, which
 // also overlaps nothing. However, a lease that n starts may have been renewed during that round trip. So n declares an
 // allowance in advance, which is added to such leases, and the added round trip never exceeds it.
+//
+// Nothing here depends on the length of the pause, so replicas need not agree on it. It is long while the leases are
+// idle, which means that a tick would neither start nor soon expire one.
 
 /// <summary>
 /// The part of a voter's gateway that proposes ticks while the store has leases. Normally one replica does so: the
@@ -24,12 +27,18 @@ internal sealed class LeaseClock
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(150);
 
+    /// <summary>
+    /// The time from one tick to the next while the leases are idle, including the round trip. It leaves room for a
+    /// late timer, because the store counts no more than <see cref="StoreLimits.MaxTickCredit"/>.
+    /// </summary>
+    private static readonly TimeSpan IdlePeriod = TimeSpan.FromMilliseconds(950);
+
     /// <summary>The interval between ticks while more leases are due than one tick can expire.</summary>
     private static readonly TimeSpan BacklogInterval = TimeSpan.FromMilliseconds(1);
 
     /// <summary>
     /// The other replicas wait twice the last interval between ticks, within these bounds, plus one step for each voter
-    /// before them.
+    /// before them. While the leases are idle, they wait for the upper bound.
     /// </summary>
     private static readonly TimeSpan MinTakeoverDelay = TimeSpan.FromMilliseconds(600);
     private static readonly TimeSpan MaxTakeoverDelay = TimeSpan.FromMilliseconds(1400);
@@ -58,6 +67,9 @@ internal sealed class LeaseClock
     private TimeSpan _from;
     private TimeSpan _gap;
     private TimeSpan _roundTrip;
+
+    /// <summary>Since when the next tick is needed soon; null while the leases are idle.</summary>
+    private TimeSpan? _busySince;
     private bool _isBehind;
     private bool _isTicker;
     private Proposal? _proposal;
@@ -77,7 +89,7 @@ internal sealed class LeaseClock
     /// <summary>Whether it proposes ticks now without waiting for others.</summary>
     public bool IsTicking => _last is not null && _isTicker;
 
-    /// <summary>Called when the store has executed a tick, gained its first lease, or lost its last.</summary>
+    /// <summary>Called with each state that <see cref="StoreNotification.Reschedules"/> the next tick.</summary>
     /// <param name="isFirst">Whether this replica should tick first.</param>
     public void Follow(StoreNotification notification, bool isFirst)
     {
@@ -90,9 +102,17 @@ internal sealed class LeaseClock
 
         if (notification.LastTick == _last)
         {
+            if (_busySince is null && !notification.IsIdle)
+            {
+                _busySince = now;
+                Arm();
+            }
+
             return;
         }
 
+        // The first tick comes soon, so that frequent restarts of the roles cannot stop the clock.
+        _busySince = notification.IsIdle && _last is not null ? null : now;
         if (_last is null)
         {
             (_isTicker, _gap) = (isFirst, TimeSpan.Zero);
@@ -177,10 +197,19 @@ internal sealed class LeaseClock
         }
 
         var place = Math.Min(_context.Quorums.IndexOf(_context.Self), 4);
-        var due = _isTicker
-            ? _from + (_isBehind ? BacklogInterval : Interval)
-            : Max(_from + MinTakeoverDelay, _seenAt + Min(2 * _gap, MaxTakeoverDelay)) + (place * Step);
+        var due = _isTicker ? _from + Pause() : TakeoverTime() + (place * Step);
         _wake(Max(BacklogInterval, due - _time.MonotonicClock));
+    }
+
+    private TimeSpan Pause() =>
+        _isBehind ? BacklogInterval : _busySince is null ? Max(Interval, IdlePeriod - _roundTrip) : Interval;
+
+    private TimeSpan TakeoverTime()
+    {
+        var latest = _from + MaxTakeoverDelay;
+        return _busySince is { } since
+            ? Min(latest, Max(Max(_from, since) + MinTakeoverDelay, _seenAt + Min(2 * _gap, MaxTakeoverDelay)))
+            : latest;
     }
 
     /// <summary>May be called before or after <see cref="Follow"/> for the same tick.</summary>

@@ -7,7 +7,7 @@ using Paxi.Actors.Store;
 
 namespace Paxi.Actors.StoreGates;
 
-/// <summary>To the gateway, for <see cref="StoreAdmission"/>.</summary>
+/// <summary>To the gateway, for <see cref="StoreAdmission"/> and its maintenance commands.</summary>
 internal sealed record StoreSignal(string Name) : IAdmissionMessage, INoSerializationVerificationNeeded
 {
     public static readonly StoreSignal Ticked = new(nameof(Ticked));
@@ -131,7 +131,7 @@ internal sealed class StoreMonitor
         return machine;
     }
 
-    /// <summary>The store at its last tick, or when its first lease came or its last one went.</summary>
+    /// <summary>The last state of the store that <see cref="StoreNotification.Reschedules"/> the next tick.</summary>
     /// <param name="gateway">Is told <see cref="StoreSignal.Ticked"/>, once, when that has changed.</param>
     public StoreNotification Read(IActorRef gateway)
     {
@@ -172,7 +172,7 @@ internal sealed class StoreMonitor
             }
         }
 
-        if (notification.LastTick == _ticked.LastTick && notification.Leases > 0 == _ticked.Leases > 0)
+        if (!notification.Reschedules(_ticked))
         {
             return;
         }

@@ -41,4 +41,15 @@ internal sealed record TickResult(long LastTick, long Leases, bool IsBehind) : S
 /// <param name="IsBehind">
 /// Whether the last tick has left work undone. False after a restore, until the next tick.
 /// </param>
-internal readonly record struct StoreNotification(long Revision, long LastTick, int Leases, bool IsBehind);
+internal readonly record struct StoreNotification(long Revision, long LastTick, int Leases, bool IsBehind)
+{
+    /// <summary>Ticks are frequent while a lease has no more than this time left.</summary>
+    public static readonly TimeSpan IdleMargin = TimeSpan.FromSeconds(5);
+
+    /// <summary>Whether there are leases, and all are counting down with over <see cref="IdleMargin"/> left.</summary>
+    public bool IsIdle { get; init; }
+
+    /// <summary>Whether the next tick must be scheduled again, if it was scheduled for the given state.</summary>
+    public bool Reschedules(in StoreNotification scheduled) =>
+        LastTick != scheduled.LastTick || Leases > 0 != scheduled.Leases > 0 || (scheduled.IsIdle && !IsIdle);
+}

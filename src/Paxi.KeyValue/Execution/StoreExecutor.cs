@@ -34,7 +34,10 @@ internal sealed class StoreExecutor
     }
 
     public StoreNotification Notification =>
-        new(_store.Revision, _store.Leases.LastTick, _store.Leases.Count, _leases.IsBehind);
+        new(_store.Revision, _store.Leases.LastTick, _store.Leases.Count, _leases.IsBehind)
+        {
+            IsIdle = _store.Leases.IsIdle,
+        };
 
     /// <inheritdoc cref="RangeScanner.SortWork"/>
     public long SortWork => _scanner.SortWork;

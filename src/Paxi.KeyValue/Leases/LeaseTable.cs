@@ -44,6 +44,10 @@ internal sealed class LeaseTable(Segments<KeySlot> slots)
     /// <summary>The number of the first lease, by deadline and id, whose time is up; -1 for none.</summary>
     public int FirstDue => _running.FirstUpTo(Clock);
 
+    /// <inheritdoc cref="StoreNotification.IsIdle"/>
+    public bool IsIdle =>
+        Count > 0 && FirstWaiting < 0 && _running.FirstUpTo(Clock + StoreNotification.IdleMargin.Ticks) < 0;
+
     public Lease this[int number] => Read(ById.KeyOf(number), ById.VersionsOf(number).Newest);
 
     /// <summary>What a key and its value in <see cref="ById"/> stand for.</summary>

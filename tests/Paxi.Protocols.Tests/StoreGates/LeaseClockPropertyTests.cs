@@ -95,6 +95,41 @@ public sealed class LeaseClockPropertyTests : ITimeProvider
         Assert.InRange(ended!.Value - _granted[1], TimeToLive, TimeToLive + TimeSpan.FromSeconds(late));
     }
 
+    /// <summary>Grants are rare, so the pause changes often. Earlier releases never take the long one.</summary>
+    [Theory]
+    [InlineData(5, 0b000, 0.5)]
+    [InlineData(5, 0b001, 0.5)]
+    [InlineData(5, 0b110, 0.5)]
+    [InlineData(400, 0b000, 10)]
+    [InlineData(400, 0b010, 10)]
+    [InlineData(1500, 0b100, 60)]
+    public void No_long_lease_ends_early_among_mixed_releases(int most, int olderVoters, double late)
+    {
+        var (random, timeToLive) = (new SeededRandom((ulong)most), TimeSpan.FromSeconds(12));
+        var state = new ReplicatedState(_store, new SessionLimits());
+        _store.Execute(StoreBodies.MarkedBegin(1 << 20), new ArrayBufferWriter<byte>());
+        foreach (var (index, voter) in Voters.Index())
+        {
+            AddClock(voter, state, random, () => TimeSpan.FromMilliseconds(most * random.NextDouble()),
+                isOlder: ((olderVoters >> index) & 1) == 1);
+        }
+
+        _store.StateChanged += notification =>
+        {
+            for (; _ended < _granted.Count - notification.Leases; _ended++)
+            {
+                Assert.InRange(MonotonicClock - _granted[_ended], timeToLive, timeToLive + TimeSpan.FromSeconds(late));
+            }
+        };
+        for (var lease = 0; lease < 300; lease++)
+        {
+            After(TimeSpan.FromSeconds(3000 * random.NextDouble()), () => Grant(timeToLive));
+        }
+
+        Run();
+        Assert.Equal(300, _ended);
+    }
+
     private void Run()
     {
         while (_events.TryDequeue(out var next, out var due))
@@ -106,15 +141,18 @@ public sealed class LeaseClockPropertyTests : ITimeProvider
 
     private void After(TimeSpan delay, Action action) => _events.Enqueue(action, (MonotonicClock + delay, _number++));
 
-    private void Grant()
+    private void Grant() => Grant(TimeToLive);
+
+    private void Grant(TimeSpan timeToLive)
     {
         var body = new WireWriter();
-        KeyValueCodec.Write(new GrantLease(TimeToLive), body);
+        KeyValueCodec.Write(new GrantLease(timeToLive), body);
         _granted.Add(MonotonicClock);
         _store.Execute(body.WrittenSpan, new ArrayBufferWriter<byte>());
     }
 
-    private void AddClock(ReplicaId self, ReplicatedState state, Random random, Func<TimeSpan> delay)
+    private void AddClock(
+        ReplicaId self, ReplicatedState state, Random random, Func<TimeSpan> delay, bool isOlder = false)
     {
         GatewaySession? session = null;
         session = new GatewaySession(ActorRefs.Nobody, this, random, block => After(delay(), () =>
@@ -138,7 +176,8 @@ public sealed class LeaseClockPropertyTests : ITimeProvider
         clock = new LeaseClock(context, Wake, this, session, TimeSpan.Zero);
         _store.StateChanged += notification =>
         {
-            if (notification.LastTick != told.LastTick || notification.Leases > 0 != told.Leases > 0)
+            notification = notification with { IsIdle = notification.IsIdle && !isOlder };
+            if (notification.Reschedules(told))
             {
                 (told, seenAt) = (notification, new[] { seenAt, MonotonicClock + (delay() / 4) }.Max());
                 After(seenAt - MonotonicClock, () => clock.Follow(notification, self == Voters[0]));

@@ -90,15 +90,48 @@ public sealed class LeaseClockTests
         Assert.Equal([TimeSpan.FromSeconds(1)], store.Do<RenewResult>(new RenewLeases([id])).TimesToLive);
     }
 
-    [Fact]
-    public void One_replica_ticks_some_times_a_second()
+    [Theory]
+    [InlineData("paxos")]
+    [InlineData("raft")]
+    public void A_long_lease_costs_one_entry_a_second_and_ends_on_time(string algorithm)
     {
-        using var store = new StoreCluster("paxos", new ClusterOptions { Nodes = 5 });
-        store.Lease(60);
+        using var store = new StoreCluster(algorithm, new ClusterOptions { Nodes = 5 });
+        var (_, at) = store.Lease(20);
         store.Advance(2);
         var before = store.Slot();
         store.Advance(10);
-        Assert.InRange(store.Slot() - before, 40, 100);
+        Assert.InRange(store.Slot() - before, 10, 11);
+        Assert.InRange(store.AwaitEnd() - at, 20, 20.5);
+    }
+
+    [Theory]
+    [InlineData("paxos")]
+    [InlineData("raft")]
+    public void A_short_lease_ends_on_time_beside_a_long_one(string algorithm)
+    {
+        using var store = new StoreCluster(algorithm);
+        store.Do<LeaseResult>(new GrantLease(TimeSpan.FromHours(1)));
+        for (var round = 0; round < 5; round++)
+        {
+            store.Advance(1 + (0.2 * round));
+            var slot = store.Slot();
+            var (_, at) = store.Lease(1);
+            Assert.InRange(store.AwaitEnd() - at, 1, 1.4);
+
+            // The other replicas do not mistake the long pause for a failure.
+            Assert.InRange(store.Slot() - slot, 8, 11);
+        }
+    }
+
+    [Theory]
+    [MemberData(nameof(OneLog))]
+    public void A_long_lease_ends_after_a_failover_between_rare_ticks(string algorithm)
+    {
+        using var store = new StoreCluster(algorithm);
+        var (_, at) = store.Lease(15);
+        store.Advance(3);
+        store.Cluster.Node(store.First).Crash();
+        Assert.InRange(store.AwaitEnd() - at, 15, algorithm is "paxos" or "raft" ? 19 : 23);
     }
 
     [Fact]
