@@ -11,6 +11,7 @@ internal sealed class LearnerComponents : IRepairedLearner, IDisposable
 {
     private readonly LogRoles _roles;
     private readonly IRoleHost _host;
+    private readonly StartupReplay _replay;
 
     /// <summary>Null after <see cref="Open"/>, so that earlier epochs can be collected.</summary>
     private LearnerComponents? _previousEpoch;
@@ -21,7 +22,8 @@ internal sealed class LearnerComponents : IRepairedLearner, IDisposable
         _previousEpoch = context.KeptFromLastEpoch<LearnerComponents>(options.Roles.Learner);
         Refused = new RoleCounter(LogMetrics.Refused, context.Self);
         Unanswered = new RoleCounter(LogMetrics.Unanswered, context.Self);
-        Applied = new AppliedState(context, options, _previousEpoch?.Applied);
+        _replay = StartupReplay.Of(context, options);
+        Applied = _replay.Finish() ?? new AppliedState(context, options, _previousEpoch?.Applied);
         Repair = RefusalRepair.AppliesTo(Applied.State)
             ? new RefusalRepair(context, Applied.State, host, this, options.RetransmitInterval, Unanswered)
             : new NoRepair();
@@ -62,7 +64,7 @@ internal sealed class LearnerComponents : IRepairedLearner, IDisposable
     {
         if (_previousEpoch is null)
         {
-            Snapshots.Restore();
+            Snapshots.Restore(_replay.Growth);
         }
         else
         {

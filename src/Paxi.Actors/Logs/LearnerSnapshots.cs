@@ -1,5 +1,4 @@
 using Akka.Event;
-using Paxi.Actors.Journal;
 using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Replicas;
 
@@ -10,7 +9,6 @@ namespace Paxi.Actors.Logs;
 /// </summary>
 internal sealed class LearnerSnapshots : IDisposable
 {
-    private readonly ReplicaContext _context;
     private readonly LogRoles _roles;
     private readonly IRoleHost _host;
     private readonly AppliedState _applied;
@@ -21,7 +19,7 @@ internal sealed class LearnerSnapshots : IDisposable
     public LearnerSnapshots(
         ReplicaContext context, LogOptions options, IRoleHost host, AppliedState applied, IDivergenceRepair repair)
     {
-        (_context, _roles, _host, _applied, _repair) = (context, options.Roles, host, applied, repair);
+        (_roles, _host, _applied, _repair) = (options.Roles, host, applied, repair);
         _due = new SnapshotDue(
             options, context.Quorums.IndexOf(context.Self), context.Members.Length, !context.Store.IsVolatile);
         Store = new SnapshotStore(context, options, () => host.Now, OnFailed)
@@ -43,26 +41,19 @@ internal sealed class LearnerSnapshots : IDisposable
     public bool MayWrite => Store.Arriving is null && !_repair.IsDiverged;
 
     /// <summary>Reads the journal's snapshot into the state. The state stays empty if that is damaged.</summary>
-    public void Restore()
+    /// <param name="replayed">The entries that <see cref="StartupReplay"/> has executed after that snapshot.</param>
+    public void Restore(LogGrowth replayed)
     {
-        if (SnapshotJournal.ReadHeader(_context.Store) is not { } header)
+        _due.Add(replayed);
+        switch (_applied.Restore())
         {
-            return;
+            case { Damage: { } damage } snapshot:
+                Store.KeepDamaged(snapshot.Header, damage);
+                break;
+            case { } snapshot:
+                Store.Keep(snapshot.Header, snapshot.ChunkBytes);
+                break;
         }
-
-        try
-        {
-            using var target = _applied.State.BeginRestore();
-            Store.Keep(header, SnapshotJournal.Restore(_context.Store, header, target));
-        }
-        catch (JournalException damage) when (damage.IsDamage && JournalRepair.HasPeers(_context))
-        {
-            // Intact bytes that the state machine cannot read are not damage: a peer would send the same bytes.
-            Store.KeepDamaged(header, damage);
-            return;
-        }
-
-        _applied.OnRestored(header);
     }
 
     /// <summary>Replaces <see cref="Restore"/> where the state was kept from the previous epoch.</summary>
@@ -84,7 +75,8 @@ internal sealed class LearnerSnapshots : IDisposable
     public void OnExecuted(LogEntry entry)
     {
         Store.KeepPace(entry.Size);
-        var isDue = _due.IsDue(entry, Store.LastSlot, Store.DurableLength, Store.NeededFrom < Store.DurableSlot);
+        var isDue = _due.IsDue(entry, Store.LastSlot, Store.DurableLength, Store.NeededFrom < Store.DurableSlot,
+            _applied.EstimatedBytes, _applied.LastWrites);
         if (isDue && !Store.IsWriting && !_repair.IsDiverged)
         {
             Write(isInstall: false);

@@ -42,10 +42,12 @@ public sealed class LogKeeper : LogStore
     /// <summary>What the learner has yet to be told of the start.</summary>
     private readonly LogLost? _lost;
 
-    private LogKeeper(ReplicaContext context, LogOptions options, LogRecovery recovery)
-        : base(recovery, context.Store, options.RetainBytes)
+    private LogKeeper(ReplicaContext context, LogOptions options, LogRecovery recovery, StartupReplay replay)
+        : base(recovery, context.Store, options.RetainBytes,
+            entry => replay.Offer(context, options, recovery.Snapshot, entry))
     {
-        (_context, _options, _restored, _cut) = (context, options, recovery.Snapshot, recovery.Truncated);
+        (_context, _options, _cut) = (context, options, recovery.Truncated);
+        _restored = Math.Max(recovery.Snapshot, replay.Executed);
         _covered = recovery.Snapshot;
         _lost = recovery.Damage is var (slot, damage) ? Lost(slot, damage)
             : Truncated > _covered ? new LogLost(Truncated, $"no snapshot covers the log up to slot {Truncated}")
@@ -88,7 +90,7 @@ public sealed class LogKeeper : LogStore
         var log = context.KeptFromLastEpoch<LogKeeper>(options.Roles.Keeper) is { } last
             && context.KeptFromLastEpoch<LearnerComponents>(options.Roles.Learner) is { } learner
             ? new LogKeeper(context, options, last, learner)
-            : new LogKeeper(context, options, LogJournal.OpenLog(context.Store));
+            : new LogKeeper(context, options, LogJournal.OpenLog(context.Store), StartupReplay.Of(context, options));
         context.KeepForNextEpoch(options.Roles.Keeper, log);
         return log;
     }

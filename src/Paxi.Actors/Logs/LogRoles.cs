@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 
@@ -29,6 +30,14 @@ public sealed record LogRoles(string Keeper, string? Proposer = null, string Lea
     /// the roles restart, and the entry is repaired from a peer.
     /// </summary>
     public bool KeeperDropsDamaged { get; init; }
+
+    /// <summary>
+    /// Whether <see cref="LogKeeper.Open"/> executes decided entries on the key-value store while it reads them, so
+    /// that a restart reads the log once. The learner must be a <see cref="LogLearnerActor"/> with the same options,
+    /// and must follow the keeper in <see cref="IProtocol.Roles"/>.
+    /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool KeeperReplaysLog { get; init; }
 
     /// <summary>The learner, with the options that the settings give.</summary>
     public RoleDefinition DefineLearner() => new(Learner, context => LogLearnerActor.Props(context, LogOptions.Create(context.Settings, this)));

@@ -24,6 +24,9 @@ public class LogStore
     private readonly IJournalStore _store;
     private readonly long _memoryBytes;
 
+    /// <summary>Null once the constructor has read the journal.</summary>
+    private readonly Action<LogEntry>? _evicted;
+
     /// <summary>The first slot that may have to leave memory.</summary>
     private long _oldest;
 
@@ -38,10 +41,11 @@ public class LogStore
 
     /// <param name="recovery">What <paramref name="store"/> has.</param>
     /// <param name="memoryBytes">Of decided commands that stay in memory.</param>
+    /// <param name="evicted">Receives, in order, the decided entries that leave memory during this call.</param>
     /// <exception cref="JournalException">A decided vote is missing, or an undecided one is damaged.</exception>
-    internal LogStore(LogRecovery recovery, IJournalStore store, long memoryBytes)
+    internal LogStore(LogRecovery recovery, IJournalStore store, long memoryBytes, Action<LogEntry>? evicted = null)
     {
-        (_store, _memoryBytes) = (store, memoryBytes);
+        (_store, _memoryBytes, _evicted) = (store, memoryBytes, evicted);
         Truncated = recovery.Truncated;
         Decided = Math.Max(recovery.Commit, Truncated);
         _durable = Truncated;
@@ -56,6 +60,7 @@ public class LogStore
             }
         }
 
+        _evicted = null;
         HighestBallot = recovery.HighestBallot;
         DecideTo(recovery.Commit);
 
@@ -339,7 +344,12 @@ public class LogStore
                 return;
             }
 
-            BytesInMemory -= vote.Batch?.Payload.Length ?? 0;
+            if (vote.Batch is { } batch)
+            {
+                _evicted?.Invoke(new LogEntry(_oldest, vote.Ballot, batch));
+                BytesInMemory -= batch.Payload.Length;
+            }
+
             vote = vote with { Batch = null };
         }
     }

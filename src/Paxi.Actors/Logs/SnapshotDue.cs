@@ -27,43 +27,54 @@ internal sealed class SnapshotDue(LogOptions options, int place, int members, bo
 
     private const long MaxLongLogBytes = 1 << 30;
 
+    /// <summary>
+    /// A snapshot that would free no space waits until the log has this many times <c>snapshot.every-bytes</c>.
+    /// </summary>
+    private const int MaxPostponement = 16;
+
     /// <summary>A snapshot with fewer bytes is made in a moment.</summary>
     private const long LongBytes = 4 << 20;
 
     private readonly double _first = members > 1 && place > 0 ? 1 - ((double)place / members) : 1;
     private bool _isFirst = true;
     private double _sooner = 1;
-    private long _bytes;
-    private long _commands;
-    private (long Bytes, long Commands) _begun;
+    private LogGrowth _log;
+    private LogGrowth _begun;
     private long _failed;
 
     /// <summary>Another slot was executed: whether a snapshot is due now.</summary>
     /// <param name="last">The slot of the last snapshot.</param>
     /// <param name="length">Its length, bytes.</param>
     /// <param name="keepsOlderLog">Whether the log before that snapshot is kept for a peer that catches up.</param>
-    public bool IsDue(LogEntry entry, long last, long length, bool keepsOlderLog = false)
+    /// <param name="stateBytes">The estimated length of a snapshot now; 0 if it is unknown.</param>
+    /// <param name="writes">The keys that the entry has written; 0 if that is unknown.</param>
+    public bool IsDue(
+        LogEntry entry, long last, long length, bool keepsOlderLog = false, long stateBytes = 0, long writes = 0)
     {
-        _bytes += entry.Size;
-        _commands += entry.Batch.Count;
+        Add(LogGrowth.Of(entry, writes));
         var part = _isFirst ? _first : _sooner;
         var slots = entry.Slot - Math.Max(last, _failed);
         var least = Math.Max(length / Share, isOnDisk && length >= CostlyBytes ? Math.Min(length * Share, MostSparingBytes) : 0);
-        if (isOnDisk && length > MostSparingBytes && _commands < FewCommands && !keepsOlderLog)
+        if (isOnDisk && length > MostSparingBytes && _log.Commands < FewCommands && !keepsOlderLog)
         {
             least = Math.Max(least, Math.Min(length, MaxLongLogBytes));
         }
 
-        return (slots >= options.SnapshotEverySlots * part || _bytes >= options.SnapshotEveryBytes * part) && (_bytes >= least * _sooner || slots >= MostSlots);
+        var hasBytes = _log.Bytes >= options.SnapshotEveryBytes * part
+            && (keepsOlderLog || !IsPostponed(length, stateBytes, part));
+        return (slots >= options.SnapshotEverySlots * part || hasBytes)
+            && (_log.Bytes >= least * _sooner || slots >= MostSlots);
     }
+
+    /// <summary>Counts entries that were executed without a call of <see cref="IsDue"/>.</summary>
+    public void Add(LogGrowth growth) => _log = _log.Plus(growth);
 
     /// <summary>Goes on counting where another one ended.</summary>
     public void Follow(SnapshotDue last) =>
-        (_bytes, _commands, _isFirst, _failed, _sooner) =
-            (last._bytes, last._commands, last._isFirst, last._failed, last._sooner);
+        (_log, _isFirst, _failed, _sooner) = (last._log, last._isFirst, last._failed, last._sooner);
 
     /// <summary>A snapshot has begun.</summary>
-    public void Begin() => (_begun, _bytes, _commands, _isFirst, _sooner) = ((_bytes, _commands), 0, 0, false, 1);
+    public void Begin() => (_begun, _log, _isFirst, _sooner) = (_log, default, false, 1);
 
     /// <summary>
     /// One of so many bytes came from another replica. The next one is due sooner, or both would make all further ones
@@ -76,8 +87,22 @@ internal sealed class SnapshotDue(LogOptions options, int place, int members, bo
     }
 
     /// <summary>The one that has begun was given up.</summary>
-    public void GiveUp() => (_bytes, _commands) = (_bytes + _begun.Bytes, _commands + _begun.Commands);
+    public void GiveUp() => Add(_begun);
 
     /// <summary>The one of that slot has failed. A try may cost as much as a snapshot, so the next one is due no sooner than after one.</summary>
     public void Fail(long slot) => _failed = slot;
+
+    /// <summary>
+    /// While large values accumulate, a snapshot is at least as large as the snapshot and the log that it replaces, so
+    /// it saves neither disk space nor time at a restart. It waits until those exceed it by a quarter.
+    /// </summary>
+    private bool IsPostponed(long length, long stateBytes, double part)
+    {
+        // The limits of the replicas differ by up to a fifth, so that they do not all write at the same time.
+        var scale = (Share + part) / (Share + 1);
+        return isOnDisk && stateBytes >= CostlyBytes
+            && _log.Writes < FewCommands * scale
+            && _log.Bytes < Math.Min(MaxPostponement * options.SnapshotEveryBytes, MaxLongLogBytes) * scale
+            && length + _log.Bytes < (stateBytes + (stateBytes / Share)) * scale;
+    }
 }

@@ -285,6 +285,10 @@ public sealed record ReplicaContext
     public T? KeptFromLastEpoch<T>(string name)
         where T : class => KeptBefore?.GetValueOrDefault(name) as T;
 
+    /// <summary>An object that the current roles share. The first role that asks for it creates it.</summary>
+    internal T Shared<T>(string name)
+        where T : class, new() => (T)Kept.GetOrAdd(name, static _ => new T());
+
     /// <summary>The context of the next epoch: it has what the roles of this one kept.</summary>
     internal ReplicaContext WithKept(ReplicaContext next)
     {

@@ -11,7 +11,8 @@ internal sealed class SimpleOptions
     /// <summary>The name of the replica's actor, and of its section in the status.</summary>
     public const string Role = "protocol";
 
-    public static readonly LogRoles LogRoles = new(Keeper: Role, Proposer: Role) { KeeperDropsDamaged = true };
+    public static readonly LogRoles LogRoles =
+        new(Keeper: Role, Proposer: Role) { KeeperDropsDamaged = true, KeeperReplaysLog = true };
 
     private readonly int _maxCommands;
     private readonly long _maxBytes;

@@ -12,6 +12,12 @@ namespace Paxi.Actors.StateMachines;
 // Once revisions are enabled, the format is that of MvccSnapshot. A RetentionSnapshot wraps either format.
 public sealed partial class KeyValueStore : IPartedStateMachine
 {
+    /// <summary>The size of a snapshot, which is accurate if the values are large.</summary>
+    internal long EstimatedSnapshotBytes => _keys.Bytes + (_mvcc?.History.Changes.Bytes ?? 0);
+
+    /// <summary>Rises with each key that a command writes. Without revisions, only new keys count.</summary>
+    internal long WriteCount => _mvcc?.History.Changes.End ?? _keys.Count;
+
     /// <inheritdoc/>
     public void WriteSnapshot(IBufferWriter<byte> snapshot)
     {

@@ -67,6 +67,9 @@ public sealed class SimulatedDisk
     /// <summary>Whether a record was ever damaged by its key.</summary>
     internal bool WasCorrupted => _corrupted.Count > 0;
 
+    /// <summary>The total length of the values that reads have returned.</summary>
+    internal long BytesRead { get; private set; }
+
     /// <summary>
     /// Opens the store for a system, which is recovery. A torn tail is cut off here. The store is closed by its Dispose
     /// or by the death of the system.
@@ -183,7 +186,7 @@ public sealed class SimulatedDisk
 
         var all = Records(table, from);
         var records = until is null ? all : all.TakeWhile(record => record.Key.AsSpan().SequenceCompareTo(until) < 0);
-        return _corrupted.Count == 0 ? records : Checked(records, table);
+        return Checked(records, table);
     }
 
     private IEnumerable<KeyValuePair<byte[], byte[]>> Checked(
@@ -191,6 +194,7 @@ public sealed class SimulatedDisk
     {
         foreach (var record in records)
         {
+            BytesRead += record.Value.Length;
             yield return !_corrupted.Contains(record.Value) ? record
                 : throw new JournalException($"a record of table {table} on disk {Name} does not match its checksum")
                 {

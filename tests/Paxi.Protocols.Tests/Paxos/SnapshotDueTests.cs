@@ -24,6 +24,26 @@ public sealed class SnapshotDueTests
         Assert.Equal(logMebibytes, Enumerable.Range(1, 1000).First(slot => due.IsDue(new LogEntry(slot, default, batch), 0, snapshotMebibytes * Mebibyte)));
     }
 
+    /// <summary>The state grows twice as fast as the log, up to its final size.</summary>
+    [Theory]
+    [InlineData(5000, 10, 0, true, 1024)]
+    [InlineData(5000, 10, 1, true, 956)]
+    [InlineData(5000, 10, 2, true, 888)]
+    [InlineData(400, 10, 0, true, 500)]
+    [InlineData(20, 10, 0, true, 64)]
+    [InlineData(5000, 4000, 0, true, 64)]
+    [InlineData(5000, 10, 0, false, 64)]
+    public void A_snapshot_that_frees_no_space_waits_within_limits(
+        long finalMebibytes, int writesInMebibyte, int place, bool isOnDisk, int logMebibytes)
+    {
+        var options = LogOptions.Create(Reference.Whole.GetConfig("paxi"), new LogRoles(Keeper: "keeper"));
+        var due = new SnapshotDue(options, place, 3, isOnDisk);
+        var batch = new Batch(10, new byte[Mebibyte - LogEntry.Overhead]);
+        Assert.Equal(logMebibytes, Enumerable.Range(1, 3000).First(slot => due.IsDue(
+            new LogEntry(slot, default, batch), 0, 0,
+            stateBytes: Math.Min(2 * slot, finalMebibytes) * Mebibyte, writes: writesInMebibyte)));
+    }
+
     [Theory]
     [InlineData(100, 10, true, false, 256)]
     [InlineData(600, 10, true, false, 600)]

@@ -21,5 +21,6 @@ public static class PaxosRoles
     public const string Sync = "sync";
 
     /// <summary>The roles that the log communicates with.</summary>
-    internal static LogRoles Log { get; } = new(Acceptor, Leader, Learner, Sync) { KeeperDropsDamaged = true };
+    internal static LogRoles Log { get; } =
+        new(Acceptor, Leader, Learner, Sync) { KeeperDropsDamaged = true, KeeperReplaysLog = true };
 }

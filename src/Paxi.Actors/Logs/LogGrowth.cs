@@ -1,0 +1,12 @@
+namespace Paxi.Actors.Logs;
+
+/// <summary>The size of a run of log entries, and the work of executing them.</summary>
+/// <param name="Writes">Like the commands, but a transaction counts each key that it has written.</param>
+internal readonly record struct LogGrowth(long Bytes, long Commands, long Writes)
+{
+    public static LogGrowth Of(LogEntry entry, long writes) =>
+        new(entry.Size, entry.Batch.Count, Math.Max(entry.Batch.Count, writes));
+
+    public LogGrowth Plus(LogGrowth other) =>
+        new(Bytes + other.Bytes, Commands + other.Commands, Writes + other.Writes);
+}
