@@ -37,6 +37,7 @@ internal sealed class SnapshotDue(LogOptions options, int place, int members, bo
 
     private readonly double _first = members > 1 && place > 0 ? 1 - ((double)place / members) : 1;
     private bool _isFirst = true;
+    private bool _wasPostponed;
     private double _sooner = 1;
     private LogGrowth _log;
     private LogGrowth _begun;
@@ -60,8 +61,12 @@ internal sealed class SnapshotDue(LogOptions options, int place, int members, bo
             least = Math.Max(least, Math.Min(length, MaxLongLogBytes));
         }
 
-        var hasBytes = _log.Bytes >= options.SnapshotEveryBytes * part
-            && (keepsOlderLog || !IsPostponed(length, stateBytes, part));
+        var hasBytes = _log.Bytes >= options.SnapshotEveryBytes * part;
+        if (hasBytes && !keepsOlderLog && IsPostponed(length, stateBytes))
+        {
+            (hasBytes, _wasPostponed) = (false, true);
+        }
+
         return (slots >= options.SnapshotEverySlots * part || hasBytes)
             && (_log.Bytes >= least * _sooner || slots >= MostSlots);
     }
@@ -73,8 +78,11 @@ internal sealed class SnapshotDue(LogOptions options, int place, int members, bo
     public void Follow(SnapshotDue last) =>
         (_log, _isFirst, _failed, _sooner) = (last._log, last._isFirst, last._failed, last._sooner);
 
-    /// <summary>A snapshot has begun.</summary>
-    public void Begin() => (_begun, _log, _isFirst, _sooner) = (_log, default, false, 1);
+    /// <summary>
+    /// A snapshot has begun. One large delete can end a postponement on all replicas, so the next one is staggered.
+    /// </summary>
+    public void Begin() =>
+        (_begun, _log, _isFirst, _sooner, _wasPostponed) = (_log, default, false, _wasPostponed ? _first : 1, false);
 
     /// <summary>
     /// One of so many bytes came from another replica. The next one is due sooner, or both would make all further ones
@@ -96,10 +104,10 @@ internal sealed class SnapshotDue(LogOptions options, int place, int members, bo
     /// While large values accumulate, a snapshot is at least as large as the snapshot and the log that it replaces, so
     /// it saves neither disk space nor time at a restart. It waits until those exceed it by a quarter.
     /// </summary>
-    private bool IsPostponed(long length, long stateBytes, double part)
+    private bool IsPostponed(long length, long stateBytes)
     {
         // The limits of the replicas differ by up to a fifth, so that they do not all write at the same time.
-        var scale = (Share + part) / (Share + 1);
+        var scale = (Share + _first) / (Share + 1);
         return isOnDisk && stateBytes >= CostlyBytes
             && _log.Writes < FewCommands * scale
             && _log.Bytes < Math.Min(MaxPostponement * options.SnapshotEveryBytes, MaxLongLogBytes) * scale

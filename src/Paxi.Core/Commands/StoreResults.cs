@@ -78,7 +78,9 @@ public sealed record ChangesResult(IReadOnlyList<KeyChange> Changes, long NextRe
 
 /// <summary>The result of <see cref="GrantLease"/> and <see cref="GetLease"/>.</summary>
 /// <param name="TimeToLive">The time to live that was granted.</param>
-/// <param name="Remaining">The time left on the replicated lease clock. It never exceeds the time to live.</param>
+/// <param name="Remaining">
+/// The time left on the replicated lease clock, which can lag by 1 s. It never exceeds the time to live.
+/// </param>
 public sealed record LeaseResult(long Id, TimeSpan TimeToLive, TimeSpan Remaining, IReadOnlyList<string> Keys)
     : StoreResult;
 

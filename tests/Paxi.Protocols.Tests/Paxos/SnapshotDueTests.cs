@@ -45,6 +45,22 @@ public sealed class SnapshotDueTests
     }
 
     [Theory]
+    [InlineData(0, 64)]
+    [InlineData(1, 43)]
+    [InlineData(2, 22)]
+    public void Replicas_that_end_a_postponement_together_do_not_stay_together(int place, int logMebibytes)
+    {
+        var options = LogOptions.Create(Reference.Whole.GetConfig("paxi"), new LogRoles(Keeper: "keeper"));
+        var due = new SnapshotDue(options, place, 3, isOnDisk: true);
+        var entry = new LogEntry(1, default, new Batch(10, new byte[Mebibyte - LogEntry.Overhead]));
+        Assert.DoesNotContain(Enumerable.Range(1, 100), _ => due.IsDue(entry, 0, 0, stateBytes: 300 * Mebibyte));
+        Assert.True(due.IsDue(entry, 0, 0, stateBytes: Mebibyte));
+        due.Begin();
+
+        Assert.Equal(logMebibytes, Enumerable.Range(1, 100).First(_ => due.IsDue(entry, 0, Mebibyte)));
+    }
+
+    [Theory]
     [InlineData(100, 10, true, false, 256)]
     [InlineData(600, 10, true, false, 600)]
     [InlineData(2000, 10, true, false, 1024)]
