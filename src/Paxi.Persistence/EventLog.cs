@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
+using Paxi.Shared;
 using static Paxi.Persistence.StoredFormat;
 
 namespace Paxi.Persistence;
@@ -12,55 +13,53 @@ namespace Paxi.Persistence;
 /// highest              the highest sequence number, which is never deleted
 /// events/LAST          an EventRecord, named after its last sequence number
 /// events/LAST-FIRST    the rest of a partly deleted record
+/// id                   the escaped persistence ID, if the keys have only its hash
 /// </code>
 /// An append compares and advances <c>highest</c> in its transaction. That refuses a second writer, and also a delayed
 /// write whose actor has restarted and written since. No record is overwritten, because old versions hold quota.
 /// </remarks>
-internal sealed class EventLog(IPaxiClient client, string prefix, string persistenceId)
+internal sealed class EventLog(IPaxiClient client, string root, string persistenceId)
 {
+    public const string HighestKey = "highest";
+    public const string IdKey = "id";
+
     /// <summary>The size of a value that every cluster accepts.</summary>
     public const int MaxRecordBytes = 1 << 20;
 
     /// <summary>Their keys and <see cref="MaxRecordBytes"/> of values stay below the limits of a command.</summary>
-    private const int RecordsPerAppend = 512;
+    private const int KeysPerAppend = 512;
 
     private const int RecordsPerPage = 4096;
     private const int RecordsPerDelete = 1024;
 
-    private readonly string _highest = $"{prefix}highest";
+    /// <summary>The most that a condition or operation needs besides the entity's prefix and a record.</summary>
+    private const int BytesPerPart = 64;
+
+    private readonly string _prefix = EntityPrefix(root, persistenceId);
+
+    private string Highest => _prefix + HighestKey;
 
     /// <returns>The highest sequence number or 0, and the revision at which it was read.</returns>
-    public async Task<(long Highest, long Revision)> ReadHighestAsync(CancellationToken cancellation)
-    {
-        var page = await client.ScanPageAsync(new Scan(KeyRange.Of(_highest)), cancellation).ConfigureAwait(false);
-        return (HighestIn(page), page.Revision);
-    }
+    public Task<(long Highest, long Revision)> ReadHighestAsync(CancellationToken cancellation) =>
+        client.ReadNumberAsync(Highest, cancellation);
 
-    /// <summary>Appends consecutive writes, in one round trip unless they exceed the size of a transaction.</summary>
-    public async Task AppendAsync(IReadOnlyList<Write> writes, CancellationToken cancellation)
+    /// <summary>Appends consecutive writes, in one transaction unless they exceed its size.</summary>
+    public async Task AppendAsync(Write[] writes, TagSequencer sequencer, CancellationToken cancellation)
     {
-        for (var next = 0; next < writes.Count;)
+        for (var next = 0; next < writes.Length;)
         {
-            var (first, bytes, puts) = (writes[next].First, 0, new List<StoreOperation>());
+            var (start, keys, bytes) = (next, 0, 0L);
             do
             {
-                var (_, last, record) = writes[next++];
-                bytes += record.Length;
-                if (!record.IsEmpty)
-                {
-                    puts.Add(new Put(KeyOf(last), record));
-                }
+                (keys, bytes) = (keys + writes[next].Keys, bytes + writes[next].Bytes);
             }
-            while (next < writes.Count && puts.Count < RecordsPerAppend
-                && bytes + writes[next].Record.Length <= MaxRecordBytes);
+            while (++next < writes.Length && keys + writes[next].Keys <= KeysPerAppend
+                && bytes + writes[next].Bytes <= MaxRecordBytes);
 
-            puts.Add(new Put(_highest, Encoding.UTF8.GetBytes(Sortable(writes[next - 1].Last))));
-            var follows = first == 1 ? Condition.Absent(_highest) : Condition.Holds(_highest, Sortable(first - 1));
-            var result = await client.TransactIfAsync([follows], puts, [new Scan(follows.Range)], cancellation)
-                .ConfigureAwait(false);
+            var result = await CommitAsync(writes[start..next], sequencer, cancellation).ConfigureAwait(false);
             if (!result.Succeeded)
             {
-                throw Conflict(first, HighestIn((ScanResult)result.Results[0]));
+                throw Conflict(writes[start].First, NumberIn((ScanResult)result.Results[0]));
             }
         }
     }
@@ -116,21 +115,45 @@ internal sealed class EventLog(IPaxiClient client, string prefix, string persist
             await client.DeleteRangeAsync(step, cancellation).ConfigureAwait(false);
         }
 
+        await new TagIndex(client, root).DeleteAsync(persistenceId, to, cancellation).ConfigureAwait(false);
         await TrimOldestAsync(to, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Waits until events may have been appended after that revision.</summary>
-    public async Task WaitForAppendAsync(long revision, CancellationToken cancellation)
+    public Task WaitForAppendAsync(long revision, CancellationToken cancellation) =>
+        client.WaitForChangeAsync(KeyRange.Of(Highest), revision, cancellation);
+
+    private Task<ConditionalResult> CommitAsync(Write[] writes, TagSequencer sequencer, CancellationToken cancellation)
     {
-        try
+        var (first, last, highest) = (writes[0].First, writes[^1].Last, Highest);
+        var follows = first == 1 ? Condition.Absent(highest) : Condition.Holds(highest, Sortable(first - 1));
+        List<StoreOperation> puts =
+        [
+            .. writes.Where(static one => !one.Record.IsEmpty).Select(one => new Put(KeyOf(one.Last), one.Record)),
+            new Put(highest, Encoding.UTF8.GetBytes(Sortable(last))),
+        ];
+
+        // The transaction, its condition and its scan count too.
+        var (parts, bytes) = (puts.Count + 3, 0L);
+        if (SafeName.IsHash(_prefix.AsSpan(root.Length)))
         {
-            await client.WatchAsync(KeyRange.Of(_highest), revision + 1, cancellation).AnyAsync(cancellation)
-                .ConfigureAwait(false);
+            var id = new Put(_prefix + IdKey, Encoding.UTF8.GetBytes(SafeName.Escape(persistenceId)));
+            puts.Add(new Conditional([Condition.Absent(id.Key)], [id], []));
+            (parts, bytes) = (parts + 3, id.Value.Length);
         }
-        catch (StoreRefusedException refused) when (refused is { Fault: StoreFault.Compacted, IsReset: false })
+
+        if (Array.TrueForAll(writes, static write => write.Index is null))
         {
-            // The caller reads the events from their keys, so it does not need the history.
+            return client.TransactIfAsync([follows], puts, [new Scan(follows.Range)], cancellation);
         }
+
+        bytes += writes.Sum(static write => write.Bytes) + (parts * (follows.Range.Start.Length + BytesPerPart));
+        parts += writes.Sum(static write => write.Index?.Keys ?? 0);
+        var append = new TagSequencer.Append(last - first + 1, parts, bytes, offset => new Conditional(
+            [follows],
+            [.. puts, .. writes.SelectMany(write => write.Index?.At(offset + (write.Last - first)) ?? [])],
+            [new Scan(follows.Range)]));
+        return sequencer.CommitAsync(client, append, cancellation);
     }
 
     /// <summary>It repeats only if another deletion has shortened the record, so it ends.</summary>
@@ -151,23 +174,27 @@ internal sealed class EventLog(IPaxiClient client, string prefix, string persist
         }
     }
 
-    private static long HighestIn(ScanResult page) =>
-        page.Entries is [var entry] ? ParseNumber(entry.Text, entry.Key) : 0;
+    private string KeyOf(long last) => EventKey(_prefix, last);
 
-    private string KeyOf(long last) => $"{prefix}events/{Sortable(last)}";
-
-    private KeyRange Records(long from, long to) => KeyRange.Between(KeyOf(from), $"{prefix}events/{After(to)}");
+    private KeyRange Records(long from, long to) => EventKeys(_prefix, from, to);
 
     private InvalidOperationException Conflict(long first, long highest) => new(
         $"Event {first} of '{persistenceId}' was not stored, because its journal ends at {highest}. "
         + (highest >= first
             ? "Another writer has used this persistence ID since the actor recovered. Run one actor for each ID."
             : "The journal was deleted or restored, or the actor has a snapshot from another store. "
-                + $"To continue from such a snapshot, set the key '{_highest}' to {Sortable(first - 1)}."));
+                + $"To continue from such a snapshot, set the key '{Highest}' to {Sortable(first - 1)}."));
 
     /// <param name="Record">
     /// An encoded <see cref="EventRecord"/>, or empty for a rejected write. That still takes its sequence numbers,
     /// because the actor continues after them and would otherwise overlook a second writer that has used them.
     /// </param>
-    public readonly record struct Write(long First, long Last, ReadOnlyMemory<byte> Record);
+    /// <param name="Index">Null if no event has a tag.</param>
+    public readonly record struct Write(
+        long First, long Last, ReadOnlyMemory<byte> Record, TagIndex.Addition? Index = null)
+    {
+        public int Keys => 1 + (Index?.Keys ?? 0);
+
+        public long Bytes => Record.Length + (Index?.Bytes ?? 0);
+    }
 }

@@ -14,11 +14,9 @@ internal sealed record EventRecord(
     public long Last => First + Events.Length - 1;
 
     /// <exception cref="InvalidDataException">The value is not a record.</exception>
-    public static EventRecord Decode(string key, ReadOnlyMemory<byte> value)
-    {
-        try
+    public static EventRecord Decode(string key, ReadOnlyMemory<byte> value) =>
+        StoredFormat.Decode(key, value, static (ref reader) =>
         {
-            var reader = StoredFormat.Open(value);
             var record = new EventRecord(
                 reader.VarInt(), reader.VarInt(), reader.Text(), new (string, Payload)[reader.Count(bytesEach: 4)]);
             for (var index = 0; index < record.Events.Length; index++)
@@ -26,13 +24,8 @@ internal sealed record EventRecord(
                 record.Events[index] = (reader.Text(), Payload.Read(ref reader));
             }
 
-            return reader.End ? record : throw new WireFormatException("bytes follow the last event");
-        }
-        catch (WireFormatException fault)
-        {
-            throw StoredFormat.Unreadable(key, fault.Message);
-        }
-    }
+            return record;
+        });
 
     public ReadOnlyMemory<byte> Encode()
     {

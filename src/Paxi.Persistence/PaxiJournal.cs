@@ -14,6 +14,7 @@ internal sealed class PaxiJournal(Config config) : AsyncWriteJournal
     private readonly StoreConnection _store = StoreConnection.Of(Context.System);
     private readonly string? _serializer = config.GetString("serializer");
     private readonly OperationOrder _writes = new();
+    private readonly TagSequencer _sequencer = new(StoreConnection.Of(Context.System).Prefix, Context.System.Scheduler);
 
     // Akka answers the writes of all actors in order, so a write must not wait for a long deletion.
     private readonly OperationOrder _deletions = new();
@@ -99,7 +100,8 @@ internal sealed class PaxiJournal(Config config) : AsyncWriteJournal
             writes[index] = new EventLog.Write(next, write.HighestSequenceNr, default);
             try
             {
-                writes[index] = writes[index] with { Record = Encode(write) };
+                var record = Encode(write);
+                writes[index] = writes[index] with { Record = record, Index = IndexOf(write, record.Length) };
             }
             catch (Exception fault)
             {
@@ -110,7 +112,7 @@ internal sealed class PaxiJournal(Config config) : AsyncWriteJournal
         await _writes.RunAsync(persistenceId, async () =>
         {
             var log = await _store.EventsAsync(persistenceId, cancellationToken).ConfigureAwait(false);
-            await log.AppendAsync(writes, cancellationToken).ConfigureAwait(false);
+            await log.AppendAsync(writes, _sequencer, cancellationToken).ConfigureAwait(false);
         }).ConfigureAwait(false);
         return rejections?.ToImmutableList();
     }
@@ -146,6 +148,16 @@ internal sealed class PaxiJournal(Config config) : AsyncWriteJournal
             throw new InvalidOperationException($"Event {from} of '{persistenceId}' was replaced by a snapshot that "
                 + "this recovery has not loaded. Start the actor again.");
         }
+    }
+
+    private TagIndex.Addition? IndexOf(AtomicWrite write, int recordBytes)
+    {
+        var tags = ((IImmutableList<IPersistentRepresentation>)write.Payload)
+            .Select(static one => one.Payload is Tagged { Tags: { } set } ? set.OfType<string>().ToArray() : [])
+            .ToArray();
+        return Array.Exists(tags, static ofEvent => ofEvent.Length > 0)
+            ? new(_store.Prefix, write.PersistenceId, new EventTags(write.HighestSequenceNr, tags), recordBytes)
+            : null;
     }
 
     private ReadOnlyMemory<byte> Encode(AtomicWrite write)

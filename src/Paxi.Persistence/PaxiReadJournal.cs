@@ -3,16 +3,20 @@ using Akka;
 using Akka.Actor;
 using Akka.Persistence.Journal;
 using Akka.Persistence.Query;
+using Akka.Streams;
 using Akka.Streams.Dsl;
 
 namespace Paxi.Persistence;
 
 /// <summary>
-/// The queries by persistence ID. Get them with <c>ReadJournalFor&lt;PaxiReadJournal&gt;</c> and
-/// <see cref="Identifier"/>. Both bounds of a query are inclusive, and the offset of an event is its sequence number.
+/// The queries of events and persistence IDs. Get them with <c>ReadJournalFor&lt;PaxiReadJournal&gt;</c> and
+/// <see cref="Identifier"/>. In a query by persistence ID, both bounds are inclusive, and the offset of an event is its
+/// sequence number. In a query by tag, offsets rise in the order of commits, but are not consecutive.
 /// A stream fails if the store does not answer a read within the client's timeout.
 /// </summary>
-public sealed class PaxiReadJournal : IEventsByPersistenceIdQuery, ICurrentEventsByPersistenceIdQuery
+public sealed class PaxiReadJournal :
+    IEventsByPersistenceIdQuery, ICurrentEventsByPersistenceIdQuery, IEventsByTagQuery, ICurrentEventsByTagQuery,
+    IPersistenceIdsQuery, ICurrentPersistenceIdsQuery
 {
     /// <summary>The ID of the query plugin.</summary>
     public const string Identifier = "akka.persistence.query.journal.paxi";
@@ -37,10 +41,47 @@ public sealed class PaxiReadJournal : IEventsByPersistenceIdQuery, ICurrentEvent
         string persistenceId, long fromSequenceNr, long toSequenceNr) =>
         Query(persistenceId, fromSequenceNr, toSequenceNr, isLive: false);
 
+    /// <summary>Streams the stored events that have the tag, and then each new one. It never completes.</summary>
+    /// <param name="tag">The tag, which is case-sensitive.</param>
+    /// <param name="offset">The offset of the last event already handled, or <c>NoOffset</c> or null for none.</param>
+    /// <exception cref="ArgumentException">The tag is null, or the offset is of another kind.</exception>
+    public Source<EventEnvelope, NotUsed> EventsByTag(string tag, Offset? offset) => Query(tag, offset, isLive: true);
+
+    /// <summary>Streams the events with the tag that are stored when the stream starts, and then completes.</summary>
+    /// <inheritdoc cref="EventsByTag"/>
+    public Source<EventEnvelope, NotUsed> CurrentEventsByTag(string tag, Offset? offset) =>
+        Query(tag, offset, isLive: false);
+
+    /// <summary>
+    /// Streams the IDs of <see cref="CurrentPersistenceIds"/>, and then each new one. It never completes, and receives
+    /// every write of the plugins from the store.
+    /// </summary>
+    public Source<string, NotUsed> PersistenceIds() => SourceOf(() => ReadIdsAsync(isLive: true));
+
+    /// <summary>Streams each ID that has written events, even if they are deleted, and then completes.</summary>
+    public Source<string, NotUsed> CurrentPersistenceIds() => SourceOf(() => ReadIdsAsync(isLive: false));
+
+    /// <summary>The buffer reads ahead, so that the stream completes without demand for another element.</summary>
+    private static Source<T, NotUsed> SourceOf<T>(Func<IAsyncEnumerable<T>> read) =>
+        Source.From(read).Buffer(1, OverflowStrategy.Backpressure);
+
+    private Source<EventEnvelope, NotUsed> Query(string tag, Offset? offset, bool isLive)
+    {
+        ArgumentNullException.ThrowIfNull(tag);
+        var after = offset switch
+        {
+            null or NoOffset => 0,
+            Sequence sequence => Math.Max(sequence.Value, 0),
+            _ => throw new ArgumentException($"Paxi.Persistence does not support {offset.GetType().Name} offsets. "
+                + "Pass Offset.NoOffset(), or the offset of an event from a query by tag.", nameof(offset)),
+        };
+        return SourceOf(() => ReadTagAsync(tag, after, isLive));
+    }
+
     private Source<EventEnvelope, NotUsed> Query(string persistenceId, long from, long to, bool isLive)
     {
         ArgumentNullException.ThrowIfNull(persistenceId);
-        return Source.From(() => ReadAsync(persistenceId, from, to, isLive));
+        return SourceOf(() => ReadAsync(persistenceId, from, to, isLive));
     }
 
     private async IAsyncEnumerable<EventEnvelope> ReadAsync(
@@ -48,13 +89,22 @@ public sealed class PaxiReadJournal : IEventsByPersistenceIdQuery, ICurrentEvent
         [EnumeratorCancellation] CancellationToken cancellation = default)
     {
         var log = await StoreConnection.Of(_system).EventsAsync(persistenceId, cancellation).ConfigureAwait(false);
+        var index = await StoreConnection.Of(_system).TagsAsync(cancellation).ConfigureAwait(false);
         while (from <= to)
         {
             var (highest, revision) = await log.ReadHighestAsync(cancellation).ConfigureAwait(false);
             var records = log.ReadAsync(from, Math.Min(to, highest), failIfOvertaken: false, cancellation);
+            var tagged = index.ReadTagsAsync(persistenceId, from, cancellation).GetAsyncEnumerator(cancellation);
+            await using var disposal = tagged.ConfigureAwait(false);
+            EventTags? tags = new(0, []);
             await foreach (var record in records.ConfigureAwait(false))
             {
-                foreach (var envelope in EnvelopesOf(record, persistenceId))
+                while (tags?.Last < record.First)
+                {
+                    tags = await tagged.MoveNextAsync().ConfigureAwait(false) ? tagged.Current : null;
+                }
+
+                foreach (var envelope in EnvelopesOf(record, tags, persistenceId, record.Last, onlyTag: null))
                 {
                     yield return envelope;
                 }
@@ -70,12 +120,53 @@ public sealed class PaxiReadJournal : IEventsByPersistenceIdQuery, ICurrentEvent
         }
     }
 
-    private IEnumerable<EventEnvelope> EnvelopesOf(EventRecord record, string persistenceId) =>
+    private async IAsyncEnumerable<EventEnvelope> ReadTagAsync(
+        string tag, long after, bool isLive, [EnumeratorCancellation] CancellationToken cancellation = default)
+    {
+        var index = await StoreConnection.Of(_system).TagsAsync(cancellation).ConfigureAwait(false);
+        while (true)
+        {
+            var (highest, revision) = await index.ReadHighestAsync(cancellation).ConfigureAwait(false);
+            highest = Math.Max(highest, after);
+            var matches = index.ReadAsync(tag, after, highest, cancellation);
+            await foreach (var (persistenceId, offset, record, tags) in matches.ConfigureAwait(false))
+            {
+                var unseen = record.Slice(record.Last - (offset - after) + 1, record.Last);
+                foreach (var envelope in EnvelopesOf(unseen, tags, persistenceId, offset, tag))
+                {
+                    yield return envelope;
+                }
+            }
+
+            if (!isLive)
+            {
+                yield break;
+            }
+
+            after = highest;
+            await index.WaitForAppendAsync(tag, revision, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    private async IAsyncEnumerable<string> ReadIdsAsync(
+        bool isLive, [EnumeratorCancellation] CancellationToken cancellation = default)
+    {
+        var ids = await StoreConnection.Of(_system).IdsAsync(cancellation).ConfigureAwait(false);
+        await foreach (var id in ids.ReadAsync(isLive, cancellation).ConfigureAwait(false))
+        {
+            yield return id;
+        }
+    }
+
+    private IEnumerable<EventEnvelope> EnvelopesOf(
+        EventRecord record, EventTags? tags, string persistenceId, long lastOffset, string? onlyTag) =>
         from index in Enumerable.Range(0, record.Events.Length)
+        let own = tags?.Of(record.First + index) ?? []
+        where onlyTag is null || own.Contains(onlyTag)
         let stored = record.Deserialize(index, persistenceId, _system)
+        let offset = Offset.Sequence(lastOffset - (record.Last - stored.SequenceNr))
         from adapted in _adapters.Get(stored.Payload.GetType()).FromJournal(stored.Payload, stored.Manifest).Events
-        select new EventEnvelope(
-            Offset.Sequence(stored.SequenceNr), persistenceId, stored.SequenceNr, adapted, stored.Timestamp, []);
+        select new EventEnvelope(offset, persistenceId, stored.SequenceNr, adapted, stored.Timestamp, own);
 }
 
 /// <summary>The class that the configuration of the query plugin names.</summary>

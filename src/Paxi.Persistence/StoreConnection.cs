@@ -10,7 +10,6 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Hosting;
 using Paxi.Actors.Store;
-using Paxi.Shared;
 
 namespace Paxi.Persistence;
 
@@ -37,13 +36,21 @@ internal sealed class StoreConnection : IExtension
 
     public RecoveryCriteria Recoveries { get; } = new();
 
+    public string Prefix => _options.Prefix;
+
     public static StoreConnection Of(ActorSystem system) => system.WithExtension<StoreConnection, Provider>();
 
     public async ValueTask<EventLog> EventsAsync(string persistenceId, CancellationToken cancellation) =>
-        new(await ClientAsync(cancellation).ConfigureAwait(false), PrefixOf(persistenceId), persistenceId);
+        new(await ClientAsync(cancellation).ConfigureAwait(false), Prefix, persistenceId);
 
     public async ValueTask<SnapshotSet> SnapshotsAsync(string persistenceId, CancellationToken cancellation) =>
         new(await ClientAsync(cancellation).ConfigureAwait(false), PrefixOf(persistenceId), persistenceId);
+
+    public async ValueTask<TagIndex> TagsAsync(CancellationToken cancellation) =>
+        new(await ClientAsync(cancellation).ConfigureAwait(false), Prefix);
+
+    public async ValueTask<PersistenceIdList> IdsAsync(CancellationToken cancellation) =>
+        new(await ClientAsync(cancellation).ConfigureAwait(false), Prefix);
 
     /// <summary>An unavailable cluster is no error, because the first embedded replica starts alone.</summary>
     public async Task CheckAtStartupAsync()
@@ -75,8 +82,7 @@ internal sealed class StoreConnection : IExtension
             ? new PaxiConnectionOptions { ConnectionString = text }
             : null;
 
-    /// <summary>A safe name has no slash, so the prefix of one ID is never the start of another's.</summary>
-    private string PrefixOf(string persistenceId) => $"{_options.Prefix}{SafeName.Of(persistenceId)}/";
+    private string PrefixOf(string persistenceId) => StoredFormat.EntityPrefix(Prefix, persistenceId);
 
     private Task<IPaxiClient> ClientAsync(CancellationToken cancellation) =>
         _isChecked ? _client : CheckAsync(null, cancellation);

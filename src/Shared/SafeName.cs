@@ -18,6 +18,18 @@ internal static class SafeName
 
     public static string Of(string text)
     {
+        var name = Escape(text);
+        return name.Length > 0 && Encoding.UTF8.GetByteCount(name) <= MaxBytes
+            ? name
+            : $"%%{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(name)))}";
+    }
+
+    /// <summary>Whether the text of this name was empty or too long, and cannot be recovered from it.</summary>
+    public static bool IsHash(ReadOnlySpan<char> name) => name is ['%', '%', ..];
+
+    /// <summary>The reversible form of the text, which may have any length.</summary>
+    public static string Escape(string text)
+    {
         var safe = new StringBuilder(text.Length);
         for (var rest = text.AsSpan(); !rest.IsEmpty;)
         {
@@ -38,10 +50,7 @@ internal static class SafeName
             rest = rest[length..];
         }
 
-        var name = safe.ToString();
-        return name.Length > 0 && Encoding.UTF8.GetByteCount(name) <= MaxBytes
-            ? name
-            : $"%%{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(name)))}";
+        return safe.ToString();
     }
 
     /// <exception cref="ArgumentException">It is null or too long.</exception>

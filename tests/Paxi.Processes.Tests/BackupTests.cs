@@ -106,7 +106,7 @@ public sealed class BackupTests
     private static IEnumerable<string> Entries(string file) =>
         File.ReadLines(file).Where(static line => line.StartsWith("{\"key\"", StringComparison.Ordinal));
 
-    private static async Task<JsonElement> RunAsync(ProcessCluster cluster, params string[] command)
+    internal static async Task<JsonElement> RunAsync(ProcessCluster cluster, params string[] command)
     {
         await using var paxi = PaxiProcess.Start(
             [.. command, "--json", "--timeout", "60", "--config", cluster.ConfigurationFile]);

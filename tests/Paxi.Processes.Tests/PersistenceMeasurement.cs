@@ -1,12 +1,10 @@
 using System.Diagnostics;
 using Akka.Actor;
 using Akka.Hosting;
-using Akka.Persistence;
+using Akka.Persistence.Query;
 using Akka.Persistence.Sql;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
+using Akka.Streams.Dsl;
 using Npgsql;
-using Paxi.Actors.Hosting;
 using Paxi.Persistence;
 using Paxi.Tests;
 using Xunit;
@@ -20,8 +18,7 @@ public sealed class PersistenceMeasurement(ITestOutputHelper output)
     private const int Turns = 5;
     private const int RecoveredEvents = 100_000;
 
-    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
-    private static readonly byte[] Event = System.Security.Cryptography.RandomNumberGenerator.GetBytes(200);
+    private static readonly TimeSpan Timeout = PersistenceHost.Timeout;
 
     [MeasurementFact]
     public async Task PersistAndRecover()
@@ -30,11 +27,9 @@ public sealed class PersistenceMeasurement(ITestOutputHelper output)
         await using var postgres = new PostgresServer();
         await using var cluster = new ProcessCluster(3);
         await Task.WhenAll(postgres.StartAsync(), cluster.StartAllAsync());
-        var connection = new PaxiConnectionOptions { File = cluster.ConfigurationFile, Timeout = Timeout };
-        using var paxi = await StartAsync(
-            akka => akka.WithPaxiPersistence(new PaxiPersistenceOptions { Connection = connection }));
+        await using var paxi = await PersistenceHost.StartAsync(cluster);
         var database = $$"""{ connection-string = "{{postgres.ConnectionString}}", provider-name = "PostgreSQL.15" }""";
-        using var sql = await StartAsync(akka => akka.AddHocon($$"""
+        await using var sql = await PersistenceHost.StartAsync(akka => akka.AddHocon($$"""
             akka.persistence {
               journal { plugin = akka.persistence.journal.sql, sql {{database}} }
               snapshot-store { plugin = akka.persistence.snapshot-store.sql, sql {{database}} }
@@ -42,12 +37,12 @@ public sealed class PersistenceMeasurement(ITestOutputHelper output)
               snapshot-store.sql.auto-initialize = true
             }
             """, HoconAddMode.Prepend).AddHocon(SqlPersistence.DefaultConfiguration, HoconAddMode.Append));
-        ActorSystem[] systems = [.. new[] { paxi, sql }.Select(one => one.Services.GetRequiredService<ActorSystem>())];
+        PersistenceHost[] systems = [paxi, sql];
 
         foreach (var system in systems)
         {
             await PersistAsync(system, actors: 100, seconds: 12);
-            var writer = system.ActorOf(Props.Create<Writer>("long"));
+            var writer = system.StartWriter("long");
             for (var count = 0; count < RecoveredEvents; count += 1000)
             {
                 await writer.Ask<long>(1000, Timeout);
@@ -63,40 +58,49 @@ public sealed class PersistenceMeasurement(ITestOutputHelper output)
         await CompareAsync("1 actor persists", systems, static system => PersistAsync(system, actors: 1, seconds: 2));
         await CompareAsync("100 actors persist", systems, static system => PersistAsync(system, 100, seconds: 3));
         await CompareAsync("1 actor recovers 100,000 events", systems, RecoverAsync);
-        await Task.WhenAll(paxi.StopAsync(), sql.StopAsync());
     }
 
-    private static Task<IHost> StartAsync(Action<AkkaConfigurationBuilder> configure) => Task.Run(async () =>
+    [MeasurementFact]
+    public async Task PersistAndQueryOneTag()
     {
-        var builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Services.AddAkka("shop", akka => configure(akka.AddHocon("""
-            akka.loglevel = WARNING
-            akka.persistence.journal-plugin-fallback.replay-filter.mode = "off"
-            """, HoconAddMode.Prepend)));
-        var host = builder.Build();
-        await host.StartAsync();
-        return host;
-    });
+        await using var cluster = new ProcessCluster(3);
+        await cluster.StartAllAsync();
+        await using var first = await PersistenceHost.StartAsync(cluster);
+        await using var second = await PersistenceHost.StartAsync(cluster);
+        await using var third = await PersistenceHost.StartAsync(cluster);
+        string?[] tags = ["all", null];
+        await Task.WhenAll(tags.Select(tag => PersistAsync(first, actors: 50, seconds: 12, tag)));
 
-    private static async Task<double> PersistAsync(ActorSystem system, int actors, int seconds)
+        output.WriteLine("| Workload | Tagged, events/s | Untagged, events/s | Tagged / untagged |\n|---|---|---|---|");
+        await CompareAsync("1 actor", tags, tag => PersistAsync(first, actors: 1, seconds: 1, tag));
+        await CompareAsync("100 actors", tags, tag => PersistAsync(first, actors: 100, seconds: 2, tag));
+        await CompareAsync("33 actors in each of 3 actor systems", tags, async tag =>
+            (await Task.WhenAll(new[] { first, second, third }.Select(one => PersistAsync(one, 33, 2, tag)))).Sum());
+
+        var clock = Stopwatch.StartNew();
+        var count = await first.System.ReadJournalFor<PaxiReadJournal>(PaxiReadJournal.Identifier)
+            .CurrentEventsByTag("all", null).RunAggregate(0, static (sum, _) => sum + 1, first.System);
+        output.WriteLine($"The query read {count:N0} events at {count / clock.Elapsed.TotalSeconds:N0} events/s.");
+    }
+
+    private static async Task<double> PersistAsync(PersistenceHost system, int actors, int seconds, string? tag = null)
     {
-        var writers = Enumerable.Range(0, actors)
-            .Select(_ => system.ActorOf(Props.Create<Writer>($"{Guid.NewGuid()}"))).ToList();
+        var writers = Enumerable.Range(0, actors).Select(_ => system.StartWriter($"{Guid.NewGuid()}", tag)).ToList();
         await Task.WhenAll(writers.Select(static writer => writer.Ask<long>("recovered", Timeout)));
         var clock = Stopwatch.StartNew();
         using var end = new CancellationTokenSource(TimeSpan.FromSeconds(seconds));
         var counts = await Task.WhenAll(writers.Select(writer => writer.Ask<long>(end, Timeout)));
         var rate = counts.Sum() / clock.Elapsed.TotalSeconds;
-        writers.ForEach(system.Stop);
+        writers.ForEach(system.System.Stop);
         return rate;
     }
 
-    private static async Task<double> RecoverAsync(ActorSystem system)
+    private static async Task<double> RecoverAsync(PersistenceHost system)
     {
         var clock = Stopwatch.StartNew();
-        var reader = system.ActorOf(Props.Create<Writer>("long"));
+        var reader = system.StartWriter("long");
         Assert.Equal(RecoveredEvents, await reader.Ask<long>("recovered", Timeout));
-        system.Stop(reader);
+        system.System.Stop(reader);
         return RecoveredEvents / clock.Elapsed.TotalSeconds;
     }
 
@@ -107,52 +111,16 @@ public sealed class PersistenceMeasurement(ITestOutputHelper output)
         return $"{sorted[Turns / 2]} ({sorted[0]} to {sorted[^1]})";
     }
 
-    private async Task CompareAsync(string name, ActorSystem[] systems, Func<ActorSystem, Task<double>> measure)
+    private async Task CompareAsync<T>(string name, T[] systems, Func<T, Task<double>> measure)
     {
-        var turns = new List<(double Paxi, double Sql)>();
+        var turns = new List<(double One, double Other)>();
         while (turns.Count < Turns)
         {
             turns.Add((await measure(systems[0]), await measure(systems[1])));
         }
 
-        output.WriteLine($"| {name} | {Summary(turns.Select(static turn => turn.Paxi), "N0")} "
-            + $"| {Summary(turns.Select(static turn => turn.Sql), "N0")} "
-            + $"| {Summary(turns.Select(static turn => turn.Paxi / turn.Sql), "N2")} |");
-    }
-
-    private sealed class Writer(string id) : UntypedPersistentActor
-    {
-        private long _events;
-
-        public override string PersistenceId => id;
-
-        protected override void OnRecover(object message) => _events += message is RecoveryCompleted ? 0 : 1;
-
-        protected override void OnCommand(object message)
-        {
-            switch (message)
-            {
-                case CancellationTokenSource { IsCancellationRequested: false }:
-                    Persist(Event, _ =>
-                    {
-                        _events++;
-                        Self.Forward(message);
-                    });
-                    break;
-                case int count:
-                    for (; count > 0; count--)
-                    {
-#pragma warning disable AK1006 // PersistAll would store one value, which Paxi recovers faster.
-                        Persist(Event, _ => _events++);
-#pragma warning restore AK1006
-                    }
-
-                    Self.Forward("written");
-                    break;
-                default:
-                    Sender.Tell(_events);
-                    break;
-            }
-        }
+        output.WriteLine($"| {name} | {Summary(turns.Select(static turn => turn.One), "N0")} "
+            + $"| {Summary(turns.Select(static turn => turn.Other), "N0")} "
+            + $"| {Summary(turns.Select(static turn => turn.One / turn.Other), "N2")} |");
     }
 }

@@ -1,11 +1,14 @@
+using Akka;
 using Akka.Actor;
 using Akka.Hosting;
 using Akka.Persistence;
 using Akka.Persistence.Query;
+using Akka.Streams.Dsl;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Paxi.Persistence;
+using Reactive.Streams;
 
 namespace Paxi.Integrations.Tests.Persistence;
 
@@ -56,6 +59,20 @@ internal sealed class Application(IHost host) : IAsyncDisposable
         return string.Join(' ', entity.Recovered);
     }
 
+    public async Task<IReadOnlyList<T>> RunAsync<T>(Source<T, NotUsed> query) =>
+        await query.RunWith(Sink.Seq<T>(), System).WaitAsync(Eventually.Patience);
+
+    public Task<IReadOnlyList<EventEnvelope>> TaggedAsync(string tag, Offset? offset = null) =>
+        RunAsync(Queries.CurrentEventsByTag(tag, offset ?? Offset.NoOffset()));
+
+    /// <summary>Requests one element, and waits for it and for the end of the stream.</summary>
+    public Task CompletesAfterOneAsync<T>(Source<T, NotUsed> query)
+    {
+        var subscriber = new RequestsOne<T>();
+        query.RunWith(Sink.FromSubscriber(subscriber), System);
+        return Task.WhenAll(subscriber.Element.Task, subscriber.End.Task).WaitAsync(Eventually.Patience);
+    }
+
     public Task<object> AskSnapshotStoreAsync(object request) =>
         Plugins.SnapshotStoreFor("").Ask(request, Eventually.Patience);
 
@@ -63,5 +80,20 @@ internal sealed class Application(IHost host) : IAsyncDisposable
     {
         await System.Terminate();
         host.Dispose();
+    }
+
+    private sealed class RequestsOne<T> : ISubscriber<T>
+    {
+        public TaskCompletionSource Element { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public TaskCompletionSource End { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public void OnSubscribe(ISubscription subscription) => subscription.Request(1);
+
+        public void OnNext(T element) => Element.SetResult();
+
+        public void OnError(Exception cause) => End.SetException(cause);
+
+        public void OnComplete() => End.SetResult();
     }
 }

@@ -38,6 +38,31 @@ public sealed class FormatTests(PluginFixture fixture)
     }
 
     [Fact]
+    public async Task Format1OfTheTagIndexIsRead()
+    {
+        const string two = "0000000000000000002", nine = "0000000000000000009";
+        await fixture.Store.SetAsync("sample/%offset", nine);
+        await fixture.Store.SetAsync("sample/%%0123/id", "long%2F");
+        await SetAsync($"%tags/t%2F/{nine}", "01 0165 02 30");
+        await SetAsync($"e/tags/{two}-{nine}", "01 02 02 0474253246 0175 02 020001 00");
+        await SetAsync($"e/events/{two}", "01 01 00 0177 02 00 01000000 00 03226122 00 01000000 00 03226222");
+        await using var app = await Application.StartAsync(akka =>
+            akka.WithPaxiPersistence(new PaxiPersistenceOptions { Client = fixture.Store, Prefix = "sample/" }));
+
+        var found = Assert.Single(await app.TaggedAsync("t/"));
+        Assert.Equal("8 e 1 a", $"{found.Offset} {found.PersistenceId} {found.SequenceNr} {found.Event}");
+        Assert.Equal(["t/", "u"], found.Tags);
+        Assert.Equal(["long/"], await app.RunAsync(app.Queries.CurrentPersistenceIds()));
+
+        await SetAsync($"%tags/t%2F/{nine}", "02");
+        var fault = await Assert.ThrowsAnyAsync<Exception>(() => app.TaggedAsync("t/"));
+        Assert.Contains($"{nine}': it has format 2", fault.Message, StringComparison.Ordinal);
+
+        Task SetAsync(string key, string hex) =>
+            fixture.Store.SetAsync($"sample/{key}", Convert.FromHexString(string.Concat(hex.Split(' '))));
+    }
+
+    [Fact]
     public void ARecordIsDecodedAsItWasEncoded() => Records.ForAll(300, static record =>
         Assert.Equal(Describe(record), Describe(EventRecord.Decode("key", record.Encode()))));
 

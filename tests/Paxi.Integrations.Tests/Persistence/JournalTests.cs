@@ -77,11 +77,7 @@ public sealed class JournalTests(PluginFixture fixture) : IDisposable
     [Fact]
     public async Task PersistenceIdsNeverShareKeys()
     {
-        string[] ids =
-        [
-            "a", "a/", "a%2F", "A", "a0", "a\0", "a/highest", "a/events/0000000000000000001", "a\ud800", "a\udc80",
-            "a\ufffd", "ä 😀\n", new('x', 5000), new('x', 5001),
-        ];
+        var ids = PluginFixture.AwkwardNames;
         foreach (var (index, id) in ids.Index())
         {
             var entity = await App.RecoverAsync(id);
@@ -246,7 +242,7 @@ public sealed class JournalTests(PluginFixture fixture) : IDisposable
         fixture.Before(static command => command is Conditional, async () =>
         {
             await entity.PersistAsync("c");
-            await fixture.Store.SendAsync(new Compact((await fixture.Store.PutAsync(new(_id, new byte[1]))).Revision));
+            await fixture.CompactAsync();
         });
         var seen = await App.Queries.EventsByPersistenceId(_id, 2, 4).Select(envelope =>
         {

@@ -15,6 +15,12 @@ public sealed class PluginFixture : IAsyncLifetime
     // Actor systems block threads of the pool while they start and stop.
     static PluginFixture() => ThreadPool.SetMinThreads(32, 32);
 
+    internal static string[] AwkwardNames =>
+    [
+        "a", "a/", "a%2F", "A", "a0", "a\0", "a/highest", "a/events/0000000000000000001", "a\ud800", "a\udc80",
+        "a\ufffd", "ä 😀\n", new('x', 5000), new('x', 5001),
+    ];
+
     internal InMemoryReplica Replica { get; private set; } = null!;
 
     internal IPaxiClient Store => Replica.Client;
@@ -45,6 +51,10 @@ public sealed class PluginFixture : IAsyncLifetime
         InMemoryReplica.StartAsync(ProtocolList.Find(algorithm), settings: $"client.timeout = 60s\n{settings}");
 
     internal Task<long> CountAsync(string prefix) => Store.CountAsync(KeyRange.Prefix($"akka/persistence/{prefix}"));
+
+    /// <summary>Discards the history of all earlier writes.</summary>
+    internal async Task CompactAsync() =>
+        await Store.SendAsync(new Compact((await Store.PutAsync(new("compacted", new byte[1]))).Revision));
 
     /// <summary>Answers the next matching command with an unknown outcome, and returns it without sending it.</summary>
     internal Task<Command> WithholdAsync(Func<Command, bool> matches)

@@ -1,9 +1,9 @@
 using Akka.Hosting;
 using Akka.Persistence;
+using Akka.Persistence.Journal;
 using Akka.Persistence.Query;
 using Akka.Persistence.Sql;
 using Akka.Persistence.Sql.Query;
-using Akka.Streams.Dsl;
 using Xunit;
 
 namespace Paxi.Integrations.Tests.Persistence;
@@ -25,6 +25,7 @@ public sealed class SqlDifferentialTests(PluginFixture fixture) : IDisposable
                 akka.persistence {
                   journal { plugin = akka.persistence.journal.sql, sql {{Database("journal")}} }
                   query.journal.sql {{Database("journal")}}
+                  query.journal.sql { refresh-interval = 20ms, journal-sequence-retrieval.query-delay = 20ms }
                   snapshot-store { plugin = akka.persistence.snapshot-store.sql, sql {{Database("snapshots")}} }
                 }
                 """, HoconAddMode.Prepend)
@@ -35,12 +36,14 @@ public sealed class SqlDifferentialTests(PluginFixture fixture) : IDisposable
         {
             var (expected, actual) = (new Run(sql, queries, seed), new Run(fixture.App, fixture.App.Queries, seed));
             var history = $"Seed {seed}";
-            for (var step = 0; step < 80; step++)
+            for (var step = 0; step < 100; step++)
             {
                 var (theirs, ours) = (await expected.StepAsync(), await actual.StepAsync());
                 Assert.True(theirs == ours, $"{history}\nSQLite: {theirs}\nPaxi:   {ours}");
                 history += $"\n{ours}";
             }
+
+            Assert.Equal(await expected.FinishAsync(), await actual.FinishAsync());
         }
     }
 
@@ -53,8 +56,10 @@ public sealed class SqlDifferentialTests(PluginFixture fixture) : IDisposable
         }
         """;
 
-    private sealed class Run(Application app, ICurrentEventsByPersistenceIdQuery queries, int seed)
+    private sealed class Run(Application app, IReadJournal queries, int seed)
     {
+        private static readonly string[] Tags = ["sql", "sql/", "sql%"];
+
         private readonly Random _random = new(seed);
 
         // Each ID is a prefix of the next one.
@@ -70,10 +75,10 @@ public sealed class SqlDifferentialTests(PluginFixture fixture) : IDisposable
             var time = DateTime.UnixEpoch.AddDays(_random.Next(1, 5));
             var criteria = new SnapshotSelectionCriteria(high, _random.Next(2) == 0 ? time : DateTime.MaxValue);
             var metadata = new SnapshotMetadata(_id, Math.Min(high, _highest), time);
-            switch (_random.Next(13))
+            switch (_random.Next(15))
             {
                 case < 3 and var kind:
-                    object[] events = [.. Enumerable.Range(0, _random.Next(1, 6)).Select(_ => $"e{++_highest}")];
+                    object[] events = [.. Enumerable.Range(0, _random.Next(1, 6)).Select(_ => NextEvent())];
                     await (kind == 0 ? _entity.PersistEach(events) : _entity.Persist(events))
                         .ExpectStoredAsync(events.Length);
                     return $"persist to {_highest}";
@@ -87,10 +92,9 @@ public sealed class SqlDifferentialTests(PluginFixture fixture) : IDisposable
                 case 5:
                     return $"replay {low} to {one}, {criteria}: {await app.ReplayAsync(_id, new(criteria, one, low))}";
                 case 6:
-                    var found = await queries.CurrentEventsByPersistenceId(_id, low, high)
-                        .Select(static envelope => $"{envelope.PersistenceId}:{envelope.SequenceNr}:{envelope.Event}")
-                        .RunWith(Sink.Seq<string>(), app.System).WaitAsync(Eventually.Patience);
-                    return $"query {low} to {high}: {string.Join(' ', found)}";
+                    var byId =
+                        ((ICurrentEventsByPersistenceIdQuery)queries).CurrentEventsByPersistenceId(_id, low, high);
+                    return $"query {low} to {high}: {Describe(await app.RunAsync(byId))}";
                 case 7 or 8:
                     return await AskAsync(new SaveSnapshot(metadata, $"s{_random.Next(1000)}"));
                 case 9:
@@ -98,9 +102,36 @@ public sealed class SqlDifferentialTests(PluginFixture fixture) : IDisposable
                         _random.Next(2) == 0 ? metadata : new(_id, metadata.SequenceNr, DateTime.MinValue)));
                 case 10:
                     return await AskAsync(new DeleteSnapshots(_id, criteria));
+                case 11 or 12:
+                    return await QueryTagAsync(Tags[_random.Next(Tags.Length)]);
                 default:
                     return await AskAsync(new LoadSnapshot(_id, criteria, long.MaxValue));
             }
+        }
+
+        /// <summary>It writes first, because only Paxi lists an ID whose events are all deleted.</summary>
+        public async Task<string> FinishAsync()
+        {
+            await _entity!.PersistAsync(NextEvent());
+            var ids = await app.RunAsync(((ICurrentPersistenceIdsQuery)queries).CurrentPersistenceIds());
+            return string.Join(' ', ids.Where(static id => id is ['s', 'q', 'l', ..]).Order(StringComparer.Ordinal));
+        }
+
+        private static string Describe(IEnumerable<EventEnvelope> events) => string.Join(' ', events.Select(one =>
+            $"{one.PersistenceId}:{one.SequenceNr}:{one.Event}:{string.Join(',', one.Tags.Order())}"));
+
+        private object NextEvent() => Array.FindAll(Tags, _ => _random.Next(3) == 0) is [_, ..] tags
+            ? new Tagged($"e{++_highest}", tags)
+            : $"e{++_highest}";
+
+        /// <summary>The offsets of the two plugins differ, so this compares what follows the same event.</summary>
+        private async Task<string> QueryTagAsync(string tag)
+        {
+            var query = (ICurrentEventsByTagQuery)queries;
+            var all = await app.RunAsync(query.CurrentEventsByTag(tag, Offset.NoOffset()));
+            var offset = all.Count == 0 ? Offset.Sequence(0) : all[_random.Next(all.Count)].Offset;
+            var rest = await app.RunAsync(query.CurrentEventsByTag(tag, offset));
+            return $"tag {tag}: {Describe(all)}, resumed: {Describe(rest)}";
         }
 
         private async Task<string> AskAsync(object request) =>

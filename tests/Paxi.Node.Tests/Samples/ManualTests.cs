@@ -49,6 +49,7 @@ public sealed partial class ManualTests
             .Append(Path.Combine(Root, "tests", "Paxi.Protocols.Tests", "Samples"))
             .SelectMany(static folder => Directory.GetFiles(folder, "*.cs"))
             .Append(Path.Combine(Root, "tests", "Paxi.TestKit.Tests", "World", "SimulationSpecTests.cs"))
+            .Append(Path.Combine(Root, "tests", "Paxi.Integrations.Tests", "Persistence", "TagQueryTests.cs"))
             .Append(Path.Combine(Root, snippets))
             .Select(static file => ReadmeTests.Lines(File.ReadAllText(file)))
             .ToArray();

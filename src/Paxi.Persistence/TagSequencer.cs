@@ -1,0 +1,161 @@
+using System.Text;
+using Akka.Actor;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Store;
+using static Paxi.Persistence.StoredFormat;
+
+namespace Paxi.Persistence;
+
+/// <summary>Gives offsets to the tagged appends of one journal plugin, and commits them in groups.</summary>
+/// <remarks>
+/// A transaction requires that its offsets exceed the highest one in the store, and advances that. Offsets therefore
+/// rise in the order of commits, even if a command is delayed, and no event can appear behind a reader. The plugin has
+/// one such transaction in flight, so its own actors never compete. The queue has at most one append for each
+/// persistence ID, and the call timeout of the plugin limits how long it stays there.
+/// </remarks>
+internal sealed class TagSequencer(string root, ITimeProvider time)
+{
+    /// <summary>A transaction of more than 1,024 conditions and operations would raise the feature level.</summary>
+    private const int PartsPerGroup = 1016;
+
+    private const int BytesPerGroup = 1 << 20;
+    private const int MaxAttempts = 1000;
+
+    private readonly string _key = TagIndex.OffsetKey(root);
+    private readonly OffsetClock _clock = new();
+    private readonly Lock _gate = new();
+    private readonly Queue<Waiting> _queue = [];
+    private bool _isRunning;
+
+    /// <returns>The result of the append's own transaction, whose condition does not affect the others.</returns>
+    public Task<ConditionalResult> CommitAsync(IPaxiClient client, Append append, CancellationToken cancellation)
+    {
+        var waiting = new Waiting(append, new(TaskCreationOptions.RunContinuationsAsynchronously), cancellation);
+        lock (_gate)
+        {
+            _queue.Enqueue(waiting);
+            if (!_isRunning)
+            {
+                _isRunning = true;
+                _ = Task.Run(() => RunAsync(client), CancellationToken.None);
+            }
+        }
+
+        return waiting.Result.Task;
+    }
+
+    private async Task RunAsync(IPaxiClient client)
+    {
+        for (var group = new List<Waiting>(); KeepsRunning(); group.Clear())
+        {
+            try
+            {
+                await CommitGroupAsync(client, group).ConfigureAwait(false);
+            }
+            catch (Exception fault)
+            {
+                group.ForEach(waiting => waiting.Result.TrySetException(fault));
+            }
+        }
+    }
+
+    private bool KeepsRunning()
+    {
+        lock (_gate)
+        {
+            return _isRunning = _queue.Count > 0;
+        }
+    }
+
+    /// <summary>Only a transaction that certainly had no effect is repeated.</summary>
+    private async Task CommitGroupAsync(IPaxiClient client, List<Waiting> group)
+    {
+        var start = time.HighResMonotonicClock;
+        for (var attempt = 1; Fill(group); attempt++)
+        {
+            if (_clock.NextStep == 0)
+            {
+                var (stored, revision) =
+                    await client.ReadNumberAsync(_key, CancellationToken.None).ConfigureAwait(false);
+                _clock.Observe(stored, revision, start);
+            }
+
+            var (result, highest) = await AttemptAsync(client, group).ConfigureAwait(false);
+            _clock.Observe(highest, result.Revision, result.Succeeded ? time.HighResMonotonicClock : start);
+            if (result.Succeeded)
+            {
+                foreach (var (waiting, own) in group.Zip(result.Results))
+                {
+                    waiting.Result.SetResult((ConditionalResult)own);
+                }
+
+                return;
+            }
+
+            if (attempt == MaxAttempts)
+            {
+                throw new IOException($"Tagged events were not stored, because other processes advanced '{_key}' "
+                    + $"first in {MaxAttempts} attempts. Write tagged events from fewer processes.");
+            }
+        }
+    }
+
+    private async Task<(ConditionalResult Result, long Highest)> AttemptAsync(IPaxiClient client, List<Waiting> group)
+    {
+        var first = _clock.Propose(time.HighResMonotonicClock);
+        var (next, operations) = (first, new List<StoreOperation>(group.Count + 1));
+        foreach (var (append, _, _) in group)
+        {
+            operations.Add(append.At(next));
+            next += append.Events;
+        }
+
+        operations.Add(new Put(_key, Encoding.UTF8.GetBytes(Sortable(next - 1))));
+        var key = KeyRange.Of(_key);
+
+        // The condition is negated, because every comparison with the value of an absent key is false.
+        var isOvertaken = Condition.Holds(_key, Sortable(first - 1)) with { Relation = Relation.Greater };
+        var hasFloor = new Condition(key, EntryField.ModRevision, Relation.Less) { Number = _clock.NextStep };
+        var commit = new Conditional([hasFloor], operations, [new Scan(key)]);
+        var outer = await client.TransactIfAsync([isOvertaken], [new Scan(key)], [commit], CancellationToken.None)
+            .ConfigureAwait(false);
+        var result = outer.Results[0] is ConditionalResult inner
+            ? inner with { Revision = outer.Revision }
+            : outer with { Succeeded = false };
+        return (result, result.Succeeded ? next - 1 : NumberIn((ScanResult)result.Results[0]));
+    }
+
+    /// <summary>Drops the cancelled appends and adds those that fit. A large append forms a group of its own.</summary>
+    /// <returns>Whether the group has any append.</returns>
+    private bool Fill(List<Waiting> group)
+    {
+        group.RemoveAll(static waiting => waiting.EndIfCancelled());
+        var (parts, bytes) = (group.Sum(static one => one.Append.Parts), group.Sum(static one => one.Append.Bytes));
+        lock (_gate)
+        {
+            while (_queue.TryPeek(out var next) && (group.Count == 0
+                || (parts + next.Append.Parts <= PartsPerGroup && bytes + next.Append.Bytes <= BytesPerGroup)))
+            {
+                if (!_queue.Dequeue().EndIfCancelled())
+                {
+                    group.Add(next);
+                    (parts, bytes) = (parts + next.Append.Parts, bytes + next.Append.Bytes);
+                }
+            }
+        }
+
+        return group.Count > 0;
+    }
+
+    /// <param name="Events">How many offsets it takes.</param>
+    /// <param name="Parts">The conditions and operations of its transaction, including the transaction itself.</param>
+    /// <param name="Bytes">An upper bound of the encoded size.</param>
+    /// <param name="At">Creates the transaction from the offset of its first event.</param>
+    public sealed record Append(long Events, int Parts, long Bytes, Func<long, Conditional> At);
+
+    private sealed record Waiting(
+        Append Append, TaskCompletionSource<ConditionalResult> Result, CancellationToken Cancellation)
+    {
+        public bool EndIfCancelled() => Cancellation.IsCancellationRequested && Result.TrySetCanceled(Cancellation);
+    }
+}
