@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Net.Sockets;
 using System.Runtime.InteropServices;
 
 namespace Paxi.Bench.Loads;
@@ -29,6 +30,26 @@ internal static class PreciseWait
         return false;
     }
 
+    /// <summary>Waits until a read of the socket would not block, but at most until the timestamp.</summary>
+    /// <returns>Whether the socket is readable. A signal can end the wait early.</returns>
+    public static bool UntilReadable(Socket socket, long time)
+    {
+        const short Readable = 1;
+        var now = Stopwatch.GetTimestamp();
+        var left = Stopwatch.GetElapsedTime(now, Math.Max(now, time));
+        if (!OperatingSystem.IsLinux())
+        {
+            return socket.Poll(left, SelectMode.SelectRead);
+        }
+
+        // Socket.Poll rounds its timeout to milliseconds.
+        var request = new PollRequest((int)socket.Handle, Readable, 0);
+        return Poll(ref request, 1, ToTimeSpec(left), IntPtr.Zero) > 0;
+    }
+
+    private static TimeSpec ToTimeSpec(TimeSpan time) =>
+        new((long)time.TotalSeconds, time.Ticks % TimeSpan.TicksPerSecond * TimeSpan.NanosecondsPerTick);
+
     private static void Sleep(TimeSpan time)
     {
         if (time <= Shortest)
@@ -37,9 +58,8 @@ internal static class PreciseWait
         }
         else if (OperatingSystem.IsLinux())
         {
-            var left = new TimeSpec((long)time.TotalSeconds, time.Ticks % TimeSpan.TicksPerSecond * TimeSpan.NanosecondsPerTick);
             // Early when a signal comes; the caller looks at the clock again.
-            _ = NanoSleep(left, IntPtr.Zero);
+            _ = NanoSleep(ToTimeSpec(time), IntPtr.Zero);
         }
         else
         {
@@ -50,6 +70,13 @@ internal static class PreciseWait
     [DllImport("libc", EntryPoint = "nanosleep")]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static extern int NanoSleep(in TimeSpec time, IntPtr left);
+
+    [DllImport("libc", EntryPoint = "ppoll")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int Poll(ref PollRequest request, nuint count, in TimeSpec timeout, IntPtr signals);
+
+    [StructLayout(LayoutKind.Sequential)]
+    private readonly record struct PollRequest(int Descriptor, short Events, short ReturnedEvents);
 
     [StructLayout(LayoutKind.Sequential)]
     private readonly record struct TimeSpec(long Seconds, long Nanoseconds);

@@ -1,5 +1,7 @@
+using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
+using Paxi.Bench.Loads;
 
 namespace Paxi.Bench.MultiRegion;
 
@@ -10,6 +12,7 @@ namespace Paxi.Bench.MultiRegion;
 internal sealed class DelayProxy : IDisposable
 {
     private const int ChunkBytes = 32 << 10;
+    private const int MaxChunks = 256;
 
     private readonly Socket _listener = NewSocket();
     private readonly IPEndPoint _target;
@@ -75,34 +78,44 @@ internal sealed class DelayProxy : IDisposable
         }
     }
 
-    /// <summary>Reads while earlier chunks wait, so that the delay does not limit the rate.</summary>
-    private static void CopyLater(Socket from, Socket to, TimeSpan delay, CancellationTokenSource closed)
+    /// <summary>
+    /// Reads while earlier chunks wait, so that the delay does not limit the rate. One thread both reads and sends,
+    /// because waking a second one for each chunk would take processor time from the members.
+    /// </summary>
+    private static void CopyLater(Socket from, Socket to, TimeSpan delay)
     {
-        var line = new DelayLine<byte[]>(delay);
-        var writer = Start(() =>
-        {
-            UntilClosed(() =>
-            {
-                while (line.Take() is { } bytes)
-                {
-                    Send(to, bytes);
-                }
-            });
-            line.Close();
-            closed.Cancel();
-        });
+        var ticks = (long)Math.Ceiling(delay.TotalSeconds * Stopwatch.Frequency);
+        var waiting = new Queue<(long Due, byte[] Bytes)>();
+        var buffer = new byte[ChunkBytes];
         UntilClosed(() =>
         {
-            var buffer = new byte[ChunkBytes];
-            int length;
-            do
+            while (from.Receive(buffer) is > 0 and var length)
             {
-                length = from.Receive(buffer);
+                waiting.Enqueue((Stopwatch.GetTimestamp() + ticks, buffer[..length]));
+                while (waiting.TryPeek(out var next))
+                {
+                    if (waiting.Count == MaxChunks || next.Due <= Stopwatch.GetTimestamp())
+                    {
+                        SendNext();
+                    }
+                    else if (PreciseWait.UntilReadable(from, next.Due))
+                    {
+                        break;
+                    }
+                }
             }
-            while (length > 0 && line.Add(buffer[..length]));
         });
-        line.Close();
-        writer.Join();
+        while (waiting.Count > 0)
+        {
+            SendNext();
+        }
+
+        void SendNext()
+        {
+            var (due, bytes) = waiting.Dequeue();
+            PreciseWait.Until(due, CancellationToken.None);
+            Send(to, bytes);
+        }
     }
 
     private void Accept()
@@ -138,7 +151,7 @@ internal sealed class DelayProxy : IDisposable
 
         void Forward(Socket from, Socket to)
         {
-            UntilClosed(delay > TimeSpan.Zero ? () => CopyLater(from, to, delay, closed) : () => Copy(from, to));
+            UntilClosed(delay > TimeSpan.Zero ? () => CopyLater(from, to, delay) : () => Copy(from, to));
             closed.Cancel();
         }
     }
