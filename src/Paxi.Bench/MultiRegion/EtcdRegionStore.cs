@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Paxi.Bench.Comparisons;
+using Paxi.Bench.Measurement;
 using Paxi.Bench.Processes;
 using Paxi.Node.Etcd.Messages;
 using Paxi.Node.Etcd.Messages.Locks;
@@ -44,6 +45,9 @@ internal sealed class EtcdRegionStore : IRegionStore
         var leads = await Task.WhenAll(_connections.Select(member => member.IsLeaderAsync(Options(cancellation))));
         return leads.Contains(true) ? Array.IndexOf(leads, true) + 1 : throw new BenchException("etcd has no leader");
     }
+
+    public Task<IReadOnlyList<ReplicaCount>?> CountAsync(CancellationToken cancellation) =>
+        Task.FromResult<IReadOnlyList<ReplicaCount>?>(null);
 
     public async Task<IRegionClient> ConnectAsync(int zone, CancellationToken cancellation)
     {

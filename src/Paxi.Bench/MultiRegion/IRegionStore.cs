@@ -1,3 +1,4 @@
+using Paxi.Bench.Measurement;
 using Paxi.Bench.Processes;
 
 namespace Paxi.Bench.MultiRegion;
@@ -13,6 +14,9 @@ internal interface IRegionStore : IAsyncDisposable
 
     /// <summary>The region of the leader, from 1; null for a system without one.</summary>
     Task<int?> FindLeaderAsync(CancellationToken cancellation);
+
+    /// <summary>The counters of all members; null if the system has none, or if a member does not answer.</summary>
+    Task<IReadOnlyList<ReplicaCount>?> CountAsync(CancellationToken cancellation);
 
     /// <summary>A client that calls only the members of its region. It ends with the store.</summary>
     Task<IRegionClient> ConnectAsync(int zone, CancellationToken cancellation);

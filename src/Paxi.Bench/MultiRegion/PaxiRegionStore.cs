@@ -5,6 +5,7 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Links;
 using Paxi.Actors.Store;
 using Paxi.Bench.Drivers;
+using Paxi.Bench.Measurement;
 using Paxi.Bench.Processes;
 
 namespace Paxi.Bench.MultiRegion;
@@ -28,7 +29,7 @@ internal sealed class PaxiRegionStore : IRegionStore
     {
         _leader = spec.Leader;
         var path = ClusterFile.Write(
-            directory, spec.Regions.Count, spec.MembersInRegion(system), servesRest: false, SettingsOf(spec, system));
+            directory, spec.Regions.Count, spec.MembersInRegion(system), servesRest: true, SettingsOf(spec, system));
         var settings = ClusterFile.Load(path, new SettingsOverrides
         {
             Algorithm = system.Algorithm,
@@ -78,6 +79,13 @@ internal sealed class PaxiRegionStore : IRegionStore
         return reply.Outcome != Outcome.Done ? throw new BenchException($"a write did not succeed: {reply.Error}")
             : _cluster.Settings.Algorithm == RegionSystem.Paxos.Algorithm ? RegionOf(reply.Ballot.Owner)
             : null;
+    }
+
+    public async Task<IReadOnlyList<ReplicaCount>?> CountAsync(CancellationToken cancellation)
+    {
+        using var counters = new ReplicaCounters(_cluster.Settings);
+        var counts = await counters.ReadAsync(cancellation);
+        return counts.Count == _cluster.Processes.Count ? counts : null;
     }
 
     public Task<IRegionClient> ConnectAsync(int zone, CancellationToken cancellation) =>

@@ -16,6 +16,35 @@ internal static class RegionChart
     /// <summary>Leaves room above the highest bar for the legend.</summary>
     private const double Headroom = 1.4;
 
+    private static readonly (string Name, Func<RegionResult, string, double?> Value)[] s_overview =
+    [
+        ("Read an own key", static (result, at) => result.Find(at, RegionOperation.Read, home: at)?.MedianMs),
+        ("Write an own key", static (result, at) => result.Find(at, RegionOperation.Write, home: at)?.MedianMs),
+        ("Take an own lock", static (result, at) => result.Find(at, RegionOperation.Lock, home: at)?.MedianMs),
+        ("Read a foreign key", static (result, at) => result.ForeignMs(at, RegionOperation.Read)),
+        ("Write a foreign key", static (result, at) => result.ForeignMs(at, RegionOperation.Write)),
+        ("Create a key", static (result, at) => result.Find(at, RegionOperation.Create)?.MedianMs),
+        ("Read an absent key", static (result, at) => result.Find(at, RegionOperation.ReadAbsent)?.MedianMs),
+    ];
+
+    /// <summary>Own, foreign and new keys in one chart, with a panel for each region.</summary>
+    /// <param name="results">Of one locality.</param>
+    public static Chart Overview(RegionSpec spec, IReadOnlyList<RegionResult> results)
+    {
+        var series =
+            from result in results
+            let system = RegionSystem.All.Index().First(known => known.Item.Name == result.System)
+            let replicas = spec.Regions.Count * spec.MembersInRegion(system.Item)
+            select new PanelSeries(
+                $"{replicas} replicas of {Legend(spec, system.Item, result)}", Palette.Of(system.Index),
+                (panel, row) => s_overview[row].Value(result, spec.Regions.Names[panel]));
+        return new PanelCharts(spec.Regions.Names, [.. series]).Bars(
+            $"overview-{results[0].Locality}",
+            $"Median latency in ms, when each region uses its own keys for {results[0].Locality} % of its operations",
+            [.. s_overview.Select(static row => row.Name)],
+            "A foreign key belongs to another region. Its bar is the mean of the medians for the other regions.");
+    }
+
     /// <param name="results">Of one locality.</param>
     public static Chart Of(RegionSpec spec, IReadOnlyList<RegionResult> results, params RegionOperation[] operations)
     {

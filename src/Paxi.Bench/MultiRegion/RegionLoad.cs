@@ -17,22 +17,35 @@ namespace Paxi.Bench.MultiRegion;
 internal sealed class RegionLoad(
     RegionSpec spec, RegionSystem system, IReadOnlyList<IRegionClient[]> clients, string prefix, int locality)
 {
+    public static readonly RegionOperation[] LoadOperations =
+        [RegionOperation.Write, RegionOperation.Read, RegionOperation.Lock, RegionOperation.Unlock];
+
+    public static readonly RegionOperation[] NewKeyOperations = [RegionOperation.Create, RegionOperation.ReadAbsent];
+
+    private const int MaxNewKeys = 20;
+
     private static readonly RegionOperation[] s_steps =
         [RegionOperation.Write, RegionOperation.Read, RegionOperation.Lock];
 
     private readonly byte[] _value = Session.Value(spec.ValueBytes);
     private readonly ConcurrentDictionary<string, bool> _locksInUse = new();
-    private readonly ConcurrentDictionary<(int Zone, RegionOperation), LatencyRecorder> _recorders = new();
+    private readonly ConcurrentDictionary<(int Zone, RegionOperation, int? Home), LatencyRecorder> _recorders = new();
     private string? _firstError;
     private CpuUse? _cpu;
     private bool _hasLocks = true;
+    private long _operations;
 
-    /// <summary>Creates each key and lock from its own region, and then runs the load.</summary>
-    /// <param name="settle">Steps that are due in this first part are not timed.</param>
+    /// <summary>How many operations have begun, including those that are not timed.</summary>
+    public long Operations => Interlocked.Read(ref _operations);
+
+    /// <summary>Creates each key and lock from its own region.</summary>
     /// <exception cref="BenchException">The keys cannot be created.</exception>
+    public Task CreateKeysAsync(CancellationToken cancellation) =>
+        ForEachClientAsync((zone, index) => CreateKeysAsync(zone, index, cancellation));
+
+    /// <param name="settle">Steps that are due in this first part are not timed.</param>
     public async Task RunAsync(TimeSpan settle, TimeSpan length, CancellationToken cancellation)
     {
-        await ForEachClientAsync((zone, index) => CreateKeysAsync(zone, index, cancellation));
         var start = Stopwatch.GetTimestamp();
         var load = ForEachClientAsync((zone, index) =>
             RunClientAsync(zone, index, start, settle, length, cancellation));
@@ -42,16 +55,39 @@ internal sealed class RegionLoad(
         _cpu = CpuSample.Take().Since(settled);
     }
 
-    public RegionResult Result(string? leader) => new(system.Name, locality, leader, _hasLocks, _firstError,
-    [
-        .. from operation in Enum.GetValues<RegionOperation>()
-           where _hasLocks || operation is RegionOperation.Write or RegionOperation.Read
-           from zone in spec.Zones
-           select Recorder(zone, operation).Summarize(spec.NameOf(zone), operation),
-    ])
+    /// <summary>One client of each region alternately creates a key and reads one that was never used.</summary>
+    public Task MeasureNewKeysAsync(CancellationToken cancellation) => Task.WhenAll(spec.Zones.Select(async zone =>
     {
-        Cpu = _cpu,
-    };
+        var step = new Step(clients[zone - 1][0], zone, Home: zone, IsTimed: true, cancellation);
+        for (var number = 0; number < Math.Min(spec.Keys, MaxNewKeys); number++)
+        {
+            var (key, absent) = (Name("new", zone, number), Name("absent", zone, number));
+            if (!await TimeAsync(step, RegionOperation.Create, () => step.Client.WriteAsync(key, _value, cancellation))
+                || !await TimeAsync(step, RegionOperation.ReadAbsent, () => ReadAbsentAsync(step, absent)))
+            {
+                return;
+            }
+        }
+    }));
+
+    public RegionResult Result(string? leader)
+    {
+        var offered = _hasLocks ? LoadOperations : [RegionOperation.Write, RegionOperation.Read];
+        return new RegionResult(system.Name, locality, leader, _hasLocks, _firstError, Rows(offered, home: null))
+        {
+            Cpu = _cpu,
+            ByHome = [.. spec.Zones.SelectMany(home => Rows(offered, home))],
+            NewKeys = Rows(NewKeyOperations, home: null),
+        };
+    }
+
+    private List<RegionLatency> Rows(RegionOperation[] operations, int? home) =>
+    [
+        .. from operation in operations
+           from zone in spec.Zones
+           let row = Recorder(zone, operation, home).Summarize(spec.NameOf(zone), operation)
+           select home is null ? row : row with { Home = spec.NameOf(home.Value) },
+    ];
 
     private Task ForEachClientAsync(Func<int, int, Task> work) => Task.WhenAll(
         from zone in spec.Zones
@@ -93,16 +129,16 @@ internal sealed class RegionLoad(
         {
             var early = due - Stopwatch.GetElapsedTime(start);
             await Task.Delay(early > TimeSpan.Zero ? early : TimeSpan.Zero, cancellation);
-            var step = new Step(client, zone, IsTimed: Stopwatch.GetElapsedTime(start) >= settle, cancellation);
             var other = ((zone + random.Next(spec.Regions.Count - 1)) % spec.Regions.Count) + 1;
             var (home, number) = (random.Next(100) < locality ? zone : other, random.Next(spec.Keys));
+            var step = new Step(client, zone, home, IsTimed: Stopwatch.GetElapsedTime(start) >= settle, cancellation);
             var key = Name("key", home, number);
             await (s_steps[random.Next(s_steps.Length)] switch
             {
                 RegionOperation.Write =>
                     TimeAsync(step, RegionOperation.Write, () => client.WriteAsync(key, _value, cancellation)),
                 RegionOperation.Read => TimeAsync(step, RegionOperation.Read, () => ReadAsync(step, key)),
-                _ => _hasLocks ? LockAndUnlockAsync(step, home, number) : Task.CompletedTask,
+                _ => _hasLocks ? LockAndUnlockAsync(step, number) : Task.CompletedTask,
             });
         }
     }
@@ -115,10 +151,18 @@ internal sealed class RegionLoad(
         }
     }
 
-    /// <summary>Takes the next free lock, because waiting for holders would punish a slow system twice.</summary>
-    private async Task LockAndUnlockAsync(Step step, int home, int number)
+    private static async Task ReadAbsentAsync(Step step, string key)
     {
-        var free = Enumerable.Range(number, spec.Keys).Select(next => Name("lock", home, next % spec.Keys))
+        if (await step.Client.ReadAsync(key, step.Cancellation))
+        {
+            throw new BenchException($"{key} was never written, but a read found it");
+        }
+    }
+
+    /// <summary>Takes the next free lock, because waiting for holders would punish a slow system twice.</summary>
+    private async Task LockAndUnlockAsync(Step step, int number)
+    {
+        var free = Enumerable.Range(number, spec.Keys).Select(next => Name("lock", step.Home, next % spec.Keys))
             .FirstOrDefault(name => _locksInUse.TryAdd(name, true));
         if (free is null)
         {
@@ -138,7 +182,9 @@ internal sealed class RegionLoad(
 
     private async Task<bool> TimeAsync(Step step, RegionOperation operation, Func<Task> call)
     {
-        var (recorder, began) = (Recorder(step.Zone, operation), Stopwatch.GetTimestamp());
+        var (all, ofHome) = (Recorder(step.Zone, operation, home: null), Recorder(step.Zone, operation, step.Home));
+        Interlocked.Increment(ref _operations);
+        var began = Stopwatch.GetTimestamp();
         try
         {
             await call();
@@ -146,24 +192,26 @@ internal sealed class RegionLoad(
         catch (Exception fault) when (Failures.IsOne(fault))
         {
             step.Cancellation.ThrowIfCancellationRequested();
-            recorder.Failed();
+            all.Failed();
+            ofHome.Failed();
             Interlocked.CompareExchange(ref _firstError, fault.Message.ReplaceLineEndings(" "), null);
             return false;
         }
 
         if (step.IsTimed)
         {
-            recorder.Done(began);
+            all.Done(began);
+            ofHome.Done(began);
         }
 
         return true;
     }
 
-    private LatencyRecorder Recorder(int zone, RegionOperation operation) =>
-        _recorders.GetOrAdd((zone, operation), static _ => new LatencyRecorder());
+    private LatencyRecorder Recorder(int zone, RegionOperation operation, int? home) =>
+        _recorders.GetOrAdd((zone, operation, home), static _ => new LatencyRecorder());
 
     private string Name(string kind, int zone, int number) =>
         FormattableString.Invariant($"{system.PrefixOf(zone)}{prefix}/{kind}/{zone}/{number}");
 
-    private sealed record Step(IRegionClient Client, int Zone, bool IsTimed, CancellationToken Cancellation);
+    private sealed record Step(IRegionClient Client, int Zone, int Home, bool IsTimed, CancellationToken Cancellation);
 }

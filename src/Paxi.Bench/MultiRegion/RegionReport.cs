@@ -61,16 +61,9 @@ internal sealed class RegionReport(RegionSpec spec, string? etcdVersion, IReadOn
 
     public void Print(TextWriter output)
     {
-        foreach (var (heading, rows) in Tables())
+        foreach (var table in Tables())
         {
-            output.WriteLine();
-            output.WriteLine(heading);
-            var widths = rows[0].Select((_, column) => rows.Max(row => row[column].Length)).ToArray();
-            foreach (var row in rows)
-            {
-                var cells = row.Select((cell, column) => $"  {cell.PadRight(widths[column])} ");
-                output.WriteLine(string.Concat(cells).TrimEnd());
-            }
+            table.Print(output);
         }
 
         output.WriteLine();
@@ -126,17 +119,16 @@ internal sealed class RegionReport(RegionSpec spec, string? etcdVersion, IReadOn
 
         foreach (var locality in _results.GroupBy(static result => result.Locality))
         {
+            page.Add(RegionChart.Overview(spec, [.. locality]));
             page.Add(RegionChart.Of(
                 spec, [.. locality], RegionOperation.Read, RegionOperation.Write, RegionOperation.Lock));
             page.Add(RegionChart.Of(spec, [.. locality], RegionOperation.Write, RegionOperation.Lock));
             page.Add(RegionChart.Of(spec, [.. locality], RegionOperation.Read, RegionOperation.Unlock));
         }
 
-        foreach (var (heading, rows) in Tables())
+        foreach (var table in Tables())
         {
-            page.Element("h2", heading);
-            var cells = rows.ConvertAll(static row => Array.ConvertAll(row, static text => new Cell(text)));
-            page.Table(cells[0], cells.Skip(1));
+            table.AddTo(page);
         }
 
         page.Write(ReportPage.FileName);
@@ -157,20 +149,29 @@ internal sealed class RegionReport(RegionSpec spec, string? etcdVersion, IReadOn
         _ => "none completed",
     };
 
-    /// <summary>The first row of each table names its columns.</summary>
-    private IEnumerable<(string Heading, List<string[]> Rows)> Tables()
+    private IEnumerable<TextTable> Tables()
     {
         foreach (var locality in _results.GroupBy(static result => result.Locality))
         {
-            yield return ($"{locality.Key} % locality, {LatencyHeading}",
-                Table([.. locality], spec.Regions.Names, static (result, region, operation) =>
-                    Text(result.Find(region, operation))));
+            RegionResult[] results = [.. locality];
+            TextTable Latencies(string keys, List<string[]> rows) =>
+                new($"{locality.Key} % locality, {keys}, {LatencyHeading}", rows);
+
+            yield return Latencies("all keys", Table(results, spec.Regions.Names, RegionLoad.LoadOperations,
+                static (result, region, operation) => Text(result.Find(region, operation))));
+            yield return Latencies("own keys", Table(results, spec.Regions.Names, RegionLoad.LoadOperations,
+                static (result, region, operation) => Text(result.Find(region, operation, home: region))));
+            yield return Latencies("foreign keys", ForeignTable(results));
+            yield return Latencies("new keys", Table(results, spec.Regions.Names, RegionLoad.NewKeyOperations,
+                static (result, region, operation) => Text(result.Find(region, operation))));
+            yield return new($"{locality.Key} % locality, cost", CostTable(results));
             var speedups = Speedups.FindAll(speedup => speedup.Locality == locality.Key);
             if (speedups.Count > 0)
             {
-                yield return ($"{locality.Key} % locality, {SpeedupHeading}", Table(
+                yield return new($"{locality.Key} % locality, {SpeedupHeading}", Table(
                     [.. locality.Where(static result => result.System != RegionSystem.Etcd.Name)],
                     [.. speedups.Select(static speedup => speedup.Region).Distinct()],
+                    RegionLoad.LoadOperations,
                     (result, region, operation) => speedups
                         .Find(one => (one.System, one.Region, one.Operation) == (result.System, region, operation))
                         ?.Ratio.ToString("0.0", CultureInfo.InvariantCulture) ?? "-"));
@@ -179,14 +180,39 @@ internal sealed class RegionReport(RegionSpec spec, string? etcdVersion, IReadOn
     }
 
     private static List<string[]> Table(
-        RegionResult[] columns, IReadOnlyList<string> regions,
+        RegionResult[] columns, IReadOnlyList<string> regions, RegionOperation[] operations,
         Func<RegionResult, string, RegionOperation, string> cell) =>
     [
         ["operation", "region", .. columns.Select(static result => result.System)],
-        .. from operation in Enum.GetValues<RegionOperation>()
+        .. from operation in operations
            from region in regions
            select (string[])[NameOf(operation), region, .. columns.Select(result => cell(result, region, operation))],
     ];
+
+    private List<string[]> ForeignTable(RegionResult[] columns) =>
+    [
+        ["operation", "region", "key of", .. columns.Select(static result => result.System)],
+        .. from operation in RegionLoad.LoadOperations
+           from region in spec.Regions.Names
+           from home in spec.Regions.Names
+           where home != region
+           let cells = columns.Select(result => Text(result.Find(region, operation, home)))
+           select (string[])[NameOf(operation), region, home, .. cells],
+    ];
+
+    private static List<string[]> CostTable(RegionResult[] columns)
+    {
+        string[] Row(string name, string format, Func<RegionResult, double?> value) =>
+            [name, .. columns.Select(result => value(result)?.ToString(format, CultureInfo.InvariantCulture) ?? "-")];
+
+        return
+        [
+            ["", .. columns.Select(static result => result.System)],
+            Row("forwarded share", "P1", static result => result.Traffic?.ForwardedShare),
+            Row("messages/s between replicas", "N0", static result => result.Traffic?.MessagesPerSecond),
+            Row("cores busy", "P0", static result => result.Cpu?.Busy),
+        ];
+    }
 
     private IEnumerable<string> Warnings() =>
         from run in runs
@@ -206,7 +232,8 @@ internal sealed class RegionReport(RegionSpec spec, string? etcdVersion, IReadOn
         foreach (var result in runs.Where(static result => !result.IsSound))
         {
             yield return $"{result.System} at {result.Locality} % locality: " + (result.FirstError is { } error
-                ? $"{result.Latencies.Sum(static row => row.Failed)} operations failed, the first with: {error}"
+                ? $"{result.Latencies.Concat(result.NewKeys).Sum(static row => row.Failed)} operations failed, "
+                    + $"the first with: {error}"
                 : "an operation was never measured in some region; raise --seconds or --rate");
         }
 

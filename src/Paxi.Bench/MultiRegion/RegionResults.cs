@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using HdrHistogram;
 using Paxi.Bench.Measurement;
 using Paxi.Bench.Versus;
@@ -10,6 +11,8 @@ internal enum RegionOperation
     Read,
     Lock,
     Unlock,
+    Create,
+    ReadAbsent,
 }
 
 /// <summary>The latencies of one operation in one region. The times are null when no operation succeeded.</summary>
@@ -17,8 +20,18 @@ internal enum RegionOperation
 internal sealed record RegionLatency(
     string Region, RegionOperation Operation, long Done, long Failed, double? MedianMs, double? MeanMs, double? P99Ms)
 {
-    /// <summary>Adds up the counts of several runs, and takes the median of each time.</summary>
-    public static RegionLatency Combine(IReadOnlyList<RegionLatency> runs)
+    /// <summary>The region that created the keys and mostly uses them; null in a row for all keys.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Home { get; init; }
+
+    /// <summary>Adds up the counts of the same row in several runs, and takes the median of each time.</summary>
+    public static List<RegionLatency> Combine(IEnumerable<RegionLatency> rows) =>
+    [
+        .. rows.GroupBy(static row => (row.Region, row.Operation, row.Home))
+            .Select(static same => CombineRow([.. same]) with { Home = same.Key.Home }),
+    ];
+
+    private static RegionLatency CombineRow(IReadOnlyList<RegionLatency> runs)
     {
         double? Median(Func<RegionLatency, double?> time) =>
             runs.Select(time).OfType<double>().ToList() is { Count: > 0 } times ? Spread.Of(times).Median : null;
@@ -41,6 +54,15 @@ internal sealed record RegionResult(
     /// <summary>Null if it is unknown. A combined result has that of its busiest run.</summary>
     public CpuUse? Cpu { get; init; }
 
+    /// <summary>The operations of <see cref="Latencies"/>, divided by the region that the key belongs to.</summary>
+    public IReadOnlyList<RegionLatency> ByHome { get; init; } = [];
+
+    /// <summary>Creating a key and reading an absent one, which are measured after the load.</summary>
+    public IReadOnlyList<RegionLatency> NewKeys { get; init; } = [];
+
+    /// <summary>Null for etcd, and if a replica did not report its counters.</summary>
+    public RegionTraffic? Traffic { get; init; }
+
     public bool IsSound => FirstError is null && Latencies.All(static row => row.Done > 0);
 
     /// <summary>Combines repeated runs into one result for each system and locality.</summary>
@@ -50,16 +72,27 @@ internal sealed record RegionResult(
         {
             FirstError = same.Select(static run => run.FirstError).FirstOrDefault(static error => error is not null),
             Cpu = same.Select(static run => run.Cpu).MaxBy(static cpu => cpu?.Busy),
-            Latencies =
-            [
-                .. same.SelectMany(static run => run.Latencies).GroupBy(static row => (row.Region, row.Operation))
-                    .Select(static rows => RegionLatency.Combine([.. rows])),
-            ],
+            Latencies = RegionLatency.Combine(same.SelectMany(static run => run.Latencies)),
+            ByHome = RegionLatency.Combine(same.SelectMany(static run => run.ByHome)),
+            NewKeys = RegionLatency.Combine(same.SelectMany(static run => run.NewKeys)),
+            Traffic = RegionTraffic.Combine([.. same.Select(static run => run.Traffic).OfType<RegionTraffic>()]),
         }),
     ];
 
-    public RegionLatency? Find(string region, RegionOperation operation) =>
-        Latencies.FirstOrDefault(row => row.Region == region && row.Operation == operation);
+    public RegionLatency? Find(string region, RegionOperation operation, string? home = null) =>
+        Latencies.Concat(ByHome).Concat(NewKeys)
+            .FirstOrDefault(row => (row.Region, row.Operation, row.Home) == (region, operation, home));
+
+    /// <summary>
+    /// The mean of the medians for the keys of each other region, or null if one is missing. One median of all these
+    /// keys would be the latency of either a near or a far region, by chance.
+    /// </summary>
+    public double? ForeignMs(string region, RegionOperation operation)
+    {
+        var medians = ByHome.Where(row => row.Region == region && row.Operation == operation && row.Home != region)
+            .Select(static row => row.MedianMs).ToList();
+        return medians.Contains(null) ? null : medians.Average();
+    }
 }
 
 /// <summary>etcd's median divided by that of another system, in a region without etcd's leader.</summary>

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Paxi.Bench.Processes;
 
 namespace Paxi.Bench.MultiRegion;
@@ -38,8 +39,9 @@ internal static class RegionRun
         if (system != RegionSystem.Etcd && spec.WarmUp > TimeSpan.Zero)
         {
             var faster = spec with { Rate = WarmUpFactor * spec.Rate };
-            await new RegionLoad(faster, system, clients, "warm-up", spec.Localities.Min())
-                .RunAsync(spec.WarmUp, TimeSpan.Zero, cancellation);
+            var load = new RegionLoad(faster, system, clients, "warm-up", spec.Localities.Min());
+            await load.CreateKeysAsync(cancellation);
+            await load.RunAsync(spec.WarmUp, TimeSpan.Zero, cancellation);
         }
 
         var results = new List<RegionResult>();
@@ -49,9 +51,16 @@ internal static class RegionRun
             {
                 var prefix = FormattableString.Invariant($"at-{locality}");
                 var load = new RegionLoad(spec, measured, clients, prefix, locality);
+                await load.CreateKeysAsync(cancellation);
+
+                // The counters are read outside the load, so that reading them does not delay it.
+                var (before, clock) = (await store.CountAsync(cancellation), Stopwatch.StartNew());
                 await load.RunAsync(spec.Settle, spec.Length, cancellation);
+                var after = await store.CountAsync(cancellation);
+                var traffic = RegionTraffic.Between(before, after, load.Operations, clock.Elapsed);
+                await load.MeasureNewKeysAsync(cancellation);
                 var leader = await RetryAsync("finding the leader", () => store.FindLeaderAsync(cancellation));
-                results.Add(load.Result(leader is { } zone ? spec.NameOf(zone) : null));
+                results.Add(load.Result(leader is { } zone ? spec.NameOf(zone) : null) with { Traffic = traffic });
             }
         }
 

@@ -112,7 +112,55 @@ public sealed class RegionsCommandTests
         Assert.Subset(homes.Split(' ').ToHashSet(), clients[0].Reads.Select(key => key.Split('/')[2]).ToHashSet());
         var result = load.Result(leader: null);
         Assert.Equal(clients[0].Reads.Count, result.Find("California", RegionOperation.Read)!.Failed);
+        Assert.All(s_spec.Zones, home => Assert.Equal(
+            clients[0].Reads.Count(key => key.Split('/')[2] == $"{home}"),
+            result.Find("California", RegionOperation.Read, s_spec.NameOf(home))!.Failed));
         Assert.False(result.IsSound);
+    }
+
+    [Fact]
+    public async Task Each_absent_key_is_read_once_and_is_reported_apart_from_the_load()
+    {
+        var client = new ForgetfulClient();
+        var load = new RegionLoad(s_spec, RegionSystem.Etcd, [[client], [client], [client]], "p", 95);
+
+        await load.MeasureNewKeysAsync(CancellationToken.None);
+
+        var result = load.Result(leader: null);
+        Assert.Equal(3 * s_spec.Keys, client.Reads.Distinct().Count());
+        Assert.Equal(Enumerable.Repeat<long>(s_spec.Keys, 6), result.NewKeys.Select(row => row.Done));
+        Assert.All(result.Latencies.Concat(result.ByHome), row => Assert.Equal(0, row.Done));
+    }
+
+    [Fact]
+    public void The_latency_of_foreign_keys_gives_each_other_region_the_same_weight()
+    {
+        static RegionResult Run(params double?[] medians) => new("etcd", 95, null, HasLocks: true, null, [])
+        {
+            ByHome =
+            [
+                .. medians.Zip(s_spec.Regions.Names, static (time, home) =>
+                    new RegionLatency("Ohio", RegionOperation.Read, 1, 0, time, time, time) { Home = home }),
+            ],
+        };
+
+        var result = Assert.Single(RegionResult.Combine([Run(50, 1, 12), Run(90, 1, 12), Run(49, 1, null)]));
+
+        Assert.Equal(31, result.ForeignMs("Ohio", RegionOperation.Read));
+        Assert.Null(Run(49, 1, null).ForeignMs("Ohio", RegionOperation.Read));
+    }
+
+    [Fact]
+    public void The_traffic_is_the_difference_of_two_complete_counts()
+    {
+        static ReplicaCount[] Count(long passed, long sent) =>
+        [
+            new(default, new Dictionary<string, long> { ["gateway.forwarded"] = passed, ["links.envelopes"] = sent }),
+        ];
+        var time = TimeSpan.FromSeconds(2);
+
+        Assert.Equal(new RegionTraffic(0.05, 400), RegionTraffic.Between(Count(1, 100), Count(6, 900), 100, time));
+        Assert.Null(RegionTraffic.Between(Count(1, 100), null, 100, time));
     }
 
     [LinuxFact]
@@ -139,6 +187,7 @@ public sealed class RegionsCommandTests
             Assert.InRange(row.GetProperty("median_ms").GetDouble(), 11 * trips, double.MaxValue);
         });
         Assert.True(File.Exists(Path.Combine(folder.Path, "charts", "write-lock-95.png")));
+        Assert.True(File.Exists(Path.Combine(folder.Path, "charts", "overview-95.png")));
         Assert.Empty(Directory.GetFileSystemEntries(data.Path));
     }
 

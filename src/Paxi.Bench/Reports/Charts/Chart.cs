@@ -22,6 +22,9 @@ internal sealed class Chart : IDisposable
 {
     public const int Width = 920;
 
+    /// <summary>The pixels of the height that are outside the axes.</summary>
+    public const int VerticalMargins = Top + Bottom;
+
     private const int Top = 14;
     private const int Bottom = 50;
     private const int TitleRoom = 44;
@@ -91,6 +94,8 @@ internal sealed class Chart : IDisposable
         _plot.Grid.XAxisStyle.IsVisible = true;
         _plot.Grid.XAxisStyle.MajorLineStyle.Color = Palette.Grid.Color;
     }
+
+    public void HideGrid() => _plot.HideGrid();
 
     public void Add(Line line)
     {
