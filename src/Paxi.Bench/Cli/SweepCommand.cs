@@ -18,8 +18,7 @@ internal static class SweepCommand
     public static Command Create()
     {
         var (local, output) = (new LocalOptions(), new OutputOptions());
-        var over = BenchOptions.Text("--over", "NAME=V,V…", "the parameter to vary and its values, "
-            + $"for example clients=1,16,64. The parameters are {string.Join(", ", SweepAxis.Names)}");
+        var over = CreateOver();
         over.Required = true;
         var command = new Command("sweep",
             "Run the 'local' benchmark for each value of a parameter, and write a table and a CSV file") { over };
@@ -60,6 +59,9 @@ internal static class SweepCommand
         });
         return command;
     }
+
+    public static Option<string?> CreateOver() => BenchOptions.Text("--over", "NAME=V,V…", "the parameter to vary and "
+        + $"its values, for example clients=1,16,64. The parameters are {string.Join(", ", SweepAxis.Names)}");
 
     private static SweepResult Page(
         LocalSpec basis, SweepAxis axis, IReadOnlyList<double> values, List<RunResult> results, IReadOnlyList<string> arguments) => new()

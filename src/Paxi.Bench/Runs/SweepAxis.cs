@@ -6,11 +6,13 @@ namespace Paxi.Bench.Runs;
 /// <summary>What a sweep changes from run to run.</summary>
 internal sealed class SweepAxis
 {
+    public const string NeedsClosedLoop =
+        "--over clients needs a closed loop, but --rate selects an open loop; use only one of them";
+
     private static readonly SweepAxis[] All =
     [
         new("clients", "integers from 1 to 100000", 1, 100_000, true, static (spec, value) => spec.Load.Rate > 0
-            ? throw new UsageException(
-                "--over clients needs a closed loop, but --rate selects an open loop; use only one of them")
+            ? throw new UsageException(NeedsClosedLoop)
             : spec with { Load = spec.Load with { Clients = (int)value } }),
         new("rate", "operations per second of an open loop", 0.001, 1e7, false, static (spec, value) => spec with { Load = spec.Load with { Rate = value } }),
         new("conflict", "integer percentages from 0 to 100", 0, 100, true, static (spec, value) => spec with

@@ -79,6 +79,11 @@ public sealed class RegionMatrix
         return new RegionMatrix($"{Name} {string.Join(',', regions)}", regions, taken);
     }
 
+    /// <summary>The name of a region for reports. The composite matrix identifies its regions by letters.</summary>
+    internal string FullNameOf(int region) => Name.Split(' ')[0] == Composite.Name
+        ? BuiltIn.Parse(string.Join(',', Composite.Regions)).Names[Composite.IndexOf(Regions[region])]
+        : Regions[region];
+
     /// <summary>The round trips from a region to all others, the nearest first.</summary>
     public IReadOnlyList<double> Nearest(int from) => [.. Enumerable.Range(0, Regions.Count).Where(to => to != from).Select(to => this[from, to]).Order()];
 

@@ -111,7 +111,7 @@ internal sealed class WanClients
         {
             UnderWay--;
             client.UnderWay--;
-            Note(client.Region, start, operation.Key, reply);
+            Note(client.Region, start, operation, reply);
             if (!isLoop)
             {
                 return;
@@ -128,7 +128,7 @@ internal sealed class WanClients
         });
     }
 
-    private void Note(int region, long start, string key, Reply reply)
+    private void Note(int region, long start, LoadOperation operation, Reply reply)
     {
         var outcome = reply.Outcome switch
         {
@@ -137,7 +137,11 @@ internal sealed class WanClients
             _ => WanOutcome.Unknown,
         };
         var sinceMeasured = start - _begun - _settings.WarmUp.Ticks;
-        _samples.Add(new WanSample(region, sinceMeasured, _cluster.World.NowTicks - start, outcome, key), reply.Error);
+        var sample = new WanSample(region, sinceMeasured, _cluster.World.NowTicks - start, outcome, operation.Key)
+        {
+            Operation = operation.IsRead ? WanOperation.Read : WanOperation.Write,
+        };
+        _samples.Add(sample, reply.Error);
     }
 
     private sealed record Client(int Region, SimulatedClient Actor, RegionClient Operations)

@@ -244,6 +244,9 @@ public sealed class WanExperiment : IDisposable
     }
 
     private string Title() =>
-        $"{_settings.Protocol.Name}: {_settings.Nodes} replicas in each of {string.Join(", ", _settings.Matrix.Regions)} ({_settings.Matrix.Name}), virtual time, " +
+        _settings.Protocol.Name +
+        (_settings.Configuration.Length == 0 ? "" : $" ({_settings.Configuration.ReplaceLineEndings(", ")})") +
+        $": {_settings.Nodes} replicas in each of {string.Join(", ", _settings.Matrix.Regions)} " +
+        $"({_settings.Matrix.Name}), virtual time, " +
         (_settings.Rate is { } rate ? FormattableString.Invariant($"{rate}/s in each region") : $"{_settings.Clients} clients in each region") + $", {_settings.Workload.Text}";
 }

@@ -17,7 +17,7 @@ public sealed record WanResult(
     public History? History { get; init; }
 
     /// <summary>Commands that a replica passed on to another one.</summary>
-    public long Forwarded => Counters.GetValueOrDefault("owners.passed-on") + Counters.GetValueOrDefault("gateway.forwarded");
+    public long Forwarded => Counters.GetValueOrDefault("gateway.forwarded");
 
     /// <summary>Objects that a replica became the owner of.</summary>
     public long Steals => Counters.GetValueOrDefault("owners.steals");

@@ -10,6 +10,8 @@ namespace Paxi.Bench.Wan;
 /// <param name="Key">What was asked for.</param>
 public readonly record struct WanSample(int Region, long Start, long Latency, WanOutcome Outcome, string Key)
 {
+    internal WanOperation Operation { get; init; }
+
     public long End => Start + Latency;
 
     public double Milliseconds => (double)Latency / TimeSpan.TicksPerMillisecond;
@@ -80,10 +82,12 @@ public sealed class WanSamples(TimeSpan length)
     public double MeanOfRegions(int regions) => Enumerable.Range(0, regions).Average(region => Mean(region));
 
     /// <summary>In nanoseconds.</summary>
-    public LongHistogram Histogram(int? region = null)
+    public LongHistogram Histogram(int? region = null) => HistogramOf(Done(region));
+
+    internal static LongHistogram HistogramOf(IEnumerable<WanSample> samples)
     {
         var histogram = new LongHistogram(NanosecondsPerTick, HighestNanoseconds, 3);
-        foreach (var sample in Done(region))
+        foreach (var sample in samples)
         {
             histogram.RecordValue(Math.Clamp(sample.Latency * NanosecondsPerTick, NanosecondsPerTick, HighestNanoseconds));
         }

@@ -1,4 +1,5 @@
 using Paxi.Actors.Clients;
+using Paxi.Actors.Replicas;
 using Paxi.Bench.Processes;
 using Paxi.TestKit.Simulation;
 
@@ -37,6 +38,12 @@ internal static class WanStart
             cluster.World.Advance(2 * cluster.Settings.GetTimeSpan("election-timeout"));
             if (cluster.Leader is not { } leader)
             {
+                // A comparison gives the same leader region to all candidates, even to those without a leader.
+                if (settings.Protocol.Promises is { Leaderless: true } or { Order: not CommandOrder.Slots })
+                {
+                    return;
+                }
+
                 break;
             }
 
