@@ -18,6 +18,7 @@ internal sealed class RoundRunner
         _watches = new Watches(round);
         _writers = [new(round, round.Client, Cluster.Listed[0]), new(round, round.OtherClient, Cluster.Listed[^1])];
         _workloads = [.. _writers, new Locks(round), new ExpiringKeys(round), _watches];
+        _workloads.AddRange(new HttpLocks(round), new HttpWatches(round));
 
         // Round 0 measures the outage of a fault alone, without sweeps.
         if (round.Number > 0)

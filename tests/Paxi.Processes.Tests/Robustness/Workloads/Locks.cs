@@ -5,7 +5,7 @@ using Paxi.TestKit.StoreRuns;
 namespace Paxi.Processes.Tests.Robustness;
 
 /// <summary>Two clients take turns holding one lock.</summary>
-internal sealed class Locks : Workload
+internal class Locks : Workload
 {
     public const int TtlSeconds = 5;
 
@@ -13,27 +13,33 @@ internal sealed class Locks : Workload
 
     private readonly KeyLockCheck _check;
 
-    public Locks(Round round)
-        : base(round, "locks") => _check = Attach(new KeyLockCheck());
+    public Locks(Round round, string name = "locks", string key = "app/lock")
+        : base(round, name) => (_check, LockName) = (Attach(new KeyLockCheck()), round.Key(key));
 
     /// <summary>Locks must also work in a full store.</summary>
     public override bool MustProgress => true;
 
-    protected override IEnumerable<Func<CancellationToken, Task>> Steps =>
-        [stop => HoldAsync(Round.Client, 1, stop), stop => HoldAsync(Round.OtherClient, 2, stop)];
+    protected string LockName { get; }
 
-    private async Task HoldAsync(PaxiClient client, int user, CancellationToken stop)
+    protected override IEnumerable<Func<CancellationToken, Task>> Steps =>
+        [stop => HoldAsync(Round.Client, 1, Succeeded, stop), stop => HoldAsync(Round.OtherClient, 2, Succeeded, stop)];
+
+    protected async Task HoldAsync(PaxiClient client, int user, Action onHeld, CancellationToken stop)
     {
-        await using var held = await client.AcquireLockAsync(Round.Key("app/lock"), Options, stop);
+        await using var held = await client.AcquireLockAsync(LockName, Options, stop);
+        await RelyOnAsync(new LockBelief(LockName, user, held.Fence, () => !held.Lost.IsCancellationRequested), onHeld);
+    }
+
+    protected async Task RelyOnAsync(LockBelief held, Action onHeld)
+    {
         var isReleased = false;
         lock (Gate)
         {
-            var belief = new LockBelief(
-                held.Name, user, held.Fence, () => !isReleased && !held.Lost.IsCancellationRequested);
+            var belief = held with { IsValid = () => !isReleased && held.IsValid() };
             if (belief.IsValid())
             {
                 _check.Holds(belief);
-                Succeeded();
+                onHeld();
             }
         }
 

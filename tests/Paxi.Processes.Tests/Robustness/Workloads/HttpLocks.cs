@@ -1,0 +1,42 @@
+using System.Text.Json.Nodes;
+using Paxi.TestKit.StoreRuns;
+
+namespace Paxi.Processes.Tests.Robustness;
+
+/// <summary>An HTTP caller and a .NET client take turns holding one lock. Only the former counts as progress.</summary>
+internal sealed class HttpLocks(Round round) : Locks(round, "HTTP locks", "app/http-lock")
+{
+    /// <summary>If the response to an acquisition is lost, this time adds to the outage.</summary>
+    private const int HttpTtlSeconds = 3;
+
+    private readonly HttpCaller _http = new(round.Cluster);
+
+    protected override IEnumerable<Func<CancellationToken, Task>> Steps =>
+        [stop => HoldAsync(Round.OtherClient, 1, static () => { }, stop), HoldByHttpAsync];
+
+    private async Task HoldByHttpAsync(CancellationToken stop)
+    {
+        var acquired = await _http.SendAsync(
+            HttpMethod.Post, $"lock/{LockName}?ttl={HttpTtlSeconds}&wait=6", default, stop);
+        if (acquired.Status != 201)
+        {
+            throw new HttpRequestException(acquired.Body);
+        }
+
+        Succeeded();
+        var held = JsonNode.Parse(acquired.Body)!;
+        var handle = ("Paxi-Lock", (string?)held["handle"]);
+        var validUntil = Round.Sandbox.Now + TimeSpan.FromSeconds((double)held["valid_for"]!);
+        if ((await _http.SendAsync(HttpMethod.Put, $"lock/{LockName}", handle, stop)).Status == 200)
+        {
+            await RelyOnAsync(
+                new LockBelief(LockName, 2, (long)held["fence"]!, () => Round.Sandbox.Now < validUntil), Succeeded);
+        }
+
+        if ((await _http.SendAsync(HttpMethod.Delete, $"lock/{LockName}", handle, stop)).Status == 204
+            && (await _http.SendAsync(HttpMethod.Put, $"lock/{LockName}", handle, stop)).Status == 200)
+        {
+            throw new ExpectationException($"A released lock was renewed: {acquired.Body}");
+        }
+    }
+}
