@@ -22,14 +22,16 @@ internal static class ConnectionStringParser
     {
         var (contacts, options) = (new List<Contact>(), new PaxiConnectionOptions());
         var seen = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
-        var items = text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        var items = text.Split(',').SelectMany(SplitAtSemicolons).Select(static item => item.Trim())
+            .Where(static item => item.Length > 0);
         foreach (var (index, item) in items.Index())
         {
             try
             {
-                if (item.Split('=', 2, StringSplitOptions.TrimEntries) is [var name, var value])
+                if (item.Split('=', 2, StringSplitOptions.TrimEntries) is [var spelling, var value])
                 {
-                    Set(options, name.ToLowerInvariant(), value);
+                    var name = FindOption(spelling) ?? spelling;
+                    Set(options, name, value);
                     Require(seen.Add(name), "this option is given twice");
                     Require(value.Length > 0, "this option has no value");
                 }
@@ -50,6 +52,39 @@ internal static class ConnectionStringParser
             : ([.. contacts.DistinctBy(static contact => (contact.Host, contact.Port))], options);
     }
 
+    /// <summary>A secret or a path may contain semicolons, so there one separates only if an option follows.</summary>
+    private static List<string> SplitAtSemicolons(string text)
+    {
+        List<string> items = [];
+        var isInText = false;
+        foreach (var part in text.Split(';'))
+        {
+            var option = part.Split('=', 2) is [var name, _] ? FindOption(name) : null;
+            if (isInText && option is null)
+            {
+                items[^1] += $";{part}";
+            }
+            else
+            {
+                items.Add(part);
+                isInText = option is "token" or "token-file" or "authority" or "certificate" or "key" or "password";
+            }
+        }
+
+        return items;
+    }
+
+    /// <summary>Accepts an option's name in HOCON and in <c>appsettings.json</c>, with or without sections.</summary>
+    private static string? FindOption(string spelling)
+    {
+        var path = Letters(spelling).Split('.', ':');
+        return path[..^1].All(static section => section is "paxi" or "client" or "tls" or "access")
+            ? Array.Find(Names.Split(", "), name => Letters(name) == path[^1])
+            : null;
+
+        static string Letters(string name) => string.Concat(name.Trim().ToLowerInvariant().Split('-', '_'));
+    }
+
     private static Contact Address(string item)
     {
         Require(Contact.Find(item) is not { IsRest: true }, "use HOST:PORT from paxi.address, not the REST address");
@@ -65,15 +100,18 @@ internal static class ConnectionStringParser
             ? zone
             : throw new FormatException("zone must be the number of a zone, such as 2")),
         "timeout" => options.Timeout = Duration(value),
-        "read" => options.Read = value is "log" or "leader" or "quorum" or "any"
+        "read" => options.Read = value.ToLowerInvariant() is "log" or "leader" or "quorum" or "any"
             ? Enum.Parse<ReadMode>(value, ignoreCase: true)
             : throw new FormatException("read must be log, leader, quorum or any"),
         "cluster-id" => options.ClusterId = ClusterIdSetting.Accepts(value)
             ? value
             : throw new FormatException($"cluster-id must be {ClusterIdSetting.MayBe}"),
-        "learn-members" => options.LearnMembers = bool.TryParse(value, out var learns)
-            ? learns
-            : throw new FormatException("learn-members must be true or false"),
+        "learn-members" => options.LearnMembers = value.ToLowerInvariant() switch
+        {
+            "true" or "on" => true,
+            "false" or "off" => false,
+            _ => throw new FormatException("learn-members must be true, false, on or off"),
+        },
         "host" => options.Host = value,
         "token" => options.Token = value,
         "token-file" => options.TokenFile = value,
@@ -84,14 +122,25 @@ internal static class ConnectionStringParser
         _ => throw new FormatException($"unknown option; commas must separate the items, and the options are {Names}"),
     };
 
-    private static TimeSpan Duration(string value)
+    private static TimeSpan Duration(string value) =>
+        Milliseconds(value) is { } milliseconds and >= 1 and < TimeSpan.MillisecondsPerDay
+            ? TimeSpan.FromMilliseconds(milliseconds)
+            : throw new FormatException(
+                "timeout must be a duration of less than a day, such as 500ms, 5s, 2m or 00:00:05");
+
+    /// <summary>A bare number is in seconds, as on the command line.</summary>
+    private static double? Milliseconds(string value)
     {
+        // TimeSpan would read 0:30 as 30 minutes, so all three fields are required.
+        if (value.AsSpan().Count(':') == 2 && TimeSpan.TryParse(value, CultureInfo.InvariantCulture, out var time))
+        {
+            return time.TotalMilliseconds;
+        }
+
         var number = value.TrimEnd('m', 's');
-        var unit = value[number.Length..] switch { "ms" => 1, "s" => 1000, "m" => 60_000, _ => 0 };
         return double.TryParse(number, NumberStyles.Float, CultureInfo.InvariantCulture, out var count)
-            && count * unit is >= 1 and < TimeSpan.MillisecondsPerDay
-            ? TimeSpan.FromMilliseconds(count * unit)
-            : throw new FormatException("timeout must be a duration of less than a day, such as 500ms, 5s or 2m");
+            ? count * SettingKind.TimeOf(number == value ? "1s" : $"1{value[number.Length..]}")
+            : SettingKind.TimeOf(value);
     }
 
     private static void Require(bool holds, string error)

@@ -26,14 +26,37 @@ public sealed class ConnectionStringTests
     }
 
     [Theory]
+    [InlineData("a:1,b:2,timeout=5,read=leader,cluster-id=any,learn-members=false,key=k")]
+    [InlineData("a:1;b:2;Tls:Key=k;Timeout=00:00:05;Read=Leader;ClusterId=any;LearnMembers=False;")]
+    [InlineData("a:1,b:2,paxi.client.timeout = 5 seconds,read=leader,cluster_id=any,learn-members=off,tls.key=k")]
+    [InlineData("a:1,b:2,timeout=5e3ms,read=leader,client.cluster-id=any,learn-members=false,key=k")]
+    public void The_spellings_of_the_other_settings_are_accepted(string text)
+    {
+        var (contacts, all) = ConnectionStringParser.Parse(text);
+
+        Assert.Equal(
+            "a:1 b:2 00:00:05 Leader any False k",
+            $"{string.Join(' ', contacts)} {all.Timeout} {all.Read} {all.ClusterId} {all.LearnMembers} {all.Tls?.Key}");
+    }
+
+    [Theory]
+    [InlineData("a:1,password=x;y=z; b:2;", "x;y=z; b:2;")]
+    [InlineData("a:1;password=x;y;timeout=5s", "x;y")]
+    public void A_secret_keeps_its_semicolons(string text, string password) =>
+        Assert.Equal(password, ConnectionStringParser.Parse(text).Options.Tls?.Password);
+
+    [Theory]
     [InlineData("", "set a connection string")]
     [InlineData("zone=1", "needs 1 to 64 addresses")]
     [InlineData("a:1,b", "item 2 of the connection string: it must be HOST:PORT")]
-    [InlineData("a:1;token=secret", "commas must separate")]
+    [InlineData("a:1 token=secret", "commas must separate")]
     [InlineData("a:1,password=top,secret", "item 3")]
     [InlineData("http://a:1", "not the REST address")]
     [InlineData("0.0.0.0:1", "wildcard")]
-    [InlineData("a:1,timeout=5", "such as 500ms")]
+    [InlineData("a:1,timeout=0:30", "such as 500ms")]
+    [InlineData("a:1,timeout=24h", "less than a day")]
+    [InlineData("a:1,cluster-id=any;ClusterId=any", "twice")]
+    [InlineData("a:1,server.timeout=5s", "unknown option")]
     [InlineData("a:1,zone=1,ZONE=2", "twice")]
     [InlineData("a:1,authority=", "no value")]
     [InlineData("akka.ssl.tcp://paxi@a:1", "if authority, certificate and key are set")]
@@ -48,7 +71,7 @@ public sealed class ConnectionStringTests
 
     [Fact]
     public void A_damaged_string_is_read_or_refused_in_one_line() =>
-        Gen.Select(Gen.Int[0, Sample.Length - 3], Gen.Int[0, 3], Gen.String[Gen.Char["=,:@[]\"\n\0-.e9ä "], 0, 4])
+        Gen.Select(Gen.Int[0, Sample.Length - 3], Gen.Int[0, 3], Gen.String[Gen.Char["=,;:@[]\"\n\0-.e9ä "], 0, 4])
             .ForAll(2000, static edit =>
             {
                 var text = Sample.Remove(edit.Item1, edit.Item2).Insert(edit.Item1, edit.Item3);
