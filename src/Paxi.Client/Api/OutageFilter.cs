@@ -10,14 +10,16 @@ namespace Paxi.Actors.Hosting;
 /// a client tries several times a second. This class is an Akka log filter for the console, and <see cref="Around"/>
 /// wraps an application's loggers, which Akka does not filter. Thread-safe.
 /// </summary>
-internal sealed partial class OutageFilter(TimeProvider time) : LogFilterBase
+/// <param name="reminder">How often a warning is kept while the outage lasts; null for never.</param>
+internal sealed partial class OutageFilter(TimeProvider time, TimeSpan? reminder = null) : LogFilterBase
 {
+    private const string ClientCategory = "Paxi.Client";
     private const int MaxPeers = 256;
 
     /// <summary>After this long without a warning about a peer, its outage counts as over.</summary>
     private static readonly TimeSpan Quiet = TimeSpan.FromSeconds(30);
 
-    private readonly Dictionary<string, long> _complainedAt = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, (long Last, long Kept)> _complainedAt = new(StringComparer.Ordinal);
 
     public override LogFilterType FilterType => LogFilterType.Content;
 
@@ -26,16 +28,17 @@ internal sealed partial class OutageFilter(TimeProvider time) : LogFilterBase
             ? LogFilterDecision.Drop
             : LogFilterDecision.Keep;
 
-    /// <summary>Wraps the loggers. The caller must still dispose of them.</summary>
+    /// <summary>Wraps the loggers for a client's own actor system. The caller must still dispose of them.</summary>
     public ILoggerFactory Around(ILoggerFactory loggers) => new Factory(this, loggers);
 
     [GeneratedRegex(
-        @"(?:unreachable remote address \[|Association with remote system |AssociationError \S+ -> )"
+        @"(?:(?:unreachable remote|Quarantined) address \[|Association with remote system |AssociationError \S+ -> )"
         + @"(?<peer>akka[.a-z]+://[^\s/]+:\d+)"
         + @"|(?<peer>[^\s/]+:\d+) answers, but not as Akka\.Remote")]
     private static partial Regex UnreachableWarning();
 
-    private bool IsRepeated(string warning)
+    /// <summary>Whether the text is about an outage that was already reported.</summary>
+    public bool IsRepeated(string warning)
     {
         if (UnreachableWarning().Match(warning) is not { Success: true, Groups: [_, { Value: var peer }] })
         {
@@ -44,20 +47,22 @@ internal sealed partial class OutageFilter(TimeProvider time) : LogFilterBase
 
         lock (_complainedAt)
         {
-            var isRepeated = _complainedAt.TryGetValue(peer, out var last) && time.GetElapsedTime(last) < Quiet;
+            var isRepeated = _complainedAt.TryGetValue(peer, out var at) && time.GetElapsedTime(at.Last) < Quiet
+                && time.GetElapsedTime(at.Kept) < (reminder ?? TimeSpan.MaxValue);
             if (_complainedAt.Count > MaxPeers)
             {
                 _complainedAt.Clear();
             }
 
-            _complainedAt[peer] = time.GetTimestamp();
+            var now = time.GetTimestamp();
+            _complainedAt[peer] = (now, isRepeated ? at.Kept : now);
             return isRepeated;
         }
     }
 
     private sealed class Factory(OutageFilter filter, ILoggerFactory loggers) : ILoggerFactory
     {
-        public ILogger CreateLogger(string categoryName) => new Logger(filter, loggers.CreateLogger(categoryName));
+        public ILogger CreateLogger(string categoryName) => new Logger(filter, loggers.CreateLogger(ClientCategory));
 
         public void AddProvider(ILoggerProvider provider) => loggers.AddProvider(provider);
 

@@ -86,7 +86,7 @@ internal static class TransportCheck
             && (config.GetBoolean($"{Section}.ssl.suppress-validation")
                 || !config.GetBoolean($"{Section}.ssl.require-mutual-authentication", true)))
         {
-            system.Log.Warning(
+            Logging.GetLogger(system, typeof(TransportCheck)).Warning(
                 "{0}.ssl does not check the certificates of inbound peers (suppress-validation, "
                     + "require-mutual-authentication), so every peer has full access",
                 Section);

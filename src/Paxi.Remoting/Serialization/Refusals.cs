@@ -27,7 +27,7 @@ public sealed class Refusals
 
     internal Refusals(ActorSystem system)
     {
-        _log = Logging.GetLogger(system, nameof(Refusals));
+        _log = Logging.GetLogger(system, typeof(Refusals));
         _tag = new KeyValuePair<string, object?>("system", system.Name);
     }
 

@@ -47,7 +47,7 @@ public sealed class AkkaTransport : ITransport, IClientTransport
         {
             // Only a warning, because a caller that creates a transport without the extension may know that its
             // messages are small.
-            _system.Log.Warning("{0}", fault);
+            Logging.GetLogger(system, this).Warning("{0}", fault);
         }
 
         if (_system.Provider.DefaultAddress.HasGlobalScope)
@@ -149,7 +149,7 @@ public sealed class AkkaTransport : ITransport, IClientTransport
             }
         }
 
-        if (_peers.TryGetValue(to, out var peer))
+        if (_peers.TryGetValue(to, out var peer) && !peer.Gate.IsClosed)
         {
             var links = peer.Links;
             if (links is RemoteActorRef && envelope.Messages is OutgoingMessages messages)
@@ -164,7 +164,7 @@ public sealed class AkkaTransport : ITransport, IClientTransport
 
     public void Send(ReplicaId to, ClientRequests requests, IActorRef from)
     {
-        if (_peers.TryGetValue(to, out var peer))
+        if (_peers.TryGetValue(to, out var peer) && !peer.Gate.IsClosed)
         {
             var links = peer.Links;
             if (requests.Traces is { } traces)
@@ -203,6 +203,8 @@ public sealed class AkkaTransport : ITransport, IClientTransport
         private readonly LinksFinder _finder = new(system, address);
 
         public Address Address { get; } = address;
+
+        public QuarantineBackoff.Gate Gate { get; } = QuarantineBackoff.GateOf(system, address);
 
         /// <summary>Of the last envelope that went there; null before the first.</summary>
         public LinkBytes? Link { get; set; }

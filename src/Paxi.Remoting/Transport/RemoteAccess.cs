@@ -26,7 +26,7 @@ internal sealed class RemoteAccess(ActorSystem system) : IExtension
     private bool _assignsSessions;
 
     public Refused Refused { get; } = new(
-        Port, line => Logging.GetLogger(system, nameof(Refused)).Warning("{0}", line));
+        Port, line => Logging.GetLogger(system, typeof(Refused)).Warning("{0}", line));
 
     /// <summary>The rules that the transport enforces. It is set when the transport is created.</summary>
     public AccessControl Control { get; set; } = new(AccessRules.Off, static _ => { }, static _ => { });

@@ -64,7 +64,7 @@ internal sealed class RetryGates(ExtendedActorSystem system) : IExtension
         }
         catch (Exception fault) when (fault is MissingMemberException or InvalidCastException)
         {
-            system.Log.Warning(
+            Logging.GetLogger(system, this).Warning(
                 "with this version of Akka.Remote, setting the clock back can delay reconnection; use the version that "
                 + "Paxi depends on ({0})", fault.Message);
             throw;

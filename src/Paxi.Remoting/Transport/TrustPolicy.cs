@@ -41,7 +41,8 @@ internal sealed class TrustPolicy
         var ofHost = system.Settings.Setup.Get<AccessControl>();
         Access = ofHost.HasValue ? ofHost.Value : new AccessControl(
             section.IsEmpty ? AccessRules.Off : AccessRules.Read(section, source),
-            line => system.Log.Info("Paxi {0}", line), line => system.Log.Warning("Paxi: {0}", line))
+            line => Logging.GetLogger(system, typeof(TrustPolicy)).Info("Paxi {0}", line),
+            line => Logging.GetLogger(system, typeof(TrustPolicy)).Warning("Paxi: {0}", line))
         {
             FixedToken = transport.GetString(TokenKey) is { Length: > 0 } token
                 ? Encoding.ASCII.GetString(Convert.FromBase64String(token))

@@ -51,7 +51,8 @@ internal sealed class UnreadConnections(ExtendedActorSystem system) : IExtension
             return;
         }
 
-        system.Log.Warning("Reconnecting to {0}, because it has not answered since its connection changed.", peer);
+        Logging.GetLogger(system, this)
+            .Warning("Reconnecting to {0}, because it has not answered since its connection changed.", peer);
 
         // A writer's parent keeps the unacknowledged system messages, and dials again for the next message.
         Array.ForEach(writers, system.Stop);
