@@ -4,7 +4,9 @@ using Akka.Configuration;
 using Akka.Coordination;
 using Akka.DependencyInjection;
 using Akka.Event;
+using Akka.Hosting.Logging;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Logging;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Hosting;
@@ -34,6 +36,8 @@ internal sealed class LeaseClients : IExtension, IDisposable
 
     public CancellationToken Terminated => _terminated.Token;
 
+    private bool HasEmbeddedPaxi => _system.Settings.Config.HasPath("paxi.address");
+
     public static LeaseClients Of(ExtendedActorSystem system) => system.WithExtension<LeaseClients, Provider>();
 
     /// <exception cref="ConfigurationException">The way to the store is not said, or wrongly.</exception>
@@ -47,13 +51,16 @@ internal sealed class LeaseClients : IExtension, IDisposable
             ObjectDisposedException.ThrowIf(_terminated.IsCancellationRequested, _system);
             if (!_clients.TryGetValue(name, out var client))
             {
-                var setup = section is not null
-                    ? new PaxiLeaseSetup(section)
-                    : FindSetup() ?? throw new ConfigurationException(
+                var setup = section is not null ? new PaxiLeaseSetup(section) : FindSetup();
+                if (setup is null && !HasEmbeddedPaxi)
+                {
+                    throw new ConfigurationException(
                         $"the lease {settings.LeaseName} has no connection to Paxi: set ConnectionStrings:paxi or "
                         + "PaxiLeaseOption.Connection, or in its section client.connection-string, "
-                        + "client.replicas or client.file");
-                _clients[name] = client = setup.Client ?? Connect(setup.Connection!);
+                        + "client.replicas or client.file; or call WithPaxi");
+                }
+
+                _clients[name] = client = setup?.Client ?? Connect(setup?.Connection);
                 _ = Task.Run(() => GreetAsync(client, settings.TimeoutSettings.HeartbeatInterval));
             }
 
@@ -102,13 +109,25 @@ internal sealed class LeaseClients : IExtension, IDisposable
             : null;
     }
 
-    private PaxiClient Connect(PaxiConnectionOptions options)
+    /// <summary>Uses the addresses, certificates and token of the embedded replica or client.</summary>
+    private PaxiClient ConnectToEmbedded(ILoggerFactory? loggers)
     {
+        var settings = Actors.Configuration.PaxiSettings.Of(_system);
+        var own = settings.Replicas.FirstOrDefault(replica => replica.Remote.Equals(_system.Provider.DefaultAddress));
+        return PaxiClient.Connect(settings, own?.Id, LocalHost.TowardsOrAny(settings.Replicas), loggers);
+    }
+
+    private PaxiClient Connect(PaxiConnectionOptions? options)
+    {
+        var logging = _system.Settings.Setup.Get<LoggerFactorySetup>();
+        var loggers = logging.HasValue ? logging.Value.LoggerFactory : null;
         try
         {
             // Leases are made inside of actors, whose context must not become that of another system.
             var client = Task.Factory
-                .StartNew(() => options.Connect(), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)
+                .StartNew(
+                    () => options?.Connect(loggers) ?? ConnectToEmbedded(loggers),
+                    CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)
                 .GetAwaiter().GetResult();
             _own.Add(client);
             return client;

@@ -12,7 +12,8 @@ namespace Paxi.Coordination;
 /// <summary>
 /// <see cref="PaxiLease"/> for Akka.Hosting: give it to <see cref="PaxiLeaseHostingExtensions.WithPaxiLease"/>, and name it as the
 /// <c>LeaseImplementation</c> of a split-brain resolver, singleton or shard region. What is null is left to HOCON.
-/// Without any other connection, the lease uses <c>ConnectionStrings:paxi</c> of the application's configuration.
+/// Without any other connection, the lease uses <c>ConnectionStrings:paxi</c> of the application's configuration,
+/// or else the replicas of <c>WithPaxi</c> or <c>WithPaxiClient</c>.
 /// </summary>
 public sealed class PaxiLeaseOption : LeaseOptionBase
 {

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
 
 namespace Paxi.Actors.Hosting;
@@ -52,7 +53,10 @@ public sealed partial class PaxiExtension : IEmbeddedPaxi
     {
         (null, _) when Replica is null => "this actor system has not started a replica",
         (null, _) => "the replica does not answer; it may be reading its journal",
-        ({ State: ReplicaState.Running }, { } joining) => joining,
+        ({ State: ReplicaState.Running }, { } joining) =>
+            status.Find(ReplicaHandle.LinksName, LinksActor.Mismatched) is null
+                ? joining
+                : $"{joining}; {status.WhyNotReady(_needsLeader)}",
         ({ State: ReplicaState.Starting }, { } joining) => $"{status.WhyNotReady(_needsLeader)}; {joining}",
         _ => status.WhyNotReady(_needsLeader),
     };

@@ -83,6 +83,8 @@ public sealed partial class PaxiExtension : IExtension
         }
     }
 
+    private Akka.Event.ILoggingAdapter Log => Akka.Event.Logging.GetLogger(_system, this);
+
     /// <summary>The extension of a system, which is made when it is first asked for.</summary>
     public static PaxiExtension Get(ActorSystem system)
     {
@@ -105,6 +107,39 @@ public sealed partial class PaxiExtension : IExtension
         var replica = StartWithoutForwards(options);
         Forward(replica);
         return replica;
+    }
+
+    /// <summary>
+    /// Removes a voter, running or not, like <c>paxi remove</c>. Call it on a replica that stays. It also succeeds if
+    /// that replica has no vote, so the call can be repeated.
+    /// </summary>
+    /// <param name="voter">The replica to remove.</param>
+    /// <param name="cancellation">Ends the wait, but not the change.</param>
+    /// <exception cref="InvalidOperationException">This system hosts no replica, or the change was refused.</exception>
+    /// <exception cref="TimeoutException">
+    /// The outcome is unknown, usually after <c>epochs.change-timeout</c>. The change may still complete.
+    /// </exception>
+    /// <exception cref="OperationCanceledException">The wait was cancelled.</exception>
+    public async Task RemoveVoterAsync(ReplicaId voter, CancellationToken cancellation = default)
+    {
+        var replica = Replica?.Replica
+            ?? throw new InvalidOperationException($"the actor system {_system.Name} hosts no replica");
+        var timeout = 2 * EpochOptions.Create(_settings.Value.Section).ChangeTimeout;
+        try
+        {
+            var ended = await replica.Ask<ChangeEnded>(new ChangeMembers([], [voter]), timeout, cancellation)
+                .ConfigureAwait(false);
+            if (ended.Outcome != ChangeOutcome.Done)
+            {
+                throw ended.Outcome == ChangeOutcome.Refused
+                    ? new InvalidOperationException($"{voter} was not removed: {ended.Error}")
+                    : new TimeoutException($"the removal of {voter} is not confirmed: {ended.Error}");
+            }
+        }
+        catch (AskTimeoutException silence)
+        {
+            throw new TimeoutException($"{_self} did not answer; the removal of {voter} may still complete", silence);
+        }
     }
 
     internal void Forward(ReplicaHandle replica) => _actors.Forward(replica.Links, replica.Replica);
@@ -136,7 +171,7 @@ public sealed partial class PaxiExtension : IExtension
         var protection = Security.RemoteAccess.Find(_system)?.Control.Protection ?? new(hasUsers: false);
         _ = DotNettyAccessCheck.RunAsync(_system, _settings.Value, protection);
         _whyExcluded = await protection.Excluded.ConfigureAwait(false);
-        _system.Log.Log(Akka.Event.LogLevel.ErrorLevel, null, $"Paxi stops replica {_self}: {_whyExcluded}");
+        Log.Log(Akka.Event.LogLevel.ErrorLevel, null, $"Paxi stops replica {_self}: {_whyExcluded}");
         replica.Replica.Tell(PoisonPill.Instance, ActorRefs.NoSender);
         replica.Links.Tell(PoisonPill.Instance, ActorRefs.NoSender);
     }
@@ -165,7 +200,7 @@ public sealed partial class PaxiExtension : IExtension
         settings.Access.RequireTokens();
         if (Security.Exposure.Warning(settings, [address with { Rest = null }], _system.Settings.Config) is { } exposed)
         {
-            _system.Log.Log(Akka.Event.LogLevel.WarningLevel, null, $"Paxi {exposed}");
+            Log.Log(Akka.Event.LogLevel.WarningLevel, null, $"Paxi {exposed}");
         }
 
         var machine = options.StateMachine ?? (() => new KeyValueStore(settings.Section.GetInt("store.max-versions")));
@@ -183,7 +218,7 @@ public sealed partial class PaxiExtension : IExtension
             if (Security.RemoteAccess.Find(_system) is { } access)
             {
                 _ = AccessMark.KeepCompletionAsync(settings, options.Self, access.Control.Replicas,
-                    line => _system.Log.Log(Akka.Event.LogLevel.WarningLevel, null, $"Paxi: {line}"));
+                    line => Log.Log(Akka.Event.LogLevel.WarningLevel, null, $"Paxi: {line}"));
             }
         }
 
@@ -256,8 +291,8 @@ public sealed partial class PaxiExtension : IExtension
         }
 
         var directory = Path.Combine(settings.DataDirectory, options.Self.ToString());
-        return new RocksDbJournalStore(
-            directory, AgreedSettings.Of(options.Protocol, settings.Section).Identity(options.Self, options.Protocol.Name));
+        var agreed = AgreedSettings.Of(options.Protocol, settings.Section);
+        return new RocksDbJournalStore(directory, agreed.Identity(options.Self, options.Protocol.Name), options.Joins);
     }
 
     private PaxiClient StartClient()

@@ -1,5 +1,7 @@
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Paxi.Actors.Links;
 using Paxi.Actors.OwnMachines;
+using Paxi.Actors.Quotas;
 using Paxi.Actors.Replicas;
 
 namespace Paxi.Actors.Hosting;
@@ -16,12 +18,32 @@ internal static class ReplicaHealthCheck
             return new HealthCheckResult(failure, fault);
         }
 
-        if (status?.Find(KernelRoles.Machine, MachineActor.Differs) is not ({ } peers and not "none"))
+        // These problems affect all replicas at once, so a failure would take the whole application out of service.
+        return status is not null && Problems(status).ToArray() is [_, ..] problems
+            ? HealthCheckResult.Degraded(string.Join("; ", problems))
+            : HealthCheckResult.Healthy();
+    }
+
+    private static IEnumerable<string> Problems(ReplicaStatus status)
+    {
+        if (status.Find(KernelRoles.Machine, MachineActor.Differs) is { } peers and not "none")
         {
-            return HealthCheckResult.Healthy();
+            yield return $"the state machine differs from that of {peers}";
         }
 
-        // One replica that has diverged must not take those that agree out of service.
-        return HealthCheckResult.Degraded($"the state machine differs from that of {peers}");
+        if (status.Find(ReplicaHandle.LinksName, LinksActor.Unavailable) is { Length: > 0 } missing)
+        {
+            yield return $"voters are missing: {missing} (restart or remove them)";
+        }
+
+        var limit = status.Find(KernelRoles.Gateway, QuotaAdmission.RefusedBy);
+        if (limit == QuotaAdmission.MaximumSize)
+        {
+            yield return "the store is full and has its maximum size (delete data)";
+        }
+        else if (limit is not null || status.Find(KernelRoles.Gateway, "quota_full") is not null)
+        {
+            yield return "the store is full (delete data, or raise the quota)";
+        }
     }
 }

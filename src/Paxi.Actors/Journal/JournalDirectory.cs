@@ -27,27 +27,28 @@ internal sealed class JournalDirectory : IDisposable
 
     public string Path { get; }
 
-    /// <summary>The error to report unless the journal has a placement; null if the grid is unchanged.</summary>
-    public string? GridMismatch { get; private set; }
+    /// <summary>A changed setting that the journal's content may still allow; null if there is none.</summary>
+    public ChangedSetting? Mismatch { get; private set; }
 
     public string Database => System.IO.Path.Combine(Path, DatabaseDirectory);
 
     public string Synced => System.IO.Path.Combine(Path, SyncedFile);
 
     /// <summary>Takes the directory for this process, making it if it is not there or empty. Writes nothing into one that is not the identity's.</summary>
+    /// <param name="joins">Whether any changed setting is reported as <see cref="Mismatch"/> and not thrown.</param>
     /// <exception cref="JournalException">It is another's, in use, or cannot be made.</exception>
-    public static JournalDirectory Open(string path, JournalIdentity identity)
+    public static JournalDirectory Open(string path, JournalIdentity identity, bool joins = false)
     {
         try
         {
-            var isNew = !Check(path, identity, out var gridMismatch);
+            var isNew = !Check(path, identity, joins, out var mismatch);
             Directory.CreateDirectory(path);
             var directory = new JournalDirectory(path, Lock(path));
             try
             {
                 // Again under the lock: another process may have made it in between.
-                isNew = isNew && !Check(path, identity, out gridMismatch);
-                directory.GridMismatch = gridMismatch;
+                isNew = isNew && !Check(path, identity, joins, out mismatch);
+                directory.Mismatch = mismatch;
                 directory.Claim(identity, isNew);
                 return directory;
             }
@@ -70,12 +71,27 @@ internal sealed class JournalDirectory : IDisposable
         return text.Length == 0 ? "no reason given" : text;
     }
 
+    /// <summary>Records other settings. Nothing in the journal may depend on the old ones.</summary>
+    /// <exception cref="JournalException">The file cannot be written.</exception>
+    public void ReplaceIdentity(JournalIdentity identity)
+    {
+        try
+        {
+            WriteIdentity(identity);
+            DirectorySync.One(Path);
+        }
+        catch (Exception cause) when (cause is IOException or UnauthorizedAccessException)
+        {
+            throw new JournalException($"{Path} cannot record the new settings: {OneLine(cause.Message)}", cause);
+        }
+    }
+
     public void Dispose() => _lock.Dispose();
 
     /// <summary>True when the directory is the identity's; false when there is none yet.</summary>
-    private static bool Check(string path, JournalIdentity identity, out string? gridMismatch)
+    private static bool Check(string path, JournalIdentity identity, bool joins, out ChangedSetting? mismatch)
     {
-        gridMismatch = null;
+        mismatch = null;
         if (File.Exists(path))
         {
             throw new JournalException($"{path} is a file, but the journal of {identity} needs a directory");
@@ -84,8 +100,8 @@ internal sealed class JournalDirectory : IDisposable
         var identityFile = System.IO.Path.Combine(path, IdentityFile);
         if (File.Exists(identityFile))
         {
-            gridMismatch = CheckIdentity(path, identityFile, identity);
-            return true;
+            mismatch = CheckIdentity(path, identityFile, identity);
+            return mismatch is { IsGrid: false } && !joins ? throw new JournalException(mismatch.Error) : true;
         }
 
         if (Directory.Exists(path))
@@ -96,8 +112,8 @@ internal sealed class JournalDirectory : IDisposable
         return false;
     }
 
-    /// <returns>See <see cref="GridMismatch"/>.</returns>
-    private static string? CheckIdentity(string path, string identityFile, JournalIdentity identity)
+    /// <returns>See <see cref="Mismatch"/>.</returns>
+    private static ChangedSetting? CheckIdentity(string path, string identityFile, JournalIdentity identity)
     {
         if (new FileInfo(identityFile).Length > LongestIdentity
             || !JournalIdentity.TryParse(File.ReadAllText(identityFile), out var found, out var format))
@@ -119,13 +135,18 @@ internal sealed class JournalDirectory : IDisposable
                 $"{path} has the journal format {format}; this program reads and writes format {JournalIdentity.Format}"));
         }
 
-        string? gridMismatch = null;
+        ChangedSetting? gridMismatch = null;
         foreach (var (key, here, there) in found.Differences(identity))
         {
             var error = $"{path} was written with {key} = {here}; it cannot be opened with {there}";
-            gridMismatch = identity.IsPlacementSetting(key)
-                ? $"{error}. Start it with {here}, and change the running cluster with `paxi placement apply FILE`"
-                : throw new JournalException(error);
+            if (!identity.IsPlacementSetting(key))
+            {
+                return new(error, IsGrid: false);
+            }
+
+            gridMismatch = new(
+                $"{error}. Start it with {here}, and change the running cluster with `paxi placement apply FILE`",
+                IsGrid: true);
         }
 
         return gridMismatch;
@@ -168,19 +189,27 @@ internal sealed class JournalDirectory : IDisposable
         if (isNew)
         {
             SyncedMark.Create(Synced);
-            var made = System.IO.Path.Combine(Path, NewIdentityFile);
-            using (var file = new FileStream(made, FileMode.Create, FileAccess.Write))
-            {
-                file.Write(System.Text.Encoding.UTF8.GetBytes(identity.ToText()));
-                file.Flush(flushToDisk: true);
-            }
-
-            // Before the identity: a start that finds it takes the directory for durable.
-            DirectorySync.WithParents(Path);
-            File.Move(made, System.IO.Path.Combine(Path, IdentityFile));
+            WriteIdentity(identity);
         }
 
         File.WriteAllText(
             System.IO.Path.Combine(Path, ProcessFile), Environment.ProcessId.ToString(CultureInfo.InvariantCulture) + "\n");
     }
+
+    private void WriteIdentity(JournalIdentity identity)
+    {
+        var made = System.IO.Path.Combine(Path, NewIdentityFile);
+        using (var file = new FileStream(made, FileMode.Create, FileAccess.Write))
+        {
+            file.Write(System.Text.Encoding.UTF8.GetBytes(identity.ToText()));
+            file.Flush(flushToDisk: true);
+        }
+
+        // Before the identity: a start that finds it takes the directory for durable.
+        DirectorySync.WithParents(Path);
+        File.Move(made, System.IO.Path.Combine(Path, IdentityFile), overwrite: true);
+    }
+
+    /// <param name="IsGrid">Whether only settings differ that a placement in the journal replaces.</param>
+    public sealed record ChangedSetting(string Error, bool IsGrid);
 }

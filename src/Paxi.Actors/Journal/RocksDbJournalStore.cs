@@ -33,13 +33,19 @@ public sealed class RocksDbJournalStore : IJournalStore
     /// <param name="identity">Whose journal it is.</param>
     /// <exception cref="JournalException">Another's directory, in use, damaged, or not writable: one line that says which.</exception>
     public RocksDbJournalStore(string directory, JournalIdentity identity)
+        : this(directory, identity, joins: false)
+    {
+    }
+
+    /// <param name="joins">Whether the replica joins. Its settings may then change until it has data or a vote.</param>
+    internal RocksDbJournalStore(string directory, JournalIdentity identity, bool joins)
     {
         ArgumentException.ThrowIfNullOrEmpty(directory);
         ArgumentNullException.ThrowIfNull(identity);
         RocksDbLibrary.Load();
         _synced = new WriteOptions().SetSync(true);
         _tag = new KeyValuePair<string, object?>("replica", identity.Replica.ToString());
-        _directory = JournalDirectory.Open(directory, identity);
+        _directory = JournalDirectory.Open(directory, identity, joins);
         try
         {
             _mark = SyncedMark.Open(_directory.Synced);
@@ -57,9 +63,15 @@ public sealed class RocksDbJournalStore : IJournalStore
         _writer = new JournalWriter($"journal {identity.Replica}", Write, SyncMark);
         try
         {
-            if (_directory.GridMismatch is { } mismatch && EpochJournal.Find(this) is not { HasPlacement: true })
+            if (_directory.Mismatch is { } mismatch
+                && !(mismatch.IsGrid && EpochJournal.Find(this) is { HasPlacement: true }))
             {
-                throw new JournalException(mismatch);
+                if (!joins || HasVoteOrData(identity.Replica))
+                {
+                    throw new JournalException(mismatch.Error);
+                }
+
+                _directory.ReplaceIdentity(identity);
             }
         }
         catch (JournalException)
@@ -137,6 +149,11 @@ public sealed class RocksDbJournalStore : IJournalStore
 
     /// <summary>The first stored key after the table; null for the last table.</summary>
     private static byte[]? EndOf(byte table) => table == byte.MaxValue ? null : [(byte)(table + 1)];
+
+    /// <summary>Table 0 has the kernel's records, such as the epoch, which do not depend on the settings.</summary>
+    private bool HasVoteOrData(ReplicaId self) =>
+        EpochJournal.Find(this)?.Members.Contains(self) == true
+        || Enumerable.Range(1, byte.MaxValue).Any(table => ReadDurable((byte)table).Any());
 
     private IEnumerable<KeyValuePair<byte[], byte[]>> ReadPairs(byte table, byte[] from, byte[]? until, bool waits)
     {

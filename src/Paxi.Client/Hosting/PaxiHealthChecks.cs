@@ -43,8 +43,8 @@ public static class PaxiHealthChecks
 
     /// <summary>
     /// Adds a check that is healthy while the replica in this process is ready, as reported by
-    /// <c>PaxiExtension.WhyNotReadyAsync</c>. It is degraded if the replica's state differs from that of another voter,
-    /// and fails if it differs from most voters.
+    /// <c>PaxiExtension.WhyNotReadyAsync</c>. It is degraded if a voter is missing, the store is full, or the
+    /// replica's state differs from that of another voter. It fails if the state differs from most voters.
     /// </summary>
     /// <param name="checks">The builder from <c>AddHealthChecks</c>.</param>
     /// <param name="name">The name of the check.</param>

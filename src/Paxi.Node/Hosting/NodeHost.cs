@@ -66,7 +66,7 @@ public static class NodeHost
         var first = arrival?.Epoch;
         RestSecurity.Check(deployment.Settings, replicas);
         deployment.Settings.Tls?.Unusable += line => output.Error($"warning: {line}");
-        var stores = NodeStores.Open(deployment, replicas);
+        var stores = NodeStores.Open(deployment, replicas, joins: first is not null);
         var announce = new Announcements(deployment, replicas, output);
         announce.Starting(stores[0]);
         var diagnosis = isUp ? new StartDiagnosis(deployment.Settings, output) : null;

@@ -11,7 +11,8 @@ internal static class NodeStores
 {
     /// <summary>In the order of <paramref name="replicas"/>. When one cannot be opened the others are closed, and directories that were made are taken away again.</summary>
     /// <exception cref="JournalException">Another's directory, in use, damaged, or not writable: one line that says which.</exception>
-    public static IReadOnlyList<IJournalStore> Open(Deployment deployment, IReadOnlyList<ReplicaAddress> replicas)
+    public static IReadOnlyList<IJournalStore> Open(
+        Deployment deployment, IReadOnlyList<ReplicaAddress> replicas, bool joins = false)
     {
         var settings = deployment.Settings;
         var agreed = AgreedSettings.Of(deployment.Protocol, settings.Section);
@@ -33,7 +34,8 @@ internal static class NodeStores
                     made.Add(directory);
                 }
 
-                opened.Add(new RocksDbJournalStore(directory, agreed.Identity(replica.Id, deployment.Protocol.Name)));
+                var identity = agreed.Identity(replica.Id, deployment.Protocol.Name);
+                opened.Add(new RocksDbJournalStore(directory, identity, joins));
                 AccessMark.Enforce(directory, settings);
             }
 

@@ -3,6 +3,7 @@ using Akka.Configuration;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Hosting;
+using Paxi.Actors.Journal;
 using Paxi.Actors.Membership;
 using Paxi.Protocols;
 using Paxi.Remoting.Discovery;
@@ -80,6 +81,35 @@ public sealed class JoinTests : IAsyncLifetime
         Start(2, listed: 3);
 
         await UntilAsync(async () => (await InfoAsync()).Epoch is { IsJoint: false, Voters.Length: 3 });
+    }
+
+    [Theory]
+    [InlineData("paxos")]
+    [InlineData("wpaxos")]
+    public async Task A_joiner_starts_with_corrected_settings_until_it_has_data(string algorithm)
+    {
+        const string Wrong = "store.max-versions = 7";
+        _algorithm = algorithm;
+        var first = Start(0, listed: 1);
+        await first.Client.SetAsync("k", "v");
+        _settings = Wrong;
+        var joiner = Start(1, listed: 2);
+        await UntilWaitingAsync(joiner, "different settings");
+        await _systems[1].Terminate();
+
+        _settings = "";
+        joiner = Start(1, listed: 2);
+        await joiner.WhenReadyAsync().WaitAsync(s_timeout);
+        Assert.Equal("v", await joiner.Client.SetAsync("k", "w"));
+
+        await first.RemoveVoterAsync(s_ids[1]);
+        await UntilAsync(async () => (await InfoAsync()).Epoch!.Members.Length == 1);
+        await first.RemoveVoterAsync(s_ids[1]);
+        await Assert.ThrowsAsync<InvalidOperationException>(() => first.RemoveVoterAsync(s_ids[0]));
+        await _systems[1].Terminate();
+        _settings = Wrong;
+        var refusal = Assert.Throws<JournalException>(() => Start(1, listed: 2));
+        Assert.Contains("cannot be opened with 7", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -110,7 +110,7 @@ public sealed class ServicesTests
 
         await first.StartAsync().WaitAsync(Patience);
         await ready.WaitAsync(Patience);
-        await UntilAsync(second.Services, HealthStatus.Healthy);
+        await UntilAsync(second.Services, HealthStatus.Degraded, saying: "voters are missing: 1.3");
         Assert.Null(await client.SetAsync("k", "v"));
 
         await Task.WhenAll(first.StopAsync(), second.StopAsync()).WaitAsync(Patience);
@@ -286,7 +286,7 @@ public sealed class ServicesTests
         public int Count { get; private set; }
 
         public ILogger CreateLogger(string categoryName) =>
-            categoryName.StartsWith("Akka", StringComparison.Ordinal) ? this : Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance;
+            categoryName == "Paxi.Client" ? this : Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance;
 
         public IDisposable? BeginScope<TState>(TState state) where TState : notnull => null;
 
