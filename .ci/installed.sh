@@ -132,7 +132,7 @@ samples() { # samples package|reference
         Akka.Cluster.Hosting "$(pinned AkkaVersion)" \
         $(for name in Microsoft.Extensions.Hosting LightningDB; do echo "$name $(pinned $name)"; done)
     [ "$1" = reference ] ||
-      sample "$1" Sharding Microsoft.NET.Sdk.Web Paxi.Coordination Paxi.Persistence Paxi.Protocols \
+      sample "$1" Sharding Microsoft.NET.Sdk.Web Paxi.Persistence Paxi.Protocols \
         Akka.Cluster.Hosting "$(pinned AkkaVersion)" LightningDB "$(pinned LightningDB)"
     echo "</Solution>"
   } >"$1/Samples.slnx"

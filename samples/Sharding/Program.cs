@@ -1,4 +1,5 @@
 // Sharded, event-sourced carts without a database. Start three processes, with --node 1, --node 2 and --node 3.
+// Each embeds a replica, unless --ConnectionStrings:paxi names separate servers.
 using Akka.Actor;
 using Akka.Cluster.Hosting;
 using Akka.Cluster.Hosting.SBR;
@@ -12,7 +13,6 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Hosting;
 using Paxi.Actors.Membership;
-using Paxi.Coordination;
 using Paxi.Persistence;
 using Paxi.Protocols;
 using Sharding;
@@ -20,32 +20,48 @@ using Sharding;
 var builder = WebApplication.CreateBuilder(args);
 builder.Logging.AddFilter("Microsoft.AspNetCore", LogLevel.Warning);
 var self = new ReplicaId(1, builder.Configuration.GetValue<ushort>("node", 1));
+var tls = builder.Configuration.GetSection("tls").Get<PaxiTlsOptions>();
+var scheme = tls is null ? "akka.tcp" : "akka.ssl.tcp";
 var addresses = (builder.Configuration["nodes"] ?? "127.0.0.1:4401,127.0.0.1:4402,127.0.0.1:4403").Split(',').Index()
     .ToDictionary(
-        node => new ReplicaId(1, (ushort)(node.Index + 1)), node => Address.Parse($"akka.tcp://shop@{node.Item}"));
+        node => new ReplicaId(1, (ushort)(node.Index + 1)), node => Address.Parse($"{scheme}://shop@{node.Item}"));
 var byCart = HashCodeMessageExtractor.Create(30, message => (message as CartCommand)?.Cart);
+var isEmbedded = builder.Configuration.GetConnectionString("paxi") is null;
 
-var lease = new PaxiLeaseOption
+builder.Services.AddAkka("shop", akka =>
 {
-    Connection = new PaxiConnectionOptions { ConnectionString = string.Join(',', addresses.Values) },
-    OperationTimeout = TimeSpan.FromSeconds(30),
-};
-builder.Services.AddAkka("shop", akka => akka
-    .WithRemoting(addresses[self].Host, addresses[self].Port)
-    .WithClustering(new ClusterOptions
+    akka.ConfigureLoggers(loggers => loggers.ClearLoggers().AddLogger<PaxiLogger>())
+        .WithRemoting(addresses[self].Host, addresses[self].Port)
+        .WithClustering(new ClusterOptions
+        {
+            SeedNodes = [.. addresses.Values.Select(address => address.ToString())],
+            Roles = isEmbedded ? [.. NodeRoles.Of(self)] : [],
+            SplitBrainResolver = new KeepMajorityOption { Role = isEmbedded ? NodeRoles.Replica : null },
+        })
+        .AddHocon("akka.cluster.split-brain-resolver.stable-after = 10s", HoconAddMode.Prepend);
+    if (isEmbedded)
     {
-        SeedNodes = [.. addresses.Values.Select(address => address.ToString())],
-        Roles = [.. NodeRoles.Of(self)],
-        SplitBrainResolver = new LeaseMajorityOption { LeaseImplementation = lease },
-    })
-    .AddHocon("akka.cluster.split-brain-resolver.stable-after = 10s", HoconAddMode.Prepend)
-    .WithPaxi(new PaxiOptions { Self = self, Addresses = [.. addresses], Protocol = ProtocolList.Find("paxos") })
-    .WithPaxiLease(lease)
-    .WithPaxiPersistence()
-    .WithShardRegion<Cart>("carts", id => Props.Create(() => new Cart(id)), byCart, new ShardOptions()));
+        akka.WithPaxi(new PaxiOptions
+        {
+            Self = self,
+            Addresses = [.. addresses],
+            Protocol = ProtocolList.Find("paxos"),
+            Joins = builder.Configuration.GetValue<bool>("joins"),
+            Settings = $"store.quota = {builder.Configuration["quota"] ?? "256m"}",
+            Tls = tls,
+        });
+    }
+
+    var sharding = new ShardOptions { StateStoreMode = StateStoreMode.DData };
+    akka.WithPaxiPersistence()
+        .WithShardRegion<Cart>("carts", id => Props.Create(() => new Cart(id)), byCart, sharding);
+});
+var health = builder.Services.AddPaxiClient().AddHealthChecks();
+_ = isEmbedded ? health.AddPaxiReplica() : health.AddPaxi();
 
 var app = builder.Build();
 var timeout = TimeSpan.FromSeconds(15);
+app.MapHealthChecks("/health");
 app.MapPut("/carts/{cart}/{item}", (string cart, string item, IRequiredActor<Cart> carts) =>
     carts.ActorRef.Ask<ItemAdded>(new AddItem(cart, item), timeout));
 app.MapGet("/carts/{cart}", (string cart, IRequiredActor<Cart> carts) =>
@@ -59,15 +75,18 @@ app.MapGet("/events/{cart}", async (string cart, ActorSystem system) =>
     return events.Select(envelope => new { envelope.SequenceNr, envelope.Event });
 });
 
-app.MapPut("/banner/{text}", async (string text, IRequiredActor<PaxiClient> paxi) =>
+if (isEmbedded)
 {
-    var reply = await paxi.ActorRef.Ask<Reply>(new Set("banner", text), timeout);
-    return reply.Outcome == Outcome.Done ? Results.Ok() : Results.Problem(reply.Error);
-});
-app.MapGet("/banner", async (IRequiredActor<PaxiClient> paxi) =>
-{
-    var reply = await paxi.ActorRef.Ask<Reply>(new Get("banner"), timeout);
-    return reply.Outcome == Outcome.Done ? Results.Text(reply.Text) : Results.Problem(reply.Error);
-});
+    app.MapPut("/banner/{text}", async (string text, IRequiredActor<PaxiClient> paxi) =>
+    {
+        var reply = await paxi.ActorRef.Ask<Reply>(new Set("banner", text), timeout);
+        return reply.Outcome == Outcome.Done ? Results.Ok() : Results.Problem(reply.Error);
+    });
+    app.MapGet("/banner", async (IRequiredActor<PaxiClient> paxi) =>
+    {
+        var reply = await paxi.ActorRef.Ask<Reply>(new Get("banner"), timeout);
+        return reply.Outcome == Outcome.Done ? Results.Text(reply.Text) : Results.Problem(reply.Error);
+    });
+}
 
 await app.RunAsync(builder.Configuration["urls"] ?? $"http://127.0.0.1:{5400 + self.Node}");
