@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Globalization;
 using Akka.Actor;
 using Akka.Event;
@@ -48,6 +49,7 @@ namespace Paxi.Actors.Clients;
 /// <see cref="Reply"/>. A single command is sent at once. Under load, commands wait a few milliseconds at most to be
 /// batched.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ClientActor : UntypedActor, IWithTimers
 {
     /// <summary>

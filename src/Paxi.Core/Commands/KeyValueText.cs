@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Globalization;
 using System.Text;
 using Paxi.Actors.Store;
@@ -5,6 +6,7 @@ using Paxi.Actors.Store;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>Formats encoded commands of the key-value store for people, for example <c>set k "v"</c>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class KeyValueText
 {
     private const int LongestShown = 40;

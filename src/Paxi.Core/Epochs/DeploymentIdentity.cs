@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using System.Globalization;
 using Paxi.Actors.Wire;
 
@@ -9,6 +10,7 @@ namespace Paxi.Actors.Epochs;
 /// replica with the same replica ID and another disk. The first epoch establishes the identity, and all later epochs
 /// carry it on. Immutable and compared by content.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record DeploymentIdentity
 {
     private const int MinJournalBytes = 12;

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Wire;
 
@@ -9,6 +10,7 @@ namespace Paxi.Actors.Epochs;
 /// for a decision (<c>IProtocol.LeavesOutAfter</c>). The other voters vote only on epochs. Immutable and compared by
 /// content.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Lineup
 {
     /// <param name="members">The members, in order.</param>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Wire;
 
@@ -11,6 +12,7 @@ namespace Paxi.Actors.Clients;
 /// <param name="Request">The client's number for this message. A <see cref="ClientRefusal"/> echoes it.</param>
 /// <param name="Mode">The read mode for a block of reads. Otherwise <see cref="ReadMode.Log"/>.</param>
 /// <param name="Block">A batch of exactly one block.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ClientRequests(ulong Session, long Request, ReadMode Mode, Batch Block) : IWireMessage
 {
     public int SizeHint => 64 + Block.Payload.Length;
@@ -20,6 +22,7 @@ public sealed record ClientRequests(ulong Session, long Request, ReadMode Mode, 
 }
 
 /// <summary>A message from a replica to a client.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IClientReply : IWireMessage
 {
     /// <summary>The session that the message concerns.</summary>
@@ -43,6 +46,7 @@ public interface IClientReply : IWireMessage
 /// <param name="Executed">The last slot that the replica had executed when it answered.</param>
 /// <param name="Count">The number of results.</param>
 /// <param name="Results">The results in the format above, as a slice of the message.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ClientReplies(
     ulong Session, ReplicaId Leader, long Slot, Ballot Ballot, long Executed, int Count, ReadOnlyMemory<byte> Results)
     : IClientReply;
@@ -52,6 +56,7 @@ public sealed record ClientReplies(
 /// <param name="Request">The client's number for that request.</param>
 /// <param name="Reason">Why the request was refused.</param>
 /// <param name="Leader">The replica to ask instead, if one is known.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ClientRefusal(ulong Session, long Request, RefusalReason Reason, ReplicaId? Leader) : IClientReply;
 
 /// <summary>
@@ -59,6 +64,7 @@ public sealed record ClientRefusal(ulong Session, long Request, RefusalReason Re
 /// lost. The client should resend them to the same replica, which holds them until its roles have restarted.
 /// </summary>
 /// <param name="Session">The session that sent the requests.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ClientInterrupted(ulong Session) : IClientReply;
 
 /// <summary>Why a replica refused a request.</summary>

@@ -1,9 +1,12 @@
+using System.ComponentModel;
+
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// Generates session IDs with the current hour in the high bits and random low bits. Clients that start at the same
 /// time are unlikely to collide, and IDs grow over time, as the floor of <c>SessionTable</c> requires.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class SessionIds
 {
     private const int RandomBits = 43;

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>The limits of the session table. They must be the same on every replica.</summary>
@@ -5,6 +7,7 @@ namespace Paxi.Actors.StateMachines;
 /// The size of the table. When it is full, the least recently used session is evicted.
 /// </param>
 /// <param name="MaxOutstanding">How far a sequence number may be above the session's lowest outstanding one.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SessionLimits(int MaxSessions = 65_536, int MaxOutstanding = 16_384)
 {
     /// <summary>

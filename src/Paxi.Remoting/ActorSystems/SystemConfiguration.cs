@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
@@ -16,6 +17,7 @@ namespace Paxi.Actors.Configuration;
 /// Builds the Akka configuration of nodes and of standalone clients. The section <c>akka</c> of the configuration file
 /// overrides all of it.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class SystemConfiguration
 {
     /// <summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Akka.Configuration;
 using Paxi.Actors.Security;
 
@@ -6,6 +7,7 @@ namespace Paxi.Actors.Configuration;
 /// <summary>
 /// The machine-local settings of a node that gets its <see cref="SharedSettings"/> from a running cluster.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class MachineSettings
 {
     private MachineSettings(HoconFile? file, SettingsOverrides overrides, string source)

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Globalization;
 using Akka.Configuration;
 
@@ -7,6 +8,7 @@ namespace Paxi.Actors.Configuration;
 /// Reads settings from the section <c>paxi</c>. A value that is out of range throws <see cref="ArgumentException"/>
 /// with one line that names the key, the value and the allowed values.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class OptionReader
 {
     /// <summary>Reads an integer.</summary>

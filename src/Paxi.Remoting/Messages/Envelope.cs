@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Links;
@@ -10,6 +11,7 @@ namespace Paxi.Actors.Links;
 /// The fingerprint of the sender's <c>AgreedSettings</c>. A replica with a different fingerprint ignores the envelope.
 /// </param>
 /// <param name="Messages">In the order in which the roles sent them; registered types only.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Envelope(ReplicaId From, uint Settings, IReadOnlyList<IWireMessage> Messages) : IWireMessage
 {
     /// <summary>The epoch of the sender's roles. Roles accept only messages of their own epoch.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Akka.Actor;
 using Paxi.Actors.Clients;
 
@@ -7,6 +8,7 @@ namespace Paxi.Actors.Links;
 /// Carries messages from a replica, over Akka.Remote or the simulated network. It never blocks or throws, but it may
 /// lose messages.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface ITransport
 {
     /// <summary>Sends an envelope to the links actor of <paramref name="to"/>.</summary>
@@ -17,6 +19,7 @@ public interface ITransport
 }
 
 /// <summary>Carries requests from a client to a replica's links actor.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IClientTransport
 {
     /// <param name="from">The client actor; replies go there.</param>

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Paxi.Actors.Replicas;
 
 /// <summary>The dispatchers that the reference configuration defines.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class Dispatchers
 {
     /// <summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Akka.Configuration;
 using Akka.Dispatch;
 
@@ -8,6 +9,7 @@ namespace Paxi.Actors.Scheduling;
 /// during <see cref="InlineExecution"/> stays on that thread, and other work runs on the thread pool. Receiving and
 /// sending a message therefore needs no context switch.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RemotingDispatcher : MessageDispatcher
 {
     /// <param name="throughput">How many messages of one actor are processed in a row.</param>
@@ -36,6 +38,7 @@ public sealed class RemotingDispatcher : MessageDispatcher
 /// For <c>type = "Paxi.Actors.Scheduling.RemotingDispatcherConfigurator, Paxi.Remoting"</c>; its one setting is
 /// <c>throughput</c>.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RemotingDispatcherConfigurator : MessageDispatcherConfigurator
 {
     private readonly RemotingDispatcher _dispatcher;

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.ComponentModel;
 using System.Diagnostics.Metrics;
 using Akka.Configuration;
 using Akka.Dispatch;
@@ -11,6 +12,7 @@ namespace Paxi.Actors.Scheduling;
 /// work inline (<see cref="InlineExecution"/>). All other work, and work that exceeds the inline limit, runs on a
 /// dedicated thread, so under load the sockets and the roles run in parallel.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RoleDispatcher : MessageDispatcher, IRunnable
 {
     /// <summary>How many mailboxes in a row run inline on the thread that delivers a message.</summary>
@@ -184,6 +186,7 @@ public sealed class RoleDispatcher : MessageDispatcher, IRunnable
 /// For <c>type = "Paxi.Actors.Scheduling.RoleDispatcherConfigurator, Paxi.Remoting"</c>; its one setting is
 /// <c>throughput</c>.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RoleDispatcherConfigurator : MessageDispatcherConfigurator
 {
     private readonly RoleDispatcher _dispatcher;

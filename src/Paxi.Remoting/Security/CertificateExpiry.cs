@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Security.Cryptography.X509Certificates;
 
 namespace Paxi.Actors.Security;
@@ -10,6 +11,7 @@ namespace Paxi.Actors.Security;
 /// When it should have been replaced: 30 days before the end, or when a fifth of its validity period is left,
 /// whichever is later. Tools that renew certificates usually do so earlier.
 /// </param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CertificateExpiry(
     string Setting, string Subject, DateTimeOffset NotAfter, DateTimeOffset WarnAfter)
 {

@@ -1,7 +1,10 @@
+using System.ComponentModel;
+
 namespace Paxi.Actors.Security;
 
 /// <summary>The permissions of a caller. They are written in lower case in the configuration and in messages.</summary>
 [Flags]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum Rights
 {
     /// <summary>Nothing.</summary>

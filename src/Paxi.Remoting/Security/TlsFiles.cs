@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Configuration;
@@ -10,6 +11,7 @@ namespace Paxi.Actors.Security;
 /// trusts. They are read for every new connection, so they can be rotated without a restart. While they are unusable,
 /// the last usable content stays in effect. Thread-safe.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class TlsFiles
 {
     private readonly TlsPaths _paths;

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
@@ -7,6 +8,7 @@ namespace Paxi.Actors.Wire;
 /// <summary>
 /// The allowlist of control-plane messages, which Hyperion serializes. It is the same in every node and tool.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class KernelMessages
 {
     /// <summary>In this order they are numbered on the wire.</summary>

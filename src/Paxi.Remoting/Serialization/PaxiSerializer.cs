@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Runtime.Serialization;
 using Akka.Actor;
 using Akka.Serialization;
@@ -22,6 +23,7 @@ namespace Paxi.Actors.Wire;
 /// Other wire messages travel only inside an envelope. Decoded messages hold slices of the received bytes. Any
 /// malformed input throws <see cref="WireFormatException"/>.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PaxiSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
     /// <summary>

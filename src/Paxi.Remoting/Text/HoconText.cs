@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Akka.Configuration;
 
 namespace Paxi.Actors.Configuration;
@@ -6,6 +7,7 @@ namespace Paxi.Actors.Configuration;
 /// Reads any HOCON as Paxi reads its configuration: with encoding detection, includes, variables, and line numbers in
 /// errors.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class HoconText
 {
     /// <summary>Reads a file and its includes.</summary>

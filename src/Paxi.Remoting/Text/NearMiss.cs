@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Paxi.Actors.Configuration;
 
 /// <summary>Suggests the word that a user may have misspelled.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class NearMiss
 {
     /// <summary>

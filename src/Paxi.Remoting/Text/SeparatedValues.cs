@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Text;
 
 namespace Paxi.Actors.Configuration;
@@ -10,6 +11,7 @@ namespace Paxi.Actors.Configuration;
 /// <param name="longestRow">
 /// The maximum length of a row in characters. It bounds the memory that an unclosed quote can take.
 /// </param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SeparatedValues(int longestRow)
 {
     private const string Separators = ",;\t|";

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Text;
 
 namespace Paxi.Actors.Configuration;
@@ -5,6 +6,7 @@ namespace Paxi.Actors.Configuration;
 /// <summary>
 /// Reads a small text file completely with <see cref="TextLines"/>, and normalizes its line breaks to LF.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class TextFile
 {
     /// <summary>The maximum size of a file.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Text;
 using System.Text.Unicode;
 
@@ -10,6 +11,7 @@ namespace Paxi.Actors.Configuration;
 /// </summary>
 /// <param name="stream">Read once, forward; it stays open.</param>
 /// <param name="longestLine">In bytes of UTF-8.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TextLines(Stream stream, int longestLine)
 {
     private const int Piece = 1 << 14;

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Net;
 using Akka.Configuration;
 using Paxi.Actors.Configuration;
@@ -6,6 +7,7 @@ using Paxi.Actors.Remoting;
 namespace Paxi.Actors.Security;
 
 /// <summary>Detects replicas that listen on the network without TLS or access control.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class Exposure
 {
     private const string BindKey = "akka.remote.dot-netty.tcp.hostname";

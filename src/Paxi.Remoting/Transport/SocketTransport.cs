@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Net;
@@ -24,6 +25,7 @@ namespace Paxi.Actors.Remoting;
 /// <c>paxi.tls</c> is set, and enforces <c>paxi.access</c>.
 /// </summary>
 [SuppressMessage("Reliability", "CA1001", Justification = "Akka calls Shutdown, which closes the listener.")]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class SocketTransport : Transport
 {
     private static readonly TimeSpan AcceptPause = TimeSpan.FromMilliseconds(100);
