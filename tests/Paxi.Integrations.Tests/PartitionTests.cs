@@ -14,6 +14,7 @@ public sealed class PartitionTests(ReplicaFixture replica) : IClassFixture<Repli
     public async Task WhereBothSidesReachTheStoreTheMajorityStays()
     {
         // The two sides detect the partition up to a few seconds apart, and the minority must not ask first.
+        // docs/guides/integrations.md gives this delay, and the failure detector of ThreeNodes.
         await using var nodes = await ThreeNodes.StartAsync(Prefix + $$"""
             akka.cluster.split-brain-resolver.lease-majority.acquire-lease-delay-for-minority = 12s
             paxi-lease.client.replicas { "1.1" = "{{replica.Address}}" }

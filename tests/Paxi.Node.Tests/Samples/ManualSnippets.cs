@@ -39,6 +39,11 @@ internal static class ManualSnippets
             .WithPaxi(new PaxiOptions { Self = self, Joins = true, Addresses = addresses, Protocol = protocol });
     }
 
+    public static async Task ScaleDownAsync(ActorSystem system)
+    {
+        await PaxiExtension.Get(system).RemoveVoterAsync(new ReplicaId(1, 5));
+    }
+
     public static async Task UsePerObjectStoreAsync(IPaxiClient paxi)
     {
         var colour = await paxi.GetEntryAsync("config/colour");
