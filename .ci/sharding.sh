@@ -53,7 +53,7 @@ survives_kill() { # survives_kill FOLDER: the steps of run_sharding
 
 reports_dead_voter() { # reports_dead_voter LOG: the logger allows one connection failure a minute
   wait_for 60 gets "${web##*:}" health Degraded && grep -q '^info: Paxi\.' "$1" &&
-    [ "$(grep -cE "(AssociationError|Quarantined address).*:${ports[victim]}\]" "$1")" -le $((3 + (SECONDS - began) / 30)) ]
+    [ "$(grep -cE "(AssociationError|Quarantined address|receive buffers).*:${ports[victim]}\]" "$1")" -le $((3 + (SECONDS - began) / 30)) ]
 }
 
 survives_full_store_and_tls() { # survives_full_store_and_tls FOLDER

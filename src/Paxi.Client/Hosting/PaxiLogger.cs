@@ -52,7 +52,9 @@ public sealed class PaxiLogger : LoggerFactoryLogger
     {
         Error => LogLevel.Error,
         Warning => LogLevel.Warning,
-        Info => LogLevel.Information,
+
+        // This class reports the removal of its buffers after every failed connection attempt.
+        Info { LogClass.Name: not "ReliableDeliverySupervisor" } => LogLevel.Information,
         _ => LogLevel.Debug,
     };
 }
