@@ -20,13 +20,13 @@ using Sharding;
 var builder = WebApplication.CreateBuilder(args);
 builder.Logging.AddFilter("Microsoft.AspNetCore", LogLevel.Warning);
 var self = new ReplicaId(1, builder.Configuration.GetValue<ushort>("node", 1));
-var tls = builder.Configuration.GetSection("tls").Get<PaxiTlsOptions>();
+var isEmbedded = builder.Configuration.GetConnectionString("paxi") is null;
+var tls = isEmbedded ? builder.Configuration.GetSection("tls").Get<PaxiTlsOptions>() : null;
 var scheme = tls is null ? "akka.tcp" : "akka.ssl.tcp";
 var addresses = (builder.Configuration["nodes"] ?? "127.0.0.1:4401,127.0.0.1:4402,127.0.0.1:4403").Split(',').Index()
     .ToDictionary(
         node => new ReplicaId(1, (ushort)(node.Index + 1)), node => Address.Parse($"{scheme}://shop@{node.Item}"));
 var byCart = HashCodeMessageExtractor.Create(30, message => (message as CartCommand)?.Cart);
-var isEmbedded = builder.Configuration.GetConnectionString("paxi") is null;
 
 builder.Services.AddAkka("shop", akka =>
 {
@@ -41,6 +41,8 @@ builder.Services.AddAkka("shop", akka =>
         .AddHocon("akka.cluster.split-brain-resolver.stable-after = 10s", HoconAddMode.Prepend);
     if (isEmbedded)
     {
+        const string Transport = "Paxi.Actors.Remoting.SocketTransport, Paxi.Remoting";
+        akka.AddHocon($"akka.remote.dot-netty.tcp.transport-class = \"{Transport}\"", HoconAddMode.Prepend);
         akka.WithPaxi(new PaxiOptions
         {
             Self = self,
