@@ -110,17 +110,17 @@ public sealed partial class PaxiExtension : IExtension
     }
 
     /// <summary>
-    /// Removes a voter, running or not, like <c>paxi remove</c>. Call it on a replica that stays. It also succeeds if
-    /// that replica has no vote, so the call can be repeated.
+    /// Removes a voter, running or not, like <c>paxi remove</c>. Call it on a replica that stays.
     /// </summary>
     /// <param name="voter">The replica to remove.</param>
     /// <param name="cancellation">Ends the wait, but not the change.</param>
+    /// <returns>True if it was removed, and false if this replica knows of no such voter.</returns>
     /// <exception cref="InvalidOperationException">This system hosts no replica, or the change was refused.</exception>
     /// <exception cref="TimeoutException">
     /// The outcome is unknown, usually after <c>epochs.change-timeout</c>. The change may still complete.
     /// </exception>
     /// <exception cref="OperationCanceledException">The wait was cancelled.</exception>
-    public async Task RemoveVoterAsync(ReplicaId voter, CancellationToken cancellation = default)
+    public async Task<bool> RemoveVoterAsync(ReplicaId voter, CancellationToken cancellation = default)
     {
         var replica = Replica?.Replica
             ?? throw new InvalidOperationException($"the actor system {_system.Name} hosts no replica");
@@ -129,12 +129,13 @@ public sealed partial class PaxiExtension : IExtension
         {
             var ended = await replica.Ask<ChangeEnded>(new ChangeMembers([], [voter]), timeout, cancellation)
                 .ConfigureAwait(false);
-            if (ended.Outcome != ChangeOutcome.Done)
+            return ended.Outcome switch
             {
-                throw ended.Outcome == ChangeOutcome.Refused
-                    ? new InvalidOperationException($"{voter} was not removed: {ended.Error}")
-                    : new TimeoutException($"the removal of {voter} is not confirmed: {ended.Error}");
-            }
+                ChangeOutcome.Done => true,
+                ChangeOutcome.Refused when !ended.Epoch.ToEpoch().Members.Contains(voter) => false,
+                ChangeOutcome.Refused => throw new InvalidOperationException($"{voter} was not removed: {ended.Error}"),
+                _ => throw new TimeoutException($"the removal of {voter} is not confirmed: {ended.Error}"),
+            };
         }
         catch (AskTimeoutException silence)
         {

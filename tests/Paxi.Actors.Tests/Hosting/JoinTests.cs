@@ -102,9 +102,10 @@ public sealed class JoinTests : IAsyncLifetime
         await joiner.WhenReadyAsync().WaitAsync(s_timeout);
         Assert.Equal("v", await joiner.Client.SetAsync("k", "w"));
 
-        await first.RemoveVoterAsync(s_ids[1]);
+        await UntilAsync(async () => (await InfoAsync()).Epoch is { IsJoint: false, Voters.Length: 2 });
+        Assert.True(await first.RemoveVoterAsync(s_ids[1]));
         await UntilAsync(async () => (await InfoAsync()).Epoch!.Members.Length == 1);
-        await first.RemoveVoterAsync(s_ids[1]);
+        Assert.False(await first.RemoveVoterAsync(s_ids[1]));
         await Assert.ThrowsAsync<InvalidOperationException>(() => first.RemoveVoterAsync(s_ids[0]));
         await _systems[1].Terminate();
         _settings = Wrong;
