@@ -9,6 +9,7 @@ run_sharding() { # run_sharding FOLDER [NODE]: kills that node of samples/Shardi
   count "sharded persistent actors lose no acknowledged event when a process is killed" $?
   reports_dead_voter "$1/shop$((1 + victim % 3)).log"
   count "a dead voter makes the application Degraded, and does not flood its log" $?
+  check_sharding_backup "$1" "$folder/tools/paxi" "127.0.0.1:${ports[1 + victim % 3]}" "$web"
   for group in "${started[@]}"; do end "$group"; done
   show_if_failed "$before" "$1"/shop{1,2,3}.log
   before=$failed
