@@ -46,15 +46,22 @@ internal sealed class TagSequencer(string root, ITimeProvider time)
 
     private async Task RunAsync(IPaxiClient client)
     {
-        for (var group = new List<Waiting>(); KeepsRunning(); group.Clear())
+        for (var group = new List<Waiting>(); group.Count > 0 || KeepsRunning();)
         {
             try
             {
                 await CommitGroupAsync(client, group).ConfigureAwait(false);
+                group.Clear();
             }
             catch (Exception fault)
             {
-                group.ForEach(waiting => waiting.Result.TrySetException(fault));
+                // The smaller appends may still fit. Trying each one alone would take too long in a full store.
+                var maxBytes = fault is StoreRefusedException { Fault: StoreFault.Full }
+                    ? group.Max(static one => one.Append.Bytes) / 2
+                    : 0;
+                bool Fails(Waiting waiting) => waiting.Append.Bytes > maxBytes;
+                group.FindAll(Fails).ForEach(waiting => waiting.Result.TrySetException(fault));
+                group.RemoveAll(Fails);
             }
         }
     }
@@ -71,7 +78,10 @@ internal sealed class TagSequencer(string root, ITimeProvider time)
     private async Task CommitGroupAsync(IPaxiClient client, List<Waiting> group)
     {
         var start = time.HighResMonotonicClock;
-        for (var attempt = 1; Fill(group); attempt++)
+
+        // The rest of a refused group does not grow, because further large appends could delay it indefinitely.
+        var maxBytes = group.Count == 0 ? BytesPerGroup : 0;
+        for (var attempt = 1; Fill(group, maxBytes); attempt++)
         {
             if (_clock.NextStep == 0)
             {
@@ -127,14 +137,14 @@ internal sealed class TagSequencer(string root, ITimeProvider time)
 
     /// <summary>Drops the cancelled appends and adds those that fit. A large append forms a group of its own.</summary>
     /// <returns>Whether the group has any append.</returns>
-    private bool Fill(List<Waiting> group)
+    private bool Fill(List<Waiting> group, int maxBytes)
     {
         group.RemoveAll(static waiting => waiting.EndIfCancelled());
         var (parts, bytes) = (group.Sum(static one => one.Append.Parts), group.Sum(static one => one.Append.Bytes));
         lock (_gate)
         {
             while (_queue.TryPeek(out var next) && (group.Count == 0
-                || (parts + next.Append.Parts <= PartsPerGroup && bytes + next.Append.Bytes <= BytesPerGroup)))
+                || (parts + next.Append.Parts <= PartsPerGroup && bytes + next.Append.Bytes <= maxBytes)))
             {
                 if (!_queue.Dequeue().EndIfCancelled())
                 {

@@ -129,16 +129,40 @@ public sealed class TagQueryTests(PluginFixture fixture) : IDisposable
             await release.Task;
             return await fixture.Store.SendAsync(command);
         };
-        var appends = Enumerable.Range(0, 300).Select(index => AppendAsync($"{index}", index == 7 ? 2 : 1)).ToList();
+        var appends = Enumerable.Range(0, 300)
+            .Select(index => AppendAsync(line, sequencer, $"{index}", index == 7 ? 2 : 1)).ToList();
         release.SetResult();
         await Assert.ThrowsAsync<InvalidOperationException>(() => appends[7]);
         appends.RemoveAt(7);
         await Task.WhenAll(appends);
         Assert.InRange(line.Replies.Count, 4, 5);
         Assert.Equal(299, await fixture.Store.CountAsync(KeyRange.Prefix($"{_id}/%tags/")));
+    }
 
-        Task AppendAsync(string id, long number) => new EventLog(line, $"{_id}/", id).AppendAsync(
-            [new(number, number, new byte[1], new($"{_id}/", id, new(number, [[_tag]]), 1))], sequencer, default);
+    [Theory]
+    [InlineData(700_000, 49)]
+    [InlineData(0, 0)]
+    public async Task AnAppendThatExceedsTheQuotaDoesNotFailSmallerOnesThatFit(int freeBytes, int stored)
+    {
+        var (line, release) = (new Line(fixture.Store), new TaskCompletionSource());
+        var sequencer = new TagSequencer($"{_id}/", App.System.Scheduler);
+        var full = new Reply { Outcome = Outcome.Failed, Error = "full", Store = new StoreRefusal(StoreFault.Full, 0) };
+        line.Intercept = async command =>
+        {
+            await release.Task;
+            return BytesOf(command) > freeBytes ? full : await fixture.Store.SendAsync(command);
+        };
+        var appends = Enumerable.Range(0, 50)
+            .Select(index => AppendAsync(line, sequencer, $"{index}", 1, index == 25 ? 900_000 : 1)).ToList();
+        release.SetResult();
+        await Assert.ThrowsAsync<StoreRefusedException>(() => Task.WhenAll(appends));
+        Assert.Equal(stored, appends.Count(static append => append.IsCompletedSuccessfully));
+        Assert.Equal(stored, await fixture.Store.CountAsync(KeyRange.Prefix($"{_id}/%tags/")));
+        Assert.InRange(line.Replies.Count, 3, 5);
+
+        static int BytesOf(Command command) => command is Conditional nested
+            ? nested.Then.Concat(nested.Else).Sum(BytesOf)
+            : (command as Put)?.Value.Length ?? 0;
     }
 
     [Theory]
@@ -279,6 +303,10 @@ public sealed class TagQueryTests(PluginFixture fixture) : IDisposable
     /// <summary>An envelope compares its offset by reference, but its text has all values.</summary>
     private static void AssertSame(IEnumerable<EventEnvelope> expected, IEnumerable<EventEnvelope> actual) =>
         Assert.Equal(expected.Select(static one => $"{one}"), actual.Select(static one => $"{one}"));
+
+    private Task AppendAsync(Line line, TagSequencer sequencer, string id, long number, int size = 1) =>
+        new EventLog(line, $"{_id}/", id).AppendAsync(
+            [new(number, number, new byte[size], new($"{_id}/", id, new(number, [[_tag]]), size))], sequencer, default);
 
     private Tagged Tag(object payload) => new(payload, [_tag]);
 
