@@ -27,6 +27,9 @@ internal sealed class KeyWatchRun
 
     /// <summary>The state of each key after the last call of <see cref="Ask"/>, as far as it is answered.</summary>
     private readonly Dictionary<string, StoreResult> _newest = [];
+
+    /// <summary>The index in each key's history when <see cref="Ask"/> was last called.</summary>
+    private readonly Dictionary<string, int> _askedAt = [];
     private bool _wasWritten;
     private bool _isStopped;
     private int _writes;
@@ -81,6 +84,7 @@ internal sealed class KeyWatchRun
         _wasWritten = probe != Probe.Read;
         foreach (var key in s_keys)
         {
+            _askedAt[key] = _history.Newest(key);
             SendUntilDone(client, probe, key, result => _newest[key] = result);
         }
     }
@@ -99,7 +103,10 @@ internal sealed class KeyWatchRun
             {
                 // A key that it has never heard of may not have changed since the watch began.
                 var (last, newest) = (_check.LastOf(number, key), _newest[key]);
-                if (last > 0 && newest.Revision == 0 && !_check.IsDeleted(number, key))
+
+                // A write with an unknown outcome can create a key after the probe has found it absent.
+                if (last > 0 && newest.Revision == 0 && !_check.IsDeleted(number, key)
+                    && !_history.HasValueSince(key, _askedAt[key]))
                 {
                     return $"watcher {number} has not received the delete of {key}, which a sweep has erased";
                 }

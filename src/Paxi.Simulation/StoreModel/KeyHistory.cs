@@ -73,6 +73,9 @@ internal sealed class KeyHistory
     /// <summary>The index of the key's current state.</summary>
     public int Newest(string key) => _states[key].Count - 1;
 
+    /// <summary>Whether the key has a value that was written after the state of that index.</summary>
+    public bool HasValueSince(string key, int index) => Newest(key) > index && _states[key][^1].Value is not null;
+
     /// <summary>The index of the first such state from that index on; -1 if there is none.</summary>
     /// <param name="value">Null for an absent key.</param>
     public int Find(string key, long revision, string? value, int from) =>
