@@ -121,7 +121,7 @@ class Service:
     def elect(self, paxi):
         """Waits for the leadership, or renews it. The handle of the lock works at every replica."""
         if self.lock is None:
-            status, lock = paxi.call("POST", "lock", ELECTION, self.name, accept=[409], ttl=TTL, wait=30)
+            status, lock = paxi.call("POST", "lock", ELECTION, self.name, accept=[409], ttl=TTL, wait=5)
             if status == 409:
                 return
             self.lock = lock

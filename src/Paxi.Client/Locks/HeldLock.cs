@@ -116,7 +116,7 @@ internal sealed class HeldLock : IClientLock
         options ??= new LockOptions();
         var value = Encoding.UTF8.GetBytes(options.Value);
         store.ThrowIfEnded(cancellation);
-        var lockKeys = new LockKeys(store, name);
+        var lockKeys = new LockKeys(store, name) { LeaseScope = options.LeaseScope };
         var (lease, enqueuing) = await GrantAndEnqueueAsync(
             store, lockKeys, options.TimeToLive, value, waits, cancellation).ConfigureAwait(false);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation, lease.Lost);
@@ -170,7 +170,7 @@ internal sealed class HeldLock : IClientLock
     {
         // A blocking call cannot send a command before it has the reply to the previous one.
         var grant = new GrantLease(timeToLive) { Id = LeaseRenewer.NewLockId(), IsFollowed = !BlockingCall.IsActive };
-        var granting = store.Leases.GrantAsync(grant, cancellation);
+        var granting = store.Leases.GrantAsync(grant with { LeaseScope = lockKeys.LeaseScope }, cancellation);
         var enqueuing = granting is { IsCompleted: true, IsCompletedSuccessfully: false }
             ? null
             : store.SendAsync(lockKeys.Enqueue(grant.Id, value, isShared: false), cancellation);

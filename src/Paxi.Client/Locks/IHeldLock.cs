@@ -1,3 +1,5 @@
+using Paxi.Core.Commands;
+
 namespace Paxi.Actors.Store;
 
 /// <summary>A lock that this client holds through a dedicated lease. Disposing of it releases the lock.</summary>
@@ -52,4 +54,7 @@ public sealed record LockOptions
 
     /// <summary>The value of the holder's key, such as the holder's name.</summary>
     public string Value { get; init; } = "";
+
+    /// <inheritdoc cref="StoreCommand.LeaseScope"/>
+    internal RangeSet? LeaseScope { get; init; }
 }

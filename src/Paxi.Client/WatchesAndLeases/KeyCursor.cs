@@ -29,7 +29,7 @@ internal sealed class KeyCursor
 
     private readonly KeyRange _range;
     private readonly bool _hasFirstRevision;
-    private readonly WatchedKeys _keys = new();
+    private readonly WatchedKeys _keys;
 
     /// <summary>Keys that the last scan gave no state for, so that each is read by itself.</summary>
     private readonly Queue<string> _missing = new();
@@ -46,9 +46,9 @@ internal sealed class KeyCursor
     private int _readsUntilConfirm;
 
     /// <param name="fromRevision">For a single key, the first revision to report; otherwise 0.</param>
-    public KeyCursor(KeyRange range, long fromRevision)
+    public KeyCursor(KeyRange range, long fromRevision, int? maxDeletedBytes = null)
     {
-        _range = range;
+        (_range, _keys) = (range, new WatchedKeys(maxDeletedBytes));
         if (fromRevision > 0)
         {
             _keys.StartAfter(range.ToString(), Math.Max(fromRevision - 1, 1));
@@ -96,7 +96,13 @@ internal sealed class KeyCursor
         init => (field, _needsValues) = (value, value is not null);
     }
 
+    /// <summary>The approximate memory that the names of its keys take.</summary>
+    public long NameBytes => _keys.Bytes;
+
     private bool Polls => _keys.IsPolled;
+
+    /// <summary>Frees the names. The cursor cannot be used afterwards.</summary>
+    public void Abandon() => _keys.Clear();
 
     /// <summary>Whether <see cref="Take"/> can continue after this failure.</summary>
     public bool Survives(StoreCommand command, Reply reply) =>

@@ -1,6 +1,8 @@
 using System.Runtime.CompilerServices;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Revisions;
+using Paxi.Client.WatchesAndLeases;
 
 namespace Paxi.Actors.Store;
 
@@ -25,6 +27,7 @@ internal sealed class Watch
     private WatchCursor _cursor;
     private bool _isShared;
     private long _seen;
+    private long _nameShare;
 
     /// <summary>Set where each key has its own log. The cursor is then a position in one replica's feed.</summary>
     private KeyCursor? _keys;
@@ -33,7 +36,7 @@ internal sealed class Watch
     private long _delivered;
 
     /// <summary>Ends the watch when its buffer is empty.</summary>
-    private StoreRefusedException? _reset;
+    private PaxiFailedException? _failure;
 
     /// <summary>The listener waits for a batch, so the next one does not stay in the buffer.</summary>
     private bool _isAsked;
@@ -174,7 +177,7 @@ internal sealed class Watch
         {
             if (_seen > revision)
             {
-                _reset ??= StoreRefusedException.WentBack(_seen, revision);
+                _failure ??= StoreRefusedException.WentBack(_seen, revision);
                 Release();
             }
         }
@@ -225,6 +228,7 @@ internal sealed class Watch
         {
             watch.Release();
             watch.Bounds.Count(-watch._bytes);
+            options.NameBudget?.Return(watch._nameShare);
         }
     }
 
@@ -251,13 +255,20 @@ internal sealed class Watch
         }
 
         // It joins a channel right away, or the replica could close its feed before the listener asks again.
-        _keys = new KeyCursor(Range, _options.FromRevision)
+        _keys = new KeyCursor(
+            Range, _options.FromRevision, _options.NameBudget is null ? null : NameBudget.DeletedBytes)
         {
             InitialState = _options.OnInitialState is null ? null : new(),
         };
+        using var reservation = _options.OnInitialState is null ? null : new PageReservation(Bounds);
         while (!_keys.IsUpToDate && _buffer.Count == 0)
         {
-            await ReadKeysAsync(_keys, cancellation).ConfigureAwait(false);
+            await ReadKeysAsync(_keys, reservation, cancellation).ConfigureAwait(false);
+            if (_failure is { } failure)
+            {
+                throw failure;
+            }
+
             while (_keys.InitialState?.TryDequeue(out var state) == true)
             {
                 await _options.OnInitialState!(state).ConfigureAwait(false);
@@ -296,9 +307,9 @@ internal sealed class Watch
                     return next.Batch;
                 }
 
-                if (_reset is { } reset)
+                if (_failure is { } failure)
                 {
-                    throw reset;
+                    throw failure;
                 }
 
                 _isAsked = !(wait < TimeSpan.FromMilliseconds(1) / 2) && !IsProgressDue;
@@ -312,7 +323,7 @@ internal sealed class Watch
 
             if (own is not null && _keys is not null)
             {
-                await ReadKeysAsync(_keys, cancellation).ConfigureAwait(false);
+                await ReadKeysAsync(_keys, reservation: null, cancellation).ConfigureAwait(false);
             }
             else if (own is { } cursor)
             {
@@ -372,7 +383,7 @@ internal sealed class Watch
         }
     }
 
-    private async Task ReadKeysAsync(KeyCursor keys, CancellationToken cancellation)
+    private async Task ReadKeysAsync(KeyCursor keys, PageReservation? reservation, CancellationToken cancellation)
     {
         if (keys.Pauses)
         {
@@ -381,6 +392,11 @@ internal sealed class Watch
         }
 
         var (command, reads) = (keys.Next(WatchHold.AtOnce), BlockingCall.IsActive ? null : Bounds.Reads);
+        if (reservation is not null && command is ScanKeys scan)
+        {
+            command = scan with { Limit = reservation.Limit };
+        }
+
         Reply reply;
         await (reads?.WaitAsync(cancellation) ?? Task.CompletedTask).ConfigureAwait(false);
         try
@@ -398,10 +414,16 @@ internal sealed class Watch
             reads?.Release();
         }
 
+        if (reply.Store is KeyPage page
+            && reservation?.TryHold(page.Keys.Select(static key => (key.Key, key.Entry))) == false)
+        {
+            return;
+        }
+
         lock (_gate)
         {
             TakeKeys(keys.Take(reply));
-            if (keys is { IsUpToDate: true, Pauses: false })
+            if (_failure is null && keys is { IsUpToDate: true, Pauses: false })
             {
                 _isShared = true;
                 _store.Watches.Add(this);
@@ -417,7 +439,13 @@ internal sealed class Watch
     private void TakeKeys(WatchBatch? batch)
     {
         _cursor = _keys!.Position;
-        if (batch is not null)
+        if (_options.NameBudget?.TryGrow(ref _nameShare, _keys.NameBytes) == false)
+        {
+            _failure = NameBudget.Refusal();
+            _keys.Abandon();
+            Release();
+        }
+        else if (batch is not null)
         {
             Enqueue(batch, SizeOf(batch.Changes));
         }

@@ -1,3 +1,5 @@
+using Paxi.Client.WatchesAndLeases;
+
 namespace Paxi.Actors.Store;
 
 /// <summary>Where a watch starts and what it reports.</summary>
@@ -25,6 +27,9 @@ public sealed record WatchOptions
     /// Where each key has its own log, receives <see cref="KeyCursor.InitialState"/> before the first batch.
     /// </summary>
     internal Func<WatchBatch, Task>? OnInitialState { get; init; }
+
+    /// <summary>If set, the watch keeps few deleted keys, and fails when its names do not fit.</summary>
+    internal NameBudget? NameBudget { get; init; }
 }
 
 /// <summary>

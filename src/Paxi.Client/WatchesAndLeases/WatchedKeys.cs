@@ -13,15 +13,26 @@ namespace Paxi.Actors.Store;
 /// whichever scan or feed they come from, and finds the gaps between them. States without a revision have no order, so
 /// one that differs from the known state is only a doubt: the replica that shows it may lag.
 /// </summary>
-internal sealed class WatchedKeys
+/// <param name="maxDeletedBytes">If set, a limit for all deleted keys, including those of the first scan.</param>
+internal sealed class WatchedKeys(int? maxDeletedBytes = null)
 {
     /// <summary>So many reported deletes are kept, in case the next replica still has those keys.</summary>
     private const int MaxDeleted = 65_536;
+
+    private const int BytesOfEntry = 128;
 
     private readonly Dictionary<string, Known> _known = new(StringComparer.Ordinal);
     private readonly Queue<(string Key, long Revision)> _deleted = new();
     private readonly HashSet<string> _doubts = new(StringComparer.Ordinal);
     private int _scans;
+    private long _nameBytes;
+    private long _deletedBytes;
+
+    /// <summary>Whether the limit in bytes has removed a key, so that an unknown key may have been known.</summary>
+    private bool _hasForgotten;
+
+    /// <summary>The approximate memory that it takes.</summary>
+    public long Bytes => _nameBytes + _deletedBytes;
 
     /// <summary>Whether the watch sees every key again in each complete scan. It then forgets no deleted key.</summary>
     public bool IsPolled { get; set; }
@@ -36,12 +47,26 @@ internal sealed class WatchedKeys
     public bool Contains(string key) => _known.ContainsKey(key);
 
     /// <summary>Only later revisions of the key are reported.</summary>
-    public void StartAfter(string key, long revision) => _known[key] = new Known(revision, IsPresent: true);
+    public void StartAfter(string key, long revision) => Set(key, new Known(revision, IsPresent: true));
 
-    /// <summary>Records the state of a key at the start of the watch. A deleted key is not forgotten.</summary>
-    public void StartAt(KeyChange state) => _known[state.Key] = StateOf(state, _scans);
+    /// <summary>Records the state of a key at the start of the watch.</summary>
+    public void StartAt(KeyChange state)
+    {
+        Set(state.Key, StateOf(state, _scans));
+        if (state.Entry is null && !IsPolled && maxDeletedBytes is not null)
+        {
+            AddDeleted(state.Key, state.Revision);
+        }
+    }
 
-    public void Clear() => _known.Clear();
+    public void Clear()
+    {
+        _known.Clear();
+        _known.TrimExcess();
+        _deleted.Clear();
+        _doubts.Clear();
+        (_nameBytes, _deletedBytes, _hasForgotten) = (0, 0, false);
+    }
 
     public void BeginScan() => _scans++;
 
@@ -67,7 +92,7 @@ internal sealed class WatchedKeys
             var hasVanished = found is { Revision: 0, Entry: null } && known.CanVanish && !IsPolled;
             var change = hasVanished ? new KeyChange(found.Key, known.Revision + 1, null, null) : found;
             var next = StateOf(change, known.Scan);
-            _doubts.Remove(change.Key);
+            _nameBytes -= _doubts.Remove(change.Key) ? SizeOf(change.Key) : 0;
             if (!IsNew(next, known))
             {
                 continue;
@@ -76,6 +101,7 @@ internal sealed class WatchedKeys
             if (found.Revision == 0 && !areCurrent)
             {
                 _doubts.Add(change.Key);
+                _nameBytes += SizeOf(change.Key);
                 continue;
             }
 
@@ -83,11 +109,11 @@ internal sealed class WatchedKeys
             var follows = found.Revision > 1 && (isKnown || IsPolled
                 ? change.Revision == Math.Max(known.Revision, 1) + 1
                     || (known.HasVanished && change.Revision == known.Revision + 2 && change.Entry is { Version: 1 })
-                : change.Entry is { Version: 1 });
+                : change.Entry is { Version: 1 } && (!_hasForgotten || change.Revision == 2));
             (news ??= []).Add(follows ? change : change with { HasGap = true });
 
             // A watch from a revision may wait for a key that was never written, and that reaches the revision later.
-            _known[change.Key] = hasVanished ? next with { Revision = known.Revision, HasVanished = true } : next;
+            Set(change.Key, hasVanished ? next with { Revision = known.Revision, HasVanished = true } : next);
             if (change.Entry is null && !IsPolled)
             {
                 AddDeleted(change.Key, _known[change.Key].Revision);
@@ -115,13 +141,29 @@ internal sealed class WatchedKeys
         return state with { Hash = hash.ToHashCode() };
     }
 
+    private static int SizeOf(string key) => BytesOfEntry + (2 * key.Length);
+
+    private void Set(string key, Known state)
+    {
+        var count = _known.Count;
+        _known[key] = state;
+        _nameBytes += _known.Count > count ? SizeOf(key) : 0;
+    }
+
     private void AddDeleted(string deletedKey, long deletedAt)
     {
         _deleted.Enqueue((deletedKey, deletedAt));
-        if (_deleted.Count > MaxDeleted && _deleted.Dequeue() is var (key, revision)
-            && _known.TryGetValue(key, out var known) && !known.IsPresent && known.Revision == revision)
+        _deletedBytes += SizeOf(deletedKey);
+        while (_deleted.Count > MaxDeleted || _deletedBytes > maxDeletedBytes)
         {
-            _known.Remove(key);
+            var (key, revision) = _deleted.Dequeue();
+            _deletedBytes -= SizeOf(key);
+            if (_known.TryGetValue(key, out var known) && !known.IsPresent && known.Revision == revision)
+            {
+                _known.Remove(key);
+                _nameBytes -= SizeOf(key);
+                _hasForgotten = maxDeletedBytes is not null;
+            }
         }
     }
 

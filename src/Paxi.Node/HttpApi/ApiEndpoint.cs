@@ -33,7 +33,7 @@ internal sealed class ApiEndpoint
         IDetachedLocks detached = hasTotalOrder ? new DetachedLeaseLocks(store) : new DetachedKeyLocks(store);
         var reads = new ReadRoutes(store, readMode);
         var writes = new WriteRoutes(store, detached, hasTotalOrder);
-        var locks = new LockRoutes(store, detached, stopping);
+        var locks = new LockRoutes(store, detached, hasTotalOrder, stopping);
         var watch = new WatchRoute(store, hasTotalOrder, clusterId, stopping);
         var (ifMatch, handle) = (HeaderNames.IfMatch, HandleText.Header);
         Routes =

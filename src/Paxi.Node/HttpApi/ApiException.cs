@@ -6,6 +6,8 @@ namespace Paxi.Node.HttpApi;
 /// <summary>Ends a request with an error status.</summary>
 internal sealed class ApiException(int status, string detail) : Exception(detail)
 {
+    public const string Stopping = "the replica is stopping; use another one";
+
     public int Status => status;
 
     /// <summary>Set if the caller lacks a permission.</summary>
@@ -18,7 +20,4 @@ internal sealed class ApiException(int status, string detail) : Exception(detail
 
     public static ApiException LockLost() =>
         new(StatusCodes.Status410Gone, "the lock has expired or was released; acquire it again");
-
-    public static ApiException Stopping() =>
-        new(StatusCodes.Status503ServiceUnavailable, "the replica is stopping; use another one");
 }

@@ -13,8 +13,7 @@ internal sealed class DetachedLeaseLocks(StoreClient store) : IDetachedLocks
     public async Task<TimeSpan> RenewAsync(LockHandle handle, RangeSet? leaseScope, CancellationToken cancellation)
     {
         // The lease outlives a key that somebody has deleted.
-        var check = store.DoAsync<ConditionalResult>(
-            new Conditional(IsHeld(handle), [], []) { HasPriority = true }, cancellation);
+        var check = CheckAsync(handle, cancellation);
         var renewal = store.DoAsync<RenewResult>(
             new RenewLeases([handle.Holder]) { LeaseScope = leaseScope }, cancellation);
         await Task.WhenAll(renewal, check);
@@ -23,6 +22,12 @@ internal sealed class DetachedLeaseLocks(StoreClient store) : IDetachedLocks
 
     public async Task ReleaseAsync(LockHandle handle, RangeSet? leaseScope)
     {
+        // A handle that was never issued may name the lease of other keys.
+        if (!(await CheckAsync(handle, CancellationToken.None)).Succeeded)
+        {
+            return;
+        }
+
         try
         {
             await store.DoAsync<StoreResult>(
@@ -33,4 +38,7 @@ internal sealed class DetachedLeaseLocks(StoreClient store) : IDetachedLocks
             // The lock has expired, or this is a retry.
         }
     }
+
+    private Task<ConditionalResult> CheckAsync(LockHandle handle, CancellationToken cancellation) =>
+        store.DoAsync<ConditionalResult>(new Conditional(IsHeld(handle), [], []) { HasPriority = true }, cancellation);
 }

@@ -1,6 +1,8 @@
 using System.Text;
 using System.Text.Unicode;
 using Microsoft.AspNetCore.Http;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
 using Paxi.Client.Locks;
 using Paxi.Node.Common;
@@ -9,9 +11,12 @@ using Paxi.Node.Http;
 namespace Paxi.Node.HttpApi;
 
 /// <summary>Acquires a lock as the .NET client does, and then leaves its renewal to the caller.</summary>
-internal sealed class LockRoutes(StoreClient store, IDetachedLocks detached, CancellationToken stopping)
+internal sealed class LockRoutes(
+    StoreClient store, IDetachedLocks detached, bool hasTotalOrder, CancellationToken stopping)
 {
-    private const int MaxValueBytes = 64 << 10;
+    /// <summary>Without a total order, a full store would refuse the renewal of a larger record.</summary>
+    private const int MaxValueBytes = LockWrites.SmallRecordBytes - LockRecord.MaxHeaderBytes;
+
     private const int MaxWaitSeconds = 3600;
 
     /// <summary>The longest key of a lock adds a slash and a lease ID to its name.</summary>
@@ -50,14 +55,13 @@ internal sealed class LockRoutes(StoreClient store, IDetachedLocks detached, Can
         options = options with
         {
             TimeToLive = ApiRequest.TimeToLive(request.Parameter("ttl")) ?? options.TimeToLive,
+            LeaseScope = hasTotalOrder ? request.LeaseScope : null,
             Value = Utf8.IsValid(value)
                 ? Encoding.UTF8.GetString(value)
                 : throw ApiException.Invalid("the value of a lock must be UTF-8"),
         };
 
-        // The attempt after the wait distinguishes a held lock from an outage.
-        var held = (wait > 0 ? await WaitAsync(name, options, TimeSpan.FromSeconds(wait), request.Aborted) : null)
-            ?? await TryAsync(name, options, request.Aborted);
+        var held = await TakeAsync(name, options, TimeSpan.FromSeconds(wait), request.Aborted);
         if (held is null)
         {
             await request.RefuseAsync(StatusCodes.Status409Conflict, "another caller holds the lock or waits for it");
@@ -115,6 +119,22 @@ internal sealed class LockRoutes(StoreClient store, IDetachedLocks detached, Can
         json.WriteNumber("valid_for", TimeSpan.FromTicks(HeldLease.Validity(held.TimeToLive)).TotalSeconds);
     });
 
+    private async Task<IHeldLock?> TakeAsync(string name, LockOptions options, TimeSpan wait, CancellationToken aborted)
+    {
+        try
+        {
+            // The attempt after the wait distinguishes a held lock from an outage.
+            return (wait > TimeSpan.Zero ? await WaitAsync(name, options, wait, aborted) : null)
+                ?? await TryAsync(name, options, aborted);
+        }
+        catch (PaxiFailedException fault)
+            when (Problem.Of(fault.Reply, isRead: false).Status == StatusCodes.Status503ServiceUnavailable)
+        {
+            // Only the last command has failed. An earlier one may have taken the lock.
+            throw new PaxiUnknownOutcomeException(fault.Reply with { Outcome = Outcome.Unknown });
+        }
+    }
+
     private async Task<IHeldLock?> WaitAsync(string name, LockOptions options, TimeSpan wait, CancellationToken aborted)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(aborted, stopping);
@@ -139,9 +159,9 @@ internal sealed class LockRoutes(StoreClient store, IDetachedLocks detached, Can
         }
         catch (OperationCanceledException) when (!aborted.IsCancellationRequested)
         {
-            throw stopping.IsCancellationRequested
-                ? ApiException.Stopping()
-                : new ApiException(StatusCodes.Status504GatewayTimeout, "the cluster did not answer; try again");
+            throw new ApiException(StatusCodes.Status504GatewayTimeout, stopping.IsCancellationRequested
+                ? ApiException.Stopping
+                : "the cluster did not answer; try again");
         }
     }
 }

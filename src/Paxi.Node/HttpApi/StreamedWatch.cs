@@ -1,6 +1,7 @@
 using System.Globalization;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Store;
+using Paxi.Client.WatchesAndLeases;
 using Paxi.Node.Rest;
 
 namespace Paxi.Node.HttpApi;
@@ -11,7 +12,7 @@ namespace Paxi.Node.HttpApi;
 /// reconnects still sends one and gets a reset.
 /// </summary>
 internal sealed class StreamedWatch(
-    StoreClient store, KeyRange range, EventStream events, bool hasTotalOrder, ulong clusterId)
+    StoreClient store, KeyRange range, EventStream events, bool hasTotalOrder, ulong clusterId, NameBudget names)
 {
     private const string NoPosition = "none";
 
@@ -34,10 +35,11 @@ internal sealed class StreamedWatch(
         if (wantsState && hasTotalOrder)
         {
             await ResetAsync();
+            using var reservation = new PageReservation(store.Watches.Bounds);
             var scan = new Scan(range) { Revision = batches.Current.Revision };
-            await foreach (var entry in store.ScanAsync(scan, cancellation))
+            while (scan is not null)
             {
-                await events.WriteAsync(new KeyChange(entry.Key, entry.ModRevision, entry, null), NoPosition);
+                scan = await SendPageAsync(scan, reservation, cancellation);
             }
         }
         else if (!wantsState && !string.IsNullOrEmpty(lastId))
@@ -88,6 +90,33 @@ internal sealed class StreamedWatch(
         }
     }
 
+    /// <returns>The scan of the keys that remain, or null.</returns>
+    private async Task<Scan?> SendPageAsync(Scan scan, PageReservation reservation, CancellationToken cancellation)
+    {
+        ScanResult page;
+        await store.Watches.Bounds.Reads.WaitAsync(cancellation);
+        try
+        {
+            page = await store.DoWithRetriesAsync<ScanResult>(scan with { Limit = reservation.Limit }, cancellation);
+        }
+        finally
+        {
+            store.Watches.Bounds.Reads.Release();
+        }
+
+        if (!reservation.TryHold(page.Entries.Select(static entry => (entry.Key, (StoreEntry?)entry))))
+        {
+            return scan;
+        }
+
+        foreach (var entry in page.Entries)
+        {
+            await events.WriteAsync(new KeyChange(entry.Key, entry.ModRevision, entry, null), NoPosition);
+        }
+
+        return page.HasMore ? scan with { Range = scan.Range.After(page.Entries[^1].Key) } : null;
+    }
+
     private async Task SendStateAsync(WatchBatch state)
     {
         if (state.HasGap)
@@ -104,7 +133,8 @@ internal sealed class StreamedWatch(
     private Task ResetAsync() => events.SendAsync("reset", NoPosition);
 
     private IAsyncEnumerator<WatchBatch> Begin(WatchOptions options, CancellationToken cancellation) =>
-        Watch.BatchesAsync(store, range, options, cancellation).GetAsyncEnumerator(cancellation);
+        Watch.BatchesAsync(store, range, options with { NameBudget = names }, cancellation)
+            .GetAsyncEnumerator(cancellation);
 
     private string IdOf(long revision) => hasTotalOrder ? _idPrefix + Answers.Number(revision) : NoPosition;
 

@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
+using Paxi.Client.WatchesAndLeases;
 using Paxi.Node.Http;
 
 namespace Paxi.Node.HttpApi;
@@ -14,13 +15,15 @@ internal sealed class WatchRoute(
     /// <summary>The client would retry forever, although the reader may be able to reach a better replica.</summary>
     private static readonly TimeSpan SilenceTimeout = TimeSpan.FromSeconds(10);
 
+    private readonly NameBudget _names = new(256 << 20);
+
     public async Task HandleAsync(ApiRequest request)
     {
         var range = request.Flag("prefix") ? KeyRange.Prefix(request.Prefix()) : KeyRange.Of(request.Key());
         request.Authorize(new Scan(range));
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(request.Aborted, stopping);
         var events = new EventStream(request.Context.Response, () => store.Now, ended.Token);
-        var watch = new StreamedWatch(store, range, events, hasTotalOrder, clusterId());
+        var watch = new StreamedWatch(store, range, events, hasTotalOrder, clusterId(), _names);
         await using var timer = store.Time.CreateTimer(EndIfSilent, null, SilenceTimeout, SilenceTimeout / 5);
         try
         {
@@ -33,7 +36,7 @@ internal sealed class WatchRoute(
         catch (OperationCanceledException) when (!request.Aborted.IsCancellationRequested)
         {
             await events.FailAsync(Problem.Of(StatusCodes.Status503ServiceUnavailable, stopping.IsCancellationRequested
-                ? ApiException.Stopping().Message
+                ? ApiException.Stopping
                 : $"the watch has made no progress for {SilenceTimeout.TotalSeconds} s; use another replica"));
         }
 

@@ -48,7 +48,8 @@ internal sealed class WriteRoutes(StoreClient store, IDetachedLocks locks, bool 
         var read = new Scan(KeyRange.Of(key)) { KeysOnly = true };
         request.AuthorizeReadAndWrite(read.Range);
         var found = await store.DoAsync<ConditionalResult>(
-            new Conditional(EntityTags.ConditionsOf(request, key), [read], [read]), request.Aborted);
+            new Conditional(EntityTags.ConditionsOf(request, key), [read], [read]) { HasPriority = true },
+            request.Aborted);
         if (found.Results is not [ScanResult { Entries: [var entry] }])
         {
             await request.RefuseAsync(StatusCodes.Status404NotFound, "the key does not exist; write it again");
@@ -81,7 +82,8 @@ internal sealed class WriteRoutes(StoreClient store, IDetachedLocks locks, bool 
             return (await store.DoAsync<RenewResult>(renew, request.Aborted)).TimesToLive[0];
         }
 
-        var result = await store.DoAsync<ConditionalResult>(KeyLeases.Renewal(entry.Key, entry.Lease), request.Aborted);
+        var renewal = KeyLeases.Renewal(entry.Key, entry.Lease) with { HasPriority = true };
+        var result = await store.DoAsync<ConditionalResult>(renewal, request.Aborted);
         return result.Succeeded ? KeyLeases.TimeToLiveOf(entry.Lease) : TimeSpan.Zero;
     }
 

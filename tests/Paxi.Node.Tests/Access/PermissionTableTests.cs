@@ -11,6 +11,7 @@ using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Node.Etcd;
 using Paxi.Node.Rest;
+using Paxi.Node.Tests.HttpApi;
 using Paxi.Remoting.Security;
 using Xunit;
 
@@ -135,8 +136,20 @@ public sealed partial class PermissionTableTests(SharedStore store) : IClassFixt
     {
         await store.ResetAsync();
         using var response = await RestAsync("tenant", $"DELETE /v1/lock/a/e lock=1.{SharedStore.LeaseOfB}.3e8.YS9l");
-        Assert.Equal(403, (int)response.StatusCode);
+        Assert.Equal(204, (int)response.StatusCode);
         Assert.NotNull(await store.ClientOf("admin").GetEntryAsync("b/e/2"));
+
+        var shared = await store.ClientOf("admin").PutAsync(new Put("a/e/2", "") { Lease = SharedStore.LeaseOfB });
+        using var refused = await RestAsync("tenant", $"DELETE /v1/lock/a/e lock={shared.Revision:x}.2.3e8.YS9l");
+        Assert.Equal(403, (int)refused.StatusCode);
+    }
+
+    [Fact]
+    public async Task An_acquisition_has_the_scope_that_its_renewal_needs()
+    {
+        using var api = new InterceptedApi(static (_, _) => Task.FromResult(Replies.Failed("refused")));
+        await api.SendAsync("POST", "lock/a/l", store.Cluster.Settings.Access.Identify("tenant", null));
+        Assert.NotNull(api.Sent.OfType<GrantLease>().Single().LeaseScope);
     }
 
     [Fact]

@@ -1,3 +1,4 @@
+using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
 using Xunit;
 
@@ -39,6 +40,38 @@ public sealed class ApiTests(ApiReplicas replicas) : IClassFixture<ApiReplicas>
         await api.ExpectAsync(412, "POST renew/ttl", $"If-Match: {permanent.Tag}");
         Assert.Equal(3600, (int?)(await api.ExpectAsync(200, "POST renew/ttl", $"If-Match: {written.Tag}"))["ttl"]);
         Assert.Equal(written.Tag, (await api.SendAsync("GET kv/ttl")).Tag);
+
+        using var seen = new InterceptedApi(api.Client.SendAsync, protocol != WPaxos);
+        Assert.Equal("200", await seen.SendAsync("POST", "renew/ttl"));
+        Assert.All(seen.Sent, static sent => Assert.True(sent is RenewLeases or StoreCommand { HasPriority: true }));
+    }
+
+    [Theory]
+    [InlineData(Outcome.Unknown, "PUT", "kv/k", "504 unknown")]
+    [InlineData(Outcome.Unknown, "GET", "kv/k", "503 failed")]
+    [InlineData(Outcome.Failed, "PUT", "kv/k", "503 failed")]
+    [InlineData(Outcome.Failed, "POST", "lock/l", "504 unknown")]
+    public async Task A_request_that_may_have_an_effect_is_unknown(
+        Outcome outcome, string method, string path, string expected)
+    {
+        var reply = outcome == Outcome.Failed
+            ? StoreRefusedException.Of(StoreFault.NoSuchLease, "expired").Reply
+            : Replies.Failed("no answer", FailureKind.TimedOut) with { Outcome = outcome };
+        using var api = new InterceptedApi((_, _) => Task.FromResult(reply));
+        Assert.Equal(expected, await api.SendAsync(method, path));
+    }
+
+    [Fact]
+    public async Task A_full_store_refuses_writes_but_renews_the_largest_lock()
+    {
+        await using var api = await new ApiReplica($"algorithm = {WPaxos}, store.quota = 1m").StartAsync();
+        await api.ExpectAsync(413, $"POST lock/l {new string('v', 3841)}");
+        var held = await api.ExpectAsync(201, $"POST lock/l?ttl=1h {new string('v', 3840)}");
+        var (value, count) = (new string('v', 300_000), 0);
+        await api.Cluster.UntilAsync(
+            "the store is full", async () => (await api.SendAsync($"PUT kv/{count++ % 20} {value}")).Status == 507);
+        Assert.Equal("failed", (string?)(await api.ExpectAsync(507, $"PUT kv/more {value}"))["outcome"]);
+        await api.ExpectAsync(200, "PUT lock/l", held.LockHeader);
     }
 
     [Theory]
@@ -78,6 +111,8 @@ public sealed class ApiTests(ApiReplicas replicas) : IClassFixture<ApiReplicas>
         Assert.Equal(900, (int?)held["valid_for"]);
         Assert.Null(await api.Client.TryAcquireLockAsync("jobs"));
         Assert.Equal(held.Body, (await api.ExpectAsync(200, "PUT lock/jobs", held.LockHeader)).Body);
+        await api.ExpectAsync(204, "DELETE lock/jobs", held.LockHeader.Replace(": ", ": 1"));
+        await api.ExpectAsync(204, "DELETE lock/job", held.LockHeader.Replace(".am9icw", ".am9i"));
         await api.ExpectAsync(200, "PUT lock/jobs", held.LockHeader);
         await api.ExpectAsync(400, "PUT lock/other", held.LockHeader);
         Assert.Equal("me", (string?)(await api.SendAsync("GET lock/jobs"))["value"]);
@@ -160,7 +195,7 @@ public sealed class ApiTests(ApiReplicas replicas) : IClassFixture<ApiReplicas>
         await api.ExpectAsync(201, "POST lock/l?ttl=1h");
         using var watch = await api.WatchAsync("other");
         await watch.ExpectAsync("ready");
-        var waiting = api.ExpectAsync(503, "POST lock/l?wait=1h");
+        var waiting = api.ExpectAsync(504, "POST lock/l?wait=1h");
         await api.Cluster.UntilAsync(
             "the request waits", async () => (await api.SendAsync("GET list/l/"))["entries"]!.AsArray().Count == 2);
         await api.Cluster.StopAsync(1);

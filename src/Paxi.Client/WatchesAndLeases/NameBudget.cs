@@ -1,0 +1,51 @@
+using Paxi.Actors.Clients;
+
+namespace Paxi.Client.WatchesAndLeases;
+
+/// <summary>
+/// Bounds the memory for the names that watches keep where each key has its own log. Large watches may grow only while
+/// half of it is free, so that they cannot displace the small ones. Thread-safe.
+/// </summary>
+internal sealed class NameBudget(long maxBytes)
+{
+    /// <summary>What one watch keeps of deleted keys.</summary>
+    public const int DeletedBytes = 16 << 10;
+
+    public const int SmallWatchBytes = 128 << 10;
+
+    private readonly Lock _gate = new();
+    private long _used;
+
+    public static PaxiFailedException Refusal() => new(Replies.Failed(
+        "the watches of this replica cover too many keys; watch fewer keys, or use another replica",
+        FailureKind.Overloaded));
+
+    /// <summary>Raises the share of one watch. It never falls, because a hash table keeps its capacity.</summary>
+    public bool TryGrow(ref long share, long needed)
+    {
+        if (needed <= share)
+        {
+            return true;
+        }
+
+        lock (_gate)
+        {
+            var used = _used + needed - share;
+            if (used > (needed <= SmallWatchBytes ? maxBytes : maxBytes / 2))
+            {
+                return false;
+            }
+
+            (_used, share) = (used, needed);
+            return true;
+        }
+    }
+
+    public void Return(long share)
+    {
+        lock (_gate)
+        {
+            _used -= share;
+        }
+    }
+}
