@@ -95,7 +95,9 @@ internal sealed class RoundRunner
             await Task.WhenAll(Cluster.Intact.Select(replica => replica.UntilAnswersAsync()));
         }
 
-        await OutageCheck.RunAsync(_round, $"\"{_plan}\"", _workloads);
+        // Unlike a .NET client, an HTTP caller cannot recover a lost acquisition. Each adds a time to live to the
+        // outage, so only the check that follows waits for its progress.
+        await OutageCheck.RunAsync(_round, $"\"{_plan}\"", _workloads.Where(workload => workload is not HttpLocks));
     }
 
     private async Task CheckAsync()

@@ -6,24 +6,27 @@ namespace Paxi.Processes.Tests.Robustness;
 /// <summary>An HTTP caller and a .NET client take turns holding one lock. Only the former counts as progress.</summary>
 internal sealed class HttpLocks(Round round) : Locks(round, "HTTP locks", "app/http-lock")
 {
-    /// <summary>If the response to an acquisition is lost, this time adds to the outage.</summary>
-    private const int HttpTtlSeconds = 3;
-
     private readonly HttpCaller _http = new(round.Cluster);
+    private bool _isClientsTurn;
 
-    protected override IEnumerable<Func<CancellationToken, Task>> Steps =>
-        [stop => HoldAsync(Round.OtherClient, 1, static () => { }, stop), HoldByHttpAsync];
+    protected override IEnumerable<Func<CancellationToken, Task>> Steps => [HoldByClientAsync, HoldByHttpAsync];
+
+    /// <summary>Competes once for each HTTP acquisition, so it cannot starve a caller whose waits time out.</summary>
+    private Task HoldByClientAsync(CancellationToken stop) => Interlocked.Exchange(ref _isClientsTurn, false)
+        ? HoldAsync(Round.OtherClient, 1, static () => { }, stop)
+        : Task.CompletedTask;
 
     private async Task HoldByHttpAsync(CancellationToken stop)
     {
         var acquired = await _http.SendAsync(
-            HttpMethod.Post, $"lock/{LockName}?ttl={HttpTtlSeconds}&wait=6", default, stop);
+            HttpMethod.Post, $"lock/{LockName}?ttl={TtlSeconds}&wait=6", default, stop);
         if (acquired.Status != 201)
         {
             throw new HttpRequestException(acquired.Body);
         }
 
         Succeeded();
+        Volatile.Write(ref _isClientsTurn, true);
         var held = JsonNode.Parse(acquired.Body)!;
         var handle = ("Paxi-Lock", (string?)held["handle"]);
         var validUntil = Round.Sandbox.Now + TimeSpan.FromSeconds((double)held["valid_for"]!);
