@@ -52,7 +52,7 @@ survives_kill() { # survives_kill FOLDER: the steps of run_sharding
   grep -q '^200 ' "$acknowledged" && wait_for 60 gets "${web##*:}" banner open && wait_for 60 curl_ -f "$web/events/a"
 }
 
-reports_dead_voter() { # reports_dead_voter LOG: the logger allows one connection failure a minute
+reports_dead_voter() { # reports_dead_voter LOG: the logger allows one connection failure a minute for each cause
   wait_for 60 gets "${web##*:}" health Degraded && grep -q '^info: Paxi\.' "$1" &&
     [ "$(grep -cE "(AssociationError|Quarantined address|receive buffers).*:${ports[victim]}\]" "$1")" -le $((3 + (SECONDS - began) / 30)) ]
 }
@@ -66,7 +66,11 @@ survives_full_store_and_tls() { # survives_full_store_and_tls FOLDER
   for cart in {a..f}; do
     wait_for 180 curl_ -f -o "$1/cart" "$web/carts/$cart" && grep -q '"last"' "$1/cart" || return 1
   done
-  wait_for 60 refuses_writes && wait_for 60 gets "${web##*:}" health Degraded
+  wait_for 60 refuses_writes && wait_for 60 reports_full_store "$1/shop$((1 + victim % 3)).log"
+}
+
+reports_full_store() { # reports_full_store LOG: ASP.NET Core logs the description of a degraded check
+  gets "${web##*:}" health Degraded && grep -q 'Health check .*Degraded.*the store is full' "$1"
 }
 
 refuses_writes() { curl_ -X PUT "$web/banner/a-longer-text" | grep -q 'the store is full'; }

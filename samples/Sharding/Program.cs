@@ -21,7 +21,13 @@ var builder = WebApplication.CreateBuilder(args);
 builder.Logging.AddFilter("Microsoft.AspNetCore", LogLevel.Warning);
 var self = new ReplicaId(1, builder.Configuration.GetValue<ushort>("node", 1));
 var isEmbedded = builder.Configuration.GetConnectionString("paxi") is null;
-var tls = isEmbedded ? builder.Configuration.GetSection("tls").Get<PaxiTlsOptions>() : null;
+var tls = builder.Configuration.GetSection("tls").Get<PaxiTlsOptions>();
+if (tls is not null && !isEmbedded)
+{
+    throw new InvalidOperationException("--tls:* needs an embedded replica. With separate servers, put the "
+        + "certificates in the connection string, and configure Akka.Remote's own TLS between the nodes.");
+}
+
 var scheme = tls is null ? "akka.tcp" : "akka.ssl.tcp";
 var addresses = (builder.Configuration["nodes"] ?? "127.0.0.1:4401,127.0.0.1:4402,127.0.0.1:4403").Split(',').Index()
     .ToDictionary(

@@ -120,7 +120,7 @@ internal sealed class MembershipChanger(
 
         if (IsActive)
         {
-            return Refuse(reply, "the members are being changed already; one change at a time");
+            return Refuse(reply, $"{ChangeEnded.Busy}; one change at a time");
         }
 
         if (!isMember)
@@ -291,7 +291,7 @@ internal sealed class MembershipChanger(
     {
         var epoch = state.Current;
         var change = new RunningChange(reply, epoch, voters, placement);
-        var error = IsActive || epoch.IsJoint ? $"the members are being changed already ({epoch}); one change at a time"
+        var error = IsActive || epoch.IsJoint ? $"{ChangeEnded.Busy} ({epoch}); one change at a time"
             : !state.IsVoter ? $"replica {state.Self} is no voter; ask one of {string.Join(", ", epoch.Voters)}"
             : voters.IsEmpty ? "an epoch needs at least one voter"
             : rules.Validate(JointEpoch(change));

@@ -17,7 +17,7 @@ internal sealed class MembershipRules(
         var (voters, keepsPlacement) = (joint.Voters, joint.Placement == joint.PlacementBefore);
         if (keepsPlacement && voters.SequenceEqual(joint.Before))
         {
-            return $"the voters are {string.Join(", ", voters)} already";
+            return ChangeEnded.Redundant(voters);
         }
 
         if ((FindOutdated(voters) ?? inSync.Validate(voters)) is { } error)

@@ -110,11 +110,12 @@ public sealed partial class PaxiExtension : IExtension
     }
 
     /// <summary>
-    /// Removes a voter, running or not, like <c>paxi remove</c>. Call it on a replica that stays.
+    /// Removes a voter, running or not, like <c>paxi remove</c>. Call it on a replica that stays. If a change is
+    /// already running, it waits for that one first.
     /// </summary>
     /// <param name="voter">The replica to remove.</param>
     /// <param name="cancellation">Ends the wait, but not the change.</param>
-    /// <returns>True if it was removed, and false if this replica knows of no such voter.</returns>
+    /// <returns>True if this call removed it, and false if this replica votes and knows of no such voter.</returns>
     /// <exception cref="InvalidOperationException">This system hosts no replica, or the change was refused.</exception>
     /// <exception cref="TimeoutException">
     /// The outcome is unknown, usually after <c>epochs.change-timeout</c>. The change may still complete.
@@ -127,15 +128,9 @@ public sealed partial class PaxiExtension : IExtension
         var timeout = 2 * EpochOptions.Create(_settings.Value.Section).ChangeTimeout;
         try
         {
-            var ended = await replica.Ask<ChangeEnded>(new ChangeMembers([], [voter]), timeout, cancellation)
+            return await VoterRemoval.RunAsync(
+                voter, request => replica.Ask<ChangeEnded>(request, timeout, cancellation), timeout, cancellation)
                 .ConfigureAwait(false);
-            return ended.Outcome switch
-            {
-                ChangeOutcome.Done => true,
-                ChangeOutcome.Refused when !ended.Epoch.ToEpoch().Members.Contains(voter) => false,
-                ChangeOutcome.Refused => throw new InvalidOperationException($"{voter} was not removed: {ended.Error}"),
-                _ => throw new TimeoutException($"the removal of {voter} is not confirmed: {ended.Error}"),
-            };
         }
         catch (AskTimeoutException silence)
         {

@@ -22,8 +22,9 @@ internal static class ConnectionStringParser
     {
         var (contacts, options) = (new List<Contact>(), new PaxiConnectionOptions());
         var seen = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
-        var items = text.Split(',').SelectMany(SplitAtSemicolons).Select(static item => item.Trim())
-            .Where(static item => item.Length > 0);
+        var parts = text.Split(',');
+        var items = parts.SelectMany(part => parts.Length > 1 && IsOneItem(part) ? [part] : SplitAtSemicolons(part))
+            .Select(static item => item.Trim()).Where(static item => item.Length > 0);
         foreach (var (index, item) in items.Index())
         {
             try
@@ -52,6 +53,14 @@ internal static class ConnectionStringParser
             : ([.. contacts.DistinctBy(static contact => (contact.Host, contact.Port))], options);
     }
 
+    /// <summary>Between commas, free text keeps all of its semicolons.</summary>
+    private static bool IsOneItem(string part) => OptionOf(part) is "host" || IsSecretOrPath(OptionOf(part));
+
+    private static bool IsSecretOrPath(string? option) =>
+        option is "token" or "token-file" or "authority" or "certificate" or "key" or "password";
+
+    private static string? OptionOf(string item) => item.Split('=', 2) is [var name, _] ? FindOption(name) : null;
+
     /// <summary>A secret or a path may contain semicolons, so there one separates only if an option follows.</summary>
     private static List<string> SplitAtSemicolons(string text)
     {
@@ -59,7 +68,7 @@ internal static class ConnectionStringParser
         var isInText = false;
         foreach (var part in text.Split(';'))
         {
-            var option = part.Split('=', 2) is [var name, _] ? FindOption(name) : null;
+            var option = OptionOf(part);
             if (isInText && option is null)
             {
                 items[^1] += $";{part}";
@@ -67,7 +76,7 @@ internal static class ConnectionStringParser
             else
             {
                 items.Add(part);
-                isInText = option is "token" or "token-file" or "authority" or "certificate" or "key" or "password";
+                isInText = IsSecretOrPath(option);
             }
         }
 
@@ -138,9 +147,14 @@ internal static class ConnectionStringParser
         }
 
         var number = value.TrimEnd('m', 's');
-        return double.TryParse(number, NumberStyles.Float, CultureInfo.InvariantCulture, out var count)
-            ? count * SettingKind.TimeOf(number == value ? "1s" : $"1{value[number.Length..]}")
-            : SettingKind.TimeOf(value);
+        if (!double.TryParse(number, NumberStyles.Float, CultureInfo.InvariantCulture, out var count))
+        {
+            return SettingKind.TimeOf(value);
+        }
+
+        // Other clients read a bare number as milliseconds.
+        Require(number != value || count < 100, "a timeout of 100 or more needs a unit, as in 5000ms or 120s");
+        return count * SettingKind.TimeOf(number == value ? "1s" : $"1{value[number.Length..]}");
     }
 
     private static void Require(bool holds, string error)

@@ -37,17 +37,32 @@ internal sealed partial class OutageFilter(TimeProvider time, TimeSpan? reminder
         + @"|(?<peer>[^\s/]+:\d+) answers, but not as Akka\.Remote")]
     private static partial Regex UnreachableWarning();
 
+    [GeneratedRegex(@"\b\w+Exception(?=:| \()")]
+    private static partial Regex ExceptionName();
+
+    /// <summary>The type of the innermost exception, which Akka often gives only in the text.</summary>
+    public static string? FindCause(string text, Exception? cause) =>
+        cause?.GetBaseException().GetType().Name ?? ExceptionName().Matches(text).LastOrDefault()?.Value;
+
     /// <summary>Whether the text is about an outage that was already reported.</summary>
-    public bool IsRepeated(string warning)
+    /// <param name="cause">Each type of cause is reported separately.</param>
+    public bool IsRepeated(string warning, string? cause = null)
     {
         if (UnreachableWarning().Match(warning) is not { Success: true, Groups: [_, { Value: var peer }] })
         {
             return false;
         }
 
+        var isKnownOutage = Record(peer);
+        return cause is null ? isKnownOutage : Record($"{peer} {cause}");
+    }
+
+    /// <returns>Whether a warning with this key was already reported.</returns>
+    private bool Record(string key)
+    {
         lock (_complainedAt)
         {
-            var isRepeated = _complainedAt.TryGetValue(peer, out var at) && time.GetElapsedTime(at.Last) < Quiet
+            var isRepeated = _complainedAt.TryGetValue(key, out var at) && time.GetElapsedTime(at.Last) < Quiet
                 && time.GetElapsedTime(at.Kept) < (reminder ?? TimeSpan.MaxValue);
             if (_complainedAt.Count > MaxPeers)
             {
@@ -55,7 +70,7 @@ internal sealed partial class OutageFilter(TimeProvider time, TimeSpan? reminder
             }
 
             var now = time.GetTimestamp();
-            _complainedAt[peer] = (now, isRepeated ? at.Kept : now);
+            _complainedAt[key] = (now, isRepeated ? at.Kept : now);
             return isRepeated;
         }
     }

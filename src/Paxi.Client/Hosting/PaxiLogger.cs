@@ -9,7 +9,8 @@ namespace Paxi.Actors.Hosting;
 /// <summary>
 /// An Akka logger that writes to the host's <see cref="ILogger"/>. Add it with <c>AddLogger&lt;PaxiLogger&gt;()</c>
 /// instead of <c>AddLoggerFactory()</c>. The category of a message from Paxi or Akka.Remote is the name of its class,
-/// and failures to connect to the same address are logged once a minute. All other messages are logged unchanged.
+/// and failures to connect to the same address are logged once a minute for each type of cause. All other messages
+/// are logged unchanged.
 /// </summary>
 public sealed class PaxiLogger : LoggerFactoryLogger
 {
@@ -28,7 +29,8 @@ public sealed class PaxiLogger : LoggerFactoryLogger
         }
 
         var (logger, level) = (_loggers.CreateLogger(category), LevelOf(log));
-        if (logger.IsEnabled(level) && log.Message?.ToString() is { } text && !_outages.IsRepeated(text))
+        if (logger.IsEnabled(level) && log.Message?.ToString() is { } text
+            && !_outages.IsRepeated(text, OutageFilter.FindCause(text, log.Cause)))
         {
             logger.Log(level, default, text, log.Cause, static (message, _) => message);
         }

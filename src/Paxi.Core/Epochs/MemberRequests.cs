@@ -18,6 +18,14 @@ public sealed record ChangeEnded(EpochView Epoch, string? Error) : IColdMessage
     /// </summary>
     private const string UnknownMarker = "; the change may still complete";
 
+    /// <summary>The start of <see cref="Error"/> while another change runs.</summary>
+    internal const string Busy = "the members are being changed already";
+
+    internal bool IsBusy => Error?.StartsWith(Busy, StringComparison.Ordinal) == true;
+
+    /// <summary>Whether a running voter has found that the request would change nothing.</summary>
+    internal bool IsRedundant => Error == Redundant(Epoch.Voters);
+
     internal ChangeOutcome Outcome =>
         Error is null ? ChangeOutcome.Done
         : Error.EndsWith(UnknownMarker, StringComparison.Ordinal) ? ChangeOutcome.Unknown
@@ -25,6 +33,9 @@ public sealed record ChangeEnded(EpochView Epoch, string? Error) : IColdMessage
 
     /// <summary>Why the change was refused, or why its outcome is unknown. It is empty if the change is done.</summary>
     internal string Reason => Outcome == ChangeOutcome.Unknown ? Error![..^UnknownMarker.Length] : Error ?? "";
+
+    internal static string Redundant(IEnumerable<ReplicaId> voters) =>
+        $"the voters are {string.Join(", ", voters)} already";
 
     internal static ChangeEnded Done(Epoch epoch) => new(EpochView.Of(epoch), null);
 

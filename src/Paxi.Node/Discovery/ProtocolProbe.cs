@@ -53,7 +53,7 @@ internal static class ProtocolProbe
         var answered = stream.ReadExactlyAsync(head, cancellation).AsTask();
         if (tls is not null)
         {
-            await TlsWakeUp.RunAsync(answered, () => TrySend(stream, AkkaInstruction.Heartbeat));
+            await TlsWakeUp.RunAsync(answered, () => TlsWakeUp.TrySend(stream, AkkaInstruction.Heartbeat));
         }
 
         await answered;
@@ -75,7 +75,7 @@ internal static class ProtocolProbe
         await stream.ReadExactlyAsync(body, cancellation);
 
         // Otherwise an application logs the end of the connection as an error.
-        _ = TrySend(stream, AkkaInstruction.ShuttingDown);
+        _ = TlsWakeUp.TrySend(stream, AkkaInstruction.ShuttingDown);
         return (tls is not null && Origin(body) is { } secure
             ? secure with { Scheme = $"{ReplicaAddresses.Secure}://{secure.Remote.System}@" }
             : Origin(body), here);
@@ -111,22 +111,6 @@ internal static class ProtocolProbe
         catch (InvalidProtocolBufferException)
         {
             return null;
-        }
-    }
-
-    /// <summary>These few bytes fit into the socket's buffer, so it does not block.</summary>
-    private static bool TrySend(Stream stream, ByteString instruction)
-    {
-        var frame = new FrameBuffer();
-        frame.Add(instruction);
-        try
-        {
-            stream.Write(frame.Written.Span);
-            return true;
-        }
-        catch (IOException)
-        {
-            return false;
         }
     }
 

@@ -34,7 +34,7 @@ internal static class DotNettyAccessCheck
         var peers = settings.Replicas.Select(static replica => replica.Remote).Where(peer => peer != own).ToArray();
         while (peers.Length > 0 && !system.WhenTerminated.IsCompleted)
         {
-            var answers = await Task.WhenAll(peers.Select(peer => HasUsersAsync(own, peer, settings.Tls)))
+            var answers = await Task.WhenAll(peers.Select(peer => HasUsersAsync(own, peer, settings.Tls, Timeout)))
                 .ConfigureAwait(false);
 
             // A denial has no cluster ID, and may come from another cluster at a reassigned address.
@@ -54,9 +54,9 @@ internal static class DotNettyAccessCheck
     }
 
     /// <returns>Null if that replica does not answer.</returns>
-    private static async Task<bool?> HasUsersAsync(Address own, Address peer, TlsFiles? files)
+    internal static async Task<bool?> HasUsersAsync(Address own, Address peer, TlsFiles? files, TimeSpan timeout)
     {
-        using var end = new CancellationTokenSource(Timeout);
+        using var end = new CancellationTokenSource(timeout);
         try
         {
             using var client = new TcpClient();
@@ -73,7 +73,14 @@ internal static class DotNettyAccessCheck
             var stream = tls ?? (Stream)client.GetStream();
             var question = HandshakeProbe.ToFrame(origin, HandshakeProbe.UnknownToken);
             await InboundAuthenticator.WriteFrameAsync(stream, question, end.Token).ConfigureAwait(false);
-            var frame = await InboundAuthenticator.ReadFrameAsync(stream, end.Token).ConfigureAwait(false);
+            var answered = InboundAuthenticator.ReadFrameAsync(stream, end.Token);
+            if (tls is not null)
+            {
+                await TlsWakeUp.RunAsync(answered, () => TlsWakeUp.TrySend(stream, AkkaInstruction.Heartbeat))
+                    .ConfigureAwait(false);
+            }
+
+            var frame = await answered.ConfigureAwait(false);
             await InboundAuthenticator.WriteFrameAsync(stream, AkkaInstruction.ShuttingDown, end.Token)
                 .ConfigureAwait(false);
             return AkkaHandshake.Find(frame) is { } answer && PeerInfo.NameOf(answer.Origin) == PeerInfo.NameOf(peer)

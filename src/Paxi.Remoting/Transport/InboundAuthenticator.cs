@@ -12,6 +12,7 @@ using Akka.Remote;
 using Google.Protobuf;
 using Paxi.Actors.Security;
 using Paxi.Actors.Wire;
+using Paxi.Remoting.Transport;
 
 namespace Paxi.Actors.Remoting;
 
@@ -120,6 +121,7 @@ internal sealed class InboundAuthenticator(ActorSystem system, TrustPolicy trust
                 return null;
             }
 
+            var host = CallerHost.Of(from.Address, ((IPEndPoint)socket.LocalEndPoint!).Address, handshake.Origin.Host);
             var isReplica = caller.May(Rights.Replicate) && trust.MayHostReplica(handshake.Origin)
                 && PeerInfo.Find(frame) is not { IsClient: true };
             var slot = isReplica ? null : Clients.TryTake();
@@ -131,7 +133,7 @@ internal sealed class InboundAuthenticator(ActorSystem system, TrustPolicy trust
 
             raw.Admit();
             return admitted = new AdmittedPeer(
-                from, tls, UnsafeByteOperations.UnsafeWrap(frame), handshake, caller, slot);
+                from, tls, UnsafeByteOperations.UnsafeWrap(frame), handshake, caller, slot, host);
         }
         catch (WireFormatException)
         {
@@ -251,5 +253,7 @@ internal sealed class InboundAuthenticator(ActorSystem system, TrustPolicy trust
 /// <param name="Handshake">The handshake in that frame.</param>
 /// <param name="Caller">Its identity, with at least one permission.</param>
 /// <param name="Slot">Its share of the <see cref="ConnectionBudget"/>; null for a replica.</param>
+/// <param name="Host">See <see cref="CallerHost"/>.</param>
 internal sealed record AdmittedPeer(
-    IPEndPoint From, SslStream? Tls, ByteString Frame, AkkaHandshake Handshake, Caller Caller, IDisposable? Slot);
+    IPEndPoint From, SslStream? Tls, ByteString Frame, AkkaHandshake Handshake, Caller Caller, IDisposable? Slot,
+    string Host);

@@ -101,7 +101,7 @@ public sealed partial class SocketTransport
             return connection;
         }
 
-        var alias = remote.WithSystem(
+        var alias = remote.WithHost(admitted.Host).WithSystem(
             FormattableString.Invariant($"{AliasedConnection.AliasPrefix}{Interlocked.Increment(ref _aliases)}"));
         if (!isFiltered)
         {

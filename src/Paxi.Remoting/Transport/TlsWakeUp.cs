@@ -1,3 +1,6 @@
+using Google.Protobuf;
+using Paxi.Actors.Remoting;
+
 namespace Paxi.Remoting.Transport;
 
 /// <summary>
@@ -21,6 +24,22 @@ internal static class TlsWakeUp
             {
                 return;
             }
+        }
+    }
+
+    /// <summary>These few bytes fit into the socket's buffer, so it does not block.</summary>
+    public static bool TrySend(Stream stream, ByteString instruction)
+    {
+        var frame = new FrameBuffer();
+        frame.Add(instruction);
+        try
+        {
+            stream.Write(frame.Written.Span);
+            return true;
+        }
+        catch (IOException)
+        {
+            return false;
         }
     }
 }

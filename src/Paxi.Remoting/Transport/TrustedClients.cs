@@ -24,13 +24,9 @@ internal sealed class TrustedClients(ILoggingAdapter log)
 
     public bool NeedsOwnAddress(AkkaHandshake client) => _watchers.ContainsKey(client.Uid);
 
-    /// <summary>
-    /// The alias takes the client's scheme, which includes any transport adapters. It also takes its host, because
-    /// behind a local proxy every client would otherwise pass <c>epochs.changes = local</c>.
-    /// </summary>
+    /// <summary>The alias takes the client's scheme, which includes any transport adapters.</summary>
     public AliasedConnection Open(SocketConnection connection, Address alias, AkkaHandshake client) =>
-        new Connection(
-            this, connection, alias.WithProtocol(client.Origin.Protocol).WithHost(client.Origin.Host), client);
+        new Connection(this, connection, alias.WithProtocol(client.Origin.Protocol), client);
 
     private void AddWatcher(ulong uid)
     {

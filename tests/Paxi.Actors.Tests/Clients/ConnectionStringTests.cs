@@ -42,6 +42,9 @@ public sealed class ConnectionStringTests
     [Theory]
     [InlineData("a:1,password=x;y=z; b:2;", "x;y=z; b:2;")]
     [InlineData("a:1;password=x;y;timeout=5s", "x;y")]
+    [InlineData("a:1,password=x;timeout=5s", "x;timeout=5s")]
+    [InlineData(" Password = x;key=y,a:1", "x;key=y")]
+    [InlineData("a:1,b:2;password=x;timeout=5s", "x")]
     public void A_secret_keeps_its_semicolons(string text, string password) =>
         Assert.Equal(password, ConnectionStringParser.Parse(text).Options.Tls?.Password);
 
@@ -54,6 +57,7 @@ public sealed class ConnectionStringTests
     [InlineData("http://a:1", "not the REST address")]
     [InlineData("0.0.0.0:1", "wildcard")]
     [InlineData("a:1,timeout=0:30", "such as 500ms")]
+    [InlineData("a:1,timeout=5000", "needs a unit")]
     [InlineData("a:1,timeout=24h", "less than a day")]
     [InlineData("a:1,cluster-id=any;ClusterId=any", "twice")]
     [InlineData("a:1,server.timeout=5s", "unknown option")]

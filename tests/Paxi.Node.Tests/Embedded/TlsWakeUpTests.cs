@@ -53,6 +53,16 @@ public sealed class TlsWakeUpTests : IDisposable
         Assert.Equal("shop", (await probe)?.Name.System);
     }
 
+    [Fact]
+    public async Task A_replica_on_DotNetty_learns_whether_its_peer_has_users()
+    {
+        var files = TestAuthority.Files(_authority.Issue("client"));
+        var probe = DotNettyAccessCheck.HasUsersAsync(Shop.Remote, Shop.Remote, files, TimeSpan.FromMinutes(2));
+        await using var server = await AnswerLateAsync();
+
+        Assert.False(await probe);
+    }
+
     public void Dispose()
     {
         _timeout.Dispose();
