@@ -25,9 +25,9 @@ public sealed class OpenReplicaTests
         admission.SetVoters(static () => ["b", "c"]);
         Assert.Equal("b c new", Allowed());
         admission.Record("b", 1, hasUsers: true);
-        Assert.Equal("b c", Allowed());
+        Assert.Equal("c", Allowed());
         admission.Record("c", 1, hasUsers: false);
-        Assert.Equal("b c new", Allowed());
+        Assert.Equal("c new", Allowed());
         admission.Record("c", 2, hasUsers: true);
         admission.Record("c", 3, hasUsers: false);
         Assert.Equal("", Allowed());
