@@ -1,5 +1,4 @@
 using Paxi.TestKit.Simulation;
-using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.Samples;
@@ -13,7 +12,7 @@ public sealed class RotationTests
     public void SurvivesRandomFaults(int replicas)
     {
         var coverage = new Coverage();
-        foreach (var seed in ExtendedRun.Seeds(4, 12, () => coverage is { Elections: > 12, SnapshotsFromPeers: > 0 }))
+        for (var seed = 1UL; seed <= 12; seed++)
         {
             var options = new RunOptions { Seed = seed, Zones = 1, Nodes = replicas, Operations = 300 };
             var report = SimulationRun.Run(new RotationProtocol(), options);
