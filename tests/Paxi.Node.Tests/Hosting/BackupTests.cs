@@ -269,7 +269,8 @@ public sealed class BackupTests
 
         Assert.Equal(
             "1 paxi backup: failed, without effect: too few replicas listed their keys: dynamo needs more replicas; missing are 1.1; "
-            + "1.1: connection refused; if the quorum is lost, use --read any\n",
+            + "1.1: connection refused; if the quorum is lost, use --read any (servers only), "
+            + "or stop a replica and use --data DIR\n",
             await RunAsync(cluster, "backup", file));
         Assert.Equal("earlier", await File.ReadAllTextAsync(Assert.Single(Directory.GetFiles(cluster.Directory, "keys.*"))));
     }

@@ -235,8 +235,9 @@ internal static class BackupSubcommands
         }
         catch (PaxiException fault) when (!cancellation.IsCancellationRequested && !hasQuorum)
         {
-            return call.NotDone(
-                fault.Reply with { Error = $"{fault.Reply.Error}; if the quorum is lost, use --read any" });
+            const string Advice = "if the quorum is lost, use --read any (servers only), "
+                + "or stop a replica and use --data DIR";
+            return call.NotDone(fault.Reply with { Error = $"{fault.Reply.Error}; {Advice}" });
         }
         catch (Exception problem) when (Files.IsOfThePath(problem))
         {
