@@ -8,6 +8,7 @@ using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.StoreGates;
+using Paxi.Client.Hosting;
 
 namespace Paxi.Actors.Quotas;
 
@@ -20,9 +21,9 @@ namespace Paxi.Actors.Quotas;
 internal sealed class QuotaAdmission : AdmissionFilter
 {
     /// <summary>In the status while a recently refused write still would not fit. It names the limit.</summary>
-    public const string RefusedBy = "writes_refused_by";
+    public const string RefusedBy = HealthKeys.RefusedBy;
 
-    public const string MaximumSize = "maximum size";
+    public const string MaximumSize = HealthKeys.MaximumSize;
 
     /// <summary>What a command may add beyond its own bytes: the rows of a new key.</summary>
     private const int CommandOverheadBytes = 256;

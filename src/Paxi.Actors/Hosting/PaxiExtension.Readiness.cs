@@ -2,6 +2,7 @@ using Akka.Actor;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
+using Paxi.Client.Hosting;
 
 namespace Paxi.Actors.Hosting;
 

@@ -10,6 +10,7 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.Stamps;
 using Paxi.Actors.StoreGates;
 using Paxi.Actors.Wire;
+using Paxi.Client.Hosting;
 
 namespace Paxi.Actors.Links;
 
@@ -24,7 +25,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
     public const int MaxEnvelopeBytes = FrameSize.EnvelopeBytes;
 
     /// <summary>Status key: the voters that are not connected or cannot vote; absent if there are none.</summary>
-    internal const string Unavailable = "unavailable";
+    internal const string Unavailable = HealthKeys.Unavailable;
 
     /// <summary>Status key: the voters that have sent a message recently. It is absent if there are none.</summary>
     internal const string Active = "active";

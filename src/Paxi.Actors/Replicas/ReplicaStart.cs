@@ -158,7 +158,7 @@ public sealed record ReplicaStart
 public sealed record ReplicaHandle(IActorRef Replica, IActorRef Links)
 {
     /// <summary>The replica is at <c>/user/replica</c>; that of a guest at <c>/user/paxi/replica</c>.</summary>
-    public const string ReplicaName = "replica";
+    public const string ReplicaName = ActorNames.Replica;
 
     /// <summary>Its links are at <c>/user/links</c>; those of a guest at <c>/user/paxi/links</c>.</summary>
     public const string LinksName = ActorNames.Links;

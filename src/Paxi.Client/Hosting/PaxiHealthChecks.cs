@@ -1,8 +1,10 @@
+using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Client.Hosting;
 using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Hosting;
@@ -17,7 +19,9 @@ public static class PaxiHealthChecks
 
     /// <summary>
     /// Adds a check that is healthy if the cluster answers a read of the registered <see cref="IPaxiClient"/> within 3
-    /// s.
+    /// s. It is degraded if the replica that the client uses reports a missing voter, a full store, or state machines
+    /// that differ. That needs a <see cref="PaxiClient"/> with the permission <c>monitor</c>, or <c>read</c> for all
+    /// keys. Otherwise only the read is checked.
     /// </summary>
     /// <param name="checks">The builder from <c>AddHealthChecks</c>.</param>
     /// <param name="name">The name of the check.</param>
@@ -33,10 +37,14 @@ public static class PaxiHealthChecks
         ArgumentNullException.ThrowIfNull(checks);
         var read = probe ?? ClientProbes.Health with { Mode = ReadMode.Log };
         read = read with { Timeout = read.Timeout ?? DefaultTimeout };
+
+        // The factory runs for every probe, but a check must remember whether its status request was answered.
+        var byClient = new ConditionalWeakTable<IPaxiClient, ClusterCheck>();
         return checks.Add(new HealthCheckRegistration(
             name,
-            services =>
-                new ClusterCheck(services.Needed<IPaxiClient>("the health check AddPaxi", "AddPaxiClient"), read),
+            services => byClient.GetValue(
+                services.Needed<IPaxiClient>("the health check AddPaxi", "AddPaxiClient"),
+                client => new ClusterCheck(client, read)),
             null,
             tags));
     }
@@ -61,16 +69,19 @@ public static class PaxiHealthChecks
             tags));
     }
 
-    private static HealthCheckResult Result(HealthCheckContext context, string? fault) =>
-        fault is null ? HealthCheckResult.Healthy() : new(context.Registration.FailureStatus, fault);
-
     private sealed class ClusterCheck(IPaxiClient client, Command read) : IHealthCheck
     {
+        private readonly StatusProbe? _status = client is PaxiClient own ? StatusProbe.Of(own, read.Mode) : null;
+
         public async Task<HealthCheckResult> CheckHealthAsync(
             HealthCheckContext context, CancellationToken cancellationToken = default)
         {
             var reply = await client.SendAsync(read, cancellationToken).ConfigureAwait(false);
-            return Result(context, reply.Outcome == Outcome.Done ? null : $"a read did not succeed: {reply.Error}");
+            var fault = reply.Outcome == Outcome.Done ? null : $"a read did not succeed: {reply.Error}";
+            var status = fault is null && _status is not null
+                ? await _status.GetAsync(cancellationToken).ConfigureAwait(false)
+                : null;
+            return ReplicaHealthCheck.Result(status, fault, context.Registration.FailureStatus);
         }
     }
 

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Hosting;
+using Paxi.Actors.Replicas;
 using Paxi.Remoting.Discovery;
 
 namespace Paxi.Client.Members;
@@ -13,15 +14,24 @@ internal static class RosterLookup
 {
     /// <returns>Null if the system has no such actor, or cannot be connected to.</returns>
     /// <exception cref="AskTimeoutException">The system does not answer.</exception>
-    public static async Task<IActorRef?> FindAsync(
-        ActorSystem system, Address address, TimeSpan timeout, CancellationToken cancellation)
+    public static Task<IActorRef?> FindAsync(
+        ActorSystem system, Address address, TimeSpan timeout, CancellationToken cancellation) =>
+        FindNamedAsync(system, address, ClusterInfo.ActorName, timeout, cancellation);
+
+    /// <summary>Finds the replica actor, which has the same parent.</summary>
+    /// <inheritdoc cref="FindAsync"/>
+    public static Task<IActorRef?> FindReplicaAsync(ActorSystem system, Address address, TimeSpan timeout) =>
+        FindNamedAsync(system, address, ActorNames.Replica, timeout, default);
+
+    private static async Task<IActorRef?> FindNamedAsync(
+        ActorSystem system, Address address, string name, TimeSpan timeout, CancellationToken cancellation)
     {
         // In an application's actor system, the top-level name may belong to the application.
         string[] parents = address.System == PaxiSettings.SystemName
             ? [$"user/{EmbeddedActors.Name}", "user"]
             : [$"user/{EmbeddedActors.Name}"];
         var found = await Task.WhenAll(parents.Select(parent => system
-            .ActorSelection($"{address}/{parent}/{ClusterInfo.ActorName}")
+            .ActorSelection($"{address}/{parent}/{name}")
             .Ask<object>(new Identify(null), timeout, cancellation))).ConfigureAwait(false);
         return found.OfType<ActorIdentity>().FirstOrDefault(static one => one.Subject is not null)?.Subject;
     }

@@ -142,6 +142,11 @@ public sealed class ClientActor : UntypedActor, IWithTimers
             case MemberFinder.RefreshDue when _sessions.Length > 0:
                 Sender.Tell(new MemberFinder.Refresh(_remote!.Find(_sessions[0].Target)));
                 break;
+            case TargetQuery query:
+                var used = _byLaneAndMode[(int)ClientLane.Ordinary, (int)(query.Mode ?? _settings.ReadMode)]
+                    ?? _sessions.FirstOrDefault();
+                Sender.Tell(new Target(Context.System, used is null ? null : _remote?.Find(used.Target)));
+                break;
             case CancelCommand cancel:
                 Cancel(cancel.Command);
                 break;
@@ -513,6 +518,12 @@ public sealed class ClientActor : UntypedActor, IWithTimers
 
     /// <summary>Cancels a command that came through a <see cref="ClientIntake"/>.</summary>
     internal sealed record CancelCommand(PendingCommand Command) : INoSerializationVerificationNeeded;
+
+    /// <summary>Asks where reads of a mode are sent; null is the default mode.</summary>
+    internal sealed record TargetQuery(ReadMode? Mode) : INoSerializationVerificationNeeded;
+
+    /// <summary>The answer to <see cref="TargetQuery"/>. The address is null if the transport has none.</summary>
+    internal sealed record Target(ActorSystem System, Address? Address) : INoSerializationVerificationNeeded;
 
     private sealed record Flush : INoSerializationVerificationNeeded
     {

@@ -6,6 +6,9 @@ internal static class ActorNames
     /// <summary>The actor that receives everything that peers and clients send to a replica.</summary>
     public const string Links = "links";
 
+    /// <summary>The actor that supervises a replica's roles and reports its status.</summary>
+    public const string Replica = "replica";
+
     /// <summary>The actor system of a standalone client.</summary>
     public const string ClientSystem = "paxi-client";
 

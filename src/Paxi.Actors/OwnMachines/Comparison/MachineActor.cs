@@ -4,6 +4,7 @@ using System.Globalization;
 using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Replicas;
+using Paxi.Client.Hosting;
 
 namespace Paxi.Actors.OwnMachines;
 
@@ -17,7 +18,7 @@ internal sealed class MachineActor : UntypedActor, IWithTimers
     /// <summary>
     /// Status keys: the peers with a state hash mismatch, and whether they are a majority of the voters.
     /// </summary>
-    public const string Differs = "differs";
+    public const string Differs = HealthKeys.Differs;
 
     /// <inheritdoc cref="Differs"/>
     public const string Outvoted = "outvoted";

@@ -1,16 +1,13 @@
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Paxi.Actors.Links;
-using Paxi.Actors.OwnMachines;
-using Paxi.Actors.Quotas;
 using Paxi.Actors.Replicas;
 
-namespace Paxi.Actors.Hosting;
+namespace Paxi.Client.Hosting;
 
-/// <summary>Computes the result of <see cref="PaxiHealthChecks.AddPaxiReplica"/>.</summary>
+/// <summary>Computes the result of a health check from a replica's status.</summary>
 internal static class ReplicaHealthCheck
 {
-    /// <param name="fault">Why the replica is not ready; null when it is.</param>
-    /// <param name="failure">The status to report when the replica is unhealthy.</param>
+    /// <param name="fault">Why the check fails; null if it does not.</param>
+    /// <param name="failure">The status to report when the check fails.</param>
     public static HealthCheckResult Result(ReplicaStatus? status, string? fault, HealthStatus failure)
     {
         if (fault is not null)
@@ -26,18 +23,18 @@ internal static class ReplicaHealthCheck
 
     private static IEnumerable<string> Problems(ReplicaStatus status)
     {
-        if (status.Find(KernelRoles.Machine, MachineActor.Differs) is { } peers and not "none")
+        if (status.Find(KernelRoles.Machine, HealthKeys.Differs) is { } peers and not "none")
         {
             yield return $"the state machine differs from that of {peers}";
         }
 
-        if (status.Find(ReplicaHandle.LinksName, LinksActor.Unavailable) is { Length: > 0 } missing)
+        if (status.Find(ActorNames.Links, HealthKeys.Unavailable) is { Length: > 0 } missing)
         {
             yield return $"voters are missing: {missing} (restart or remove them)";
         }
 
-        var limit = status.Find(KernelRoles.Gateway, QuotaAdmission.RefusedBy);
-        if (limit == QuotaAdmission.MaximumSize)
+        var limit = status.Find(KernelRoles.Gateway, HealthKeys.RefusedBy);
+        if (limit == HealthKeys.MaximumSize)
         {
             yield return "the store is full and has its maximum size (delete data)";
         }
