@@ -114,7 +114,7 @@ internal sealed class Backend(
     /// <summary>The header for a call that does not use the store. It needs no quorum.</summary>
     public async ValueTask<Header> CurrentHeaderAsync(ServerCallContext call)
     {
-        if (HasTotalOrder && position.Revision == 0 && Returned.Value == 0)
+        if (HasTotalOrder && (position.Revision == 0 || position.Term == 0) && Returned.Value == 0)
         {
             // A starting replica answers when it has loaded its term and its store.
             await ReadLocalStatusAsync(call);
