@@ -336,8 +336,8 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
 
     private void OnReject(Reject reject)
     {
-        if (_context.Quorums.IndexOf(reject.From) < 0 || reject.Promised.Counter >= Ballot.LargestCounter
-            || _context.Quorums.IndexOf(reject.Promised.Owner) < 0)
+        // The ballot's owner may have left since. The promise still holds, so only a higher ballot gets that vote.
+        if (_context.Quorums.IndexOf(reject.From) < 0 || reject.Promised.Counter >= Ballot.LargestCounter)
         {
             _counters.Refused.Add();
         }

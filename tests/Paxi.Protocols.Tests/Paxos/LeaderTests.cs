@@ -257,11 +257,14 @@ public sealed class LeaderTests() : LeaderSpec("batch.pipeline = 2, batch.max-co
         Assert.Empty(Told<Learn>());
     }
 
-    [Fact]
-    public void The_next_ballot_is_above_all_that_it_has_seen()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void The_next_ballot_is_above_all_that_it_has_seen(bool ownerHasLeft)
     {
         Win();
-        Answer(new Reject(Second, Own, Ballot(7, Third)));
+        Answer(new Reject(Second, Own, Ballot(7, ownerHasLeft ? new ReplicaId(9, 9) : Third)));
+        Assert.NotEqual("leading", Status("state"));
         Sent<Prepare>();
         Tell(ElectionDue.Instance);
         Tell(new LearnedTo(0));
@@ -375,7 +378,7 @@ public sealed class LeaderTests() : LeaderSpec("batch.pipeline = 2, batch.max-co
         Answer(new Accepted(new ReplicaId(9, 9), Own, 1));
         Answer(new Promise(new ReplicaId(9, 9), Own, 1, true, 0, 0, []));
         Answer(new Reject(Second, Own, Ballot(uint.MaxValue, Second)));
-        Answer(new Reject(Second, Own, Ballot(2, new ReplicaId(9, 9))));
+        Answer(new Reject(new ReplicaId(9, 9), Own, Ballot(2, Third)));
         Assert.Equal("4", Status("refused"));
         Assert.Equal("leading", Status("state"));
     }
