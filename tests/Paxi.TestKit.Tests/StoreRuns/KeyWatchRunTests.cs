@@ -70,8 +70,22 @@ public sealed class KeyWatchRunTests
     [InlineData(WatchBug.DropsDeletes)]
     [InlineData(WatchBug.TakesRevisionZeroForADelete)]
     [InlineData(WatchBug.IgnoresDeletesInARescan)]
-    public void A_planted_bug_is_found(WatchBug bug) =>
-        Assert.Equal(KeyWatchCheck.Title, Runs(bug).First(static report => !report.Passed).Violation!.Check);
+    public void A_planted_bug_is_found(WatchBug bug)
+    {
+        foreach (var report in Runs(bug).Where(static report => !report.Passed))
+        {
+            if (report.Violation!.Check == KeyWatchCheck.Title)
+            {
+                return;
+            }
+
+            // The check of revisions sees each event first, and may end the run. The bug must be the cause.
+            var control = SimulationRun.Run(ProtocolList.Find("wpaxos"), s_small with { Seed = report.Options.Seed });
+            Assert.True(control.Passed, $"seed {report.Options.Seed} fails without the bug: {control.Violation}");
+        }
+
+        Assert.Fail("the check of watches has not found the bug");
+    }
 
     private static IEnumerable<RunReport> Runs(WatchBug? bug) => Enumerable.Range(1, 10).Select(seed =>
         SimulationRun.Run(ProtocolList.Find("wpaxos"), s_small with
