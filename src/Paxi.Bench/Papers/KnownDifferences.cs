@@ -70,7 +70,7 @@ internal static class KnownDifferences
 
     public static IReadOnlyList<KnownDifference> All { get; } =
     [
-        new("capacity", "wpaxos, 3 × 3 replicas: capacity over that of paxos with 9", 4.87, 4.87, LoadFormula),
+        new("capacity", "wpaxos, 3 × 3 replicas: capacity over that of paxos with 9", 7.07, 7.08, LoadFormula),
         new("queue", "paxos, 9 replicas, 500 operations/s: mean latency", 0.907, 0.902, WholeRound),
         new("queue", "paxos, 9 replicas, 2,000 operations/s: mean latency", 0.918, 0.92, WholeRound),
         new("queue", "paxos, 9 replicas, 4,000 operations/s: mean latency", 0.977, 0.97, WholeRound),
