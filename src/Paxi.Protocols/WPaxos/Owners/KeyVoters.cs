@@ -30,6 +30,7 @@ internal sealed class KeyVoters(ReplicaId self, KeyGroup group, Neighbours neigh
     /// <summary>
     /// A phase-2 quorum of whole zones that is believed to be alive: the local zone, and then the nearest ones. All
     /// voters if there is none. With <c>thrifty</c>, it has only as many members of those zones as a quorum needs.
+    /// <see cref="Neighbours.Slow"/> members are asked in addition, which shows when they have recovered.
     /// </summary>
     public VoteSet Targets { get; private set; }
 
@@ -108,14 +109,17 @@ internal sealed class KeyVoters(ReplicaId self, KeyGroup group, Neighbours neigh
     public void ChooseTargets(VoteSet[] zones)
     {
         var (targets, count) = (VoteSet.Empty, 0);
-        while (count < zones.Length && !Quorums.IsPhase2Quorum(targets))
+        var slow = Quorums.IsPhase2Quorum(Alive.Except(neighbours.Slow)) ? neighbours.Slow : VoteSet.Empty;
+        while (count < zones.Length && !Quorums.IsPhase2Quorum(targets.Except(slow)))
         {
             targets = targets.Union(zones[count++].Intersect(Alive));
         }
 
         _needsOtherZone = count > 1;
         CanCommit = Quorums.IsPhase2Quorum(targets);
-        Targets = !CanCommit ? All : isThrifty ? SmallestQuorumIn(targets) : targets;
+        Targets = !CanCommit ? All
+            : isThrifty ? SmallestQuorumIn(targets.Except(slow)).Union(targets.Intersect(slow))
+            : targets;
         HasQuorums = CanCommit && Quorums.IsPhase1Quorum(Alive);
     }
 

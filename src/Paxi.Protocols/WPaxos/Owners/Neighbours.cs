@@ -53,6 +53,12 @@ internal sealed class Neighbours
     /// <summary>The members whose promises should not be expected. See <see cref="PeerLate"/>.</summary>
     public VoteSet Late { get; private set; }
 
+    /// <summary>
+    /// The members for which a round has waited until others voted instead, and that have not voted in time since.
+    /// A replica with a slow disk keeps sending heartbeats, so it is neither late nor suspected.
+    /// </summary>
+    public VoteSet Slow { get; private set; }
+
     /// <summary>In the order of <see cref="KeyQuorums.Groups"/>.</summary>
     public KeyVoters[] Groups { get; }
 
@@ -69,7 +75,8 @@ internal sealed class Neighbours
     public void Resume(Neighbours before)
     {
         before._roundTrips.CopyTo(_roundTrips, 0);
-        (Suspected, Late, LongestRoundTrip) = (before.Suspected, before.Late, before.LongestRoundTrip);
+        (Suspected, Late, Slow) = (before.Suspected, before.Late, before.Slow);
+        LongestRoundTrip = before.LongestRoundTrip;
         ChooseTargets();
     }
 
@@ -80,6 +87,18 @@ internal sealed class Neighbours
     }
 
     public void SetLate(ReplicaId peer, bool isLate) => Late = Set(Late, peer, isLate);
+
+    public void AddSlow(VoteSet members)
+    {
+        if (!members.Except(Slow).IsEmpty)
+        {
+            Slow = Slow.Union(members);
+            ChooseTargets();
+        }
+    }
+
+    /// <summary>It takes effect with the next <see cref="ChooseTargets"/>.</summary>
+    public void RemoveSlow(int member) => Slow = Slow.Without(member);
 
     public void SetReach(ReplicaId peer, VoteSet reached) =>
         Array.ForEach(Groups, voters => voters.SetReach(_quorums.IndexOf(peer), reached));

@@ -24,6 +24,9 @@ internal sealed class VoteRound(Accepts accepts, IActorRef[] owners, KeyVoters v
     /// <summary>Whom it was sent to.</summary>
     public VoteSet Targets { get; set; } = targets;
 
+    /// <summary>Whom it was sent to before any retransmission.</summary>
+    public VoteSet FirstTargets { get; } = targets;
+
     /// <summary>How often it was sent again.</summary>
     public int Resent { get; set; }
 

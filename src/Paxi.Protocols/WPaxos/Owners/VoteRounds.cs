@@ -85,7 +85,9 @@ internal sealed class VoteRounds(RouterContext router, OwnerPool owners, Announc
             router.Neighbours.Measure(accepted.From, router.Now - round.SentAt);
         }
 
-        round.Refuse(router.Quorums.IndexOf(accepted.From), isFirst ? accepted.Refused : []);
+        var member = router.Quorums.IndexOf(accepted.From);
+        router.Neighbours.RemoveSlow(member);
+        round.Refuse(member, isFirst ? accepted.Refused : []);
         foreach (var refused in accepted.Refused)
         {
             owners.SeeBallot(refused.Object, refused.Promised);
@@ -96,6 +98,10 @@ internal sealed class VoteRounds(RouterContext router, OwnerPool owners, Announc
         {
             _rounds.End(round);
             leases.OnVoted(round);
+            if (round.Resent > 0 && !round.Voters.Quorums.IsPhase2Quorum(round.Answered.Intersect(round.FirstTargets)))
+            {
+                router.Neighbours.AddSlow(round.FirstTargets.Except(round.Answered));
+            }
         }
     }
 
