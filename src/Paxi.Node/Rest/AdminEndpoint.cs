@@ -97,6 +97,12 @@ internal sealed class AdminEndpoint(ReplicaAccess access, SendCommand send)
 
     private bool TryParse(RestPath path, out IReadOnlyList<Fault> faults, out string error)
     {
+        if (path.Segment == "partition" && path.Parameter("heal") == "all")
+        {
+            (faults, error) = ([.. access.Members.Where(member => member != access.Self).SelectMany(Healing)], "");
+            return true;
+        }
+
         faults = [];
         if (!double.TryParse(path.Parameter("t"), NumberStyles.Float, CultureInfo.InvariantCulture, out var seconds) || double.IsNaN(seconds) || Math.Abs(seconds) > 1e6)
         {
@@ -152,6 +158,16 @@ internal sealed class AdminEndpoint(ReplicaAccess access, SendCommand send)
     };
 
     /// <summary>This replica stops sending to whoever is not on its side of <c>ids</c>.</summary>
+    /// <summary>A fault replaces the previous one of its kind, and a duration of zero would make it permanent.</summary>
+    private static Fault[] Healing(ReplicaId peer)
+    {
+        var instant = TimeSpan.FromTicks(1);
+        return
+        [
+            new DropFault(peer, instant), new SlowFault(peer, TimeSpan.Zero, instant), new FlakyFault(peer, 0, instant),
+        ];
+    }
+
     private bool TryPartition(RestPath path, TimeSpan time, out IReadOnlyList<Fault> faults, out string error)
     {
         faults = [];

@@ -31,6 +31,26 @@ public sealed class FaultVerbTests : CommandLineSpec
     }
 
     [Fact]
+    public async Task HealAsksAllReplicas()
+    {
+        var ran = await RunAsync("heal");
+        Assert.Equal((0, "the injected network faults have ended\n", ""), (ran.Status, ran.Out, ran.Error));
+        Assert.Equal(
+            ["8181/partition?heal=all", "8182/partition?heal=all", "8183/partition?heal=all"],
+            Cluster.Requests.Order());
+    }
+
+    [Fact]
+    public async Task HealFailsIfAReplicaDoesNotAnswer()
+    {
+        Cluster.Replica = (port, _) => port == 8183 ? null : (HttpStatusCode.OK, "ok\n");
+        var ran = await RunAsync("heal");
+        Assert.Equal(
+            (1, "the injected network faults have ended at 2 of 3 replicas\n", "paxi heal: 1.3: connection refused\n"),
+            (ran.Status, ran.Out, ran.Error));
+    }
+
+    [Fact]
     public async Task ARefusalIsPassedOn()
     {
         Cluster.Replica = (_, _) => (HttpStatusCode.Forbidden, "fault injection is disabled here; set paxi.admin = on to allow it\n");

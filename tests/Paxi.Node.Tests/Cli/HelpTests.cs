@@ -9,7 +9,7 @@ public sealed class HelpTests : CommandLineSpec
     [
         "up", "server", "get", "put", "delete", "cas", "history", "consensus", "owner", "status", "crash", "drop", "slow", "flaky", "partition", "shell", "simulate", "check",
         "watch", "lease", "compact", "export", "import", "backup", "restore", "init", "quota", "retention",
-        "bump-revision", "transfer-leader", "placement", "upgrade",
+        "bump-revision", "transfer-leader", "placement", "upgrade", "heal",
     ];
 
     public static TheoryData<string> Verbs { get; } = [.. Names];

@@ -49,6 +49,29 @@ public sealed class OperatorTests(RestFixture server) : IClassFixture<RestFixtur
         Assert.Equal(faults, server.Replica.Take());
     }
 
+    [Fact]
+    public async Task Healing_ends_the_permanent_faults_of_every_link()
+    {
+        PeerLink[] links = [new(new ReplicaId(1, 2)), new(new ReplicaId(2, 1))];
+        foreach (var link in links)
+        {
+            link.Inject(new DropFault(link.Peer, TimeSpan.Zero), TimeSpan.Zero);
+            link.Inject(new SlowFault(link.Peer, TimeSpan.FromSeconds(1), TimeSpan.Zero), TimeSpan.Zero);
+            link.Inject(new FlakyFault(link.Peer, 0.5, TimeSpan.Zero), TimeSpan.Zero);
+        }
+
+        server.Replica.Take();
+        Assert.Equal(200, (await server.SendAsync("GET", "/partition?heal=all")).Code);
+        foreach (var fault in server.Replica.Take().Cast<Fault>())
+        {
+            var peer = (fault as DropFault)?.To ?? (fault as SlowFault)?.To ?? ((FlakyFault)fault).To;
+            links.Single(link => link.Peer == peer).Inject(fault, TimeSpan.Zero);
+        }
+
+        var later = TimeSpan.FromMilliseconds(1);
+        Assert.All(links, link => Assert.Equal((0, TimeSpan.Zero), (link.LossAt(later), link.DelayAt(later))));
+    }
+
     [Theory]
     [InlineData("/crash", "use /crash?t=SECONDS; with 0 or less, the fault lasts until it is replaced\n")]
     [InlineData("/crash?t=soon", "use /crash?t=SECONDS; with 0 or less, the fault lasts until it is replaced\n")]
@@ -72,6 +95,7 @@ public sealed class OperatorTests(RestFixture server) : IClassFixture<RestFixtur
     [InlineData("/crash?t=10")]
     [InlineData("/drop?id=1.2&t=1")]
     [InlineData("/partition?ids=1.1&t=1")]
+    [InlineData("/partition?heal=all")]
     public async Task Faults_answer_only_when_they_are_switched_on(string target)
     {
         server.Replica.Take();

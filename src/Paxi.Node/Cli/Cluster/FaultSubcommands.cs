@@ -6,23 +6,25 @@ using Paxi.Actors;
 namespace Paxi.Node.Cli;
 
 /// <summary>
-/// <c>crash drop slow flaky partition</c>: asks replicas over REST to inject temporary faults into their own links.
+/// <c>crash drop slow flaky partition heal</c>: asks replicas over REST to inject faults into their own links, or to
+/// end them.
 /// </summary>
 internal static class FaultSubcommands
 {
-    private const string Ends =
-        "A fault ends after S seconds. To end it sooner, repeat the command with a short time, such as 0.001.";
+    private const string Ends = "The fault ends after S seconds. To end it sooner, run paxi heal.";
+    private const string Restarts =
+        "The replica restarts after S seconds. To restart it sooner, repeat the command with a shorter time.";
     private const string Switch =
         "The cluster must run with paxi.admin = on, as the sample cluster.hocon does. "
         + "A fault affects only the protocol, not Akka.Cluster.";
 
     public static IEnumerable<Verb> Create(CliContext context) =>
-        [Crash(context), Drop(context), Slow(context), Flaky(context), Partition(context)];
+        [Crash(context), Drop(context), Slow(context), Flaky(context), Partition(context), Heal(context)];
 
     private static Verb Crash(CliContext context)
     {
         var (id, seconds) = (Inputs.Replica("ID", "the replica"), Inputs.FaultTime());
-        var verb = New("crash", "Stop a replica, then restart it from its journal", "paxi crash 1.1 5");
+        var verb = New("crash", "Stop a replica, then restart it from its journal", "paxi crash 1.1 5", Restarts);
         verb.Add(id);
         verb.Add(seconds);
         return Runs(context, verb, parsed => new Request(
@@ -81,14 +83,24 @@ internal static class FaultSubcommands
             return new Request([], parsed.GetRequiredValue(seconds), $"&ids={string.Join(',', side)}",
                 $"{string.Join(' ', side)} | all others")
             {
+                Asked = null,
                 Side = [.. side],
                 FirstWord = parsed.GetResult(seconds)!.Tokens[0].Value,
             };
         });
     }
 
-    private static Verb New(string name, string description, string example) =>
-        new(name, VerbGroup.Break, description, example) { Notes = [Ends, Switch] };
+    private static Verb Heal(CliContext context) => Runs(
+        context,
+        New("heal", "End all injected network faults", "paxi heal",
+            "This ends every drop, slow, flaky and partition. It does not restart a replica after paxi crash."),
+        static _ => new Request([], Seconds: null, "/partition?heal=all", "the injected network faults have ended")
+        {
+            Asked = null,
+        });
+
+    private static Verb New(string name, string description, string example, string note = Ends) =>
+        new(name, VerbGroup.Break, description, example) { Notes = [note, Switch] };
 
     private static (Argument<ReplicaId> From, Argument<ReplicaId> To, Argument<double> Seconds) Link() =>
         (Inputs.Replica("FROM", "the sending replica"), Inputs.Replica("TO", "the receiving replica"),
@@ -131,13 +143,13 @@ internal static class FaultSubcommands
                     "the list of IDs must not include every replica, because a partition needs two sides");
             }
 
-            var asked = request.Side.IsEmpty
-                ? cluster.Settings.Replicas.Where(replica => request.Asked.Contains(replica.Id))
-                : cluster.Settings.Replicas;
+            var asked = cluster.Settings.Replicas.Where(replica => request.Asked?.Contains(replica.Id) ?? true);
             cancellation.ThrowIfCancellationRequested();
             try
             {
-                var path = $"/{verb.Name}?t={Number(request.Seconds)}{request.Query}";
+                var path = request.Seconds is { } seconds
+                    ? $"/{verb.Name}?t={Number(seconds)}{request.Query}"
+                    : request.Query;
                 return Finish(context, verb.Name, request,
                     await cluster.Rest.GetAllAsync(asked, _ => path, cancellation), parsed.GetValue(json));
             }
@@ -167,8 +179,13 @@ internal static class FaultSubcommands
         var failed = answers.Where(answer => answer.Problem is not null).ToImmutableArray();
         if (failed.Length < answers.Length && !json)
         {
-            var time = request.Seconds > 0 ? $"for {Number(request.Seconds)} s" : "until replaced";
-            context.Out.WriteLine($"{request.What}, {time}");
+            context.Out.WriteLine(request.Seconds switch
+            {
+                null when failed.IsEmpty => request.What,
+                null => $"{request.What} at {answers.Length - failed.Length} of {answers.Length} replicas",
+                > 0 and var seconds => $"{request.What}, for {Number(seconds)} s",
+                _ => $"{request.What}, until replaced",
+            });
         }
 
         foreach (var answer in failed)
@@ -181,7 +198,11 @@ internal static class FaultSubcommands
             JsonLine.Print(context.Out, writer =>
             {
                 writer.WriteString("fault", verb);
-                writer.WriteNumber("seconds", request.Seconds);
+                if (request.Seconds is { } seconds)
+                {
+                    writer.WriteNumber("seconds", seconds);
+                }
+
                 writer.WriteStartArray("replicas");
                 foreach (var answer in answers)
                 {
@@ -204,18 +225,18 @@ internal static class FaultSubcommands
     private static string Number(double value) => value.ToString("0.######", CultureInfo.InvariantCulture);
 
     /// <param name="Named">The replicas that the command line names; they must be known.</param>
-    /// <param name="Seconds">The duration of the fault.</param>
-    /// <param name="Query">The part of the query after <c>?t=</c>.</param>
+    /// <param name="Seconds">The duration of the fault; null if the request ends faults.</param>
+    /// <param name="Query">The part of the query after <c>?t=</c>. Without a duration, the path and query.</param>
     /// <param name="What">A short description of the fault.</param>
-    private sealed record Request(ImmutableArray<ReplicaId> Named, double Seconds, string Query, string What)
+    private sealed record Request(ImmutableArray<ReplicaId> Named, double? Seconds, string Query, string What)
     {
-        /// <summary>The replicas that receive the request.</summary>
-        public ImmutableArray<ReplicaId> Asked { get; init; } = Named;
+        /// <summary>The replicas that receive the request; null for all.</summary>
+        public ImmutableArray<ReplicaId>? Asked { get; init; } = Named;
 
         /// <summary>For a partition: the argument in the position of the duration.</summary>
         public string FirstWord { get; init; } = "";
 
-        /// <summary>For a partition: one side of it. All replicas then receive the request.</summary>
+        /// <summary>For a partition: one side of it.</summary>
         public ImmutableArray<ReplicaId> Side { get; init; } = [];
     }
 }
