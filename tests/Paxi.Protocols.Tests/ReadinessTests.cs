@@ -95,6 +95,53 @@ public sealed class ReadinessTests : IDisposable
     }
 
     [Theory]
+    [InlineData("wpaxos", LocalRule, 3)]
+    [InlineData("wpaxos", "grid.fz = 0", 3)]
+    [InlineData("wpaxos", "", 1)]
+    [InlineData("paxos", "", 1)]
+    [InlineData("raft", "", 1)]
+    [Trait("Category", "swarm")]
+    public void The_majority_stays_ready_when_a_zone_returns(string algorithm, string settings, int writingZone)
+    {
+        Start(algorithm, settings);
+        var client = _cluster.AddClient([writingZone == 3 ? s_last : s_first]);
+        WriteAll(1);
+        var isOwnedBefore = settings == "grid.fz = 0";
+        if (isOwnedBefore)
+        {
+            WriteAll(5000);
+            Run(2);
+        }
+
+        Cut(inbound: true, outbound: true);
+        Run(5);
+        WriteAll(5000);
+        Run(1);
+        _cluster.Network.Options = _cluster.Network.Options with { Bandwidth = 8_000_000 };
+        Cut(inbound: false, outbound: false);
+        var seconds = 0.0;
+        Throughout(30, () => seconds += ProblemOf(s_first) is null || ProblemOf(s_second) is null ? 0 : 0.25);
+        AssertAllReady();
+        Assert.Equal(0, seconds);
+
+        void WriteAll(int count)
+        {
+            foreach (var keys in Enumerable.Range(0, count).Chunk(250))
+            {
+                var open = keys.Length;
+                foreach (var key in keys)
+                {
+                    client.Send(
+                        new Set($"local/{key}", new byte[1000]), reply => open -= reply.Outcome == Outcome.Done ? 1 : 0);
+                }
+
+                _cluster.World.Run(() => open == 0, TimeSpan.FromSeconds(5));
+                Assert.Equal(0, open);
+            }
+        }
+    }
+
+    [Theory]
     [MemberData(nameof(Recommended))]
     public void A_replacement_is_not_ready_until_it_votes(string algorithm)
     {

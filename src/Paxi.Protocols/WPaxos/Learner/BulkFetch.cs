@@ -33,6 +33,9 @@ internal sealed class BulkFetch(ReplicaContext context, WPaxosOptions options, L
 
     public int Count => _sources.Sum(static source => source.Slots.Count);
 
+    /// <summary>The objects that were queued here since the copy began.</summary>
+    public MissedObjects Missed { get; } = new(context);
+
     /// <summary>Whether the object is still being fetched, in bulk or singly.</summary>
     public bool Wants(ObjectKey key) => fetch.Wants(key) || _sources.Exists(source => source.Slots.ContainsKey(key));
 
@@ -54,6 +57,7 @@ internal sealed class BulkFetch(ReplicaContext context, WPaxosOptions options, L
             else if (!IsExpected(place))
             {
                 source.Add(place);
+                Missed.Add(place);
             }
         }
     }

@@ -441,14 +441,20 @@ internal sealed class LearnerActor : RoleActor
             _changes.HasCaughtUp = _hasCaughtUp = true;
         }
 
-        _isFarBehind = _bulk.Count >= BulkFetch.MaxPerRequest
-            || (_isFarBehind && (_bulk.Count > 0 || _comparer.IsRunning));
+        var isCopying = _bulk.Count > 0 || _comparer.IsRunning;
+        _isFarBehind = _bulk.Count >= BulkFetch.MaxPerRequest || (_isFarBehind && isCopying);
+        if (!isCopying)
+        {
+            _bulk.Missed.Clear();
+        }
+
         _checkpointer.RewriteIfDue(Now);
         Sender.Tell(Summary() with { Reached = query.Reached }, Self);
     }
 
     private TableKnown Summary() =>
-        new(_table.Objects, _table.Digest, _hasCaughtUp, _fetch.Dropped, _recovered.AreSettled, _isFarBehind);
+        new(_table.Objects, _table.Digest, _hasCaughtUp, _fetch.Dropped, _recovered.AreSettled,
+            _isFarBehind && _bulk.Missed.AreMany);
 
     private void OnMissing(Missing missing)
     {

@@ -97,7 +97,7 @@ internal sealed record TableQuery(bool HasCompared, bool HavePeersSettled, VoteS
 /// <summary>Learner → peers: the content of the next heartbeat (<see cref="Beat"/>), and its progress.</summary>
 /// <param name="Dropped">How many missing states the learner has stopped asking for since its start.</param>
 /// <param name="HasSettled">Whether it no longer waits for the votes that it found in the journal.</param>
-/// <param name="IsFarBehind">Whether it is copying many objects that it has missed.</param>
+/// <param name="IsFarBehind">Whether it is copying many objects that it has missed; see MissedObjects.</param>
 internal sealed record TableKnown(
     long Objects, ulong Digest, bool HasCaughtUp, long Dropped, bool HasSettled, bool IsFarBehind = false)
     : INoSerializationVerificationNeeded
