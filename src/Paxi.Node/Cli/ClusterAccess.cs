@@ -15,6 +15,9 @@ internal interface IClusterAccess : IAsyncDisposable
 
     ReplicaApi Rest { get; }
 
+    /// <summary>Whether the only address in the settings is a forwarded Akka.Remote port, without REST.</summary>
+    bool IsForwarded => false;
+
     /// <summary>The way to the replicas without a REST port; null if there is none.</summary>
     AdminChannel? Admin => null;
 
@@ -52,7 +55,6 @@ internal sealed class ClusterAccess(PaxiSettings settings, ReplicaId? nearest = 
 
     public ReplicaId? Nearest => nearest;
 
-    /// <summary>Whether the only address in the settings is a forwarded Akka.Remote port.</summary>
     public bool IsForwarded { get; init; }
 
     public AdminChannel? Admin => IsForwarded ? null : _admin;

@@ -53,6 +53,11 @@ public sealed class AtTests : CommandLineSpec
 
         Assert.Equal(0, (await RunAsync($"put k v --timeout 100 --at {at}")).Status);
 
+        var backup = Path.Combine(cluster.Directory, "keys.backup");
+        Assert.Equal(0, (await RunAsync($"backup {backup} --timeout 100 --at {at}")).Status);
+        var restored = await RunAsync($"restore {backup} --overwrite --timeout 100 --at {at}");
+        Assert.Equal(("", 0), (restored.Error, restored.Status));
+
         await using var access = new ClusterAccess(cluster.Settings) { IsForwarded = true };
         Assert.Throws<ConfigurationException>(() => access.Rest);
 

@@ -34,7 +34,7 @@ internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId
 
     public static async Task<ClusterFloors> ReadAsync(IClusterAccess cluster, CancellationToken cancellation)
     {
-        var answers = await Task.WhenAll(cluster.Settings.Replicas
+        RestAnswer[] answers = cluster.IsForwarded ? [] : await Task.WhenAll(cluster.Settings.Replicas
             .Select(replica => cluster.Rest.GetAsync(replica, FloorsEndpoint.ReadPath, cancellation)));
         return new(cluster, answers.Select(static answer => (answer.Id, Status: FloorsStatus.Parse(answer.Body)))
             .Where(static report => report.Status is not null)

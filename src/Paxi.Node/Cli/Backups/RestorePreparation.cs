@@ -82,7 +82,7 @@ internal sealed class RestorePreparation(
     /// <summary>It refuses only a file that cannot fit, in a protocol where every replica stores every key.</summary>
     private async Task CheckQuotaAsync(CancellationToken cancellation)
     {
-        if (KnownProtocols.Named(cluster.Settings.Algorithm)?.Promises
+        if (cluster.IsForwarded || KnownProtocols.Named(cluster.Settings.Algorithm)?.Promises
             is not ({ OneLog: true } or { PlacementRules: true }))
         {
             return;
