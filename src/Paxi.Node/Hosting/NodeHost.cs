@@ -105,7 +105,7 @@ public static class NodeHost
             }
             else if (hasVote)
             {
-                _ = WhenReadyAsync([.. nodes], needsLeader, ReadyAtLast, starting.Token);
+                _ = WhenReadyAsync(nodes, needsLeader, ReadyAtLast, starting.Token);
             }
 
             announce.Joined(await Readiness.WaitForMembersAsync(nodes, Patience, cancellation), clock.Elapsed);
@@ -179,11 +179,15 @@ public static class NodeHost
     /// <summary>After a slow start: a script waits for the line that says so, and the others may be started much later.</summary>
     private static async Task WhenReadyAsync(List<ReplicaNode> nodes, bool needsLeader, Action announce, CancellationToken cancellation)
     {
+        Readiness seen;
         do
         {
             await Task.Delay(Pause, cancellation);
+
+            // A node that rejoins is replaced in the list, possibly during this call.
+            seen = await Readiness.WaitForLeaderAsync(nodes.ToArray(), needsLeader, TimeSpan.Zero, cancellation);
         }
-        while (!(await Readiness.WaitForLeaderAsync(nodes, needsLeader, TimeSpan.Zero, cancellation)).IsReady(nodes.Count, needsLeader));
+        while (!seen.IsReady(nodes.Count, needsLeader));
 
         announce();
     }

@@ -109,13 +109,8 @@ internal sealed record Readiness(int Running, string? Leader, string? Ballot, st
 
     private static async Task<ReplicaStatus?> AskAsync(ReplicaNode node, CancellationToken cancellation)
     {
-        try
-        {
-            return await node.StatusAsync(cancellation);
-        }
-        catch (AskTimeoutException)
-        {
-            return null;
-        }
+        var status = await node.TryGetStatusAsync(cancellation);
+        cancellation.ThrowIfCancellationRequested();
+        return status;
     }
 }
