@@ -26,8 +26,8 @@ internal static class WanCommand
         command.SetAction((parsed, cancellation) =>
         {
             var texts = parsed.GetValue(names) ?? [];
-            var candidates = options.ReadCandidates(parsed, texts);
             var (axis, values) = Sweep(parsed.GetValue(over));
+            var candidates = options.ReadCandidates(parsed, texts, axis?.Name);
 
             // All runs are checked before the first one starts.
             PlannedRun[] runs =
@@ -39,7 +39,7 @@ internal static class WanCommand
             var call = new Call(CommandWords.Of(parsed), output.CreateFolder(parsed), output.Json(parsed));
             return texts.Length == 0 && axis is null
                 ? ReportOneAsync(runs[0].Settings, call, cancellation)
-                : CompareAsync(runs, options.Describe(parsed), axis, call, cancellation);
+                : CompareAsync(runs, options.Describe(parsed, axis?.Name), axis, call, cancellation);
         });
         return command;
     }

@@ -93,17 +93,17 @@ internal sealed partial class WanOptions
         Array.ForEach(RunOptions, command.Add);
     }
 
-    /// <summary>The options of a run that were given explicitly.</summary>
-    public string Describe(ParseResult parsed) => string.Join(' ',
+    /// <summary>The options of a run that were given explicitly, except one that the axis replaces.</summary>
+    public string Describe(ParseResult parsed, string? axis) => string.Join(' ',
         from option in RunOptions
         let result = parsed.GetResult(option)
-        where result is { Implicit: false }
+        where result is { Implicit: false } && option != ReplacedBy(axis)
         from word in result.Tokens.Select(static token => token.Value.ReplaceLineEndings(", ")).Prepend(option.Name)
         select word.Contains(' ', StringComparison.Ordinal) ? $"'{word}'" : word);
 
     /// <summary>Without any text, the only candidate is the protocol that the options select.</summary>
     /// <exception cref="UsageException">A candidate is invalid, or appears twice.</exception>
-    public WanCandidate[] ReadCandidates(ParseResult parsed, string[] texts)
+    public WanCandidate[] ReadCandidates(ParseResult parsed, string[] texts, string? axis)
     {
         if (texts.Length == 0)
         {
@@ -112,7 +112,7 @@ internal sealed partial class WanOptions
         }
 
         _protocol.Load(parsed);
-        var candidates = Array.ConvertAll(texts, ReadCandidate);
+        var candidates = Array.ConvertAll(texts, text => ReadCandidate(text, axis));
         if (parsed.GetValue(_protocol.Algorithm) is { } selected)
         {
             throw new UsageException($"--algorithm cannot be combined with candidates; add {selected} as a candidate");
@@ -152,12 +152,23 @@ internal sealed partial class WanOptions
     [GeneratedRegex("""("(?:\\.|[^"\\])*")|(?<=(?:^|[,\n])\s*)paxi\.""")]
     private static partial Regex SectionPrefix();
 
-    private WanCandidate ReadCandidate(string text)
+    private Option? ReplacedBy(string? axis) => axis switch
+    {
+        "clients" => _clients,
+        "rate" => _rate,
+        "conflict" => _conflicts,
+        "locality" => _locality,
+        "writes" => _w,
+        "nodes" => _nodes,
+        _ => null,
+    };
+
+    private WanCandidate ReadCandidate(string text, string? axis)
     {
         var written = CandidateText.Parse(text, command => AddTo(command, hasAlgorithm: false));
         _protocol.Load(written.Options);
         var algorithm = written.KnownAlgorithm();
-        var label = $"{algorithm} {Describe(written.Options)}".TrimEnd();
+        var label = $"{algorithm} {Describe(written.Options, axis)}".TrimEnd();
         return new WanCandidate(written.Name is { } name ? $"{name} ({label})" : label, algorithm, written.Options);
     }
 

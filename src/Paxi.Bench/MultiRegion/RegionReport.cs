@@ -52,7 +52,8 @@ internal sealed class RegionReport(RegionSpec spec, string? etcdVersion, IReadOn
             $"Each region has {spec.Keys} keys, {spec.Keys} locks and {spec.Clients} clients, which begin {spec.Rate} ")
             + "writes, reads or uncontended locks per second.";
         yield return $"Clients call their own region: Paxi through Paxi.Client, etcd through {EtcdConnection.Library}.";
-        yield return $"The Paxi replicas run {spec.Build.Label}.";
+        yield return $"The Paxi replicas run {spec.Build.Label}"
+            + (spec.Settings is { } settings ? $", with {settings.ReplaceLineEndings(", ")}." : ".");
         if (spec.Runs > 1)
         {
             yield return FormattableString.Invariant($"Each figure is the median of {spec.Runs} runs.");

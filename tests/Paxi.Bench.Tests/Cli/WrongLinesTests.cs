@@ -18,6 +18,7 @@ public sealed class WrongLinesTests
     [InlineData("wan paxos rafts", "'rafts' does not name a known algorithm")]
     [InlineData("wan wpaxos:--set~fz=1", "did you mean grid.fz?")]
     [InlineData("wan paxos paxos", "'paxos' appears twice")]
+    [InlineData("wan paxos paxos:--nodes~2 --over nodes=1 --clients 1 --warm-up 0 --seconds 1", "appears twice")]
     [InlineData("wan paxos --algorithm raft", "add raft as a candidate")]
     [InlineData("wan paxos wpaxos:--set~grid.fz=9", "wpaxos --set grid.fz=9: ")]
     [InlineData("wan --over locality=1 --workload uniform", "--over locality requires --workload local")]

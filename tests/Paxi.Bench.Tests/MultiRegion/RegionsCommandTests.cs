@@ -45,6 +45,11 @@ public sealed class RegionsCommandTests
         Assert.Equal("Ohio", s_spec.NameOf(RegionSpec.Center(s_spec.Regions)));
 
     [Fact]
+    public void The_method_names_added_settings() => Assert.Contains(
+        RegionReport.Method(s_spec with { Settings = "paxi.thrifty = true" }, null),
+        static line => line.Contains("paxi.thrifty = true", StringComparison.Ordinal));
+
+    [Fact]
     public void The_report_compares_the_regions_without_the_leader_of_etcd_and_says_what_is_given_up()
     {
         static RegionResult Writes(RegionSystem system, string? leader, params double[] medians) =>

@@ -87,6 +87,6 @@ public sealed class WanComparisonTests
         var (options, command) = (new WanOptions(), new Command("wan"));
         options.AddTo(command);
         var parsed = command.Parse(common);
-        return options.Read(parsed, options.ReadCandidates(parsed, [candidate])[0], axis, value);
+        return options.Read(parsed, options.ReadCandidates(parsed, [candidate], axis)[0], axis, value);
     }
 }
