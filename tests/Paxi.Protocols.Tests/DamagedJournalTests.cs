@@ -46,6 +46,44 @@ public sealed class DamagedJournalTests
 
     [Theory]
     [MemberData(nameof(WithLogs))]
+    public void Verification_finds_a_damaged_entry_and_memory_repairs_it(string algorithm)
+    {
+        using var cluster = Filled(algorithm, LongLog + "\nsnapshot { retain-slots = 0, verify-interval = 2s }");
+        var node = cluster.Node(s_victim);
+        Corrupt(node, LogJournal.LogTable, static keys => keys[3]);
+        Run(cluster, 4);
+        Assert.False(node.Disk.HasCorruptedRecords);
+    }
+
+    /// <summary>The damaged entry is the newest, and stays in the tail that is kept for lagging replicas.</summary>
+    [Theory]
+    [InlineData(20)]
+    [InlineData(1000)]
+    public void A_replica_without_peers_restarts_after_verification_found_a_damaged_entry(int everySlots)
+    {
+        var settings = $"snapshot {{ every-slots = {everySlots}, chunk-bytes = 64, verify-interval = 2s }}";
+        using var cluster = Filled("paxos", settings, nodes: 1);
+        var node = cluster.Node(s_victim);
+        Corrupt(node, LogJournal.LogTable, static keys => keys[^1]);
+        Run(cluster, 4);
+        node.Restart();
+        AssertServes(cluster);
+    }
+
+    [Fact]
+    public void A_read_error_in_the_log_starts_no_repair()
+    {
+        using var cluster = Filled("paxos", LongLog + "\nsnapshot.verify-interval = 2s", nodes: 1);
+        var disk = cluster.Node(s_victim).Disk;
+        disk.FailsNextRead = LogJournal.LogTable;
+        Run(cluster, 4);
+        Assert.Null(disk.FailsNextRead);
+        Assert.Equal(0, disk.Count(SnapshotJournal.SnapshotTable));
+        cluster.ThrowIfFailed();
+    }
+
+    [Theory]
+    [MemberData(nameof(WithLogs))]
     public void A_peer_repairs_a_damaged_snapshot_at_a_start(string algorithm)
     {
         using var cluster = Filled(algorithm, Snapshots);

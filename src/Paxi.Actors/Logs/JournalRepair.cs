@@ -26,7 +26,7 @@ internal sealed class JournalRepair : IDisposable
     private readonly ILoggingAdapter _log;
     private readonly RoleCounter _damaged;
     private readonly RoleCounter _repairs;
-    private readonly SnapshotVerifier _verifier;
+    private readonly JournalVerifier _verifier;
     private ICancelable? _timer;
     private bool _isStarted;
     private bool _isOpen;
@@ -37,8 +37,10 @@ internal sealed class JournalRepair : IDisposable
     /// <param name="step">
     /// Called every retransmit interval while the store <see cref="SnapshotStore.NeedsRepair"/>, and once afterwards.
     /// </param>
+    /// <param name="executed">The last executed slot; null if the learner has no ordered log.</param>
     public JournalRepair(
-        ReplicaContext context, LogOptions options, SnapshotStore store, IActorContext actor, Action step)
+        ReplicaContext context, LogOptions options, SnapshotStore store, IActorContext actor, Action step,
+        Func<long>? executed = null)
     {
         (_context, _options, _store, _step) = (context, options, store, step);
         (_self, _scheduler, _log) = (actor.Self, actor.System.Scheduler, actor.GetLogger());
@@ -48,10 +50,10 @@ internal sealed class JournalRepair : IDisposable
         // An alert on an increase needs the series before the first event.
         _damaged.Add(0);
         _repairs.Add(0);
-        _verifier = new SnapshotVerifier(context, options, store, actor);
+        _verifier = new JournalVerifier(context, options, store, actor, executed);
         store.Damaged = Report;
         store.ReadFailed = fault => _log.Warning(
-            "Replica {0} could not read its snapshot, and keeps it. Check its disk and its limit of open files. "
+            "Replica {0} could not read its journal, and keeps it. Check its disk and its limit of open files. "
             + "Cause: {1}", Name, fault.Message);
     }
 
@@ -89,7 +91,7 @@ internal sealed class JournalRepair : IDisposable
         return true;
     }
 
-    /// <summary>Takes the keeper's reports and the timers; false for any other message.</summary>
+    /// <summary>Takes the reports of damage and the timers; false for any other message.</summary>
     public bool Handle(object message)
     {
         switch (message)

@@ -28,7 +28,7 @@ public sealed class LogLearnerActor : UntypedActor, IWithTimers, IDisposable
         (_context, _roles, _host) = (context, options.Roles, new RoleHost(context, Context, this));
         _parts = new LearnerComponents(context, options, _host);
         _store = _parts.Snapshots.Store;
-        _journalRepair = new JournalRepair(context, options, _store, Context, RepairJournal);
+        _journalRepair = new JournalRepair(context, options, _store, Context, RepairJournal, () => _parts.Executed);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;

@@ -39,7 +39,7 @@ public sealed record LogOptions
     /// <summary>Bytes of a snapshot in one message, and in one record of the journal.</summary>
     public int ChunkBytes { get; init; }
 
-    /// <summary>How often the stored snapshot is read back; zero for never.</summary>
+    /// <summary>How often the stored snapshot and the log after it are read back; zero for never.</summary>
     internal TimeSpan VerifyInterval { get; init; }
 
     /// <summary>What was not answered is asked for again after this time.</summary>
