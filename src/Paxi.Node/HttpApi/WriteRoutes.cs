@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
+using Paxi.Core.Commands;
 using Paxi.Node.Http;
 
 namespace Paxi.Node.HttpApi;
@@ -76,15 +77,45 @@ internal sealed class WriteRoutes(StoreClient store, IDetachedLocks locks, bool 
     /// <returns>The time to live, or zero if the lease has ended.</returns>
     private async Task<TimeSpan> RenewLeaseAsync(ApiRequest request, StoreEntry entry)
     {
-        if (hasTotalOrder)
+        if (!hasTotalOrder)
         {
-            var renew = new RenewLeases([entry.Lease]) { LeaseScope = request.LeaseScope };
-            return (await store.DoAsync<RenewResult>(renew, request.Aborted)).TimesToLive[0];
+            var renewal = KeyLeases.Renewal(entry.Key, entry.Lease) with { HasPriority = true };
+            var result = await store.DoAsync<ConditionalResult>(renewal, request.Aborted);
+            return result.Succeeded ? KeyLeases.TimeToLiveOf(entry.Lease) : TimeSpan.Zero;
         }
 
-        var renewal = KeyLeases.Renewal(entry.Key, entry.Lease) with { HasPriority = true };
-        var result = await store.DoAsync<ConditionalResult>(renewal, request.Aborted);
-        return result.Succeeded ? KeyLeases.TimeToLiveOf(entry.Lease) : TimeSpan.Zero;
+        try
+        {
+            return await SendAsync(request.LeaseScope);
+        }
+        catch (StoreRefusedException refused)
+            when (refused.Fault == StoreFault.NotBegun && request.LeaseScope is { } own)
+        {
+            // A scope needs the consent of every voter, which the write of the key did not. Until they agree, no other
+            // limited user can attach a key to the lease, so a separate check is enough.
+            return await IsWithinAsync(entry.Lease, own, request.Aborted) ? await SendAsync(null) : TimeSpan.Zero;
+        }
+
+        async Task<TimeSpan> SendAsync(RangeSet? scope)
+        {
+            var renew = new RenewLeases([entry.Lease]) { LeaseScope = scope };
+            return (await store.DoAsync<RenewResult>(renew, request.Aborted)).TimesToLive[0];
+        }
+    }
+
+    /// <summary>Whether the lease exists, and has no key outside the scope.</summary>
+    private async Task<bool> IsWithinAsync(long lease, RangeSet scope, CancellationToken cancellation)
+    {
+        try
+        {
+            var read = new GetLease(lease) { WantsKeys = true, HasPriority = true };
+            var found = await store.DoAsync<LeaseResult>(read, cancellation);
+            return found.Keys.All(key => scope.Contains(KeyEncoding.GetBytes(key)));
+        }
+        catch (StoreRefusedException refused) when (refused.Fault == StoreFault.NoSuchLease)
+        {
+            return false;
+        }
     }
 
     /// <summary>Returns null after it has answered that a precondition is not met.</summary>

@@ -1,4 +1,5 @@
 using Paxi.Actors.Clients;
+using Paxi.Actors.Security;
 using Paxi.Actors.Store;
 using Xunit;
 
@@ -44,6 +45,30 @@ public sealed class ApiTests(ApiReplicas replicas) : IClassFixture<ApiReplicas>
         using var seen = new InterceptedApi(api.Client.SendAsync, protocol != WPaxos);
         Assert.Equal("200", await seen.SendAsync("POST", "renew/ttl"));
         Assert.All(seen.Sent, static sent => Assert.True(sent is RenewLeases or StoreCommand { HasPriority: true }));
+    }
+
+    [Fact]
+    public async Task A_limited_user_renews_only_its_own_keys_while_the_voters_cannot_agree_on_scopes()
+    {
+        var api = await replicas.OfAsync("paxos");
+        var tenant = new Caller("tenant", Rights.None)
+        {
+            Keys = new([new(KeyRange.Prefix("own/"), Rights.Read | Rights.Write)]),
+        };
+        var refusal = StoreRefusedException.Of(StoreFault.NotBegun, "a voter is down").Reply;
+        using var seen = new InterceptedApi((command, cancellation) => command is StoreCommand { LeaseScope: not null }
+            ? Task.FromResult(refusal)
+            : api.Client.SendAsync(command, cancellation));
+        await api.ExpectAsync(204, "PUT kv/own/alone?ttl=1h v");
+        await api.ExpectAsync(200, """
+            POST txn {"then": [{"op": "put", "key": "own/shared", "value": "", "ttl": 3600},
+                               {"op": "put", "key": "theirs", "value": "", "ttl": 3600}]}
+            """);
+
+        Assert.Equal("404", await seen.SendAsync("POST", "renew/own/shared", tenant));
+        Assert.DoesNotContain(seen.Sent, static sent => sent is RenewLeases { LeaseScope: null });
+        Assert.Equal("200", await seen.SendAsync("POST", "renew/own/alone", tenant));
+        Assert.Contains(seen.Sent, static sent => sent is RenewLeases { LeaseScope: null });
     }
 
     [Theory]
