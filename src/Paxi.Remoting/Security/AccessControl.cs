@@ -170,7 +170,8 @@ internal sealed class AccessControl(AccessRules initial, Action<string> inform, 
 
         public ulong Hash { get; } = rules.IsOn ? rules.SecretHash() : 0;
 
-        public bool IsSameAs(Loaded? other) => Hash == other?.Hash && Rules.OwnToken == other.Rules.OwnToken;
+        public bool IsSameAs(Loaded? other) => Hash == other?.Hash && Rules.OwnToken == other.Rules.OwnToken
+            && Rules.CertificateOrder.SequenceEqual(other.Rules.CertificateOrder);
     }
 
     private sealed class Admission(

@@ -57,6 +57,10 @@ public sealed class AccessRules
     /// <summary>The names of the sources that <see cref="ReadAgain"/> cannot read again, such as pipes.</summary>
     internal IReadOnlyList<string> ReadOnce { get; init; } = [];
 
+    /// <summary>The users that have a certificate, in the order in which they are matched.</summary>
+    internal IEnumerable<string> CertificateOrder =>
+        _users.Where(static user => !user.Certificates.IsEmpty).Select(static user => user.Caller.Name);
+
     internal bool AdmitsReplicas => _users.Any(static user => user.Caller.May(Rights.Replicate));
 
     /// <summary>

@@ -108,6 +108,22 @@ public sealed class ReloadTests : CommandLineSpec
     }
 
     [Fact]
+    public void Another_order_of_users_changes_whom_a_certificate_with_two_names_matches()
+    {
+        const string Operator = "paxi.access.users.operator { certificate = a, may = [read, write] }\n";
+        const string Viewer = "paxi.access.users.viewer { certificate = b, may = [read] }\n";
+        var rules = MachineSettings.Load(Write("own.hocon", Operator + Viewer), SettingsOverrides.None).Access;
+        var (access, both) = (new AccessControl(rules, static _ => { }, Assert.Fail), new Credential(null, ["a", "b"]));
+        Assert.Equal("operator", access.Rules.Identify(both)?.Name);
+        Write("own.hocon", Viewer + Operator);
+
+        access.Poll();
+        access.Poll();
+
+        Assert.Equal("viewer", access.Rules.Identify(both)?.Name);
+    }
+
+    [Fact]
     public async Task A_reload_never_waits_for_a_pipe_and_names_what_it_did_not_read()
     {
         var (config, token) = (await CreatePipeAsync("config"), await CreatePipeAsync("token"));
