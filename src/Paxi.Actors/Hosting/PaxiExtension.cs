@@ -39,6 +39,7 @@ public sealed partial class PaxiExtension : IExtension
     private ReplicaId? _self;
     private bool _needsLeader;
     private volatile string? _whyExcluded;
+    private ulong _startingCluster;
 
     internal PaxiExtension(ExtendedActorSystem system)
     {
@@ -165,7 +166,7 @@ public sealed partial class PaxiExtension : IExtension
     private async Task StopIfExcludedAsync(ReplicaHandle replica)
     {
         var protection = Security.RemoteAccess.Find(_system)?.Control.Protection ?? new(hasUsers: false);
-        _ = DotNettyAccessCheck.RunAsync(_system, _settings.Value, protection);
+        _ = DotNettyAccessCheck.RunAsync(_system, _settings.Value, _startingCluster, protection);
         _whyExcluded = await protection.Excluded.ConfigureAwait(false);
         Log.Log(Akka.Event.LogLevel.ErrorLevel, null, $"Paxi stops replica {_self}: {_whyExcluded}");
         replica.Replica.Tell(PoisonPill.Instance, ActorRefs.NoSender);
@@ -223,6 +224,7 @@ public sealed partial class PaxiExtension : IExtension
             Checked(settings, () => ConfiguredPlacement.ForBootstrap(options.Protocol, settings.Ids, settings.Section));
         }
 
+        _startingCluster = EpochJournal.ClusterIdIn(store);
         _member = new EmbeddedMember(_system, settings, options, store, _actors, _transport.Value);
         var start = new ReplicaStart
         {

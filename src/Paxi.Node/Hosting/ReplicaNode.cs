@@ -368,7 +368,8 @@ internal sealed class ReplicaNode : IAsyncDisposable
         var transport = new AkkaTransport(system, settings);
         _roster.AddUnlistedTo(transport);
         _observer.EpochBegan += epoch => transport.SetOtherVoters(epoch.Members.Remove(_self.Id));
-        _ = DotNettyAccessCheck.RunAsync((ExtendedActorSystem)system, settings, Access.Protection);
+        _ = DotNettyAccessCheck.RunAsync(
+            (ExtendedActorSystem)system, settings, EpochJournal.ClusterIdIn(_store), Access.Protection);
         _rosterActor = system.ActorOf(AddressBookActor.Props(_roster, _keep), AddressBookActor.Name);
         system.EventStream.Subscribe(_rosterActor, typeof(MembershipView));
         var memoryBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / ReplicasInProcess;

@@ -21,7 +21,9 @@ internal static class DotNettyAccessCheck
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
     /// <summary>Asks until a peer answers or the system ends, and excludes the replica if they have users.</summary>
-    public static async Task RunAsync(ExtendedActorSystem system, PaxiSettings settings, ClusterProtection protection)
+    /// <param name="cluster">The cluster ID in the replica's journal; 0 for none.</param>
+    public static async Task RunAsync(
+        ExtendedActorSystem system, PaxiSettings settings, ulong cluster, ClusterProtection protection)
     {
         // With Akka's own TLS settings, Paxi has neither the certificate nor the rules to verify a peer.
         var own = system.Provider.DefaultAddress;
@@ -34,10 +36,10 @@ internal static class DotNettyAccessCheck
         var peers = settings.Replicas.Select(static replica => replica.Remote).Where(peer => peer != own).ToArray();
         while (peers.Length > 0 && !system.WhenTerminated.IsCompleted)
         {
-            var answers = await Task.WhenAll(peers.Select(peer => HasUsersAsync(own, peer, settings.Tls, Timeout)))
-                .ConfigureAwait(false);
+            var answers = await Task.WhenAll(
+                peers.Select(peer => HasUsersAsync(own, peer, settings.Tls, Timeout, cluster))).ConfigureAwait(false);
 
-            // A denial has no cluster ID, and may come from another cluster at a reassigned address.
+            // The denial of an earlier release may come from another cluster at a reassigned address.
             if (answers.Count(static answer => answer == true) > answers.Count(static answer => answer == false))
             {
                 var peer = peers[Array.IndexOf(answers, true)];
@@ -53,8 +55,9 @@ internal static class DotNettyAccessCheck
         }
     }
 
-    /// <returns>Null if that replica does not answer.</returns>
-    internal static async Task<bool?> HasUsersAsync(Address own, Address peer, TlsFiles? files, TimeSpan timeout)
+    /// <returns>Null if that replica does not answer, or says that it is of another cluster.</returns>
+    internal static async Task<bool?> HasUsersAsync(
+        Address own, Address peer, TlsFiles? files, TimeSpan timeout, ulong cluster = 0)
     {
         using var end = new CancellationTokenSource(timeout);
         try
@@ -71,7 +74,7 @@ internal static class DotNettyAccessCheck
             var origin = own.WithProtocol(tls is null ? "tcp" : "ssl.tcp")
                 .WithPort(((IPEndPoint)client.Client.LocalEndPoint!).Port);
             var stream = tls ?? (Stream)client.GetStream();
-            var question = HandshakeProbe.ToFrame(origin, HandshakeProbe.UnknownToken);
+            var question = HandshakeProbe.ToFrame(origin, HandshakeProbe.UnknownToken, cluster);
             await InboundAuthenticator.WriteFrameAsync(stream, question, end.Token).ConfigureAwait(false);
             var answered = InboundAuthenticator.ReadFrameAsync(stream, end.Token);
             if (tls is not null)
@@ -84,6 +87,7 @@ internal static class DotNettyAccessCheck
             await InboundAuthenticator.WriteFrameAsync(stream, AkkaInstruction.ShuttingDown, end.Token)
                 .ConfigureAwait(false);
             return AkkaHandshake.Find(frame) is { } answer && PeerInfo.NameOf(answer.Origin) == PeerInfo.NameOf(peer)
+                && PeerInfo.Find(frame) is not { IsOtherCluster: true }
                 ? answer.Cookie.Length > 0
                 : null;
         }

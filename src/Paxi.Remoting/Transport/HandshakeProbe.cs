@@ -21,8 +21,9 @@ internal sealed class HandshakeProbe(Address origin, Func<string?, string?> choo
     private SocketConnection _connection = null!;
     private string? _token;
 
-    public static ByteString ToFrame(Address origin, string token) =>
-        new PeerInfo(0, 0, IsClient: true) { IsProbe = true }.AppendTo(new AkkaHandshake(origin, 1, token).ToFrame());
+    public static ByteString ToFrame(Address origin, string token, ulong cluster = 0) =>
+        new PeerInfo(cluster, 0, IsClient: true) { IsProbe = true }
+            .AppendTo(new AkkaHandshake(origin, 1, token).ToFrame());
 
     /// <param name="connection">To the replica, with nothing sent yet.</param>
     /// <param name="token">What the replica is shown; null for none.</param>

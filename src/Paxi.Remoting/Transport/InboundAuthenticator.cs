@@ -109,7 +109,9 @@ internal sealed class InboundAuthenticator(ActorSystem system, TrustPolicy trust
                 isKnown = true;
                 var filter = new ClientFilter(system, _access, caller, peer, certificate);
                 var needed = IsFromReplica(frame, own) ? Rights.Replicate : Rights.Read;
-                await RejectAsync(stream, filter, needed, own, handshake.Origin, end.Token).ConfigureAwait(false);
+                var denial = new AkkaHandshake(own, (ulong)AddressUidExtension.Uid(system), filter.Refusal(needed));
+                await WriteFrameAsync(stream, MarkIfForeign(denial.ToFrame(), frame), end.Token).ConfigureAwait(false);
+                await RejectAsync(stream, filter, handshake.Origin, end.Token).ConfigureAwait(false);
                 return null;
             }
 
@@ -216,15 +218,19 @@ internal sealed class InboundAuthenticator(ActorSystem system, TrustPolicy trust
         return false;
     }
 
+    /// <summary>An open replica stops when its probe is denied, unless the denial is from another cluster.</summary>
+    private ByteString MarkIfForeign(ByteString denial, byte[] asked) =>
+        PeerInfo.Find(asked) is { IsProbe: true, Cluster: not 0 and var theirs }
+        && _clusters.Own is not 0 and var ours && ours != theirs
+            ? new PeerInfo(0, 0, IsClient: false) { IsOtherCluster = true }.AppendTo(denial)
+            : denial;
+
     /// <summary>
     /// A caller without any permission is not admitted, but is told why, so that its commands fail at once and with a
     /// known outcome.
     /// </summary>
-    private async Task RejectAsync(
-        Stream stream, ClientFilter filter, Rights needed, Address own, Address claimed, CancellationToken end)
+    private static async Task RejectAsync(Stream stream, ClientFilter filter, Address claimed, CancellationToken end)
     {
-        var answer = new AkkaHandshake(own, (ulong)AddressUidExtension.Uid(system), filter.Refusal(needed));
-        await WriteFrameAsync(stream, answer.ToFrame(), end).ConfigureAwait(false);
         try
         {
             // Until the peer's time or bytes are used up.

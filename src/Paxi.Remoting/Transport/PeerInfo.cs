@@ -9,7 +9,7 @@ namespace Paxi.Actors.Remoting;
 /// changes. Akka and releases up to 0.2.0 ignore the additional field.
 /// <code>
 /// frame := 2 instruction, 15 info { 1 cluster, 2 addresses, 3 is client, 4 dialled, 5 is probe, 6 access age,
-///                                    7 access hash }
+///                                    7 access hash, 8 is other cluster }
 /// </code>
 /// </summary>
 /// <param name="Cluster">The cluster ID that a replica has or that a client expects; 0 for none.</param>
@@ -30,6 +30,9 @@ internal sealed record PeerInfo(ulong Cluster, ulong Addresses, bool IsClient)
 
     /// <summary>The secret hash of the sender's access rules; 0 unless both ends are replicas.</summary>
     public ulong AccessHash { get; init; }
+
+    /// <summary>In the denial of a probe: the probe's cluster ID is not the sender's, which stays hidden.</summary>
+    public bool IsOtherCluster { get; init; }
 
     public bool IsReplica => !IsClient && (Cluster != 0 || Addresses != 0);
 
@@ -55,6 +58,7 @@ internal sealed record PeerInfo(ulong Cluster, ulong Addresses, bool IsClient)
                     5 => info with { IsProbe = fields.Value != 0 },
                     6 => info with { AccessAge = fields.Value },
                     7 => info with { AccessHash = fields.Value },
+                    8 => info with { IsOtherCluster = fields.Value != 0 },
                     _ => info,
                 };
             }
@@ -79,6 +83,11 @@ internal sealed record PeerInfo(ulong Cluster, ulong Addresses, bool IsClient)
         {
             ProtoFields.WriteVarint(info, 6, age);
             ProtoFields.WriteFixed(info, 7, AccessHash);
+        }
+
+        if (IsOtherCluster)
+        {
+            ProtoFields.WriteVarint(info, 8, 1);
         }
 
         frame.Raw(instruction.Span);

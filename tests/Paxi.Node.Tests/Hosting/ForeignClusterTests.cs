@@ -12,6 +12,7 @@ using Paxi.Node.Cli;
 using Paxi.Node.Configuration;
 using Paxi.Node.Hosting;
 using Paxi.Remoting.Discovery;
+using Paxi.Remoting.Transport;
 using Xunit;
 
 namespace Paxi.Node.Tests.Hosting;
@@ -135,6 +136,24 @@ public sealed class ForeignClusterTests
 
         Assert.Equal(0, await run);
         await votes;
+    }
+
+    [Fact]
+    public async Task The_users_of_another_cluster_do_not_exclude_a_replica_on_DotNetty()
+    {
+        await using var theirs = new TestCluster(
+            1, "journal = memory, access { token = p, users.r { token = p, may = [replicate] } }");
+        await theirs.StartAsync(1);
+        await theirs.UntilLedAsync();
+        await theirs.UntilAsync("it has a cluster ID", () => Task.FromResult(theirs[1].Epoch.Identity is not null));
+        var (peer, id) = (theirs.Settings.Replicas[0].Remote, theirs[1].Epoch.Identity!.Id);
+
+        await theirs.UntilAsync("it answers as another cluster", async () => await HasUsersAsync(~id) is null);
+        Assert.True(await HasUsersAsync(id));
+        Assert.True(await HasUsersAsync(0));
+
+        Task<bool?> HasUsersAsync(ulong cluster) =>
+            DotNettyAccessCheck.HasUsersAsync(peer, peer, null, TimeSpan.FromMinutes(1), cluster);
     }
 
     [Fact]
