@@ -78,6 +78,24 @@ public sealed class AtTests : CommandLineSpec
 
     [Fact]
     [Trait("Category", "processes")]
+    public async Task A_restore_into_wpaxos_through_a_forwarded_port_warns_about_fences()
+    {
+        var inside = FreePorts.Take(1)[0];
+        await using var cluster = new TestCluster(
+            1, "algorithm = wpaxos, journal = memory", $"akka.remote.dot-netty.tcp.port = {inside}");
+        await cluster.StartAsync(1);
+        var (at, backup) = ($"--timeout 100 --at 127.0.0.1:{inside}", Path.Combine(cluster.Directory, "keys.backup"));
+        Assert.Equal(0, (await RunAsync($"put k v {at}")).Status);
+        Assert.Contains("forwarded port", (await RunAsync($"backup {backup} {at}")).Error, StringComparison.Ordinal);
+
+        var restored = await RunAsync($"restore {backup} --overwrite {at}");
+
+        Assert.Contains("Fences may repeat", restored.Error, StringComparison.Ordinal);
+        Assert.Equal(0, restored.Status);
+    }
+
+    [Fact]
+    [Trait("Category", "processes")]
     public async Task A_wrong_token_is_reported_through_a_forwarded_port()
     {
         var inside = FreePorts.Take(1)[0];

@@ -41,11 +41,9 @@ internal sealed class RestorePreparation(
             return await RaiseAsync(floors, call.Timeout ?? s_raiseTimeout, cancellation);
         }
 
-        if (summary.Origin is not null && !floors.HasAnswer
-            && KnownProtocols.Named(cluster.Settings.Algorithm) is { Promises.PlacementRules: true })
+        if (!floors.HasAnswer && KnownProtocols.Named(cluster.Settings.Algorithm) is { Promises.PlacementRules: true })
         {
-            throw Failed("the floors of revisions and fencing tokens cannot be raised, because no replica answers at "
-                + "its http-address; check `paxi status`, and run the command again");
+            ReportUnreachableFloors();
         }
 
         RevisionBump.WarnWithoutFloor(context, cluster.Settings);
@@ -58,6 +56,24 @@ internal sealed class RestorePreparation(
 
     private static PaxiFailedException Failed(string error) =>
         new(new Reply { Outcome = Outcome.Failed, Error = error });
+
+    /// <summary>A backup without floors is still restored, because release 0.4.0 restores it.</summary>
+    private void ReportUnreachableFloors()
+    {
+        const string Problem = "the floors of revisions and fencing tokens cannot be raised";
+        const string Forwarded = $"{Problem} through a forwarded port; use the replicas' own addresses";
+        if (summary.Origin is not null)
+        {
+            throw Failed(cluster.IsForwarded ? Forwarded
+                : $"{Problem}, because no replica answers at its http-address; check `paxi status`, and run the "
+                    + "command again");
+        }
+
+        if (cluster.IsForwarded)
+        {
+            context.Error.WriteLine($"warning: Fences may repeat those of the old cluster, because {Forwarded}.");
+        }
+    }
 
     private async Task<long> RaiseAsync(ClusterFloors floors, TimeSpan timeout, CancellationToken cancellation)
     {
