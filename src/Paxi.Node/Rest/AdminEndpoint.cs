@@ -157,7 +157,6 @@ internal sealed class AdminEndpoint(ReplicaAccess access, SendCommand send)
         _ => "",
     };
 
-    /// <summary>This replica stops sending to whoever is not on its side of <c>ids</c>.</summary>
     /// <summary>A fault replaces the previous one of its kind, and a duration of zero would make it permanent.</summary>
     private static Fault[] Healing(ReplicaId peer)
     {
@@ -168,6 +167,7 @@ internal sealed class AdminEndpoint(ReplicaAccess access, SendCommand send)
         ];
     }
 
+    /// <summary>This replica stops sending to whoever is not on its side of <c>ids</c>.</summary>
     private bool TryPartition(RestPath path, TimeSpan time, out IReadOnlyList<Fault> faults, out string error)
     {
         faults = [];

@@ -38,7 +38,8 @@ public sealed class HelpTests : CommandLineSpec
         Terminal = true;
         var lines = System.Text.RegularExpressions.Regex.Replace((await RunAsync("--help")).Out, "\u001b\\[[0-9;]*m", "").Split('\n');
         Assert.All(lines, line => Assert.True(line.Length <= 80, line));
-        Assert.True(lines.Length <= 50, $"{lines.Length} lines");
+        Assert.Equal("", lines[^1]);
+        Assert.True(lines.Length - 1 <= 50, $"{lines.Length - 1} lines");
     }
 
     [Fact]
