@@ -240,6 +240,13 @@ internal sealed class Chart : IDisposable
             return;
         }
 
+        if (line is { IsDashed: true, Dots: > 0 } && run.Count > 1)
+        {
+            // The library draws dots with the dashes of the line before them, which Skia's SVG rejects.
+            AddRun(line with { IsDashed = false, Width = 0 }, run);
+            line = line with { Dots = 0 };
+        }
+
         var scatter = _plot.Add.Scatter(run);
         scatter.Color = line.Ink.Color;
         scatter.LineWidth = line.Width;
