@@ -12,7 +12,8 @@ installed() { # installed FOLDER [env SETTING...]
   cp global.json "$folder"
   echo "<configuration><packageSources><add key=\"paxi\" value=\"feed\" /></packageSources></configuration>" >"$folder/nuget.config"
 
-  in_background check_archive "the archive is built" "${building_in_background[@]}" deploy/build-archive "$folder/archive"
+  [ -z "${PAXI_EXTENDED:-}" ] ||
+    in_background check_archive "the archive is built" "${building_in_background[@]}" deploy/build-archive "$folder/archive"
   timeout 300 dotnet pack -c Release --no-build -warnaserror "-p:MinVerVersionOverride=$version" -o "$folder/feed" >"$log" 2>&1
   count "dotnet pack" $?
   (cd "$folder" && tool paxi && tool paxi-bench) >>"$log" 2>&1
@@ -30,7 +31,7 @@ installed() { # installed FOLDER [env SETTING...]
 
   # What is committed, as a stranger gets it.
   git clone -q . "$folder/clone"
-  for way in package reference; do
+  for way in package ${PAXI_EXTENDED:+reference}; do
     (cd "$folder" && samples "$way") >>"$log" 2>&1
     count "the samples are built, by $way" $?
     run_samples "$folder/$way" "${ports[4]}" >>"$log" 2>&1

@@ -3,6 +3,8 @@
 
 declare -gA release_commit=([0.1.0]=a502d1f [0.2.0]=679b48a [0.3.0]=ac8a013 [0.4.0]=7a57e6f)
 releases=($(printf '%s\n' "${!release_commit[@]}" | sort -V))
+# The oldest and the newest release stand for the others, so that a usual run takes no longer with each release.
+[ -n "${PAXI_EXTENDED:-}" ] || releases=("${releases[0]}" "${releases[-1]}")
 declare -gA release_program=()
 release_cache=${XDG_CACHE_HOME:-$HOME/.cache}/paxi/released
 program_in_release=src/Paxi.Node/bin/Release/net10.0/paxi.dll
