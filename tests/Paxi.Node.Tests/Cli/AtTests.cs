@@ -81,14 +81,15 @@ public sealed class AtTests : CommandLineSpec
     public async Task A_restore_into_wpaxos_through_a_forwarded_port_warns_about_fences()
     {
         var inside = FreePorts.Take(1)[0];
+        await using var source = new TestCluster(1, "journal = memory");
         await using var cluster = new TestCluster(
             1, "algorithm = wpaxos, journal = memory", $"akka.remote.dot-netty.tcp.port = {inside}");
-        await cluster.StartAsync(1);
-        var (at, backup) = ($"--timeout 100 --at 127.0.0.1:{inside}", Path.Combine(cluster.Directory, "keys.backup"));
-        Assert.Equal(0, (await RunAsync($"put k v {at}")).Status);
-        Assert.Contains("forwarded port", (await RunAsync($"backup {backup} {at}")).Error, StringComparison.Ordinal);
+        await Task.WhenAll(source.StartAsync(1), cluster.StartAsync(1));
+        var (from, backup) = ($"--timeout 100 --at 127.0.0.1:{source.Settings.Replicas[0].Remote.Port}", PathOf("b"));
+        Assert.Equal(0, (await RunAsync($"put k v {from}")).Status);
+        Assert.Equal(0, (await RunAsync($"backup {backup} {from}")).Status);
 
-        var restored = await RunAsync($"restore {backup} --overwrite {at}");
+        var restored = await RunAsync($"restore {backup} --overwrite --timeout 100 --at 127.0.0.1:{inside}");
 
         Assert.Contains("Fences may repeat", restored.Error, StringComparison.Ordinal);
         Assert.Equal(0, restored.Status);

@@ -250,8 +250,7 @@ internal static class BackupSubcommands
             if (origin is null && KnownProtocols.Named(cluster.Settings.Algorithm) is { Promises.PlacementRules: true })
             {
                 context.Error.WriteLine("warning: The backup has no floors and no placement rules, because no replica "
-                    + (cluster.IsForwarded ? "can report them through a forwarded port."
-                        : "reported them. Replicas of release 0.4.0 or earlier cannot."));
+                    + "reported them. Replicas of release 0.4.0 or earlier cannot.");
             }
 
             return origin;
