@@ -42,7 +42,7 @@ internal sealed class RestClient(Replicas replicas, int number) : IClient
             {
                 // Nothing was sent.
             }
-            catch (Exception broken) when (broken is HttpRequestException or OperationCanceledException)
+            catch (Exception broken) when (Replicas.IsNoAnswer(broken))
             {
                 return Outcome.Unknown;
             }

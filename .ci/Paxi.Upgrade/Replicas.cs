@@ -52,6 +52,13 @@ internal sealed class Replicas : IAsyncDisposable
 
     public static string Id(int index) => $"1.{index + 1}";
 
+    /// <summary>
+    /// Whether a request got no answer. A replica opens and closes its port once before it serves, and
+    /// <see cref="HttpClient"/> does not wrap the exception of a connection that this resets.
+    /// </summary>
+    public static bool IsNoAnswer(Exception fault) =>
+        fault is HttpRequestException or SocketException or OperationCanceledException;
+
     public static async Task UntilAsync(string what, Func<Task<bool>> isSo)
     {
         var clock = Stopwatch.StartNew();
@@ -174,7 +181,7 @@ internal sealed class Replicas : IAsyncDisposable
             using var answer = await Http.GetAsync(Rest(index, path));
             return answer.IsSuccessStatusCode ? await answer.Content.ReadAsStringAsync() : null;
         }
-        catch (Exception broken) when (broken is HttpRequestException or OperationCanceledException)
+        catch (Exception broken) when (IsNoAnswer(broken))
         {
             return null;
         }

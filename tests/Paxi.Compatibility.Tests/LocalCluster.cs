@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Store;
@@ -84,7 +85,7 @@ internal sealed class LocalCluster : IAsyncDisposable
                     return;
                 }
             }
-            catch (HttpRequestException)
+            catch (Exception fault) when (fault is HttpRequestException or SocketException)
             {
                 // The port is not open yet.
             }

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
+using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
 using Paxi.Tests;
@@ -79,7 +80,7 @@ public sealed class DynamoFailureTests : IAsyncLifetime, IDisposable
                 }
             }
         }
-        catch (HttpRequestException) when (replica < 2)
+        catch (Exception fault) when (replica < 2 && fault is (HttpRequestException or SocketException))
         {
             // The item under way may be in its cart or not.
         }

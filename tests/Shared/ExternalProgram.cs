@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Net.Sockets;
 using Xunit;
 
 namespace Paxi.Tests;
@@ -51,7 +52,8 @@ internal sealed class ExternalProgram : IAsyncDisposable
                     return;
                 }
             }
-            catch (Exception fault) when (fault is HttpRequestException or IOException or OperationCanceledException)
+            catch (Exception fault)
+                when (fault is HttpRequestException or SocketException or IOException or OperationCanceledException)
             {
                 last = $" ({fault.Message})";
             }

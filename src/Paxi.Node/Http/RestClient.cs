@@ -6,6 +6,7 @@ using System.Security.Authentication;
 using System.Text;
 using Paxi.Actors.Security;
 using Paxi.Node.Cli;
+using Paxi.Node.Http;
 using Paxi.Remoting.Transport;
 
 namespace Paxi.Node.Configuration;
@@ -32,7 +33,7 @@ internal static class RestClient
         handler.UseProxy = false;
         handler.ConnectCallback = (context, cancellation) =>
             ConnectAsync(context, tls, connectTimeout ?? Timeout.InfiniteTimeSpan, cancellation);
-        var client = new HttpClient(handler);
+        var client = new HttpClient(new SocketFaultHandler(handler));
         client.DefaultRequestHeaders.Authorization = access.OwnToken is { } token
             ? new AuthenticationHeaderValue("Bearer", token)
             : null;

@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using Paxi.Actors.Clients;
 using Paxi.Node.Cli;
 using Paxi.Node.Tests.Hosting;
@@ -57,7 +58,7 @@ public sealed class UnprintedTests : CommandLineSpec
             {
                 return await cluster.GetAsync(1, "health") == "ok\n";
             }
-            catch (HttpRequestException)
+            catch (Exception fault) when (fault is HttpRequestException or SocketException)
             {
                 return false;
             }

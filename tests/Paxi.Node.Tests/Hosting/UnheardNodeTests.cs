@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using Paxi.Node.Hosting;
 using Xunit;
 
@@ -21,7 +22,7 @@ public sealed class UnheardNodeTests
             {
                 return await cluster.GetAsync(1, "health") == "ok\n";
             }
-            catch (HttpRequestException)
+            catch (Exception fault) when (fault is HttpRequestException or SocketException)
             {
                 return false;
             }
