@@ -442,7 +442,7 @@ internal sealed class ClientSession
             if (_replicas.FindProbeTarget(now) is { } local)
             {
                 _replicas.StartProbe(local, _block.NextRequest, now);
-                SendBlock(local, _timer.Interval, now);
+                SendBlock(local, _timer.ProbeTimeout, now);
                 return;
             }
         }

@@ -16,7 +16,7 @@ namespace Paxi.Client.Sessions;
 /// <param name="first">The replica to ask first.</param>
 internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, HomeZone home, int first)
 {
-    /// <summary>Retry intervals between two probes. A probe that fails delays its commands by one interval.</summary>
+    /// <summary>Retry intervals between two probes. A probe that fails delays its commands by one or two.</summary>
     private const int IntervalsBetweenProbes = 8;
 
     private const int None = -1;

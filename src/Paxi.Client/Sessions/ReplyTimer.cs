@@ -35,6 +35,12 @@ internal sealed class ReplyTimer
     /// <summary>How long after it was sent a block is sent again.</summary>
     public long ResendAfter => Math.Max(Interval, _answers.Late);
 
+    /// <summary>
+    /// How long to wait for a probe of the client's zone. Its replica may have to steal the key first, which takes
+    /// about twice as long as the replies from the other zone do.
+    /// </summary>
+    public long ProbeTimeout => Math.Max(Interval, Math.Min(2 * _answers.Late, MaxTimeoutIntervals * _retryInterval));
+
     /// <summary>How long to wait for a replica before trying the next one.</summary>
     public long Timeout => Math.Max(_retryInterval, _answers.Late);
 

@@ -193,6 +193,42 @@ public sealed class ClientRetryTests : ClientSpec
     }
 
     [Fact]
+    public void A_client_returns_to_its_zone_although_a_long_link_delays_the_answer_to_its_probe()
+    {
+        var (other, roundTrip) = (new ReplicaId(2, 1), TimeSpan.FromMilliseconds(400));
+        StartOpen(Defaults with { Replicas = [First, other], Own = 1, Timeout = TimeSpan.FromMinutes(1) }, other);
+        Send(new Get("away"));
+        Assert.Equal(First, Next().To);
+        for (var served = 0; served < 50;)
+        {
+            var sent = Next(2 * LongestInterval);
+            if (sent.Requests.Block.Count == 0)
+            {
+                Refuse(sent, RefusalReason.Unsupported);
+                continue;
+            }
+
+            if (sent.To == First && served > 0)
+            {
+                // The local replica steals the key in one round trip, and commits in another.
+                ExpectNothing(2 * roundTrip, Wire);
+                Answer(sent, other);
+                Ended();
+                Send(new Get("at home"));
+                Assert.Equal(First, Next().To);
+                return;
+            }
+
+            World.Advance(roundTrip);
+            Answer(sent);
+            Ended();
+            Send(new Get($"k{served++}"));
+        }
+
+        Assert.Fail("The client did not probe its zone.");
+    }
+
+    [Fact]
     public void The_retries_of_many_blocks_go_together_and_to_one_replica()
     {
         StartOpen();
