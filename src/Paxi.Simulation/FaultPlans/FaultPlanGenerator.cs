@@ -238,14 +238,14 @@ internal sealed class FaultPlanGenerator(
         }
 
         var generator = new FaultPlanGenerator(own, replicas, maxDrift, electionTimeout);
-        plan = With(
+        return WithTimeForAChange(With(
             plan,
-            Enumerable.Range(0, 1 + own.Next(2)).Select(_ => generator.SampleEvent(FaultPlan.LostDisks)!).ToArray());
-
-        // A change takes about 15 round trips. With a shorter timeout, every replacement would be aborted.
-        var timeout = plan.Conditions.IsFar ? "8s" : "6s";
-        return plan with { Settings = With(plan.Settings, "epochs.change-timeout", timeout) };
+            Enumerable.Range(0, 1 + own.Next(2)).Select(_ => generator.SampleEvent(FaultPlan.LostDisks)!).ToArray()));
     }
+
+    /// <summary>A change takes about 15 round trips. With a shorter timeout, every attempt would be aborted.</summary>
+    internal static FaultPlan WithTimeForAChange(FaultPlan plan) =>
+        plan with { Settings = With(plan.Settings, "epochs.change-timeout", plan.Conditions.IsFar ? "8s" : "6s") };
 
     /// <summary>
     /// Changes the membership up to three times in a third of the eligible runs. It uses its own generator, so that it

@@ -35,7 +35,7 @@ internal sealed class KeyFeatureGenerator(SeededRandom random, RunOptions option
         var zone = random.Next(sizes.Length);
         var mayLose = usesLocks && plan.Lasting is null && 2 * sizes[zone] < sizes.Sum()
             && !settings.GetBoolean("grid.rows");
-        return plan with
+        return (mayLose && plan.Conditions.IsFar ? FaultPlanGenerator.WithTimeForAChange(plan) : plan) with
         {
             UsesLocks = usesLocks,
             UsesKeyLeases = random.Next(Share) == 0 && isSuitable,
