@@ -36,8 +36,7 @@ internal sealed record ClusterVerdict(Severity Severity, string Title, string Ca
             + "but cut off from other voters";
         if (quorum is { HasQuorum: false, IsSplit: false })
         {
-            var reason = quorum.CutOff.Count == 0 ? quorum.Reason : $"{quorum.Reason}. {partition}";
-            return new(Severity.Critical, "No quorum", reason, repair);
+            return new(Severity.Critical, "No quorum", quorum.Reason, repair);
         }
 
         var scope = quorum.PrefixesAtRisk.Count == 0 ? ""

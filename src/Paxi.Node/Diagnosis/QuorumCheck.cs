@@ -33,8 +33,8 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
     public bool IsSplit { get; init; }
 
     /// <summary>One line for the user.</summary>
-    public string Summary =>
-        $"{HasQuorum switch { true => "quorum", false => "no quorum", null => "quorum unknown" }}: {Reason}";
+    public string Summary => IsSplit ? $"partitioned: {Reason}"
+        : $"{HasQuorum switch { true => "quorum", false => "no quorum", null => "quorum unknown" }}: {Reason}";
 
     /// <summary>How messages refer to the keys of a rule.</summary>
     public static string NameOf(string prefix) =>
@@ -97,12 +97,13 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
             .OrderByDescending(static view => view.Count).ToArray();
         var quorum = Array.Find(views, IsEnough);
         var available = quorum ?? views.FirstOrDefault() ?? [];
-        var missing = string.Join(", ", voters.Except(available));
+        var cutOff = running.Select(static replica => replica.Id).Except(available).ToArray();
+        var missing = string.Join(", ", voters.Except(available).Except(cutOff));
         var count = $"{available.Count} of {voters.Length} voters are running and connected"
+            + (cutOff.Length == 0 ? "" : $"; cut off: {string.Join(", ", cutOff)}")
             + (missing.Length == 0 ? "" : $"; missing: {missing}");
         var cutLinks = running
             .SelectMany(from => running.Where(to => IsCut(from, to)).Select(to => (from.Id, to.Id))).ToArray();
-        var cutOff = running.Select(static replica => replica.Id).Except(available).ToArray();
         if (quorum is not null)
         {
             var atRisk = Array.FindAll(rules, rule =>
@@ -143,15 +144,26 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
     }
 
     /// <summary>A rule whose quorum is on any side of a partition still serves the clients on that side.</summary>
+    /// <param name="views">The groups of connected voters, with the largest first.</param>
     private static QuorumCheck Lacking(
         (string Prefix, QuorumSystem Quorums)[] rules, HashSet<ReplicaId>[] views, string count)
     {
         var prefixes = rules.Where(rule => !views.Any(rule.Quorums.HasBothQuorums))
             .Select(static rule => rule.Prefix).ToArray();
-        var affected = prefixes.Length == 0
-            ? "every prefix has a quorum, but not on the same side of the partition"
-            : $"affected: {string.Join(", ", prefixes.Select(NameOf))}";
-        return new(false, $"{count}; {affected}") { Prefixes = prefixes, IsSplit = prefixes.Length == 0 };
+        if (prefixes.Length > 0)
+        {
+            return new(false, $"{count}; affected: {string.Join(", ", prefixes.Select(NameOf))}")
+            {
+                Prefixes = prefixes,
+            };
+        }
+
+        var elsewhere = string.Join(", ", rules.Where(rule => !rule.Quorums.HasBothQuorums(views[0]))
+            .Select(static rule => NameOf(rule.Prefix)));
+        return new(false, $"{count}; {elsewhere} are available only through voters that are cut off")
+        {
+            IsSplit = true,
+        };
     }
 
     private static bool IsCut(ReplicaLine from, ReplicaLine to) =>

@@ -3,6 +3,9 @@ using System.Net;
 using System.Text.Json;
 using Akka.Configuration;
 using Paxi.Actors;
+using Paxi.Actors.Configuration;
+using Paxi.Node.Cli;
+using Paxi.Node.Diagnosis;
 using Paxi.Protocols;
 using Xunit;
 
@@ -98,6 +101,40 @@ public sealed class QuorumCheckTests : CommandLineSpec
         Assert.Equal(0, (await RunAsync("status --check --id 1.1")).Status);
         Assert.Equal(ofSecond, (await RunAsync("status --check --id 1.2")).Status);
         Assert.Equal(1, (await RunAsync("status --check --id 1.3")).Status);
+    }
+
+    [Fact]
+    public async Task A_voter_that_is_cut_off_is_not_called_missing()
+    {
+        Answer(new() { Hears = "1.1" }, new() { Hears = "1.2" }, null);
+        Assert.Equal(
+            "paxi status: no quorum: 1 of 3 voters are running and connected; cut off: 1.2; missing: 1.3\n",
+            (await RunAsync("status --check")).Error);
+    }
+
+    [Fact]
+    public void A_partition_in_which_each_prefix_has_a_quorum_names_the_keys_of_the_other_side()
+    {
+        var replica = new Recorded
+        {
+            Algorithm = "wpaxos",
+            Voters = "1.1 2.1 3.1",
+            Placement = """{ "fz": 1, "fn": -1, "rules": [{ "prefix": "ca/", "zones": [1], "fz": 0 }] }""",
+        };
+        var status = ClusterStatus.Combine(
+            "wpaxos", ReplicaAddresses.Local(3, 1),
+            [Hearing("1.1", "1.1"), Hearing("2.1", "2.1 3.1"), Hearing("3.1", "2.1 3.1")]);
+
+        var check = QuorumCheck.Of(status, Cluster.Settings.Section);
+
+        Assert.False(check.HasQuorum);
+        Assert.Equal(
+            "partitioned: 2 of 3 voters are running and connected; cut off: 1.1; "
+            + "keys under \"ca/\" are available only through voters that are cut off",
+            check.Summary);
+
+        RestAnswer Hearing(string id, string peers) =>
+            new(ReplicaId.Parse(id), (replica with { Hears = peers }).ToJson(id), null);
     }
 
     [Fact]
@@ -257,6 +294,8 @@ public sealed class QuorumCheckTests : CommandLineSpec
         /// <summary>Null without access control.</summary>
         public string? Reload { get; init; }
 
+        public string Placement { get; init; } = "null";
+
         public bool IsFull { get; init; }
 
         public bool IsJoint { get; init; }
@@ -269,7 +308,7 @@ public sealed class QuorumCheckTests : CommandLineSpec
         public string ToJson(string id) => $$"""
             {
               "id": "{{id}}", "algorithm": "{{Algorithm}}", "state": "{{State}}", "reason": "{{Reason}}",
-              "members": [], "leader": "1.1", "ballot": "{{Ballot}}",
+              "members": [], "leader": "1.1", "ballot": "{{Ballot}}", "placement": {{Placement}},
               "roles": {
                 "gateway": { {{(IsFull ? "\"quota_full\": \"1.1\"," : "")}} "quota": "100", "quota_used": "99" },
                 "access": { {{Access}} },
