@@ -65,6 +65,7 @@ internal sealed class EmbeddedCall(AdminConnection connection, TimeSpan timeout,
     {
         "/status" => Ok(StatusEndpoint.Format(await AskAsync<StatusReport>(AdminOperation.ReadStatus))),
         "/members" => Ok(MembersLine.Format(await ReadEpochAsync())),
+        ClusterInfoEndpoint.Path => Ok(connection.Info.ToJson()),
         FloorsEndpoint.ReadPath when KnownProtocols.Named(Settings.Algorithm) is { Promises.PlacementRules: true } =>
             Ok(FloorsEndpoint.Format(Id, await ReadEpochAsync(), Settings.Section)),
         _ => await ChangeAsync(ChangeOf(path)),

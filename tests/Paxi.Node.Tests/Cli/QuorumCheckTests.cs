@@ -138,6 +138,27 @@ public sealed class QuorumCheckTests : CommandLineSpec
     }
 
     [Fact]
+    public async Task A_voter_that_joined_is_shown_and_counted_although_the_file_lacks_it()
+    {
+        const string Info = """
+            {
+              "paxi": 1, "from": "1.1", "founder": "1.1", "deployment": "558e", "epoch": 0, "settings": {},
+              "replicas": [
+                { "id": "1.1", "address": "akka.tcp://paxi@127.0.0.1:4211", "http_address": "http://127.0.0.1:8181" },
+                { "id": "1.4", "address": "akka.tcp://paxi@127.0.0.1:4214", "http_address": "http://127.0.0.1:8184" }
+              ]
+            }
+            """;
+        var replica = new Recorded { Epoch = 3, Voters = $"{Three} 1.4", Hears = $"{Three} 1.4" };
+        Cluster.Replica = (port, path) =>
+            (HttpStatusCode.OK, path == "/status" ? replica.ToJson($"1.{port - 8180}") : Info);
+
+        Assert.Contains("4 of 4 replicas answer", (await RunAsync("status")).Out);
+        Assert.EndsWith("\nquorum: 4 of 4 voters are running and connected\n", (await RunAsync("status --check")).Out);
+        Assert.Equal(0, (await RunAsync("status --check --id 1.4")).Status);
+    }
+
+    [Fact]
     public async Task A_failed_reload_fails_the_check_of_the_cluster_but_not_that_of_a_rolling_restart()
     {
         Answer(new() { Reload = "ok" }, new() { Reload = "ok" }, new());

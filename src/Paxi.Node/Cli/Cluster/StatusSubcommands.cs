@@ -47,12 +47,17 @@ internal static class StatusSubcommands
         {
             var only = parsed.GetValue(id);
             using var rest = parsed.GetValue(timeout) is { } limit ? cluster.CreateRest(limit) : null;
-            var all = await ClusterStatus.ReadAsync(cluster.Settings, rest ?? cluster.Rest, cancellation);
+            var listed = await ClusterStatus.ReadAsync(cluster.Settings, rest ?? cluster.Rest, cancellation);
+            var all = await JoinedVoters.IncludeAsync(listed, rest ?? cluster.Rest, cancellation);
             var quorum = parsed.GetValue(check) ? QuorumCheck.Of(all, cluster.Settings.Section) : null;
             var status = all;
             if (only is { } one)
             {
-                cluster.Settings.Find(one);
+                if (all.Replicas.All(replica => replica.Id != one))
+                {
+                    cluster.Settings.Find(one);
+                }
+
                 status = status with { Replicas = [status.Replicas.First(replica => replica.Id == one)] };
             }
 
