@@ -43,9 +43,7 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
     /// <summary>Why a rolling restart must not rely on this replica; null if it may.</summary>
     /// <remarks>A replica is ready while it can commit any key, but the restart needs its vote for all keys.</remarks>
     public string? WhyUnhealthy(ReplicaLine replica) => replica.Health?.Message
-        ?? (CutOff.Contains(replica.Id) ? "it is cut off from other voters" : null)
-        ?? CutLinks.Where(link => (link.From == replica.Id || link.To == replica.Id)
-            && !CutOff.Contains(link.From) && !CutOff.Contains(link.To)).Select(Describe).FirstOrDefault();
+        ?? (CutOff.Contains(replica.Id) ? "it is cut off from other voters" : DescribeCutLinks(replica.Id));
 
     public string Describe((ReplicaId From, ReplicaId To) link) => CutLinks.Contains((link.To, link.From))
         ? $"{link.From} and {link.To} are running, but receive no messages from each other"
@@ -80,6 +78,21 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
         {
             return Unknown($"the configuration does not match the voters ({problem.Message}); use --at ADDRESS");
         }
+    }
+
+    /// <summary>
+    /// Both ends of a cut link fail, because the answers do not show which one is broken, and a third voter must not
+    /// stop. Either end may, because the remaining voters do not use that link.
+    /// </summary>
+    private string? DescribeCutLinks(ReplicaId id)
+    {
+        var links = CutLinks.Where(link => (link.From == id || link.To == id)
+            && !CutOff.Contains(link.From) && !CutOff.Contains(link.To)).ToArray();
+        var peers = links.Select(link => link.From == id ? link.To : link.From).Distinct().ToArray();
+        return peers.Length == 0 ? null
+            : peers.Length > 1 ? $"its links to {string.Join(", ", peers)} are cut"
+            : HasQuorum == true ? $"{Describe(links[0])}; this does not prevent a restart of {peers[0]}"
+            : Describe(links[0]);
     }
 
     private static QuorumCheck Of(ClusterStatus status, ReplicaLine newest, IProtocol protocol, Config settings)

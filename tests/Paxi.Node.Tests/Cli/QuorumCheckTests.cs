@@ -123,7 +123,7 @@ public sealed class QuorumCheckTests : CommandLineSpec
         };
         var status = ClusterStatus.Combine(
             "wpaxos", ReplicaAddresses.Local(3, 1),
-            [Hearing("1.1", "1.1"), Hearing("2.1", "2.1 3.1"), Hearing("3.1", "2.1 3.1")]);
+            [replica.Hearing("1.1", "1.1"), replica.Hearing("2.1", "2.1 3.1"), replica.Hearing("3.1", "2.1 3.1")]);
 
         var check = QuorumCheck.Of(status, Cluster.Settings.Section);
 
@@ -132,9 +132,6 @@ public sealed class QuorumCheckTests : CommandLineSpec
             "partitioned: 2 of 3 voters are running and connected; cut off: 1.1; "
             + "keys under \"ca/\" are available only through voters that are cut off",
             check.Summary);
-
-        RestAnswer Hearing(string id, string peers) =>
-            new(ReplicaId.Parse(id), (replica with { Hears = peers }).ToJson(id), null);
     }
 
     [Fact]
@@ -156,6 +153,28 @@ public sealed class QuorumCheckTests : CommandLineSpec
         Assert.Contains("4 of 4 replicas answer", (await RunAsync("status")).Out);
         Assert.EndsWith("\nquorum: 4 of 4 voters are running and connected\n", (await RunAsync("status --check")).Out);
         Assert.Equal(0, (await RunAsync("status --check --id 1.4")).Status);
+    }
+
+    [Fact]
+    public async Task A_cut_link_permits_only_the_restart_of_its_other_end()
+    {
+        Answer(new() { Hears = Three }, new() { Hears = "1.1 1.2" }, new() { Hears = "1.1 1.3" });
+        var ran = await RunAsync("status --check --id 1.2");
+        Assert.Equal(1, ran.Status);
+        Assert.EndsWith("; this does not prevent a restart of 1.3\n", ran.Error);
+
+        // 1.1 is the only voter that reaches all others, and 1.2 has two cut links.
+        const string Four = $"{Three} 1.4";
+        var replica = new Recorded { Voters = Four };
+        var status = ClusterStatus.Combine(
+            "paxos", ReplicaAddresses.Local(1, 4),
+            [
+                replica.Hearing("1.1", Four), replica.Hearing("1.2", "1.1 1.2"), replica.Hearing("1.3", "1.1 1.3 1.4"),
+                replica.Hearing("1.4", "1.1 1.3 1.4"),
+            ]);
+        Assert.Equal(
+            "its links to 1.3, 1.4 are cut",
+            QuorumCheck.Of(status, Cluster.Settings.Section).WhyUnhealthy(status.Replicas[1]));
     }
 
     [Fact]
@@ -325,6 +344,9 @@ public sealed class QuorumCheckTests : CommandLineSpec
 
         private string Access => Reload is null ? ""
             : $""" "control": "on", "same_peers": "2", "different_peers": "0", "reload": "{Reload}" """;
+
+        public RestAnswer Hearing(string id, string peers) =>
+            new(ReplicaId.Parse(id), (this with { Hears = peers }).ToJson(id), null);
 
         public string ToJson(string id) => $$"""
             {
