@@ -94,8 +94,8 @@ internal static class Inputs
     /// <summary>How long a fault lasts.</summary>
     public static Argument<double> FaultTime() => Read<double>(
         "S",
-        "the duration in seconds; with 0 or less, the fault lasts until you repeat the command with another duration",
-        "a number of seconds, as in 5 or 0.5 (0 or less: until replaced)", TrySeconds);
+        "the duration in seconds; with 0 or less, the fault has no time limit",
+        "a number of seconds, as in 5 or 0.5 (0 or less: no time limit)", TrySeconds);
 
     public static Argument<double> Milliseconds() =>
         Read<double>(

@@ -10,7 +10,8 @@ public sealed class FaultVerbTests : CommandLineSpec
 
     [Theory]
     [InlineData("crash 1.2 5", "8182/crash?t=5", "1.2 is down, for 5 s\n")]
-    [InlineData("crash 1.2 -1", "8182/crash?t=-1", "1.2 is down, until replaced\n")]
+    [InlineData("crash 1.2 -1", "8182/crash?t=-1", "1.2 is down, until you repeat the command with a short duration\n")]
+    [InlineData("drop 1.1 1.3 0", "8181/drop?t=0&id=1.3", "1.1 -> 1.3: all messages are dropped, until you run paxi heal\n")]
     [InlineData("drop 1.1 1.3 0.5", "8181/drop?t=0.5&id=1.3", "1.1 -> 1.3: all messages are dropped, for 0.5 s\n")]
     [InlineData("slow 1.1 1.3 50 5", "8181/slow?t=5&id=1.3&ms=50", "1.1 -> 1.3: messages are delayed by 50 ms, for 5 s\n")]
     [InlineData("flaky 1.3 1.1 0.25 5", "8183/flaky?t=5&id=1.1&p=0.25", "1.3 -> 1.1: messages are dropped with probability 0.25, for 5 s\n")]

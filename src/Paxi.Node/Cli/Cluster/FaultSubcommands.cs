@@ -184,7 +184,8 @@ internal static class FaultSubcommands
                 null when failed.IsEmpty => request.What,
                 null => $"{request.What} at {answers.Length - failed.Length} of {answers.Length} replicas",
                 > 0 and var seconds => $"{request.What}, for {Number(seconds)} s",
-                _ => $"{request.What}, until replaced",
+                _ when verb == "crash" => $"{request.What}, until you repeat the command with a short duration",
+                _ => $"{request.What}, until you run {context.NameOf("heal")}",
             });
         }
 
