@@ -93,7 +93,8 @@ internal sealed record ClusterVerdict(Severity Severity, string Title, string Ca
         if (Replicas(static line => Access(line) is { } access && access.Different > access.Same) is { } odd)
         {
             return new(Severity.Warning, "Access rules differ",
-                $"the users, tokens or permissions are different at {odd}", "Compare paxi.access and its files.");
+                $"the users, tokens or permissions are different at {odd}",
+                "Compare paxi.access and its files, including the order of users with certificates.");
         }
 
         return Replicas(static line => line.Status is not null && Access(line) is null) is { } unknown

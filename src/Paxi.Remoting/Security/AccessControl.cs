@@ -170,8 +170,7 @@ internal sealed class AccessControl(AccessRules initial, Action<string> inform, 
 
         public ulong Hash { get; } = rules.IsOn ? rules.SecretHash() : 0;
 
-        public bool IsSameAs(Loaded? other) => Hash == other?.Hash && Rules.OwnToken == other.Rules.OwnToken
-            && Rules.CertificateOrder.SequenceEqual(other.Rules.CertificateOrder);
+        public bool IsSameAs(Loaded? other) => Hash == other?.Hash && Rules.OwnToken == other.Rules.OwnToken;
     }
 
     private sealed class Admission(

@@ -111,12 +111,12 @@ public sealed class AccessRules
         new[] { password, TokenOfPassword(name, password) }.FirstOrDefault(token => ByToken(token)?.Name == name);
 
     /// <summary>
-    /// A hash of the users, tokens and permissions, in any order. Passwords could be guessed from it, so only replicas
-    /// may see it.
+    /// A hash of the users, tokens and permissions. Only the order of users with certificates affects it. Passwords
+    /// could be guessed from it, so only replicas may see it.
     /// </summary>
     internal ulong SecretHash() => BinaryPrimitives.ReadUInt64LittleEndian(Digest(string.Join('\n', _users
         .Select(static user => user.Describe()).Order(StringComparer.Ordinal)
-        .Append($"{Anonymous.Rights} {OpensMemberList}"))));
+        .Append($"{Anonymous.Rights} {OpensMemberList} {string.Join(',', CertificateOrder)}"))));
 
     /// <summary>Unlike the password, this is unique to the user and fits into a header.</summary>
     internal static string TokenOfPassword(string name, string password) =>

@@ -123,6 +123,20 @@ public sealed class ReloadTests : CommandLineSpec
         Assert.Equal("viewer", access.Rules.Identify(both)?.Name);
     }
 
+    [Theory]
+    [InlineData("certificate", true)]
+    [InlineData("token", false)]
+    public void The_order_of_users_makes_rules_differ_only_if_they_have_certificates(string credential, bool differs)
+    {
+        var first = $"paxi.access.users.operator {{ {credential} = a, may = [read, write] }}\n";
+        var second = $"paxi.access.users.viewer {{ {credential} = b, may = [read] }}\n";
+
+        Assert.Equal(differs, HashOf(first + second) != HashOf(second + first));
+
+        ulong HashOf(string text) =>
+            MachineSettings.Load(Write("own.hocon", text), SettingsOverrides.None).Access.SecretHash();
+    }
+
     [Fact]
     public async Task A_reload_never_waits_for_a_pipe_and_names_what_it_did_not_read()
     {
