@@ -41,7 +41,7 @@ internal sealed class JoinTarget
             CheckProtocol(_address, self);
         }
 
-        if (NodeStores.FindEpoch(deployment, self) is not { } stored)
+        if (NodeStores.FindEpoch(deployment, self, joins: true) is not { } stored)
         {
             var seed = _address
                 ?? AddressOf(

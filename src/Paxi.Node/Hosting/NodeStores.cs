@@ -60,8 +60,9 @@ internal static class NodeStores
     }
 
     /// <summary>The newest epoch in a replica's journal; null if it has none. Creates no directory.</summary>
+    /// <param name="joins">Whether a journal without a vote and without data accepts other fixed settings.</param>
     /// <inheritdoc cref="Open" path="/exception"/>
-    public static Epoch? FindEpoch(Deployment deployment, ReplicaAddress replica)
+    public static Epoch? FindEpoch(Deployment deployment, ReplicaAddress replica, bool joins = false)
     {
         var directory = DirectoryOf(deployment.Settings, replica);
         if (deployment.Settings.Journal == JournalKind.Memory || !Directory.Exists(directory))
@@ -69,7 +70,7 @@ internal static class NodeStores
             return null;
         }
 
-        using var store = Open(deployment, [replica])[0];
+        using var store = Open(deployment, [replica], joins)[0];
         return Epoch.StoredIn(store);
     }
 

@@ -1,0 +1,42 @@
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Journal;
+using Paxi.Node.Configuration;
+using Paxi.Node.Hosting;
+using Xunit;
+
+namespace Paxi.Node.Tests.Hosting;
+
+/// <summary>A node with <c>--join</c> starts on the journal of an earlier attempt.</summary>
+public sealed class RestartedJoinTests
+{
+    [Fact]
+    public async Task A_fixed_setting_can_be_corrected_until_the_replica_votes()
+    {
+        await using var cluster = new TestCluster(2, "store.max-versions = 7");
+        var text = await File.ReadAllTextAsync(cluster.ConfigurationFile);
+        await File.WriteAllTextAsync(
+            cluster.ConfigurationFile, text.Replace("max-versions = 7", "max-versions = 8", StringComparison.Ordinal));
+        var wrong = Deployment.Of(cluster.Settings);
+        var corrected = Deployment.Of(
+            PaxiSettings.Load(cluster.ConfigurationFile, new SettingsOverrides { Data = cluster.Data }));
+        var (voter, self) = (cluster.Settings.Replicas[0], cluster.Settings.Replicas[1]);
+        var target = new JoinTarget(voter.Remote);
+        Store(wrong, self, new Epoch(1, [voter.Id]));
+
+        var arrival = await target.ArriveAsync(corrected, self, cluster.Console, CancellationToken.None);
+
+        Assert.Equal(self.Id, Assert.Single(arrival.Newcomers));
+        Store(corrected, self, new Epoch(3, [voter.Id, self.Id]));
+        var refusal = await Assert.ThrowsAsync<JournalException>(
+            () => target.ArriveAsync(wrong, self, cluster.Console, CancellationToken.None));
+        Assert.Contains("cannot be opened with 7", refusal.Message, StringComparison.Ordinal);
+    }
+
+    /// <summary>Closing the journal finishes the commit.</summary>
+    private static void Store(Deployment deployment, ReplicaAddress self, Epoch epoch)
+    {
+        using var store = NodeStores.Open(deployment, [self])[0];
+        store.Commit([EpochJournal.Decided(epoch)], static _ => { });
+    }
+}
