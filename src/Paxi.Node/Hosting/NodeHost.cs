@@ -97,13 +97,17 @@ public static class NodeHost
             var needsLeader = first is null && deployment.Protocol.NeedsLeader;
             _ = diagnosis?.WatchAsync(nodes, needsLeader, Patience, starting.Token);
             var seen = await RejoiningAsync(token => WaitAsync(nodes, needsLeader, token));
-            var hasVote = nodes.Exists(static node => node.Epoch.Members.Contains(node.Id));
+            var hasVote = nodes.Exists(static node => node.HasLastingVote);
             announce.Ready(seen, needsLeader && hasVote, hasVote, clock.Elapsed);
-            if (seen.IsReady(nodes.Count, needsLeader))
+
+            // A newcomer that restarts without --join still gets its vote if the running change completes.
+            var expectsVote = first is null && !hasVote
+                && nodes.Exists(static node => node.Epoch.Members.Contains(node.Id));
+            if (seen.IsReady(nodes.Count, needsLeader) && !expectsVote)
             {
                 await starting.CancelAsync();
             }
-            else if (hasVote)
+            else if (hasVote || expectsVote)
             {
                 _ = WhenReadyAsync(nodes, needsLeader, ReadyAtLast, starting.Token);
             }
@@ -134,7 +138,7 @@ public static class NodeHost
                             nodes[0].System, deployment.Settings, replicas[0], arrival!, () => nodes[0].Epoch, output,
                             token),
                     UntilEndAsync(nodes, output, token)));
-                if (!hasVote && nodes[0].Epoch.Voters.Contains(nodes[0].Id))
+                if (!hasVote && nodes[0].HasLastingVote)
                 {
                     announce.ReadyAtLast(clock.Elapsed);
                 }
@@ -187,7 +191,7 @@ public static class NodeHost
             // A node that rejoins is replaced in the list, possibly during this call.
             seen = await Readiness.WaitForLeaderAsync(nodes.ToArray(), needsLeader, TimeSpan.Zero, cancellation);
         }
-        while (!seen.IsReady(nodes.Count, needsLeader));
+        while (!seen.IsReady(nodes.Count, needsLeader) || !nodes.Exists(static node => node.HasLastingVote));
 
         announce();
     }

@@ -156,6 +156,9 @@ internal sealed class ReplicaNode : IAsyncDisposable
     /// <summary>False until its actors have started.</summary>
     public bool HasReplica => _replica is not null;
 
+    /// <summary>Whether the replica has a vote that the rollback of a running change would not take back.</summary>
+    public bool HasLastingVote => VotesBeforeChange(Epoch);
+
     /// <summary>Whether the replica acts in an epoch without a vote.</summary>
     public bool HasNoVote => _observer.Epoch is { } epoch && !epoch.Members.Contains(_self.Id);
 
@@ -459,9 +462,11 @@ internal sealed class ReplicaNode : IAsyncDisposable
             _lostVote.TrySetResult();
         }
 
-        // In a joint epoch it is not certain yet that a newcomer's vote stays.
-        _hadVote |= epoch.IsJoint ? epoch.Before.Contains(_self.Id) : hasVote;
+        _hadVote |= VotesBeforeChange(epoch);
     }
+
+    /// <summary>In a joint epoch it is not certain yet that a newcomer's vote stays.</summary>
+    private bool VotesBeforeChange(Epoch epoch) => (epoch.IsJoint ? epoch.Before : epoch.Voters).Contains(_self.Id);
 
     private PaxiClient Client(
         ActorSystem system, IClientTransport transport, string name, IEnumerable<ReplicaId> replicas, int? own) =>

@@ -33,6 +33,35 @@ public sealed class RestartedJoinTests
         Assert.Contains("cannot be opened with 7", refusal.Message, StringComparison.Ordinal);
     }
 
+    /// <summary>The old voter is down, so the change cannot complete.</summary>
+    [Fact]
+    [Trait("Category", "processes")]
+    public async Task A_newcomer_is_not_announced_as_ready_in_the_joint_epoch()
+    {
+        await using var cluster = new TestCluster(2);
+        var deployment = Deployment.Of(cluster.Settings);
+        var (voter, self) = (cluster.Settings.Replicas[0], cluster.Settings.Replicas[1]);
+        var before = new Epoch(1, [voter.Id]);
+        Store(deployment, self, before.ToJoint([voter.Id, self.Id]));
+        var arrival = new Arrival(before, Seeds: [self.Remote], Newcomers: [self.Id]);
+        using var stop = new CancellationTokenSource();
+
+        var run = NodeHost.RunAsync(deployment, [self], arrival, cluster.Console, stop.Token);
+        try
+        {
+            await cluster.UntilAsync("1.2 asks for a vote", () =>
+                Task.FromResult(cluster.Console.ToString().Contains("asking for votes", StringComparison.Ordinal)));
+        }
+        finally
+        {
+            await stop.CancelAsync();
+            Assert.Equal(0, await run);
+        }
+
+        Assert.Contains("s, without a vote", cluster.Console.ToString(), StringComparison.Ordinal);
+        Assert.DoesNotContain("ready after", cluster.Console.ToString(), StringComparison.Ordinal);
+    }
+
     /// <summary>Closing the journal finishes the commit.</summary>
     private static void Store(Deployment deployment, ReplicaAddress self, Epoch epoch)
     {
