@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Membership;
 using Paxi.Actors.Quorums;
@@ -112,7 +113,11 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
                 $"{source} runs {algorithm}, not {settings.Algorithm}; do not set an algorithm");
         }
 
-        ImmutableArray<ReplicaId> newcomers = [.. with.Append(self.Id).Except(epoch.Voters).Order()];
+        // The change that adds this replica may yet be rolled back, and the replica must then ask again.
+        var first = epoch is { IsJoint: true, Number: > 1 } && epoch.Voters.Except(epoch.Before).Contains(self.Id)
+            ? new Epoch(epoch.Number - 1, epoch.Before)
+            : epoch;
+        ImmutableArray<ReplicaId> newcomers = [.. with.Append(self.Id).Except(first.Voters).Order()];
         var deployment = told.HasVote(self.Id)
             ? Deployment.Of(settings, epoch.Voters.Contains(self.Id) ? epoch.Voters : epoch.Before)
             : Widen(settings, [.. epoch.Voters.Concat(newcomers).Order()]);
@@ -120,7 +125,7 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
         // Somebody must found the cluster after a power cut, also when those with a file have all been removed.
         var founds = isRestart && self.Id == (told.HasVote(told.Founder) ? told.Founder : epoch.Voters[0]);
         ImmutableArray<Address> seeds = [.. others.Select(static replica => replica.Remote)];
-        var arrival = new Arrival(epoch, founds ? [self.Remote, .. seeds] : seeds, newcomers);
+        var arrival = new Arrival(first, founds ? [self.Remote, .. seeds] : seeds, newcomers);
         return (deployment, arrival with { Told = told, Cluster = told.Deployment });
     }
 

@@ -155,6 +155,19 @@ public sealed class ClusterInfoTests : ConfigurationFiles
         AssertRefused("runs paxos, not abd", () => Plan(Told(), config: Write("own.hocon", "paxi.algorithm = abd")));
     }
 
+    [Fact]
+    public void A_newcomer_that_restarts_in_its_joint_epoch_asks_for_the_votes_again()
+    {
+        var before = new Epoch(3, Ids("1.1 1.2 1.3"));
+        var told = Told() with { Epoch = before.ToJoint(Ids("1.1 1.2 1.3 2.1 2.2")) };
+
+        var arrival = Plan(told, with: "2.2").Arrival;
+
+        Assert.Equal(before, arrival.Epoch);
+        Assert.Equal("2.1 2.2", string.Join(' ', arrival.Newcomers));
+        Assert.Empty(Plan(told, id: "1.2").Arrival.Newcomers);
+    }
+
     [Theory]
     [InlineData("1.1 1.2 1.3", "1.2", false)]
     [InlineData("1.1 1.2 1.3", "1.1", true)]
