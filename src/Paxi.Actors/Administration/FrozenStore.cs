@@ -25,19 +25,21 @@ internal sealed class FrozenStore(ActorSystem system, IPaxiClient local, Func<IE
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
-    private int _readers;
+    /// <summary>Counted separately, so that users who are limited to some keys cannot prevent a backup.</summary>
+    private readonly StrongBox<int> _backups = new(), _exports = new();
 
     /// <summary>Reads a range at <paramref name="minRevision"/> or a later one, in at least one page.</summary>
     /// <exception cref="IOException">The replica cannot send it, or it ends early.</exception>
     public async IAsyncEnumerable<FrozenPage> ReadAsync(
         KeyRange range, long minRevision, [EnumeratorCancellation] CancellationToken cancellation)
     {
+        var (readers, kind) = range == KeyRange.All ? (_backups, "backups") : (_exports, "exports of a range");
         IActorRef? reader = null;
         try
         {
-            if (Interlocked.Increment(ref _readers) > MaxReaders)
+            if (Interlocked.Increment(ref readers.Value) > MaxReaders)
             {
-                throw new IOException($"it is already serving {MaxReaders} backups");
+                throw new IOException($"it is already serving {MaxReaders} {kind}");
             }
 
             await CatchUpAsync(minRevision, cancellation);
@@ -51,7 +53,7 @@ internal sealed class FrozenStore(ActorSystem system, IPaxiClient local, Func<IE
         }
         finally
         {
-            Interlocked.Decrement(ref _readers);
+            Interlocked.Decrement(ref readers.Value);
             if (reader is not null)
             {
                 system.Stop(reader);

@@ -98,6 +98,26 @@ public sealed class EmbeddedCommandTests : CommandLineSpec
         Assert.Equal(sizes, read);
     }
 
+    [Fact]
+    public async Task Slow_exports_of_a_prefix_leave_room_for_a_backup()
+    {
+        await using var shop = new Application(1);
+        await shop.StartAsync();
+        await shop.Client.SendAsync(new Scan(KeyRange.All));
+        await SetAsync(shop, "shop/cart", "tea");
+        await using var access = Open(shop);
+        var download = new FrozenDownload(access, shop.Client, null);
+        for (var exports = 0; exports < 4; exports++)
+        {
+            // The replica keeps the range open, because the next page is not requested.
+            await download.ReadAsync(KeyRange.Prefix("shop/"), 1, default).FirstAsync();
+        }
+
+        var backup = await download.ReadAsync(KeyRange.All, 1, default).SingleAsync();
+
+        Assert.Equal("shop/cart", Assert.Single(backup.Entries).Key);
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
