@@ -42,7 +42,7 @@ internal sealed record KeyNamesRequest(byte[] From, ReplicaId[]? Answered);
 /// <param name="Next">Where the next page begins; null after the last.</param>
 internal sealed record KeyNames(string Epoch, byte[][] Keys, byte[]? Next);
 
-/// <param name="Cursor">That of the previous chunk; null to freeze the range.</param>
+/// <param name="Cursor">That of the previous chunk of the same range; null to freeze the range.</param>
 internal sealed record FrozenRequest(byte[] Start, byte[] End, long MinRevision, Guid? Cursor);
 
 /// <summary>A page of a frozen range.</summary>

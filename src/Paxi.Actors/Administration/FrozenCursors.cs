@@ -10,15 +10,16 @@ namespace Paxi.Actors.Administration;
 /// </summary>
 internal sealed class FrozenCursors(FrozenStore store)
 {
-    private readonly ConcurrentDictionary<Guid, IAsyncEnumerator<FrozenPage>> _open = new();
+    /// <summary>A cursor is valid only with its range, because the transport checks the range of a request.</summary>
+    private readonly ConcurrentDictionary<(Guid Cursor, KeyRange Range), IAsyncEnumerator<FrozenPage>> _open = new();
 
     /// <exception cref="IOException">The range cannot be frozen, or is closed.</exception>
     public async Task<FrozenChunk> ReadAsync(FrozenRequest request)
     {
+        var range = new KeyRange(request.Start, request.End);
         var pages = request.Cursor is not { } cursor
-            ? store.ReadAsync(new KeyRange(request.Start, request.End), Math.Max(1, request.MinRevision), default)
-                .GetAsyncEnumerator()
-            : _open.TryRemove(cursor, out var open) ? open
+            ? store.ReadAsync(range, Math.Max(1, request.MinRevision), default).GetAsyncEnumerator()
+            : _open.TryRemove((cursor, range), out var open) ? open
             : throw new IOException("it has closed the frozen state, because the next page was requested too late");
 
         // An enumerator that ends or throws has released the range.
@@ -28,18 +29,18 @@ internal sealed class FrozenCursors(FrozenStore store)
         }
 
         var (page, next) = (pages.Current, Guid.NewGuid());
-        _open[next] = pages;
-        _ = CloseIfUnusedAsync(next);
+        _open[(next, range)] = pages;
+        _ = CloseIfUnusedAsync(next, range);
         return new FrozenChunk(
             next, page.Revision,
             [.. page.Entries.Select(static one => new FrozenKey(KeyEncoding.GetBytes(one.Key), one.Value, one.Lease))],
             page.IsInOrder);
     }
 
-    private async Task CloseIfUnusedAsync(Guid cursor)
+    private async Task CloseIfUnusedAsync(Guid cursor, KeyRange range)
     {
         await Task.Delay(FrozenStore.PageTimeout).ConfigureAwait(false);
-        if (_open.TryRemove(cursor, out var pages))
+        if (_open.TryRemove((cursor, range), out var pages))
         {
             await pages.DisposeAsync().ConfigureAwait(false);
         }

@@ -1,5 +1,7 @@
 using System.Text;
+using System.Text.Json;
 using Paxi.Actors.Security;
+using Paxi.Actors.Store;
 
 namespace Paxi.Remoting.Security;
 
@@ -47,7 +49,8 @@ internal enum AdminOutcome : byte
 
 /// <summary>
 /// The administration of a replica that has no REST port. Both messages are byte arrays, which every actor system can
-/// serialize. The transport checks the permission by the first byte, before anything is parsed.
+/// serialize. The transport checks the permission by the first byte, or by <see cref="ScanOf"/> for a user who is
+/// limited to some keys.
 /// <code>
 /// request := operation u8, arguments as JSON
 /// reply   := outcome u8, the result as JSON or the reason in UTF-8
@@ -71,6 +74,29 @@ internal static class AdminWire
         AdminOperation.RaiseFloors => Rights.Members,
         _ => IsRestricted(operation) ? Rights.Members : null,
     };
+
+    /// <summary>The keys that a valid <see cref="AdminOperation.ReadFrozen"/> reads; otherwise null.</summary>
+    public static Scan? ScanOf(ReadOnlyMemory<byte> request)
+    {
+        if (request.Length is 0 or > MaxRequestBytes || (AdminOperation)request.Span[0] != AdminOperation.ReadFrozen)
+        {
+            return null;
+        }
+
+        try
+        {
+            using var json = JsonDocument.Parse(request[1..]);
+            return new Scan(new KeyRange(Bound(json.RootElement, "Start"), Bound(json.RootElement, "End")));
+        }
+        catch (Exception fault) when (fault is JsonException or FormatException or InvalidOperationException)
+        {
+            return null;
+        }
+
+        // A repeated property is invalid, because the replica could use another one than was checked.
+        static byte[] Bound(JsonElement arguments, string name) =>
+            arguments.EnumerateObject().Single(property => property.NameEquals(name)).Value.GetBytesFromBase64();
+    }
 
     /// <summary>Whether <c>epochs.changes</c> applies to it.</summary>
     public static bool IsRestricted(AdminOperation operation) => operation is AdminOperation.ChangeMembers

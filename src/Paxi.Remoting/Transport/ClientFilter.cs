@@ -169,6 +169,18 @@ internal sealed partial class ClientFilter(
             return (null, payload with { Bytes = AdminWire.Unsupported });
         }
 
+        if (caller is { HasKeyGrants: true } && AdminWire.ScanOf(payload.Bytes) is { } scan)
+        {
+            if (new CommandAccess(caller).Check(scan) is not { } denial)
+            {
+                return (payload, null);
+            }
+
+            var reason = caller.Explain(denial, _shown);
+            Report(reason);
+            return (null, payload with { Bytes = AdminWire.Failure(AdminOutcome.Denied, reason) });
+        }
+
         needed = needed == Rights.None && !HasAnyPermission ? Rights.Read : needed;
         return May(needed)
             ? (payload, null)

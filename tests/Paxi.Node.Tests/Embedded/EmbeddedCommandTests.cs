@@ -29,6 +29,7 @@ public sealed class EmbeddedCommandTests : CommandLineSpec
           operator { token = operator, may = [read, members] }
           watcher { token = watcher, may = [monitor] }
           writer { token = writer, may = [write] }
+          tenant { token = tenant, keys = [{ prefix = "shop/", may = [read] }] }
         }
         """;
 
@@ -147,6 +148,33 @@ public sealed class EmbeddedCommandTests : CommandLineSpec
         await ExpectAsync(0, "saved 0", $"backup {PathOf("keys")} --at {shop.At} {As("operator")}");
 
         string As(string user) => $"{tls} --token-file {Write(user, user)}";
+    }
+
+    [Fact]
+    public async Task A_limited_user_reads_the_frozen_state_of_its_own_keys_only()
+    {
+        await using var shop = new Application(1) { Settings = Users };
+        await shop.StartAsync();
+        await shop.Client.SendAsync(new Scan(KeyRange.All));
+        await Task.WhenAll(SetAsync(shop, "shop/cart", "tea"), SetAsync(shop, "shop0", "secret"));
+        await using var access = ClusterAccess.Load(
+            Write("shop.hocon", shop.Hocon), new SettingsOverrides { TokenFile = Write("tenant", "tenant") });
+        var replica = await access.Admin!.ConnectAsync(access.Settings.Replicas[0], s_timeout, default);
+        var own = new FrozenRequest("shop/"u8.ToArray(), "shop0"u8.ToArray(), 1, Cursor: null);
+
+        var first = await ReadAsync(own);
+
+        Assert.Equal("shop/cart"u8.ToArray(), Assert.Single(first.Keys).Key);
+        await ExpectFailureAsync("tenant lacks the permission read", own with { End = "shop1"u8.ToArray() });
+        await ExpectFailureAsync("tenant lacks the permission read", new { own.Start });
+        await ExpectFailureAsync("closed", own with { Start = "shop/a"u8.ToArray(), Cursor = first.Cursor });
+
+        Task<FrozenChunk> ReadAsync(object request) =>
+            replica.AskAsync<FrozenChunk>(AdminOperation.ReadFrozen, request, s_timeout, default);
+
+        async Task ExpectFailureAsync(string reason, object request) => Assert.Contains(
+            reason, (await Assert.ThrowsAnyAsync<IOException>(() => ReadAsync(request))).Message,
+            StringComparison.Ordinal);
     }
 
     [Fact]
