@@ -22,10 +22,14 @@ internal sealed class TagSequencer(string root, ITimeProvider time)
     private const int MaxAttempts = 1000;
 
     private readonly string _key = TagIndex.OffsetKey(root);
+    private readonly KeyRange _unusedKey = KeyRange.Of($"{root}%");
     private readonly OffsetClock _clock = new();
     private readonly Lock _gate = new();
     private readonly Queue<Waiting> _queue = [];
     private bool _isRunning;
+
+    /// <summary>The revision that the clock has last observed, or 0 if it must be read.</summary>
+    private long _revision;
 
     /// <returns>The result of the append's own transaction, whose condition does not affect the others.</returns>
     public Task<ConditionalResult> CommitAsync(IPaxiClient client, Append append, CancellationToken cancellation)
@@ -83,14 +87,30 @@ internal sealed class TagSequencer(string root, ITimeProvider time)
         var maxBytes = group.Count == 0 ? BytesPerGroup : 0;
         for (var attempt = 1; Fill(group, maxBytes); attempt++)
         {
-            if (_clock.NextStep == 0)
+            // The attempt after a read requires no history, so frequent compactions cannot starve the group.
+            var known = _revision;
+            if (known == 0)
             {
                 var (stored, revision) =
                     await client.ReadNumberAsync(_key, CancellationToken.None).ConfigureAwait(false);
                 _clock.Observe(stored, revision, start);
+                _revision = revision;
             }
 
-            var (result, highest) = await AttemptAsync(client, group).ConfigureAwait(false);
+            ConditionalResult result;
+            long highest;
+            try
+            {
+                (result, highest) = await AttemptAsync(client, group, known).ConfigureAwait(false);
+            }
+            catch (StoreRefusedException refused)
+                when (known != 0 && refused.Fault is StoreFault.Compacted or StoreFault.FutureRevision)
+            {
+                _revision = 0;
+                continue;
+            }
+
+            _revision = result.Revision;
             _clock.Observe(highest, result.Revision, result.Succeeded ? time.HighResMonotonicClock : start);
             if (result.Succeeded)
             {
@@ -102,7 +122,7 @@ internal sealed class TagSequencer(string root, ITimeProvider time)
                 return;
             }
 
-            if (attempt == MaxAttempts)
+            if (attempt >= MaxAttempts)
             {
                 throw new IOException($"Tagged events were not stored, because other processes advanced '{_key}' "
                     + $"first in {MaxAttempts} attempts. Write tagged events from fewer processes.");
@@ -110,7 +130,9 @@ internal sealed class TagSequencer(string root, ITimeProvider time)
         }
     }
 
-    private async Task<(ConditionalResult Result, long Highest)> AttemptAsync(IPaxiClient client, List<Waiting> group)
+    /// <param name="known">A revision that must still be in the history, or 0.</param>
+    private async Task<(ConditionalResult Result, long Highest)> AttemptAsync(
+        IPaxiClient client, List<Waiting> group, long known)
     {
         var first = _clock.Propose(time.HighResMonotonicClock);
         var (next, operations) = (first, new List<StoreOperation>(group.Count + 1));
@@ -127,9 +149,14 @@ internal sealed class TagSequencer(string root, ITimeProvider time)
         var isOvertaken = Condition.Holds(_key, Sortable(first - 1)) with { Relation = Relation.Greater };
         var hasFloor = new Condition(key, EntryField.ModRevision, Relation.Less) { Number = _clock.NextStep };
         var commit = new Conditional([hasFloor], operations, [new Scan(key)]);
-        var outer = await client.TransactIfAsync([isOvertaken], [new Scan(key)], [commit], CancellationToken.None)
+
+        // A bump of the revision raises the floor without writing any key, but it compacts the history. The key of
+        // this scan is never written, so the scan has no changes to walk through.
+        var probe = new Scan(_unusedKey) { Revision = known };
+        var outer = await client
+            .TransactIfAsync([isOvertaken], [new Scan(key)], [probe, commit], CancellationToken.None)
             .ConfigureAwait(false);
-        var result = outer.Results[0] is ConditionalResult inner
+        var result = outer.Results[^1] is ConditionalResult inner
             ? inner with { Revision = outer.Revision }
             : outer with { Succeeded = false };
         return (result, result.Succeeded ? next - 1 : NumberIn((ScanResult)result.Results[0]));

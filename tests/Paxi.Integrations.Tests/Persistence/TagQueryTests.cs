@@ -181,8 +181,10 @@ public sealed class TagQueryTests(PluginFixture fixture) : IDisposable
         Assert.Equal((tagged, journal), (Text(await App.TaggedAsync(_tag)), await App.ReplayAsync(_id)));
     }
 
-    [Fact]
-    public async Task AWriterThatOutlivesARestoreContinuesAboveTheLostOffsets()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task AWriterThatOutlivesARestoreContinuesAboveTheLostOffsets(bool isColdCopy)
     {
         await using var replica = await PluginFixture.StartReplicaAsync("paxos");
         await using var app = await StartAsync(replica.Client);
@@ -191,7 +193,11 @@ public sealed class TagQueryTests(PluginFixture fixture) : IDisposable
         var saved = await replica.Client.GetStringAsync("akka/persistence/%offset");
 
         await replica.Client.SendAsync(new BumpRevision(1_800_000_000_000_000));
-        await replica.Client.SetAsync("akka/persistence/%offset", saved!);
+        if (!isColdCopy)
+        {
+            await replica.Client.SetAsync("akka/persistence/%offset", saved!);
+        }
+
         await entity.PersistAsync(Tag("b"));
         var lostByAnotherWriter = Offset.Sequence(1_000_000_000_000_000);
         Assert.Equal("2:b", Text(await app.TaggedAsync(_tag, lostByAnotherWriter)));
