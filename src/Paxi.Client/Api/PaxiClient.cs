@@ -65,9 +65,16 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
         }
 
         Actor = client;
-        _intake = new ClientIntake(client, yields: isLive);
         _ownSystem = ownSystem;
-        _ = CloseWithActorAsync();
+        if (isLive)
+        {
+            _intake = new ClientIntake(client, yields: true);
+            _ = CloseWithActorAsync();
+        }
+        else
+        {
+            _intake = SharedIntake.For(this);
+        }
     }
 
     /// <summary>The client actor, for the Ask pattern: <c>Ask&lt;Reply&gt;(new Get("k"))</c>.</summary>
