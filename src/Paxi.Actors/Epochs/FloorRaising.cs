@@ -15,7 +15,8 @@ internal sealed record RaiseFloors(long Revision, long Fence) : INoSerialization
 
 /// <summary>
 /// The epoch that this replica proposes to raise the floors. It changes no quorum and no stored key, so one step is
-/// enough, and replicas of release 0.4.0 apply it alike. Like any epoch it ends all ownership, so it needs the probe.
+/// enough, and replicas of release 0.4.0 apply it alike. Owners keep their keys (KeptOwners.cs), but those of 0.4.0
+/// must win phase 1 again, so it needs the probe.
 /// </summary>
 internal sealed class FloorRaising(IEpochHost host, IEpochState state, QuorumProbe probe)
 {

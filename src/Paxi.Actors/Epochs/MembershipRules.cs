@@ -46,8 +46,8 @@ internal sealed class MembershipRules(
     /// <remarks>
     /// Among both the old and the new voters they need a majority, which decides the epochs, and quorums of both
     /// phases. Those are also quorums of the joint epoch, of the new one, and of the old one if the change is rolled
-    /// back. Every other quorum then intersects them, which the end of the joint epoch requires. Each epoch also ends
-    /// all ownership, so any other keys that still have a phase-2 quorum need a phase-1 quorum to keep working.
+    /// back. Every other quorum then intersects them, which the end of the joint epoch requires. A joint epoch also
+    /// ends all ownership, so any other keys that still have a phase-2 quorum need a phase-1 quorum to keep working.
     /// </remarks>
     public string? CheckQuorums(Epoch joint, ImmutableArray<ReplicaId> reachable)
     {
