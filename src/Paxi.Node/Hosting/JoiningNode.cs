@@ -54,6 +54,13 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
         await PortCheck.CheckAsync(alone, self, output.Error, cancellation);
         var file = new ClusterInfoFile(alone, self, line => output.Error($"warning: {line}"));
         var kept = file.Read();
+
+        // TLS is enabled while all replicas are stopped. The reverse needs an answer, because --config may be missing.
+        if (kept is not null && self.Remote.Protocol == ReplicaAddresses.Secure)
+        {
+            kept = WithProtocol(kept, ReplicaAddresses.Secure);
+        }
+
         output.Line($"asking {string.Join(", ", contacts)} for the configuration");
         var (told, source) = kept is null
             ? await AskAsync(contacts, own, cancellation)
@@ -140,6 +147,7 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
             return null;
         }
 
+        kept = WithProtocol(kept, answer.Find(answer.From)!.Remote.Protocol);
         var (later, earlier) = answer.Epoch.Number > kept.Epoch!.Number ? (answer, kept) : (kept, answer);
         return answer with
         {
@@ -151,6 +159,17 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
             ],
         };
     }
+
+    /// <summary>The HTTP schemes have probably changed too, so those addresses are learned again.</summary>
+    private static ClusterInfo WithProtocol(ClusterInfo info, string protocol) => info with
+    {
+        Replicas =
+        [
+            .. info.Replicas.Select(replica => replica.Remote.Protocol == protocol
+                ? replica
+                : new ReplicaAddress(replica.Id, replica.Remote.WithProtocol(protocol), null)),
+        ],
+    };
 
     private static IEnumerable<KeyValuePair<string, string>> GridOf(ClusterInfo info) =>
         info.Settings.Where(static pair => pair.Key is "grid.fz" or "grid.fn");

@@ -185,6 +185,22 @@ public sealed class ClusterInfoTests : ConfigurationFiles
         Assert.Null(JoiningNode.Merge(kept, Told() with { Deployment = 8 }));
     }
 
+    [Fact]
+    public void A_restart_follows_a_cluster_that_has_enabled_or_disabled_TLS()
+    {
+        var plain = Told();
+        var secure = plain with
+        {
+            Replicas = [.. plain.Replicas.Select(static replica =>
+                replica with { Remote = replica.Remote.WithProtocol(ReplicaAddresses.Secure) })],
+        };
+
+        Assert.Equal(RemotesOf(secure), RemotesOf(JoiningNode.Merge(plain, secure)!));
+        Assert.Equal(RemotesOf(plain), RemotesOf(JoiningNode.Merge(secure, plain)!));
+
+        static string RemotesOf(ClusterInfo info) => string.Join(' ', info.Replicas.Select(static one => one.Remote));
+    }
+
     private static void AssertRefused(string part, Action start) =>
         Assert.Contains(part, Assert.Throws<ConfigurationException>(start).Message, StringComparison.Ordinal);
 
