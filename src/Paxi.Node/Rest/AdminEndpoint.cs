@@ -25,6 +25,9 @@ internal sealed class AdminEndpoint(ReplicaAccess access, SendCommand send)
     /// <summary>Where the replica is, for whoever is refused.</summary>
     public string Place { get; init; } = "here";
 
+    /// <summary>The replicas that were known at the start, and those that have joined since.</summary>
+    private IEnumerable<ReplicaId> Members => access.Members.Union(access.Epoch()?.Members ?? []);
+
     public static bool Serves(string segment) => segment is "history" or "crash" or "drop" or "slow" or "flaky" or "partition";
 
     /// <summary>Whether a request for it changes how the replica works.</summary>
@@ -99,7 +102,7 @@ internal sealed class AdminEndpoint(ReplicaAccess access, SendCommand send)
     {
         if (path.Segment == "partition" && path.Parameter("heal") == "all")
         {
-            (faults, error) = ([.. access.Members.Where(member => member != access.Self).SelectMany(Healing)], "");
+            (faults, error) = ([.. Members.Where(member => member != access.Self).SelectMany(Healing)], "");
             return true;
         }
 
@@ -125,9 +128,9 @@ internal sealed class AdminEndpoint(ReplicaAccess access, SendCommand send)
             return TryPartition(path, time, out faults, out error);
         }
 
-        if (!ReplicaId.TryParse(path.Parameter("id"), out var to) || !access.Members.Contains(to))
+        if (!ReplicaId.TryParse(path.Parameter("id"), out var to) || !Members.Contains(to))
         {
-            error = $"id must be one of {string.Join(", ", access.Members)}";
+            error = $"id must be one of {string.Join(", ", Members)}";
             return false;
         }
 
@@ -171,11 +174,11 @@ internal sealed class AdminEndpoint(ReplicaAccess access, SendCommand send)
     private bool TryPartition(RestPath path, TimeSpan time, out IReadOnlyList<Fault> faults, out string error)
     {
         faults = [];
-        error = $"ids must be a list of {string.Join(",", access.Members)}";
+        error = $"ids must be a list of {string.Join(",", Members)}";
         var side = new HashSet<ReplicaId>();
         foreach (var text in (path.Parameter("ids") ?? "").Split(','))
         {
-            if (!ReplicaId.TryParse(text, out var id) || !access.Members.Contains(id))
+            if (!ReplicaId.TryParse(text, out var id) || !Members.Contains(id))
             {
                 return false;
             }
@@ -184,7 +187,7 @@ internal sealed class AdminEndpoint(ReplicaAccess access, SendCommand send)
         }
 
         var here = side.Contains(access.Self);
-        faults = [.. access.Members.Where(member => side.Contains(member) != here).Select(member => new DropFault(member, time))];
+        faults = [.. Members.Where(member => side.Contains(member) != here).Select(member => new DropFault(member, time))];
         return true;
     }
 }

@@ -1,6 +1,9 @@
 using System.Text.Json;
+using Microsoft.AspNetCore.Http;
 using Paxi.Actors;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Links;
+using Paxi.Node.Rest;
 using Xunit;
 
 namespace Paxi.Node.Tests.Rest;
@@ -8,6 +11,21 @@ namespace Paxi.Node.Tests.Rest;
 /// <summary>Histories, faults, status, health and metrics.</summary>
 public sealed class OperatorTests(RestFixture server) : IClassFixture<RestFixture>
 {
+    [Fact]
+    public async Task A_partition_includes_a_replica_that_joined_later()
+    {
+        var (access, joined) = (server.Access(admin: true), new ReplicaId(4, 1));
+        var endpoint = new AdminEndpoint(
+            access with { Epoch = () => new Epoch(3, access.Members.Add(joined)) },
+            static (_, _) => throw new InvalidOperationException());
+        Assert.True(RestPath.TryParse("/partition?ids=1.1,1.2,2.1&t=3", out var path));
+        server.Replica.Take();
+
+        await endpoint.HandleAsync(new DefaultHttpContext { Request = { Method = "GET" } }, path);
+
+        Assert.Equal(new DropFault(joined, TimeSpan.FromSeconds(3)), Assert.Single(server.Replica.Take()));
+    }
+
     [Fact]
     public async Task A_history_is_a_list_of_base64()
     {

@@ -93,7 +93,7 @@ public sealed class RestFixture : IAsyncLifetime
         }
     }
 
-    private ReplicaAccess Access(bool admin) => new(new ReplicaId(1, 1), "test", false, [new(1, 1), new(1, 2), new(2, 1)], admin, _replica!, _replica!);
+    internal ReplicaAccess Access(bool admin) => new(new ReplicaId(1, 1), "test", false, [new(1, 1), new(1, 2), new(2, 1)], admin, _replica!, _replica!);
 
     /// <summary>One more server, on the same keys and replica.</summary>
     internal Task<int> ServeAsync(RestSecurity security) => ServeAsync(_client!, ReadMode.Log, admin: true, security);
