@@ -1,5 +1,6 @@
 using System.Text;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Journal;
 using Paxi.Remoting.Discovery;
 
 namespace Paxi.Actors.Membership;
@@ -75,6 +76,7 @@ internal sealed class ClusterInfoFile(PaxiSettings settings, ReplicaAddress self
             }
 
             File.Move(Path + ".new", Path, overwrite: true);
+            DirectorySync.One(System.IO.Path.GetDirectoryName(Path)!);
             _written = text;
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
