@@ -171,8 +171,9 @@ internal sealed class HeldWatches(
         new(name, value.ToString(CultureInfo.InvariantCulture));
 
     /// <summary>The only voter of a placement rule misses no change of its keys, even while it is cut off.</summary>
+    /// <remarks>The first range is the <see cref="WatchHold"/>, which would count as a key without a rule.</remarks>
     private bool IsDecidedAlone(HeldRead held) => context.Epoch.HasPlacement && !context.IsDiskStalled
-        && held.Read.Ranges.All(range => context.KeyQuorums.Covering(range).HasBothQuorums([context.Self]));
+        && held.Read.Ranges.Skip(1).All(range => context.KeyQuorums.Covering(range).HasBothQuorums([context.Self]));
 
     private List<HeldRead>? ReadsOf(IncomingBatch batch)
     {
