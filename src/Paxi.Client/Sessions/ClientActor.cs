@@ -72,7 +72,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
     private readonly IClientTransport _transport;
     private readonly AkkaTransport? _remote;
     private readonly Random _random;
-    private readonly ClientSession?[,] _byLaneAndMode = new ClientSession?[6, 4];
+    private readonly ClientSession?[,] _byLaneAndMode = new ClientSession?[7, 4];
     private readonly List<ClientSession> _spares = [];
     private readonly long[] _ended = new long[3];
     private readonly ILoggingAdapter _log = Context.GetLogger();
@@ -267,7 +267,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         if (command.Lane == ClientLane.Held
             || (command.Lane != ClientLane.Ordinary && (isOverloaded || session.HasBacklog)))
         {
-            session = SessionOf(command.Lane, command.Mode, session.Target);
+            session = SessionOf(command.IsPinned ? ClientLane.Pinned : command.Lane, command.Mode, session.Target);
             isOverloaded = session.Waiting + session.Parked >= _settings.MaxWaiting
                 || session.Bytes + command.Body.Length > MaxLaneBytes;
         }

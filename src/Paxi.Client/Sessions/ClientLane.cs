@@ -27,4 +27,7 @@ internal enum ClientLane : byte
 
     /// <summary>Commands that a replica has refused because their keys lack a quorum. They are retried here.</summary>
     Deferred,
+
+    /// <summary>The session of the <see cref="Held"/> commands with <see cref="StoreCommand.IsPinned"/>.</summary>
+    Pinned,
 }

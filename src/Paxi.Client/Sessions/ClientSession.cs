@@ -227,10 +227,22 @@ internal sealed class ClientSession
             // This says nothing about the replica that the session uses.
             ResendSoon(command => command.Request == refusal.Request, now);
         }
-        else if (refusal.Reason == RefusalReason.NoLeader
-            && refused.TrueForAll(command => command.IsHeld && command.Copies >= _settings.Replicas.Length))
+        else if (refusal.Reason == RefusalReason.NoLeader && refused[0].IsPinned
+            && refused is not [{ WasSentAlone: true }])
         {
-            // No address is left to try. The watch falls back to a linearizable read, which any replica forwards.
+            // A replica refuses a whole block if it cannot serve the keys of one read.
+            foreach (var command in refused)
+            {
+                command.WasSentAlone = true;
+                _block.Add(command);
+                SendBlock(command.Target, _timer.ResendAfter, now);
+            }
+        }
+        else if (refusal.Reason == RefusalReason.NoLeader && refused.TrueForAll(
+            command => command.IsHeld && (command.IsPinned || command.Copies >= _settings.Replicas.Length)))
+        {
+            // No address is left to try. The watch falls back to an unpinned read, or to a linearizable one, which any
+            // replica forwards.
             foreach (var command in refused)
             {
                 _window.Remove(command);

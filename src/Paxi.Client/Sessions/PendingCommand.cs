@@ -54,6 +54,12 @@ internal sealed class PendingCommand
     /// <summary>Whether a replica may take <see cref="WatchHold.Longest"/> longer to answer it.</summary>
     public bool IsHeld { get; private set; }
 
+    /// <inheritdoc cref="StoreCommand.IsPinned"/>
+    public bool IsPinned => Command is StoreCommand { IsPinned: true };
+
+    /// <summary>Whether it was resent in a block of its own, to find out whether a refusal applies to it.</summary>
+    public bool WasSentAlone { get; set; }
+
     /// <summary>The position of the replica to which it was last sent.</summary>
     public int Target { get; set; }
 

@@ -49,6 +49,9 @@ internal sealed class Watch
     /// <summary>Set until it has read all that the nearest replica has executed.</summary>
     private bool _readsLocally;
 
+    /// <summary>Where each key has its own log, how many of its own reads have failed since it last advanced.</summary>
+    private int _failures;
+
     private Watch(StoreClient store, KeyRange range, WatchOptions options)
     {
         (_store, _options, _changed) = (store, options, new Signal(store.Time));
@@ -61,6 +64,13 @@ internal sealed class Watch
     public KeyRange Range { get; }
 
     public bool WantsPrevious => _options.WantsPrevious;
+
+    /// <summary>
+    /// Where each key has its own log, whether its reads have <see cref="StoreCommand.IsPinned"/>. A watch whose read
+    /// fails alternates between both kinds, so it tries the other replicas without moving the watches that are served.
+    /// It does not change while the watch is in a channel.
+    /// </summary>
+    public bool IsPinned { get; private set; }
 
     /// <summary>Null while the watch is catching up.</summary>
     public WatchCursor? SharedCursor
@@ -206,6 +216,19 @@ internal sealed class Watch
         _changed.Set();
     }
 
+    /// <summary>Leaves the channel. Its next read is pinned, because a refusal of that comes at once.</summary>
+    public void OnChannelRefused()
+    {
+        lock (_gate)
+        {
+            if (_isShared)
+            {
+                Release();
+                IsPinned = _keys is not null;
+            }
+        }
+    }
+
     private static async IAsyncEnumerable<WatchBatch> ListenAsync(
         StoreClient store, KeyRange range, WatchOptions options,
         [EnumeratorCancellation] CancellationToken cancellation)
@@ -260,6 +283,7 @@ internal sealed class Watch
         {
             InitialState = _options.OnInitialState is null ? null : new(),
         };
+        IsPinned = true;
         using var reservation = _options.OnInitialState is null ? null : new PageReservation(Bounds);
         while (!_keys.IsUpToDate && _buffer.Count == 0)
         {
@@ -391,27 +415,15 @@ internal sealed class Watch
             _store.ThrowIfEnded(cancellation);
         }
 
-        var (command, reads) = (keys.Next(WatchHold.AtOnce), BlockingCall.IsActive ? null : Bounds.Reads);
+        var command = keys.Next(WatchHold.AtOnce);
         if (reservation is not null && command is ScanKeys scan)
         {
             command = scan with { Limit = reservation.Limit };
         }
 
-        Reply reply;
-        await (reads?.WaitAsync(cancellation) ?? Task.CompletedTask).ConfigureAwait(false);
-        try
+        if (await TrySendAsync(keys, command, cancellation).ConfigureAwait(false) is not { } reply)
         {
-            reply = await (keys.IsConfirming
-                ? _store.SendAsync(command, cancellation)
-                : _store.SendWithRetriesAsync(command, cancellation)).ConfigureAwait(false);
-        }
-        catch (PaxiFailedException failed) when (keys.Survives(command, failed.Reply))
-        {
-            reply = failed.Reply;
-        }
-        finally
-        {
-            reads?.Release();
+            return;
         }
 
         if (reply.Store is KeyPage page
@@ -433,6 +445,50 @@ internal sealed class Watch
         if (reply.Outcome != Outcome.Done)
         {
             await _store.PauseAsync(failures: 0, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Makes one attempt. Returns null if the command is to be sent again.</summary>
+    private async Task<Reply?> TrySendAsync(KeyCursor keys, StoreCommand command, CancellationToken cancellation)
+    {
+        var reads = BlockingCall.IsActive ? null : _failures > 0 || keys.IsConfirming ? Bounds.SlowReads : Bounds.Reads;
+        await (reads?.WaitAsync(cancellation) ?? Task.CompletedTask).ConfigureAwait(false);
+        try
+        {
+            using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _store.Closed);
+            var sent = command with { HasPriority = !keys.IsConfirming, IsPinned = IsPinned && command.FollowsWatches };
+            var reply = await _store.SendAsync(sent, ended.Token).ConfigureAwait(false);
+            if (reply.Outcome == Outcome.Done)
+            {
+                // A replica may open its feed and then refuse the scan.
+                _failures = command is ReadChanges { FromRevision: 0 } ? _failures : 0;
+                return reply;
+            }
+
+            _store.ThrowIfEnded(cancellation);
+            if (keys.Survives(command, reply))
+            {
+                _failures += KeyCursor.IsRefusedScan(command, reply) && !keys.IsConfirming ? 1 : 0;
+                return reply;
+            }
+
+            if (!_store.IsTransient(reply))
+            {
+                throw StoreClient.Fault(reply);
+            }
+
+            IsPinned = !IsPinned;
+            if (_failures++ > 0)
+            {
+                // It keeps its slot, which limits the rate of attempts however many watches fail.
+                await _store.PauseAsync(_failures - 2, ended.Token).ConfigureAwait(false);
+            }
+
+            return null;
+        }
+        finally
+        {
+            reads?.Release();
         }
     }
 

@@ -24,6 +24,12 @@ internal sealed class WatchBounds
     /// <summary>Entered for each page that a watch reads for itself.</summary>
     public SemaphoreSlim Reads { get; } = new(MaxReads);
 
+    /// <summary>
+    /// Entered instead of <see cref="Reads"/> by a read that may wait for unreachable replicas, where each key has its
+    /// own log. The watches of other keys do not wait for it.
+    /// </summary>
+    public SemaphoreSlim SlowReads { get; } = new(MaxReads);
+
     /// <summary>Whether a buffer of this size may take more bytes.</summary>
     public bool HasRoom(long held, long more) =>
         held + more <= OwnBytes || Interlocked.Read(ref _buffered) + more <= MaxBufferedBytes;

@@ -14,9 +14,10 @@ namespace Paxi.Actors.Store;
 /// has no other address polls with linearizable reads, which that replica forwards.
 /// </remarks>
 /// <param name="number">Unique in the client.</param>
+/// <param name="isPinned">The <see cref="Watch.IsPinned"/> of its watches.</param>
 /// <param name="members">The watches that it serves now.</param>
 [SuppressMessage("Design", "CA1001", Justification = "A token source without a timer holds nothing to release.")]
-internal sealed class WatchChannel(StoreClient store, int number, Func<WatchGroup> members)
+internal sealed class WatchChannel(StoreClient store, int number, bool isPinned, Func<WatchGroup> members)
 {
     /// <summary>
     /// The minimum time between two reads of a client, so that the changes of a busy store arrive in batches.
@@ -103,8 +104,8 @@ internal sealed class WatchChannel(StoreClient store, int number, Func<WatchGrou
         Reply? reply = null;
         try
         {
-            reply = await store.SendAsync(isHeld ? WatchHold.Of(read, number) : read, cancellation)
-                .ConfigureAwait(false);
+            var sent = isHeld ? WatchHold.Of(read, number) with { IsPinned = isPinned } : read;
+            reply = await store.SendAsync(sent, cancellation).ConfigureAwait(false);
         }
         catch (Exception)
         {
@@ -113,7 +114,9 @@ internal sealed class WatchChannel(StoreClient store, int number, Func<WatchGrou
 
         if (reply is not { Outcome: Outcome.Done, Store: ChangesResult page })
         {
-            if (reply is null || !store.IsTransient(reply))
+            // Where each key has its own log, the replica may still serve some of the ranges.
+            if (reply is null || !store.IsTransient(reply)
+                || (store.Watches.IsPerKey && reply.FailureKind == FailureKind.Unavailable))
             {
                 group.Release();
             }

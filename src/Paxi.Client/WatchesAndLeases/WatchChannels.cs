@@ -15,7 +15,7 @@ internal sealed class WatchChannels(StoreClient store)
 
     /// <summary>A watch takes this lock while holding its own, so no watch may be called under it.</summary>
     private readonly Lock _gate = new();
-    private readonly Dictionary<(KeyRange Range, bool WantsPrevious), Members> _byRange = [];
+    private readonly Dictionary<(KeyRange, bool, bool), Members> _byRange = [];
     private readonly List<Members> _channels = [];
     private int _lastNumber;
 
@@ -30,10 +30,10 @@ internal sealed class WatchChannels(StoreClient store)
     {
         lock (_gate)
         {
-            var key = (watch.Range, watch.WantsPrevious);
+            var key = KeyOf(watch);
             if (!_byRange.TryGetValue(key, out var members))
             {
-                _byRange[key] = members = WithRoom(watch.WantsPrevious);
+                _byRange[key] = members = WithRoom(watch.WantsPrevious, watch.IsPinned);
                 members.Watches[watch.Range] = [];
                 members.Bytes += watch.Range.Start.Length + watch.Range.End.Length;
             }
@@ -48,7 +48,7 @@ internal sealed class WatchChannels(StoreClient store)
     {
         lock (_gate)
         {
-            var key = (watch.Range, watch.WantsPrevious);
+            var key = KeyOf(watch);
             if (!_byRange.TryGetValue(key, out var members) || !members.Watches[watch.Range].Remove(watch))
             {
                 return;
@@ -75,19 +75,21 @@ internal sealed class WatchChannels(StoreClient store)
     {
         lock (_gate)
         {
-            _byRange.GetValueOrDefault((watch.Range, watch.WantsPrevious))?.Channel.CatchUp();
+            _byRange.GetValueOrDefault(KeyOf(watch))?.Channel.CatchUp();
         }
     }
 
-    private Members WithRoom(bool wantsPrevious)
+    private static (KeyRange, bool, bool) KeyOf(Watch watch) => (watch.Range, watch.WantsPrevious, watch.IsPinned);
+
+    private Members WithRoom(bool wantsPrevious, bool isPinned)
     {
-        var members = _channels.Find(members => members.WantsPrevious == wantsPrevious
+        var members = _channels.Find(members => members.WantsPrevious == wantsPrevious && members.IsPinned == isPinned
             && members.Watches.Count < MaxRanges && members.Bytes <= MaxRangeBytes);
         if (members is null)
         {
-            _channels.Add(members = new Members(wantsPrevious));
+            _channels.Add(members = new Members(wantsPrevious, isPinned));
             members.Channel = new WatchChannel(
-                store, _lastNumber = (_lastNumber % int.MaxValue) + 1, () => GroupOf(members));
+                store, _lastNumber = (_lastNumber % int.MaxValue) + 1, isPinned, () => GroupOf(members));
             StoreClient.Detach(members.Channel.RunAsync);
         }
 
@@ -102,9 +104,11 @@ internal sealed class WatchChannels(StoreClient store)
         }
     }
 
-    private sealed class Members(bool wantsPrevious)
+    private sealed class Members(bool wantsPrevious, bool isPinned)
     {
         public bool WantsPrevious => wantsPrevious;
+
+        public bool IsPinned => isPinned;
 
         public Dictionary<KeyRange, HashSet<Watch>> Watches { get; } = [];
 

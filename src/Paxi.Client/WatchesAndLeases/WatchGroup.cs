@@ -50,7 +50,7 @@ internal sealed class WatchGroup(Dictionary<KeyRange, HashSet<Watch>> watches, b
     {
         foreach (var watch in _watches.SelectMany(static sameRange => sameRange))
         {
-            watch.Release();
+            watch.OnChannelRefused();
         }
     }
 

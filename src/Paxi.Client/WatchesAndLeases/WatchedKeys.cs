@@ -6,7 +6,7 @@ namespace Paxi.Actors.Store;
 //
 // A replica sends its watchers elsewhere if it has no vote, has a stalled disk or is catching up. It also does so if it
 // reaches neither a majority of all voters nor one of its zone. A zone of one replica that is cut off keeps only
-// clients that watch nothing but prefixes on which it alone votes.
+// the watches of prefixes on which it alone votes.
 
 /// <summary>
 /// The last revision of each key of one watch, where each key has its own log. It keeps the changes of a key in order,

@@ -17,6 +17,12 @@ public abstract record StoreCommand : Command
     /// <summary>Whether this local read goes to the replica that serves the client's watches.</summary>
     internal bool FollowsWatches { get; init; }
 
+    /// <summary>
+    /// Whether this read of a watch fails if its replica refuses it. Otherwise the client moves to the next replica,
+    /// together with the watches that this one still serves.
+    /// </summary>
+    internal bool IsPinned { get; init; }
+
     /// <summary>Whether the caller sends another command at once, which the client puts into the same block.</summary>
     internal bool IsFollowed { get; init; }
 

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
@@ -38,6 +39,126 @@ public sealed class IsolatedWatchTests : IDisposable
         KeyListener Listen(string prefix) => new(_store, KeyRange.Prefix(prefix), replicas: ["1.1"]);
     }
 
+    /// <summary>The client knows all replicas. Half of its watches of a/ begin before the partition.</summary>
+    [Theory]
+    [InlineData(0, true)]
+    [InlineData(1, true)]
+    [InlineData(100, true)]
+    [InlineData(100, false)]
+    [Trait("Category", "swarm")]
+    public void Watches_of_other_keys_do_not_delay_those_of_the_own_prefix(int half, bool isClientCutOff)
+    {
+        using var client = new WatchingClient(_store);
+        List<ConcurrentQueue<string>> own = [client.Begin("b/")];
+        var others = Enumerable.Range(0, half).Select(_ => client.Begin("a/")).ToList();
+        client.RunUntil(() => own.Concat(others).All(static heard => heard.Contains("ready")));
+        string[] inside = isClientCutOff ? ["1.1", client.Name] : ["1.1"];
+        _store.Cluster.Network.CutOneWay(inside, ["2.1", "3.1"]);
+        _store.Cluster.Network.CutOneWay(["2.1", "3.1"], inside);
+        client.RunFor(seconds: 5);
+        others.AddRange(Enumerable.Range(0, half).Select(_ => client.Begin("a/")));
+        client.RunFor(seconds: 1);
+
+        own.Add(client.Begin("b/"));
+        client.RunUntil(() => own[1].Contains("ready"));
+        Write("b/k");
+        client.RunUntil(() => own.TrueForAll(static heard => heard.Contains("b/k")));
+        Assert.All(own, static heard => Assert.Equal("ready b/k", string.Join(' ', heard)));
+        Assert.InRange(client.LongestOwnRead, 0, 2 * WatchHold.Longest.TotalSeconds);
+
+        // The other watches continue as soon as the client reaches a replica that serves them.
+        if (isClientCutOff)
+        {
+            _store.Cluster.Network.Heal();
+        }
+
+        client.RunUntil(() => others.TrueForAll(static heard => heard.Contains("ready")));
+        var writer = _store.Cluster.AddClient([ReplicaId.Parse("2.1")], zone: 2);
+        Assert.Equal(Outcome.Done, writer.Execute(new Set("a/k", "v"u8.ToArray())).Outcome);
+        client.RunUntil(() => others.TrueForAll(static heard => heard.Contains("a/k")));
+    }
+
     private void Write(string key) =>
         Assert.Equal(Outcome.Done, _store.Client.Execute(new Set(key, "v"u8.ToArray())).Outcome);
+
+    /// <summary>Real watches on a simulated client. They run on the thread pool, so a queue connects both.</summary>
+    private sealed class WatchingClient : IDisposable
+    {
+        private readonly BlockingCollection<(Command Command, TaskCompletionSource<Reply> Reply)> _unsent = new();
+        private readonly CancellationTokenSource _patience = new(TimeSpan.FromSeconds(60));
+        private readonly StoreCluster _store;
+        private readonly SimulatedClient _client;
+        private readonly StoreClient _watches;
+
+        public WatchingClient(StoreCluster store)
+        {
+            (_store, _client) = (store, store.Cluster.AddClient());
+            _watches = new StoreClient(SendAsync, TimeProvider.System);
+        }
+
+        public string Name => _client.Name;
+
+        /// <summary>The longest time that a read of only b/ has taken, in virtual seconds.</summary>
+        public double LongestOwnRead { get; private set; }
+
+        /// <returns>The events so far.</returns>
+        public ConcurrentQueue<string> Begin(string prefix)
+        {
+            var heard = new ConcurrentQueue<string>();
+            _ = Task.Run(async () =>
+            {
+                await foreach (var batch in Watch.BatchesAsync(_watches, KeyRange.Prefix(prefix), new(), default))
+                {
+                    heard.Enqueue(batch.HasGap ? "gap" : batch.Changes is [var change, ..] ? change.Key : "ready");
+                }
+            });
+            return heard;
+        }
+
+        public void RunFor(double seconds)
+        {
+            var end = _store.Now + seconds;
+            RunUntil(() => _store.Now >= end);
+        }
+
+        public void RunUntil(Func<bool> isDone)
+        {
+            while (!isDone())
+            {
+                if (_unsent.TryTake(out var next, millisecondsTimeout: 1, _patience.Token))
+                {
+                    Forward(next.Command, next.Reply);
+                }
+                else
+                {
+                    _store.Advance(0.01);
+                }
+            }
+        }
+
+        public void Dispose()
+        {
+            _watches.Close();
+            _patience.Dispose();
+            _unsent.Dispose();
+        }
+
+        private Task<Reply> SendAsync(Command command, CancellationToken cancellation)
+        {
+            var reply = new TaskCompletionSource<Reply>(TaskCreationOptions.RunContinuationsAsynchronously);
+            _unsent.Add((command, reply), cancellation);
+            return reply.Task;
+        }
+
+        private void Forward(Command command, TaskCompletionSource<Reply> reply)
+        {
+            var (own, sentAt) = (KeyRange.Prefix("b/"), _store.Now);
+            var isOwn = command is ReadChanges { Ranges: [_, var range] } && range == own;
+            _client.SendOutsideHistory(command, answer =>
+            {
+                LongestOwnRead = Math.Max(LongestOwnRead, isOwn ? _store.Now - sentAt : 0);
+                reply.SetResult(answer);
+            });
+        }
+    }
 }
