@@ -104,7 +104,9 @@ internal sealed class StoreClient
             _hasSeenRevisions = true;
         }
 
-        if (reply.Outcome == Outcome.Done && command is ReadChanges or ScanKeys { WantsDeleted: true })
+        // A replica that is cut off still answers a local read of changes that it is not asked to hold.
+        if (reply.Outcome == Outcome.Done && (command is ScanKeys { WantsDeleted: true }
+            || (command is ReadChanges read && (read.Mode != ReadMode.Any || WatchHold.ChannelOf(read) is not null))))
         {
             Volatile.Write(ref _watchAnsweredAt, Now);
         }

@@ -52,6 +52,8 @@ internal sealed class Watch
     /// <summary>Where each key has its own log, how many of its own reads have failed since it last advanced.</summary>
     private int _failures;
 
+    private long _failedAt = long.MaxValue;
+
     private Watch(StoreClient store, KeyRange range, WatchOptions options)
     {
         (_store, _options, _changed) = (store, options, new Signal(store.Time));
@@ -86,6 +88,12 @@ internal sealed class Watch
 
     /// <summary>The highest revision at which a read for this watch has found the store.</summary>
     public long Seen => Volatile.Read(ref _seen);
+
+    /// <summary>
+    /// Where each key has its own log, when its reads began to fail, in ticks of <see cref="StoreClient.Now"/>. It is
+    /// the maximum while they succeed.
+    /// </summary>
+    public long FailedAt => Volatile.Read(ref _failedAt);
 
     private WatchBounds Bounds => _store.Watches.Bounds;
 
@@ -462,6 +470,7 @@ internal sealed class Watch
             {
                 // A replica may open its feed and then refuse the scan.
                 _failures = command is ReadChanges { FromRevision: 0 } ? _failures : 0;
+                Volatile.Write(ref _failedAt, long.MaxValue);
                 return reply;
             }
 
@@ -478,6 +487,7 @@ internal sealed class Watch
             }
 
             IsPinned = !IsPinned;
+            Volatile.Write(ref _failedAt, Math.Min(_failedAt, _store.Now));
             if (_failures++ > 0)
             {
                 // It keeps its slot, which limits the rate of attempts however many watches fail.

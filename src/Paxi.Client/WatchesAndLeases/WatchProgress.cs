@@ -9,6 +9,9 @@ internal sealed class WatchProgress
     /// <summary>The highest revision that was asked for.</summary>
     public long Wanted => Interlocked.Read(ref _wanted);
 
+    /// <inheritdoc cref="Watch.FailedAt"/>
+    public long FailedAt => Volatile.Read(ref _watch)?.FailedAt ?? long.MaxValue;
+
     /// <summary>A batch follows as soon as the watch has reached that revision. One caller at a time.</summary>
     public void Ask(long revision)
     {

@@ -20,6 +20,8 @@ internal sealed class StreamedWatch(
 
     private readonly string _idPrefix = DeploymentIdentity.Show(clusterId) + '-';
 
+    public WatchProgress Progress { get; } = new();
+
     /// <summary>Ends only with an exception.</summary>
     /// <param name="lastId">The ID of the last event of an earlier connection, or null.</param>
     public async Task RunAsync(string? lastId, bool wantsState, CancellationToken cancellation)
@@ -133,7 +135,7 @@ internal sealed class StreamedWatch(
     private Task ResetAsync() => events.SendAsync("reset", NoPosition);
 
     private IAsyncEnumerator<WatchBatch> Begin(WatchOptions options, CancellationToken cancellation) =>
-        Watch.BatchesAsync(store, range, options with { NameBudget = names }, cancellation)
+        Watch.BatchesAsync(store, range, options with { NameBudget = names, Progress = Progress }, cancellation)
             .GetAsyncEnumerator(cancellation);
 
     private string IdOf(long revision) => hasTotalOrder ? _idPrefix + Answers.Number(revision) : NoPosition;

@@ -42,7 +42,9 @@ internal sealed class WatchRoute(
 
         void EndIfSilent(object? state)
         {
-            if (store.Now - Math.Max(store.WatchAnsweredAt, events.ChangedAt) >= SilenceTimeout.Ticks)
+            // A replica that is cut off still answers the watches of the keys on which it alone votes.
+            var answeredAt = Math.Min(store.WatchAnsweredAt, watch.Progress.FailedAt);
+            if (store.Now - Math.Max(answeredAt, events.ChangedAt) >= SilenceTimeout.Ticks)
             {
                 ended.Cancel();
             }
