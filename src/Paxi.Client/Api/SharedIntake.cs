@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Paxi.Actors.Clients;
 
-namespace Paxi.Client.Sessions;
+namespace Paxi.Client.Api;
 
 /// <summary>
 /// The intake of all clients that an application creates around one client actor. The actor keeps each of its watchers
