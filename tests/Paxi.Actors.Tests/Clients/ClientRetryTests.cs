@@ -155,6 +155,9 @@ public sealed class ClientRetryTests : ClientSpec
         Array.ForEach(pings, ping => Refuse(ping, RefusalReason.Unsupported));
         Send(new Get("probe"));
         var late = NextTo(First);
+
+        // The first answer was slow, so the probe has two retry intervals.
+        ExpectNothing(LongestInterval, Wire);
         Answer(NextTo(other));
         Ended();
         Answer(late);
