@@ -21,6 +21,9 @@ internal sealed class PlacementEndpoint(ReplicaAccess access, Config settings)
     /// <summary>Its value is the epoch that the caller has read, so that it does not undo a later change.</summary>
     public const string Parameter = "placement";
 
+    /// <summary>The optional <see cref="PlacementStatus.Digest"/> that the caller has read.</summary>
+    public const string DigestParameter = "digest";
+
     private const int MaxBodyBytes = 256 << 10;
 
     private static readonly TimeSpan s_askTimeout = TimeSpan.FromSeconds(2);
@@ -62,17 +65,22 @@ internal sealed class PlacementEndpoint(ReplicaAccess access, Config settings)
 
     private async Task ShowAsync(HttpContext context)
     {
-        var (epoch, configured) = (await EpochAsync(context), PlacementSettings.Read(settings));
+        var status = StatusOf(await EpochAsync(context));
+        context.Response.ContentType = "application/json";
+        await JsonSerializer.SerializeAsync(
+            context.Response.Body, status, PlacementDocument.Json, context.RequestAborted);
+    }
+
+    private PlacementStatus StatusOf(Epoch epoch)
+    {
+        var configured = PlacementSettings.Read(settings);
         var grid = new Placement(configured.ZoneFaults, configured.NodeFaults, []);
         var newest = PlacedVoters.Of(epoch.Voters, epoch.Placement ?? grid);
-        var status = new PlacementStatus(
+        return new PlacementStatus(
             epoch.Number, epoch.Identity?.ToString(),
             epoch.IsJoint ? PlacedVoters.Of(epoch.Before, epoch.PlacementBefore ?? grid) : newest,
             epoch.IsJoint ? newest : null,
             epoch.HasPlacement, epoch.HasPlacement && settings.GetTimeSpan("lease.duration") > TimeSpan.Zero);
-        context.Response.ContentType = "application/json";
-        await JsonSerializer.SerializeAsync(
-            context.Response.Body, status, PlacementDocument.Json, context.RequestAborted);
     }
 
     /// <returns>Null if the change is complete.</returns>
@@ -103,8 +111,9 @@ internal sealed class PlacementEndpoint(ReplicaAccess access, Config settings)
 
         var epoch = await EpochAsync(context);
 
-        // A sweep changes neither the voters nor the rules, so it may have overtaken the request.
-        var earliest = epoch.Number - (epoch.Generation.SweptEpoch == epoch.Number ? 1 : 0);
+        // Sweeps change neither the voters nor the rules, so they may have overtaken the request.
+        var earliest = path.Parameter(DigestParameter) == StatusOf(epoch).Digest() ? 0
+            : epoch.Number - (epoch.Generation.SweptEpoch == epoch.Number ? 1 : 0);
         if (!long.TryParse(basis, CultureInfo.InvariantCulture, out var seen) || seen < earliest || seen > epoch.Number)
         {
             return (StatusCodes.Status409Conflict,

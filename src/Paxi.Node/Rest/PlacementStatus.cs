@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using System.Text.Json;
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
@@ -35,6 +36,10 @@ internal sealed record PlacementDocument(int Fz, int Fn, RuleDocument?[] Rules)
 internal sealed record PlacementStatus(
     long Epoch, string? ClusterId, PlacedVoters Current, PlacedVoters? Next, bool Stored, bool OwnerLeases)
 {
+    /// <summary>Identifies the cluster, its voters and its rules. A sweep changes only the epoch.</summary>
+    public string Digest() => Convert.ToHexStringLower(SHA256.HashData(
+        JsonSerializer.SerializeToUtf8Bytes(new { ClusterId, Current, Next }, PlacementDocument.Json)));
+
     /// <summary>Null if the text is not a valid status.</summary>
     public static PlacementStatus? Parse(string text)
     {

@@ -55,7 +55,8 @@ internal sealed record ClusterPlacement(PlacementStatus Status, ReplicaId[] Driv
 
     /// <summary>Requests the change, and waits for its outcome.</summary>
     public Task<ChangeResult> ChangeAsync(IClusterAccess cluster, Placement wanted, CancellationToken cancellation) =>
-        new ChangeRequest(cluster, $"{PlacementEndpoint.Parameter}={Answers.Number(Status.Epoch)}")
+        new ChangeRequest(cluster, $"{PlacementEndpoint.Parameter}={Answers.Number(Status.Epoch)}"
+            + $"&{PlacementEndpoint.DigestParameter}={Status.Digest()}")
         {
             Body = JsonSerializer.Serialize(PlacementDocument.Of(wanted), PlacementDocument.Json),
         }.SendAsync(Drivers, cancellation);
