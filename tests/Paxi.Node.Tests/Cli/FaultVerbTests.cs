@@ -8,6 +8,9 @@ public sealed class FaultVerbTests : CommandLineSpec
 {
     public FaultVerbTests() => Cluster.Replica = (_, _) => (HttpStatusCode.OK, "ok\n");
 
+    private IEnumerable<string> Faults =>
+        Cluster.Requests.Where(static request => !request.EndsWith("/status", StringComparison.Ordinal)).Order();
+
     [Theory]
     [InlineData("crash 1.2 5", "8182/crash?t=5", "1.2 is down, for 5 s\n")]
     [InlineData("crash 1.2 -1", "8182/crash?t=-1", "1.2 is down, until you repeat the command with a short duration\n")]
@@ -28,7 +31,7 @@ public sealed class FaultVerbTests : CommandLineSpec
         var ran = await RunAsync("partition 5 1.1 1.2");
         Assert.Equal((0, "1.1 1.2 | all others, for 5 s\n", ""), (ran.Status, ran.Out, ran.Error));
         Assert.Equal(
-            ["8181/partition?t=5&ids=1.1,1.2", "8182/partition?t=5&ids=1.1,1.2", "8183/partition?t=5&ids=1.1,1.2"], Cluster.Requests.Order());
+            ["8181/partition?t=5&ids=1.1,1.2", "8182/partition?t=5&ids=1.1,1.2", "8183/partition?t=5&ids=1.1,1.2"], Faults);
     }
 
     [Fact]
@@ -38,7 +41,7 @@ public sealed class FaultVerbTests : CommandLineSpec
         Assert.Equal((0, "the injected network faults have ended\n", ""), (ran.Status, ran.Out, ran.Error));
         Assert.Equal(
             ["8181/partition?heal=all", "8182/partition?heal=all", "8183/partition?heal=all"],
-            Cluster.Requests.Order());
+            Faults);
     }
 
     [Fact]

@@ -153,6 +153,14 @@ public sealed class QuorumCheckTests : CommandLineSpec
         Assert.Contains("4 of 4 replicas answer", (await RunAsync("status")).Out);
         Assert.EndsWith("\nquorum: 4 of 4 voters are running and connected\n", (await RunAsync("status --check")).Out);
         Assert.Equal(0, (await RunAsync("status --check --id 1.4")).Status);
+        foreach (var (line, path) in new[]
+        {
+            ("heal", "partition?heal=all"), ("partition 5 1.1", "partition?t=5&ids=1.1"), ("crash 1.4 5", "crash?t=5"),
+        })
+        {
+            Assert.Equal(0, (await RunAsync(line)).Status);
+            Assert.Contains($"8184/{path}", Cluster.Requests);
+        }
     }
 
     [Fact]

@@ -78,7 +78,7 @@ public sealed class UsageTests : CommandLineSpec
         var error = await ErrorOfAsync(line.Split(' '));
         Assert.Contains("9.9 is not a replica of", error, StringComparison.Ordinal);
         Assert.Contains("use 1.1, 1.2 or 1.3", error, StringComparison.Ordinal);
-        Assert.Empty(Cluster.Requests);
+        Assert.All(Cluster.Requests, static request => Assert.EndsWith("/status", request, StringComparison.Ordinal));
     }
 
     [Theory]

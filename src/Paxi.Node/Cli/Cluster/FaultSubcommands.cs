@@ -2,6 +2,8 @@ using System.Collections.Immutable;
 using System.CommandLine;
 using System.Globalization;
 using Paxi.Actors;
+using Paxi.Actors.Configuration;
+using Paxi.Node.Diagnosis;
 
 namespace Paxi.Node.Cli;
 
@@ -126,24 +128,26 @@ internal static class FaultSubcommands
         verb.RunsOnCluster(context, config, async (parsed, cluster, cancellation) =>
         {
             var request = read(parsed);
+            var replicas = await FindReplicasAsync(cluster, request, cancellation);
+            ReplicaId[] ids = [.. replicas.Select(static replica => replica.Id)];
             foreach (var id in request.Named.Concat(request.Side))
             {
-                CheckMember(cluster, id);
+                CheckMember(cluster, ids, id);
             }
 
-            if (ReplicaId.TryParse(request.FirstWord, out var first) && cluster.Settings.Ids.Contains(first))
+            if (ReplicaId.TryParse(request.FirstWord, out var first) && ids.Contains(first))
             {
                 throw new UsageException(
                     $"S, the time in seconds, comes first, as in {verb.Example}; {first} is a replica");
             }
 
-            if (request.Side.Length == cluster.Settings.Replicas.Length)
+            if (request.Side.Length == ids.Length)
             {
                 throw new UsageException(
                     "the list of IDs must not include every replica, because a partition needs two sides");
             }
 
-            var asked = cluster.Settings.Replicas.Where(replica => request.Asked?.Contains(replica.Id) ?? true);
+            var asked = replicas.Where(replica => request.Asked?.Contains(replica.Id) ?? true);
             cancellation.ThrowIfCancellationRequested();
             try
             {
@@ -163,13 +167,26 @@ internal static class FaultSubcommands
         return verb;
     }
 
-    private static void CheckMember(IClusterAccess cluster, ReplicaId id)
+    /// <summary>The configured replicas, and the voters that joined later if the request can concern them.</summary>
+    private static async Task<ImmutableArray<ReplicaAddress>> FindReplicasAsync(
+        IClusterAccess cluster, Request request, CancellationToken cancellation)
     {
-        if (!cluster.Settings.Ids.Contains(id))
+        if (request.Asked is not null && request.Named.All(cluster.Settings.Ids.Contains))
+        {
+            return cluster.Settings.Replicas;
+        }
+
+        var status = await ClusterStatus.ReadAsync(cluster.Settings, cluster.Rest, cancellation);
+        return await JoinedVoters.FindAllAsync(status, cluster.Rest, cancellation);
+    }
+
+    private static void CheckMember(IClusterAccess cluster, ReplicaId[] ids, ReplicaId id)
+    {
+        if (!ids.Contains(id))
         {
             throw new UsageException(
                 $"{id} is not a replica of {cluster.Settings.Source}; "
-                + $"use {Inputs.OneOf([.. cluster.Settings.Ids.Select(known => known.ToString())])}");
+                + $"use {Inputs.OneOf([.. ids.Select(known => known.ToString())])}");
         }
     }
 
