@@ -63,6 +63,9 @@ internal static class Replies
             CommandStatus.Invalid when command.IsRead || !command.WasSentUnlike => refused ?? Failed(
                 command.Command is SiblingCommand ? SiblingsCodec.Explain(reason) : $"invalid: {reason}", kind),
 
+            // No attempt can take effect in a protocol that lacks the command. Locks and TTLs rely on this refusal.
+            CommandStatus.Invalid when refused is { Store: StoreRefusal { Fault: StoreFault.NoOrder } } => refused,
+
             // The session table rejects a number that is too far above the lowest one. Another attempt, with a higher
             // lowest number, may have been accepted.
             CommandStatus.Invalid => Unknown($"one attempt was invalid: {reason}", kind),
