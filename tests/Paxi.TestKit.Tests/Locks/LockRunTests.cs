@@ -60,8 +60,9 @@ public sealed class LockRunTests(ITestOutputHelper output)
     [InlineData("epaxos")]
     public void Locks_keep_their_guarantees(string algorithm)
     {
-        // In paxos_groups a write can be guarded only in runs that put both keys into one group.
-        var reports = Enumerable.Range(1, algorithm == "paxos_groups" ? 5 : 2)
+        // In paxos_groups a write can be guarded only in runs that put both keys into one group. In epaxos, no
+        // lock of the first two runs is taken from a dead holder.
+        var reports = Enumerable.Range(1, algorithm is "paxos_groups" or "epaxos" ? 5 : 2)
             .Select(seed => Run(algorithm, Small with { Seed = (ulong)seed }))
             .ToList();
         Assert.All(reports, report => Assert.Null(report.Violation));
