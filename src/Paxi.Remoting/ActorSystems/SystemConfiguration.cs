@@ -219,11 +219,14 @@ public static class SystemConfiguration
     /// connections, because a partition would otherwise stop replicas whose quorums are intact. Only <c>EntryActor</c>
     /// downs nodes, so that a returning node can join or a leave completes. There is no minimum number of members,
     /// because that setting also applies after the start. The protocols detect failures themselves, so the cluster's
-    /// heartbeats can be slow.
+    /// heartbeats can be slow. Akka.Remote quarantines a peer's running process if a connection from its previous
+    /// process arrives late. Nodes exchange no system messages, which a quarantine protects, so each one ends when Akka
+    /// next prunes them, within a second. A longer duration would never end, because every failed attempt renews it.
     /// </summary>
     private const string Cluster = """
         akka {
           actor.provider = cluster
+          remote.prune-quarantine-marker-after = 1ms
           cluster {
             downing-provider-class = "Akka.Cluster.NoDowning, Akka.Cluster"
             run-coordinated-shutdown-when-down = off

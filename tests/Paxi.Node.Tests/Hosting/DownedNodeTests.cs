@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Cluster;
+using Akka.Remote;
 using Paxi.Actors.Membership;
 using Xunit;
 
@@ -27,5 +28,25 @@ public sealed class DownedNodeTests
         Assert.NotEmpty(await roster.Ask<string>(AddressBookActor.Question, Patience));
 
         static bool IsUp(Member member) => member.Status == MemberStatus.Up;
+    }
+
+    /// <summary>Akka does this by itself if a connection from the peer's previous process arrives late.</summary>
+    [Fact]
+    [Trait("Category", "processes")]
+    public async Task A_running_node_that_was_quarantined_is_reached_again()
+    {
+        await using var cluster = new TestCluster(2);
+        await cluster.StartAsync(1, 2);
+        var (first, second) = ((ExtendedActorSystem)cluster[1].System, cluster[2].System);
+        var address = Cluster.Get(second).SelfAddress;
+        var roster = first.ActorSelection($"{address}/user/{AddressBookActor.Name}");
+        await cluster.UntilAsync("it answers", AnswersAsync);
+
+        ((IRemoteActorRefProvider)first.Provider).Quarantine(address, AddressUidExtension.Uid(second));
+
+        await cluster.UntilAsync("it answers again", AnswersAsync);
+
+        async Task<bool> AnswersAsync() =>
+            await roster.Ask<string>(AddressBookActor.Question, TimeSpan.FromSeconds(1)) != "";
     }
 }
