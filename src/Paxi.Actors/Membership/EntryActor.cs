@@ -48,6 +48,9 @@ public sealed class EntryActor : ReceiveActor, IWithTimers
     private readonly ImmutableArray<Address> _seeds;
     private readonly Dictionary<Address, int> _refusals = [];
     private readonly Dictionary<Address, int> _silences = [];
+
+    /// <summary>The probed addresses that accepted the last connection.</summary>
+    private readonly HashSet<Address> _open = [];
     private ImmutableArray<Address> _asked = [];
     private string _waiting = "";
     private bool _wasMember;
@@ -98,6 +101,7 @@ public sealed class EntryActor : ReceiveActor, IWithTimers
         {
             _refusals.Remove(known);
             _silences.Remove(known);
+            _open.Remove(known);
         }
 
         if (addresses.Count == 0)
@@ -146,10 +150,17 @@ public sealed class EntryActor : ReceiveActor, IWithTimers
     private void OnProbed(Probed probed)
     {
         // A process of another cluster at the address proves as much as a refused connection does.
-        var isGone = probed.IsRefused || ClusterIds.Find(Context.System)?.IsForeign(probed.Address) == true;
-        _refusals[probed.Address] = isGone ? _refusals.GetValueOrDefault(probed.Address) + 1 : 0;
-        _silences[probed.Address] = isGone ? 0 : _silences.GetValueOrDefault(probed.Address) + 1;
+        var isGone = probed.Port == PortState.Refused
+            || ClusterIds.Find(Context.System)?.IsForeign(probed.Address) == true;
+        var isOpen = probed.Port == PortState.Open;
+        _ = isOpen ? _open.Add(probed.Address) : _open.Remove(probed.Address);
         var state = _cluster.State;
+
+        // A healthy member can be unreachable only because a lost one has said so. The lost ones are downed first,
+        // because the healthy one would have to restart its actor system.
+        var mayBeHealthy = isOpen && InTheWay(state).Any(other => !_open.Contains(other.Address));
+        _refusals[probed.Address] = isGone ? _refusals.GetValueOrDefault(probed.Address) + 1 : 0;
+        _silences[probed.Address] = isGone || mayBeHealthy ? 0 : _silences.GetValueOrDefault(probed.Address) + 1;
         if (state.Members.IsEmpty)
         {
             Look();
