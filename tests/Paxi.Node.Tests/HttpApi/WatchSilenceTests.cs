@@ -17,7 +17,7 @@ public sealed class WatchSilenceTests
     [InlineData(true, true)]
     public async Task A_refused_watch_ends_whether_or_not_another_is_answered(bool hasTotalOrder, bool hasOther)
     {
-        var (clock, refusals, patience) = (new HandClock(), 0, TimeSpan.FromSeconds(60));
+        var (clock, refusals, timeout) = (new HandClock(), 0, TimeSpan.FromSeconds(60));
         var retried = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var store = new StoreClient((command, _) => Task.FromResult(Answer(command)), clock);
         store.Watches.IsPerKey = !hasTotalOrder;
@@ -26,7 +26,7 @@ public sealed class WatchSilenceTests
         try
         {
             var watching = api.HandleAsync(context, new RestPath("v1/watch/a", ""), caller: null, guard: null);
-            await retried.Task.WaitAsync(patience);
+            await retried.Task.WaitAsync(timeout);
             clock.Advance(TimeSpan.FromSeconds(10));
             if (hasOther)
             {
@@ -35,7 +35,7 @@ public sealed class WatchSilenceTests
             }
 
             clock.Tick!();
-            await watching.WaitAsync(patience);
+            await watching.WaitAsync(timeout);
             Assert.Equal(503, context.Response.StatusCode);
         }
         finally

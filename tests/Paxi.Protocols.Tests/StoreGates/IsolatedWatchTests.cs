@@ -85,7 +85,7 @@ public sealed class IsolatedWatchTests : IDisposable
     private sealed class WatchingClient : IDisposable
     {
         private readonly BlockingCollection<(Command Command, TaskCompletionSource<Reply> Reply)> _unsent = new();
-        private readonly CancellationTokenSource _patience = new(TimeSpan.FromSeconds(60));
+        private readonly CancellationTokenSource _timeout = new(TimeSpan.FromSeconds(60));
         private readonly StoreCluster _store;
         private readonly SimulatedClient _client;
         private readonly StoreClient _watches;
@@ -125,7 +125,7 @@ public sealed class IsolatedWatchTests : IDisposable
         {
             while (!isDone())
             {
-                if (_unsent.TryTake(out var next, millisecondsTimeout: 1, _patience.Token))
+                if (_unsent.TryTake(out var next, millisecondsTimeout: 1, _timeout.Token))
                 {
                     Forward(next.Command, next.Reply);
                 }
@@ -139,7 +139,7 @@ public sealed class IsolatedWatchTests : IDisposable
         public void Dispose()
         {
             _watches.Close();
-            _patience.Dispose();
+            _timeout.Dispose();
             _unsent.Dispose();
         }
 
