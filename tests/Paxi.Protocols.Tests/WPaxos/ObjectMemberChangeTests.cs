@@ -54,6 +54,22 @@ public abstract class ObjectMemberChangeTests(ITestOutputHelper output, string a
         Finish();
     }
 
+    /// <summary>All voters would do that at once, and serve nothing for a time that grows with the store.</summary>
+    [Fact]
+    [Trait("Category", "swarm")]
+    public void A_change_does_not_read_the_keys_from_the_journal()
+    {
+        Start("");
+        Work(1);
+        Stop();
+        Assert.Null(Change([.. Cluster.Spares], []).Error);
+        Work(1);
+        var restored = Cluster.Coverage.SnapshotsRestored;
+        Assert.Null(Change([], [.. Cluster.Spares]).Error);
+        Assert.Equal(restored, Cluster.Coverage.SnapshotsRestored);
+        Finish();
+    }
+
     /// <summary>Of the zone that leaves nothing remains to be taken over when a request comes: the objects of which nobody asks have new owners, too.</summary>
     protected void LeaveUnasked(string settings)
     {

@@ -11,9 +11,7 @@ namespace Paxi.Protocols.WPaxos.Shared;
 internal static class KeptTables
 {
     /// <summary>Whether a role that stops should keep its table.</summary>
-    public static bool AreWanted(ReplicaContext context) =>
-        context.NextEpoch is { } next && context.HasKeyValueStore
-        && (next.Placement is not null || (next.Level > 0 && HaveSameQuorums(context.Epoch, next)));
+    public static bool AreWanted(ReplicaContext context) => context.NextEpoch is not null && context.HasKeyValueStore;
 
     /// <summary>Lets the next roles use the kept tables, unless their epoch changes the journal further.</summary>
     public static void Permit(ReplicaContext context)
