@@ -214,6 +214,7 @@ public sealed class EpochsActor : UntypedActor, IWithTimers
     private void OnInterval()
     {
         _parts.Liveness.OnInterval();
+        _parts.Timeout.OnInterval();
         _parts.Heartbeats.OnInterval(isChanging: _parts.Changer.IsActive);
         _parts.Learner.QueryUnconfirmed();
         _parts.Conflicts.QueryNeverJoined();

@@ -10,6 +10,8 @@ internal sealed class JointTimeout(IEpochHost host, IEpochState state, EpochOpti
     private (long Number, TimeSpan At) _entered = (state.Number, host.Now);
 
     private TimeSpan? _advancedAt;
+    private TimeSpan? _resumedAt;
+    private TimeSpan _lastInterval = host.Now;
 
     public bool HasExpired => state.Current is { IsJoint: true } epoch && epoch.Number == _entered.Number
         && host.Now - _entered.At >= For(epoch.Generation.PendingLoss) && Extension is null;
@@ -21,13 +23,27 @@ internal sealed class JointTimeout(IEpochHost host, IEpochState state, EpochOpti
     public TimeSpan? Extension => _advancedAt + options.ChangeTimeout - host.Now is { Ticks: > 0 } rest
         && rules.AreNewVotersHeardSince(host.Now - (options.ChangeTimeout / 2))
             ? rest
-            : null;
+            : RestAfterPause;
+
+    /// <summary>
+    /// A member that was paused, or loaded its journal, has missed the reports of progress. Its timeout therefore
+    /// starts again, as after a restart.
+    /// </summary>
+    private TimeSpan? RestAfterPause =>
+        ResumedAt + options.ChangeTimeout - host.Now is { Ticks: > 0 } rest ? rest : null;
+
+    /// <summary>The end of the last pause. Other messages may be handled before the overdue interval.</summary>
+    private TimeSpan? ResumedAt =>
+        host.Now - _lastInterval > (options.ChangeTimeout / 4) + (2 * options.BeatInterval) ? host.Now : _resumedAt;
 
     /// <summary>
     /// The timeout of a change. The removal of a lost zone also waits for that zone's locks to end, and a survivor that
     /// restarts begins that wait again.
     /// </summary>
     public TimeSpan For(ZoneLoss? loss) => options.ChangeTimeout + (2 * (loss?.ClosedFor ?? TimeSpan.Zero));
+
+    /// <summary>Call this in every heartbeat interval.</summary>
+    public void OnInterval() => (_resumedAt, _lastInterval) = (ResumedAt, host.Now);
 
     public void OnEpochDurable() => _entered = (state.Number, host.Now);
 

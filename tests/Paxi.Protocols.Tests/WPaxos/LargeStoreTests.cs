@@ -162,6 +162,27 @@ public sealed class LargeStoreTests : IDisposable
         Assert.Equal(advances, answers[0].Error is null);
     }
 
+    /// <summary>A replica that loads a large journal is paused in the same way, and misses messages.</summary>
+    [Fact]
+    public void A_member_that_was_paused_does_not_roll_back_a_copy_that_advances()
+    {
+        Start(keys: 0, "epochs.change-timeout = 5s");
+        Write(4000, name => $"{name}".PadRight(1000, 'k'), valueBytes: 8);
+        Pass(1);
+        UseLongLinks(bytesPerSecond: 300_000);
+        var answers = _cluster.ChangeMembers(_cluster.Replicas[0], [], [s_third]);
+        Within(5, () => Figure("1.1", "epochs", "epoch") + Figure("2.1", "epochs", "epoch") == 4);
+        Pass(0.2);
+        _cluster.Network.CutOneWay(["2.1", "3.1"], ["1.1"]);
+        _cluster.Node("1.1").Pause();
+        Pass(6);
+        Assert.True(_cluster.Epochs.Newest.IsJoint);
+        _cluster.Network.Heal();
+        _cluster.Node("1.1").Resume();
+        Within(60, () => answers.Count > 0);
+        Assert.Null(answers[0].Error);
+    }
+
     [Theory]
     [InlineData("no bulk answers, as from release 0.4.0")]
     [InlineData("lost, repeated and reordered messages")]

@@ -97,13 +97,34 @@ public sealed class MembershipChangerTests : EpochComponentSpec
     public void A_member_that_starts_in_a_joint_epoch_rolls_it_back_when_the_copy_has_stalled()
     {
         Start(epoch: EpochOf(1, [A, B, C]).ToJoint([A, B]));
-        Host.Pass(59);
+        Run(59);
         Assert.False(Parts.Changer.CanEndJointEpoch);
         Parts.Timeout.OnSyncAdvanced(B);
-        Host.Pass(59);
+        Run(59);
         Assert.False(Parts.Changer.CanEndJointEpoch);
-        Host.Pass(2);
+        Run(2);
         Assert.Equal(Current.ToAborted(), Parts.Changer.NextEpoch());
+    }
+
+    [Fact]
+    public void A_member_that_was_paused_waits_for_progress_before_it_rolls_back()
+    {
+        Start(epoch: EpochOf(1, [A, B, C]).ToJoint([A, B]));
+        Host.Pass(90);
+        Assert.False(Parts.Changer.CanEndJointEpoch);
+        Run(55);
+        Assert.False(Parts.Changer.CanEndJointEpoch);
+        Run(10);
+        Assert.Equal(Current.ToAborted(), Parts.Changer.NextEpoch());
+    }
+
+    private void Run(int seconds)
+    {
+        for (var second = 0; second < seconds; second++)
+        {
+            Host.Pass(1);
+            Parts.Timeout.OnInterval();
+        }
     }
 
     private void BeginAddingD()
