@@ -78,6 +78,16 @@ public sealed class SyncTests() : RoleSpec("sync", protocol: WPaxosProtocol.WPax
         Assert.Empty(Told<Adopt>());
     }
 
+    /// <summary>A voter that is loading its journal later answers each of them with a whole chunk.</summary>
+    [Fact]
+    public void A_silent_voter_gets_few_requests()
+    {
+        Advance(30_000);
+        Assert.InRange(Sent<HoldingsRequest>(Second).Count, 5, 20);
+        Advance(5_000);
+        Assert.NotEmpty(Sent<HoldingsRequest>(Second));
+    }
+
     [Fact]
     public void Absurd_holdings_are_refused()
     {

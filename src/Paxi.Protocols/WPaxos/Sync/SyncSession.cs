@@ -17,6 +17,10 @@ internal sealed class SyncSession(
     /// <summary>A table with several chunks has large answers, which should not be sent twice on a long link.</summary>
     private const int LaterChunkIntervals = 4;
 
+    /// <summary>A voter that loads its journal later answers every repetition, so they become rarer.</summary>
+    private const int MaxIntervals = 16;
+
+    private int _unanswered;
     private ulong? _start;
     private long _index;
     private long _after;
@@ -39,7 +43,8 @@ internal sealed class SyncSession(
     public void Repeat()
     {
         var now = clock.MonotonicClock;
-        var timeout = (_start is null ? 0 : LaterChunkIntervals) * options.RetransmitInterval;
+        var intervals = Math.Clamp(_unanswered - 2, _start is null ? 0 : LaterChunkIntervals, MaxIntervals);
+        var timeout = intervals * options.RetransmitInterval;
         if (_requestedAt is not { } since
             || (now - since >= timeout && !context.Saturation.MayBeQueued(since, now, peer)))
         {
@@ -54,6 +59,7 @@ internal sealed class SyncSession(
         if (WantsChunk)
         {
             _requestedAt = clock.MonotonicClock;
+            _unanswered++;
             context.Links.Send(peer, new HoldingsRequest(context.Self, round, _index, _after));
         }
     }
@@ -74,6 +80,7 @@ internal sealed class SyncSession(
             return false;
         }
 
+        _unanswered = 0;
         if (_start is { } start && start != holdings.Start)
         {
             // The acceptor has restarted since, and lists its objects in another order.
