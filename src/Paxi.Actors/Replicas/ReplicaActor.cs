@@ -7,6 +7,7 @@ using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
 using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Quotas;
+using Paxi.Actors.Scheduling;
 using Paxi.Actors.Stamps;
 using Paxi.Actors.StateMachines;
 
@@ -417,6 +418,8 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
 
     private void StartPreparedRoles(IActorRef journal, IActorRef epochs, ReplicaContext? previous)
     {
+        // The roles may read the whole store. On the thread of a socket, that would block heartbeats and probes.
+        InlineExecution.CutShort();
         var (context, links) = _contexts.CreateForRoles(_epoch, journal, previous);
         Enter(new Running(journal, epochs, context));
         if (_contexts.Starts == 1
