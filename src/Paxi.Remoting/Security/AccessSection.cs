@@ -109,7 +109,7 @@ internal sealed partial class AccessSection(Config section, string source, Func<
             throw Wrong($"{what} is missing, empty or a pipe; write the rules to a regular file");
         }
 
-        foreach (var (key, value) in Entries(what, file.Content.Root, RuleKeys))
+        foreach (var (key, value) in Entries(what, file.RequireComplete().Content.Root, RuleKeys))
         {
             access[key] = value;
         }

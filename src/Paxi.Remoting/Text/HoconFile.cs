@@ -25,6 +25,9 @@ internal sealed class HoconFile
     /// <summary>What is valid but probably a mistake. Each begins with <c>file:line</c>.</summary>
     public List<string> Warnings { get; } = [];
 
+    private IEnumerable<string> EmptyIncludes =>
+        _texts.Skip(1).Where(static file => string.IsNullOrWhiteSpace(file.Text)).Select(static file => file.Path);
+
     /// <exception cref="ConfigurationException">The file is missing, unreadable or not valid HOCON.</exception>
     public static HoconFile Load(string path, Func<string, string?>? environment = null)
     {
@@ -71,6 +74,22 @@ internal sealed class HoconFile
         var file = new HoconFile(Environment.GetEnvironmentVariable) { Content = content };
         file._texts.Add((source, ""));
         return file;
+    }
+
+    /// <summary>Refuses what would silently remove users or shorten a token.</summary>
+    /// <param name="accepted">The same file at the start, whose warnings and empty includes remain allowed.</param>
+    /// <exception cref="ConfigurationException">There is a new warning, or an included file is empty.</exception>
+    public HoconFile RequireComplete(HoconFile? accepted = null)
+    {
+        if (EmptyIncludes.Except(accepted?.EmptyIncludes ?? []).FirstOrDefault() is { } path)
+        {
+            throw new ConfigurationException($"{path} is empty; restore it, or remove the line that includes it");
+        }
+
+        // An edit can change the line numbers of the accepted warnings, so only their count is compared.
+        return Warnings.Count > (accepted?.Warnings.Count ?? 0)
+            ? throw new ConfigurationException(string.Join(". ", Warnings))
+            : this;
     }
 
     public string? Variable(string name) => _environment(name);

@@ -37,7 +37,41 @@ public sealed class RulesFileTests : IDisposable
         Assert.Equal(Outcome.Failed, (await client.SendAsync(new Set("b/k", new byte[1]))).Outcome);
     }
 
+    [Fact]
+    public void An_included_file_that_becomes_empty_removes_no_user()
+    {
+        var included = _path + ".shop";
+        try
+        {
+            File.WriteAllText(included, Shop);
+            File.WriteAllText(_path, $"users.a {{ token = a, may = [read] }}\ninclude \"{Path.GetFileName(included)}\"");
+            var rules = SecureNode.SettingsOf([1], null, Setting).Access;
+            File.WriteAllText(included, "");
+            var fault = Assert.Throws<ConfigurationException>(() => rules.ReadAgain!());
+            Assert.Contains($"{included} is empty", fault.Message, StringComparison.Ordinal);
+            File.WriteAllText(included, "# no users");
+            Assert.Null(rules.ReadAgain!().Identify("t", null));
+        }
+        finally
+        {
+            File.Delete(included);
+        }
+    }
+
+    [Fact]
+    public void A_reload_refuses_only_the_cut_tokens_that_the_start_did_not_warn_of()
+    {
+        const string Cut = "{ may = [read]\ntoken = ab//cd\n}\n";
+        File.WriteAllText(_path, $"paxi.access.users.a {Cut}");
+        var read = SettingsLoader.SectionReader(_path, SettingsLoader.Read(_path))!;
+        File.WriteAllText(_path, $"\n\npaxi.access.users.a {Cut}");
+        Assert.True(read().HasPath("access.users.a"));
+        File.AppendAllText(_path, $"paxi.access.users.b {Cut}");
+        Assert.Throws<ConfigurationException>(() => read());
+    }
+
     [Theory]
+    [InlineData("users.a { may = [read]\ntoken = ab//cd\n}", "", "the token ends at //")]
     [InlineData("", "", "missing, empty or a pipe")]
     [InlineData("# nothing", "", "has no users")]
     [InlineData("users {}", "", "has no users")]
