@@ -14,6 +14,9 @@ internal sealed class EpochLearner(
     /// <summary>Whether this replica's proposal was decided, so that it must announce the epoch.</summary>
     private bool _mustAnnounce;
 
+    /// <summary>The last epoch in which the roles have reported that they are synced.</summary>
+    private long _rolesSyncedIn;
+
     /// <summary>Stores the configured epoch if the replica starts in it. From then on the journal counts.</summary>
     public void Start()
     {
@@ -129,10 +132,16 @@ internal sealed class EpochLearner(
     /// </summary>
     public void OnSynced(long number)
     {
-        if (state.TryMarkSynced(number))
-        {
-            heartbeats.Broadcast(withIdentity: false);
-        }
+        _rolesSyncedIn = number;
+        missed.FetchToJoin();
+        ReportIfSynced();
+    }
+
+    /// <summary>The lists of the sweeps up to that epoch are on disk.</summary>
+    public void OnListsCopied(ReplicaId from, Epoch epoch)
+    {
+        Learn(from, epoch);
+        ReportIfSynced();
     }
 
     /// <summary>Asks the voters that have yet to confirm an epoch that removes others.</summary>
@@ -141,6 +150,14 @@ internal sealed class EpochLearner(
         foreach (var voter in removal.ToAsk(peers))
         {
             heartbeats.Query(voter);
+        }
+    }
+
+    private void ReportIfSynced()
+    {
+        if (!missed.AreNeededToJoin && state.TryMarkSynced(_rolesSyncedIn))
+        {
+            heartbeats.Broadcast(withIdentity: false);
         }
     }
 

@@ -217,6 +217,7 @@ public sealed class EpochsActor : UntypedActor, IWithTimers
         _parts.Timeout.OnInterval();
         _parts.Heartbeats.OnInterval(isChanging: _parts.Changer.IsActive);
         _parts.Learner.QueryUnconfirmed();
+        _parts.Missed.FetchToJoin();
         _parts.Conflicts.QueryNeverJoined();
         _parts.Replacement.OnInterval();
         _parts.Conflicts.OnInterval();
@@ -270,7 +271,7 @@ public sealed class EpochsActor : UntypedActor, IWithTimers
                 AdvanceIf(_parts.Learner.TryActivate(epoch));
                 break;
             case HistoryPage page when _parts.Missed.OnStored(page) is { } epoch:
-                _parts.Learner.Learn(page.From, epoch);
+                _parts.Learner.OnListsCopied(page.From, epoch);
                 break;
             case LocalJournal.IdStored:
                 _parts.Journal.MarkDurable();

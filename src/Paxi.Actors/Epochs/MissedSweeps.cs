@@ -5,8 +5,9 @@ namespace Paxi.Actors.Epochs;
 
 /// <summary>
 /// Copies the lists of the sweeps that this replica has missed, before it adopts a later epoch as a member. Its roles
-/// keep serving meanwhile. A new member copies the lists that are kept for absent voters. So every member that reports
-/// an epoch can provide its lists. Peers repeat that report while this replica is behind, which causes the retries.
+/// keep serving meanwhile. Peers repeat that epoch while this replica is behind, which causes the retries. A non-member
+/// copies the lists that are kept for absent voters before it reports that it is synced, because the joint epoch may
+/// serve nothing without it. So every member that reports an epoch can provide its lists.
 /// </summary>
 internal sealed class MissedSweeps(
     IEpochHost host, IEpochState state, EpochOptions options, IJournalStore store, RoleControl roles)
@@ -17,6 +18,12 @@ internal sealed class MissedSweeps(
     private const int MaxDoublings = 4;
 
     private Copy? _copy;
+    private ReplicaId? _lastSource;
+
+    /// <summary>Whether this is a non-member that lacks lists of its current epoch.</summary>
+    public bool AreNeededToJoin => !state.IsNew && !IsMember
+        && state.Current.Generation is { SweepId: not 0, SweptEpoch: var swept }
+        && SweepRecords.ReadFetched(store).Epoch < swept;
 
     private bool IsMember => !state.IsNew && state.Current.Members.Contains(state.Self);
 
@@ -27,12 +34,26 @@ internal sealed class MissedSweeps(
             && (state.Current.Generation.SweptEpoch == swept || SweepRecords.HasSealOf(store, epoch.Generation)))
         && SweepRecords.ReadFetched(store).Epoch < swept;
 
+    /// <summary>Begins or retries the copy of a non-member. If a voter is silent, it asks the next one.</summary>
+    public void FetchToJoin()
+    {
+        if (AreNeededToJoin)
+        {
+            var voters = state.Current.Voters;
+            Fetch(_copy is null ? _lastSource ?? voters[0] : voters[(voters.IndexOf(_copy.Peer) + 1) % voters.Length],
+                state.Current);
+        }
+    }
+
     /// <summary>Asks the peer that has reported the epoch, unless an answer is still expected.</summary>
     public void Fetch(ReplicaId peer, Epoch epoch)
     {
         if (_copy is not { } copy || IsOutdated(copy))
         {
-            var after = IsMember ? Math.Max(SweepRecords.ReadSwept(store), SweepRecords.ReadFetched(store).Epoch) : 0;
+            // A non-member asks for its last list again, to learn whether the voters still keep it.
+            var after = IsMember
+                ? Math.Max(SweepRecords.ReadSwept(store), SweepRecords.ReadFetched(store).Epoch)
+                : SweepRecords.ReadIndex(store, 0, epoch.Number).LastOrDefault().Previous;
             Ask(new Copy(state.Number, epoch, after, peer, host.Now, Doublings: 0));
             return;
         }
@@ -84,8 +105,10 @@ internal sealed class MissedSweeps(
             return;
         }
 
-        List<JournalWrite> writes = [.. page.Lists.SelectMany(SweepRecords.Kept)];
-        if (!page.Sessions.IsEmpty)
+        List<JournalWrite> writes = [.. ForgetDeleted(page), .. page.Lists.SelectMany(SweepRecords.Kept)];
+
+        // A non-member erases all its keys at a sweep. This record must not make it apply the lists instead.
+        if (!page.Sessions.IsEmpty && (copy.Epoch.Number > state.Number || page.UpTo == SweepRecords.ReadSwept(store)))
         {
             writes.Add(SweepRecords.Put(SweepRecords.RecordTable, SweepRecords.FetchedKey, writer =>
             {
@@ -95,6 +118,7 @@ internal sealed class MissedSweeps(
         }
 
         _copy = copy with { After = page.UpTo, Peer = page.From, AskedAt = host.Now };
+        _lastSource = page.From;
         host.Persist(writes, page);
     }
 
@@ -116,9 +140,18 @@ internal sealed class MissedSweeps(
         return copy.Epoch;
     }
 
+    /// <summary>No voter needs the lists before a gap. A replica that never votes would keep them forever.</summary>
+    private IEnumerable<JournalWrite> ForgetDeleted(HistoryPage page)
+    {
+        var deletedUpTo = page.Lists is [var first, ..] ? first.Previous : page.UpTo;
+        return deletedUpTo > page.After
+            ? SweepRecords.ReadIndex(store, 0, deletedUpTo).SelectMany(static old => SweepRecords.Forgotten(old.Epoch))
+            : [];
+    }
+
     /// <summary>The peers may have deleted a list that this replica has applied in the meantime.</summary>
     private bool IsOutdated(Copy copy) =>
-        copy.BeganIn != state.Number || (IsMember && copy.After < SweepRecords.ReadSwept(store));
+        IsMember && (copy.BeganIn != state.Number || copy.After < SweepRecords.ReadSwept(store));
 
     private void Ask(Copy copy)
     {
@@ -126,7 +159,7 @@ internal sealed class MissedSweeps(
         host.Send(copy.Peer, new HistoryRequest(state.Self, copy.After, copy.Epoch.Generation.SweptEpoch));
     }
 
-    /// <param name="BeganIn">This replica's epoch. In another one, the copy begins again.</param>
+    /// <param name="BeganIn">This replica's epoch. In another one, a member's copy begins again.</param>
     /// <param name="After">The lists up to this epoch are on the disk, or on their way there.</param>
     private sealed record Copy(long BeganIn, Epoch Epoch, long After, ReplicaId Peer, TimeSpan AskedAt, int Doublings);
 }
