@@ -159,6 +159,18 @@ internal sealed class KeyDeadlines(double maxDrift)
         }
     }
 
+    /// <summary>The key was erased. An expiry would create it again, as a dead key.</summary>
+    public void OnErased(ObjectKey key)
+    {
+        lock (_gate)
+        {
+            if (_entries.TryGetValue(key, out var entry))
+            {
+                Remove(entry);
+            }
+        }
+    }
+
     private int GroupOf(Entry entry) => _groups?.Of(entry.State.Key).Index ?? 0;
 
     private void Enqueue(Entry entry, bool isOwned)

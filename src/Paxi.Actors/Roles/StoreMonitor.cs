@@ -94,6 +94,7 @@ internal sealed class StoreMonitor
     {
         var (deadlines, self) = (DeadlinesOf(context), context.Self);
         Members = context.Members;
+        states.Erased = deadlines.OnErased;
         states.Decided = (key, record, lockRecord, owner, now) =>
         {
             Raise(record.Facts.Mod > 0 ? FeatureLevel.PerKey : FeatureLevel.Plain);

@@ -127,6 +127,9 @@ public abstract class ObjectStates
     /// <summary>Gets what <see cref="ReportDecided"/> is told of locks, and of keys that have a revision.</summary>
     internal Action<ObjectKey, KeyRecord, LockRecord?, ReplicaId, TimeSpan>? Decided { get; set; }
 
+    /// <summary>Gets each key that <see cref="Erase"/> removes.</summary>
+    internal Action<ObjectKey>? Erased { get; set; }
+
     /// <summary>Null unless the object is a key of the key-value store that holds the record of a lock.</summary>
     internal virtual LockRecord? LockOf(ObjectKey key, byte[]? state) => null;
 

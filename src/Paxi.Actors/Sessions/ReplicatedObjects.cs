@@ -299,6 +299,7 @@ public sealed class ReplicatedObjects : ObjectStates
     {
         _machine.ReadObject(key, default);
         Replace(key, sessions: null);
+        Erased?.Invoke(key);
     }
 
     internal override KeyRecord RecordOf(ObjectKey key, byte[]? state) =>

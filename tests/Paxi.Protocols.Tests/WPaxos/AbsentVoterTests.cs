@@ -116,6 +116,20 @@ public sealed class AbsentVoterTests : SweepScenario
     }
 
     [Fact]
+    public void A_voter_that_returns_does_not_expire_an_erased_key()
+    {
+        Start();
+        Do("1.1", new Actors.Store.Put("k", Value()) { TimeToLive = TimeSpan.FromSeconds(2) });
+        Pass(0.1);
+        Isolate("3.1");
+        Assert.Equal(["k"], NextErased());
+        Pass(1);
+        Return("3.1");
+        Pass(10);
+        Assert.Equal((1, 0), (Sweeps, Figure("1.1", WPaxosRoles.Acceptor, "objects")));
+    }
+
+    [Fact]
     public void A_hold_whose_home_was_erased_is_abandoned_after_one_slot()
     {
         Start();
