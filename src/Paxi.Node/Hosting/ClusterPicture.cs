@@ -6,6 +6,8 @@ namespace Paxi.Node.Hosting;
 /// <param name="Removed">Those that it has seen removed.</param>
 internal sealed record ClusterPicture(string Self, string[] Heard, string[] Silent, string[] Removed)
 {
+    public IEnumerable<string> HeardAddresses => Heard.Select(static node => node.Split('#')[0]);
+
     /// <summary>Null for a text that is none.</summary>
     public static ClusterPicture? Parse(string text) => text.Split('\n') is [var self, var heard, var silent, var removed]
         ? new ClusterPicture(self, Names(heard), Names(silent), Names(removed))

@@ -150,6 +150,9 @@ internal sealed class ReplicaNode : IAsyncDisposable
     /// <summary>How many replicas share the memory of this process.</summary>
     public int ReplicasInProcess { get; init; } = 1;
 
+    /// <summary>How long a postponed restart may keep two nodes from learning each other's address.</summary>
+    public TimeSpan MissingAddressTimeout { get; set; } = TimeSpan.FromSeconds(20);
+
     /// <summary>The epoch in which the replica acts.</summary>
     public Epoch Epoch => _observer.Epoch ?? _first ?? new Epoch(1, _deployment.Quorums.Members);
 
@@ -165,7 +168,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
     /// <summary>Done when the replica has lost its vote: it has handed over what it had, and may go.</summary>
     public Task LostVote => _lostVote.Task;
 
-    /// <summary>Done when the node has heard that it was taken out of the Akka.Cluster. Its replica serves all the same.</summary>
+    /// <summary>Done when the node is outside Akka.Cluster, and <see cref="RestartActor"/> lets it restart.</summary>
     public Task Outside => _outside.Task;
 
     /// <summary>Cancelled when the actor system ends by itself.</summary>
@@ -400,8 +403,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         (_handle, _replica) = (handle, handle.Replica);
         _membership = system.ActorOf(MembershipActor.Props(transport, handle.Links), MembershipActor.Name);
         system.ActorOf(EntryActor.Props(_founds ? _seeds : []), EntryActor.Name);
-        system.ActorOf(
-            ReturnActor.Props(Voters, () => _roster.Now.Deployment, () => _outside.TrySetResult()), ReturnActor.Name);
+        StartRejoining(system, transport);
         system.ActorOf(FormationActor.Props(Voters, () => _observer.Epoch is not null), FormationActor.Name);
         // Requests go through this node's own replica first, and elsewhere when it is down; histories are asked of this one alone, since they are compared.
         // Where every replica proposes, back to the own one as soon as it answers again: who asks for an object is where its owner should be.
@@ -447,6 +449,19 @@ internal sealed class ReplicaNode : IAsyncDisposable
             Metrics = metrics,
             MaxResponseBytes = LargeResponses.LimitFor(memoryBytes),
         };
+    }
+
+    private void StartRejoining(ActorSystem system, AkkaTransport transport)
+    {
+        var rule = new RestartRule(_self.Id, _deployment.Protocol, _deployment.Settings.Section);
+        var restart = system.ActorOf(
+            RestartActor.Props(rule, () => Epoch, transport, MissingAddressTimeout, () => _outside.TrySetResult()),
+            RestartActor.Name);
+        system.EventStream.Subscribe(restart, typeof(RestartActor.NodeSeen));
+        system.EventStream.Subscribe(restart, typeof(MembershipView));
+        system.ActorOf(
+            ReturnActor.Props(Voters, () => _roster.Now.Deployment, () => restart.Tell(new RestartActor.Outside())),
+            ReturnActor.Name);
     }
 
     private TimeSpan RoundTripTo(ReplicaId peer) => _deployment.Regions!.RoundTrip(_self.Id.Zone, peer.Zone);

@@ -38,7 +38,14 @@ internal sealed class ReturnActor : ReceiveActor, IWithTimers
         (_voters, _outside) = (voters, outside);
         Receive<Tick>(_ => OnTick());
         Receive<ClusterEvent.MemberRemoved>(OnRemoved);
-        Receive<string>(static text => text == Question, _ => Sender.Tell(Picture().ToText()));
+        Receive<string>(static text => text == Question, _ =>
+        {
+            Sender.Tell(Picture().ToText());
+            if (Sender.Path.Address.HasGlobalScope)
+            {
+                Context.System.EventStream.Publish(new RestartActor.NodeSeen(Sender.Path.Address));
+            }
+        });
         Receive<string>(text =>
         {
             if (ClusterPicture.Parse(text) is { } other && Picture().YieldsTo(other))

@@ -3,7 +3,9 @@ using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Remote;
+using Paxi.Actors.Configuration;
 using Paxi.Actors.Membership;
+using Paxi.Node.Hosting;
 using Xunit;
 
 namespace Paxi.Node.Tests.Hosting;
@@ -30,6 +32,80 @@ public sealed class DownedNodeTests
         Assert.NotEmpty(await roster.Ask<string>(AddressBookActor.Question, Patience));
 
         static bool IsUp(Member member) => member.Status == MemberStatus.Up;
+    }
+
+    [Fact]
+    [Trait("Category", "processes")]
+    public async Task A_downed_node_serves_until_the_quorum_does_not_need_it()
+    {
+        await using var cluster = new TestCluster(3);
+        await DownSecondWithoutThirdAsync(cluster);
+        await cluster.PutAsync(2, "key", "value");
+        Assert.False(cluster[2].Outside.IsCompleted);
+
+        await cluster.StartAsync(3);
+
+        await cluster[2].Outside.WaitAsync(Patience);
+    }
+
+    [Theory]
+    [Trait("Category", "processes")]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_postponed_restart_does_not_block_a_replacement(bool atNewAddress)
+    {
+        await using var cluster = new TestCluster(3)
+        {
+            MissingAddressTimeout = atNewAddress ? TimeSpan.FromSeconds(3) : null,
+        };
+        await DownSecondWithoutThirdAsync(cluster);
+        var old = cluster.Settings.Replicas[2].Remote.Port;
+        var port = atNewAddress ? TestKit.FreePorts.Take(1)[0] : old;
+        var text = await File.ReadAllTextAsync(cluster.ConfigurationFile);
+        await File.WriteAllTextAsync(
+            cluster.ConfigurationFile, text.Replace($":{old}\"", $":{port}\"", StringComparison.Ordinal));
+        var settings = PaxiSettings.Load(
+            cluster.ConfigurationFile, new SettingsOverrides { Data = Path.Combine(cluster.Directory, "empty") });
+        using var stop = new CancellationTokenSource();
+
+        var run = NodeHost.RunServerAsync(
+            settings, TestCluster.Id(3), settings.Replicas[1].Remote.ToString(), cluster.Console, stop.Token);
+        try
+        {
+            await cluster.UntilAsync("1.2 restarts", () => Task.FromResult(cluster[2].Outside.IsCompleted));
+            await cluster.StopAsync(2);
+            if (atNewAddress)
+            {
+                await cluster.StartAsync(2);
+            }
+
+            await cluster.UntilAsync("1.3 votes", () =>
+                Task.FromResult(cluster.Console.ToString().Contains("1.3 votes", StringComparison.Ordinal)));
+            await cluster.PutAsync(3, "key", "value");
+        }
+        finally
+        {
+            await stop.CancelAsync();
+            await run;
+        }
+    }
+
+    [Fact]
+    [Trait("Category", "processes")]
+    public async Task Nodes_that_are_downed_together_leave_a_quorum()
+    {
+        await using var cluster = new TestCluster(3);
+        await StartThreeAsync(cluster);
+        Down(cluster, 2);
+        Down(cluster, 3);
+        await Task.WhenAny(cluster[2].Outside, cluster[3].Outside).WaitAsync(Patience);
+        var (first, second) = cluster[2].Outside.IsCompleted ? (2, 3) : (3, 2);
+        await AssertWaitsAsync(cluster, second);
+
+        await cluster.StopAsync(first);
+        await cluster.StartAsync(first);
+
+        await cluster[second].Outside.WaitAsync(Patience);
     }
 
     [Fact]
@@ -80,5 +156,30 @@ public sealed class DownedNodeTests
 
         async Task<bool> AnswersAsync() =>
             await roster.Ask<string>(AddressBookActor.Question, TimeSpan.FromSeconds(1)) != "";
+    }
+
+    private static async Task StartThreeAsync(TestCluster cluster)
+    {
+        await cluster.StartAsync(1, 2, 3);
+        await cluster.UntilMembersAsync(1, "1.1:Up 1.2:Up 1.3:Up");
+        await cluster.PutAsync(3, "key", "first");
+    }
+
+    private static async Task DownSecondWithoutThirdAsync(TestCluster cluster)
+    {
+        await StartThreeAsync(cluster);
+        await cluster.StopAsync(3);
+        Down(cluster, 2);
+        await AssertWaitsAsync(cluster, 2);
+    }
+
+    private static void Down(TestCluster cluster, int node) =>
+        Cluster.Get(cluster[1].System).Down(Cluster.Get(cluster[node].System).SelfAddress);
+
+    private static async Task AssertWaitsAsync(TestCluster cluster, int node)
+    {
+        await cluster.UntilAsync("it decides", () => Task.FromResult(cluster[node].Outside.IsCompleted
+            || cluster.Console.ToString().Contains($"1.{node} warning: postponing", StringComparison.Ordinal)));
+        Assert.False(cluster[node].Outside.IsCompleted, "it restarts although the quorum needs it");
     }
 }
