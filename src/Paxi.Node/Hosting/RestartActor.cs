@@ -2,11 +2,13 @@ using Akka.Actor;
 using Akka.Cluster;
 using Akka.Event;
 using Paxi.Actors;
+using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Links;
 using Paxi.Actors.Membership;
 using Paxi.Actors.Replicas;
 using Paxi.Client.Members;
+using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Hosting;
 
@@ -151,7 +153,8 @@ internal sealed class RestartActor : ReceiveActor, IWithTimers
 
     private bool ShowsMissingAddress(Report peer) =>
         peer.Picture?.HeardAddresses.All(IsKnown) == false
-        || (peer.Answer is null or Answer.UnknownAddress && IsUnready(peer));
+        || (peer.Successor is { } other && _transport.Find(other) != _transport.Find(peer.Id))
+        || (peer.Answer is Answer.UnknownAddress && IsUnready(peer));
 
     private bool IsUnready(Report report) => report.Status is { } status && !_rule.IsReady(status);
 
@@ -173,9 +176,24 @@ internal sealed class RestartActor : ReceiveActor, IWithTimers
 
         var (answer, picture) = (TextAsync(Name, Question), TextAsync(ReturnActor.Name, ReturnActor.Question));
         var status = await OrNullAsync(StatusAsync());
-        return new Report(
-            id, status?.Id == id ? status : null, Enum.TryParse<Answer>(await answer, out var known) ? known : null,
-            ClusterPicture.Parse(await picture ?? ""));
+        if (status is not null && status.Id != id)
+        {
+            return new Report(id, null, null, null) { Successor = status.Id };
+        }
+
+        Answer? known = Enum.TryParse<Answer>(await answer, out var parsed) ? parsed
+            : status is null || await OrNullAsync(DescribeAsync()) is not { } described ? null
+            : described.Replicas.Any(IsSelf) ? Answer.Staying
+            : Answer.UnknownAddress;
+        return new Report(id, status, known, ClusterPicture.Parse(await picture ?? ""));
+
+        bool IsSelf(ReplicaAddress listed) => listed.Id == _rule.Self && listed.Remote == _transport.Find(_rule.Self);
+
+        // An embedded replica, or one of a release up to 0.4.0, lacks this actor but lists the addresses that it knows.
+        async Task<ClusterInfo?> DescribeAsync() =>
+            await RosterLookup.FindAsync(_system, address, s_askTimeout, default) is { } roster
+                ? await RosterLookup.DescribeAsync(roster, s_askTimeout, default)
+                : null;
 
         Task<string?> TextAsync(string actor, string question) =>
             OrNullAsync(_system.ActorSelection($"{address}/user/{actor}").Ask<string?>(question, s_askTimeout));
@@ -196,6 +214,10 @@ internal sealed class RestartActor : ReceiveActor, IWithTimers
 
     private sealed record Polled(Report[] Reports) : INoSerializationVerificationNeeded;
 
-    /// <param name="Answer">Null if it is silent, embedded, or of a release up to 0.4.0.</param>
-    private sealed record Report(ReplicaId Id, ReplicaStatus? Status, Answer? Answer, ClusterPicture? Picture);
+    /// <param name="Answer">Null if it is silent.</param>
+    private sealed record Report(ReplicaId Id, ReplicaStatus? Status, Answer? Answer, ClusterPicture? Picture)
+    {
+        /// <summary>Another replica that has answered at its address, or null.</summary>
+        public ReplicaId? Successor { get; init; }
+    }
 }

@@ -5,6 +5,7 @@ using Akka.Cluster;
 using Akka.Remote;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Membership;
+using Paxi.Node.Configuration;
 using Paxi.Node.Hosting;
 using Xunit;
 
@@ -88,6 +89,41 @@ public sealed class DownedNodeTests
             await stop.CancelAsync();
             await run;
         }
+    }
+
+    [Fact]
+    [Trait("Category", "processes")]
+    public async Task A_new_replica_at_a_known_address_ends_the_wait()
+    {
+        await using var cluster = new TestCluster(3) { MissingAddressTimeout = TimeSpan.Zero };
+        await DownSecondWithoutThirdAsync(cluster);
+        var text = await File.ReadAllTextAsync(cluster.ConfigurationFile);
+        await File.WriteAllTextAsync(
+            cluster.ConfigurationFile, text.Replace("\"1.3\"", "\"1.4\"", StringComparison.Ordinal));
+        var settings = PaxiSettings.Load(cluster.ConfigurationFile, new SettingsOverrides { Data = cluster.Data });
+        var (deployment, self) = (Deployment.Of(settings), settings.Replicas[2]);
+        await using var node = new ReplicaNode(
+            deployment, self, NodeStores.Open(deployment, [self])[0], null, cluster.Console);
+
+        await node.StartAsync(CancellationToken.None);
+
+        await cluster.UntilAsync("1.2 restarts", () => Task.FromResult(cluster[2].Outside.IsCompleted));
+    }
+
+    /// <summary>Neither release 0.4.0 nor an embedded replica has a <see cref="RestartActor"/>.</summary>
+    [Fact]
+    [Trait("Category", "processes")]
+    public async Task An_unready_voter_of_an_earlier_release_does_not_end_the_wait()
+    {
+        await using var cluster = new TestCluster(3) { MissingAddressTimeout = TimeSpan.Zero };
+        await StartThreeAsync(cluster);
+        var restart = await cluster[3].System.ActorSelection($"/user/{RestartActor.Name}").ResolveOne(Patience);
+        await restart.GracefulStop(Patience);
+        await cluster.GetAsync(3, "crash?t=0");
+
+        Down(cluster, 2);
+
+        await AssertWaitsAsync(cluster, 2);
     }
 
     [Fact]
