@@ -141,11 +141,13 @@ public static class SystemConfiguration
 
         if (settings.Access.OwnToken is { } token)
         {
-            // The token file is not read again, because it may be a pipe.
+            // The transport gets the token itself, because its file may be a pipe.
+            var file = SettingsLoader.Quote(isReplica ? "" : settings.Access.OwnTokenFile ?? "");
             var encoded = Convert.ToBase64String(Encoding.ASCII.GetBytes(token));
             parts.Add(ConfigurationFactory.ParseString($$"""
                 paxi.access { token = "", token-file = "" }
                 {{TransportCheck.Section}}.{{TrustPolicy.TokenKey}} = "{{encoded}}"
+                {{TransportCheck.Section}}.{{TrustPolicy.TokenFileKey}} = {{file}}
                 """));
         }
 

@@ -48,6 +48,9 @@ public sealed class AccessRules
     /// </summary>
     public string? OwnToken { get; }
 
+    /// <summary>The full path of the regular file that <see cref="OwnToken"/> came from, or null.</summary>
+    internal string? OwnTokenFile { get; init; }
+
     /// <summary>Whether etcd's <c>MemberList</c> needs no login.</summary>
     internal bool OpensMemberList { get; init; }
 

@@ -48,6 +48,19 @@ internal sealed partial class AccessSection(Config section, string source, Func<
     /// <summary>Whether a user can have this name.</summary>
     public static bool IsName(string name) => NameForm().IsMatch(name) && name != Caller.AnonymousName;
 
+    /// <summary>The first token in a regular file; null if the file is missing or invalid.</summary>
+    public static string? FindToken(string path)
+    {
+        try
+        {
+            return Token(path, SecretFile.Read(path, path, "", allowsPipe: false).Lines[0].Trim(), "");
+        }
+        catch (ConfigurationException)
+        {
+            return null;
+        }
+    }
+
     /// <param name="tokenFile">The token file from the command line. It overrides the variable.</param>
     /// <param name="variable">The value of <see cref="AccessRules.TokenVariable"/>.</param>
     /// <exception cref="ConfigurationException">The section is invalid.</exception>
@@ -77,8 +90,10 @@ internal sealed partial class AccessSection(Config section, string source, Func<
         ImmutableArray<AccessUser> users = [.. named.Select(user => User(user.Key, user.Value, anonymous))];
         RequireDistinct(users, "token", static user => user.Digests.Select(Convert.ToHexString));
         RequireDistinct(users, "certificate", static user => user.Certificates);
-        return new AccessRules(users, anonymous, OwnToken(access, tokenFile, variable))
+        var own = OwnToken(access, tokenFile, variable);
+        return new AccessRules(users, anonymous, own.Token)
         {
+            OwnTokenFile = own.File is { } file && !Pipes.ContainsKey(file) ? Path.GetFullPath(file) : null,
             ReadAgain = () => new AccessSection(readSection?.Invoke() ?? section, source, readSection)
             {
                 Pipes = Pipes,
@@ -122,7 +137,8 @@ internal sealed partial class AccessSection(Config section, string source, Func<
         bool HasUsers() => Entries($"{Root}.users", access.GetValueOrDefault("users"), null).Count > 0;
     }
 
-    private string? OwnToken(Dictionary<string, HoconValue> access, string? tokenFile, string? variable)
+    private (string? Token, string? File) OwnToken(
+        Dictionary<string, HoconValue> access, string? tokenFile, string? variable)
     {
         var (token, file) = (Text(Root, access, "token"), Text(Root, access, "token-file"));
         if (token is not null && file is not null)
@@ -131,13 +147,13 @@ internal sealed partial class AccessSection(Config section, string source, Func<
         }
 
         return tokenFile is not null ? FromFile("--token-file", tokenFile, "")
-            : !string.IsNullOrWhiteSpace(variable) ? Token(AccessRules.TokenVariable, variable.Trim(), "")
-            : token is not null ? Token($"{Root}.token", token, $" ({source})")
+            : !string.IsNullOrWhiteSpace(variable) ? (Token(AccessRules.TokenVariable, variable.Trim(), ""), null)
+            : token is not null ? (Token($"{Root}.token", token, $" ({source})"), null)
             : file is not null ? FromFile($"{Root}.token-file", file, $" ({source})")
-            : null;
+            : (null, null);
 
-        string FromFile(string what, string path, string where) =>
-            Token($"{what} {path}", ReadSecrets(what, path, where)[0].Trim(), where);
+        (string?, string?) FromFile(string what, string path, string where) =>
+            (Token($"{what} {path}", ReadSecrets(what, path, where)[0].Trim(), where), path);
     }
 
     private string[] ReadSecrets(string what, string path, string where)

@@ -22,12 +22,19 @@ internal sealed class TrustPolicy
     /// </summary>
     public const string TokenKey = "paxi-token";
 
+    /// <summary>The key in the transport's section that names the regular file with a client's token.</summary>
+    public const string TokenFileKey = "paxi-token-file";
+
     private readonly ClusterIds _clusters;
     private readonly string _ownName;
     private readonly HashSet<(string Host, int? Port)> _listed = [];
 
     /// <summary>Of a client: the certificates of the replicas that it has dialled.</summary>
     private readonly ConcurrentDictionary<(string Host, int? Port), string> _dialled = new();
+
+    /// <summary>A client reloads no rules, so it reads this file for each connection to follow a rotation.</summary>
+    private readonly string? _tokenFile;
+    private volatile string? _lastReadToken;
 
     /// <exception cref="Configuration.ConfigurationException">
     /// One line that says what is wrong with the sections.
@@ -48,6 +55,9 @@ internal sealed class TrustPolicy
                 ? Encoding.ASCII.GetString(Convert.FromBase64String(token))
                 : null,
         };
+        _tokenFile = transport.GetString(TokenFileKey) is { Length: > 0 } file ? file
+            : Rules.IsOn ? null
+            : Rules.OwnTokenFile;
         Access.OwnCertificate = () => Tls?.Current().Own?.TargetCertificate;
         AnswersWhereAsked = config.GetBoolean("akka.remote.use-passive-connections", true);
         TlsFiles.RequireBothSides(Tls, source);
@@ -74,7 +84,7 @@ internal sealed class TrustPolicy
 
     public AccessRules Rules => Access.Rules;
 
-    public string? Token => Access.FixedToken ?? Rules.OwnToken;
+    public string? Token => _lastReadToken ?? Access.FixedToken ?? Rules.OwnToken;
 
     private bool AnswersWhereAsked { get; }
 
@@ -117,6 +127,11 @@ internal sealed class TrustPolicy
         if (IsClient && certificate is not null)
         {
             _dialled[(address.Host, address.Port)] = Fingerprint(certificate);
+        }
+
+        if (_tokenFile is not null && AccessSection.FindToken(_tokenFile) is { } token)
+        {
+            _lastReadToken = token;
         }
 
         // A replica that authenticates by token presents none when it is dialled, so it is trusted for its address.
