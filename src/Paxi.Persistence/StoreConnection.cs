@@ -63,7 +63,15 @@ internal sealed class StoreConnection : IExtension
 
         try
         {
-            await CheckAsync(_options.StartupTimeout, CancellationToken.None).ConfigureAwait(false);
+            var client = await CheckAsync(_options.StartupTimeout, CancellationToken.None).ConfigureAwait(false);
+
+            // This only warns, because a user may have permission for just the persistence IDs that it uses.
+            var probe = new Get(PrefixOf("")) { Mode = ReadMode.Any, Timeout = _options.StartupTimeout };
+            if (await client.SendAsync(probe).ConfigureAwait(false) is { FailureKind: FailureKind.PermissionDenied })
+            {
+                throw new IOException($"The user of Paxi.Persistence may not read all of the prefix \"{Prefix}\". "
+                    + "Give it read and write for that prefix, or set PaxiPersistenceOptions.Prefix.");
+            }
         }
         catch (IOException fault)
         {

@@ -1,8 +1,11 @@
 using Akka.Actor;
 using Akka.Configuration;
+using Akka.Event;
+using Akka.Hosting;
 using Akka.Persistence;
 using Akka.Remote.Hosting;
 using Paxi.Actors;
+using Paxi.Actors.Clients;
 using Paxi.Actors.Hosting;
 using Paxi.Persistence;
 using Xunit;
@@ -39,6 +42,26 @@ public sealed class StartupTests(PluginFixture fixture)
         await entity.ExpectAsync<RecoveryCompleted>();
         await entity.PersistAsync("a");
         Assert.NotNull(await fixture.Store.GetEntryAsync("shop/early/highest"));
+    }
+
+    [Fact]
+    public async Task APrefixWithoutPermissionIsReportedAtStartup()
+    {
+        var denied = new Reply { Outcome = Outcome.Failed, FailureKind = FailureKind.PermissionDenied, Error = "no" };
+        var line = new Line(fixture.Store) { Intercept = command => command is Get ? Task.FromResult(denied) : null };
+        var options = new PaxiPersistenceOptions { Client = line, StartupTimeout = TimeSpan.FromMinutes(1) };
+        Inbox warnings = null!;
+        await using var app = await Application.StartAsync(akka => akka
+            .AddHocon("akka.loglevel = WARNING", HoconAddMode.Prepend)
+            .StartActors((system, _) =>
+            {
+                warnings = Inbox.Create(system);
+                system.EventStream.Subscribe(warnings.Receiver, typeof(Warning));
+            })
+            .WithPaxiPersistence(options));
+
+        var warning = await warnings.ReceiveAsync(TimeSpan.FromSeconds(20));
+        Assert.Contains("prefix \"akka/persistence/\"", warning.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
