@@ -44,7 +44,8 @@ public sealed class RulesFileTests : IDisposable
         try
         {
             File.WriteAllText(included, Shop);
-            File.WriteAllText(_path, $"users.a {{ token = a, may = [read] }}\ninclude \"{Path.GetFileName(included)}\"");
+            File.WriteAllText(
+                _path, $"users.a {{ token = a, may = [read] }}\ninclude \"{Path.GetFileName(included)}\"");
             var rules = SecureNode.SettingsOf([1], null, Setting).Access;
             File.WriteAllText(included, "");
             var fault = Assert.Throws<ConfigurationException>(() => rules.ReadAgain!());
