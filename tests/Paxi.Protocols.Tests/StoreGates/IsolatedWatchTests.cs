@@ -45,7 +45,7 @@ public sealed class IsolatedWatchTests : IDisposable
     [InlineData(1, true)]
     [InlineData(100, true)]
     [InlineData(100, false)]
-    [Trait("Category", "swarm")]
+    [Trait("Category", "processes")]
     public void Watches_of_other_keys_do_not_delay_those_of_the_own_prefix(int half, bool isClientCutOff)
     {
         using var client = new WatchingClient(_store);
@@ -84,7 +84,10 @@ public sealed class IsolatedWatchTests : IDisposable
     /// <summary>Real watches on a simulated client. They run on the thread pool, so a queue connects both.</summary>
     private sealed class WatchingClient : IDisposable
     {
-        private readonly BlockingCollection<(Command Command, TaskCompletionSource<Reply> Reply)> _unsent = new();
+        private readonly ConcurrentQueue<(Command Command, TaskCompletionSource<Reply> Reply)> _unsent = new();
+
+        // A BlockingCollection yields the processor many times before it waits, which is slow on a busy machine.
+        private readonly AutoResetEvent _queued = new(initialState: false);
         private readonly CancellationTokenSource _timeout = new(TimeSpan.FromSeconds(60));
         private readonly StoreCluster _store;
         private readonly SimulatedClient _client;
@@ -125,11 +128,12 @@ public sealed class IsolatedWatchTests : IDisposable
         {
             while (!isDone())
             {
-                if (_unsent.TryTake(out var next, millisecondsTimeout: 1, _timeout.Token))
+                _timeout.Token.ThrowIfCancellationRequested();
+                if (_unsent.TryDequeue(out var next))
                 {
                     Forward(next.Command, next.Reply);
                 }
-                else
+                else if (!_queued.WaitOne(millisecondsTimeout: 1))
                 {
                     _store.Advance(0.01);
                 }
@@ -140,13 +144,15 @@ public sealed class IsolatedWatchTests : IDisposable
         {
             _watches.Close();
             _timeout.Dispose();
-            _unsent.Dispose();
+            _queued.Dispose();
         }
 
         private Task<Reply> SendAsync(Command command, CancellationToken cancellation)
         {
             var reply = new TaskCompletionSource<Reply>(TaskCreationOptions.RunContinuationsAsynchronously);
-            _unsent.Add((command, reply), cancellation);
+            cancellation.ThrowIfCancellationRequested();
+            _unsent.Enqueue((command, reply));
+            _queued.Set();
             return reply.Task;
         }
 
