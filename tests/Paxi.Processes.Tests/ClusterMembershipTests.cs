@@ -84,7 +84,35 @@ public sealed class ClusterMembershipTests
         await UntilMembersAsync(cluster, 1, 0, 1, 2);
     }
 
-    private static Task UntilMembersAsync(ProcessCluster cluster, int at, params int[] members)
+    [Fact]
+    public async Task A_node_becomes_a_member_although_the_one_that_admitted_it_stopped_before_telling_the_others()
+    {
+        await using var cluster = new ProcessCluster(3);
+        await cluster.StartAllAsync();
+        await cluster.KillAllAsync();
+        var (leader, contact, newcomer) = (0, 1, 2);
+
+        // The contact only answers gossip, so the paused leader does not learn whom it admits.
+        var quiet = Path.Combine(cluster.Directory, "quiet.hocon");
+        await File.WriteAllTextAsync(quiet, await File.ReadAllTextAsync(cluster.ConfigurationFile)
+            + "akka.cluster { gossip-interval = 1h, failure-detector.acceptable-heartbeat-pause = 1h }");
+        cluster.Start(leader);
+        await using var admitting = PaxiProcess.Start(
+            "server", "--id", cluster.Id(contact), "--config", quiet, "--data", cluster.Data);
+        await UntilMembersAsync(cluster, contact, leader, contact);
+        cluster[leader].Pause();
+        cluster.Start(newcomer);
+        await cluster.UntilAsync(
+            "1.3 is admitted", async () => await MembersAsync(cluster, newcomer) is { Length: > 0 });
+        await admitting.KillAsync();
+        cluster[leader].Resume();
+
+        cluster.Start(contact);
+        await UntilMembersAsync(cluster, leader, 0, 1, 2);
+        await UntilMembersAsync(cluster, newcomer, 0, 1, 2);
+    }
+
+    internal static Task UntilMembersAsync(ProcessCluster cluster, int at, params int[] members)
     {
         var expected = string.Join(' ', members.Order().Select(cluster.Id));
         return cluster.UntilAsync($"{cluster.Id(at)} sees {expected} in the cluster", async () => await MembersAsync(cluster, at) == expected);

@@ -39,6 +39,28 @@ internal sealed record ClusterPicture(string Self, string[] Heard, string[] Sile
             : string.CompareOrdinal(Heard.Min(StringComparer.Ordinal), other.Heard.Min(StringComparer.Ordinal)) > 0);
     }
 
+    /// <summary>
+    /// Whether the cluster cannot learn that this node has joined, because the member that admitted it stopped before
+    /// its next gossip. Akka ignores the gossip of a node that it does not list, so this node cannot announce itself.
+    /// </summary>
+    /// <param name="answers">Recent pictures of other nodes.</param>
+    /// <param name="up">The members that this node lists as Up.</param>
+    public bool IsJoinLost(IEnumerable<ClusterPicture> answers, IEnumerable<string> up)
+    {
+        var members = answers.Where(other => other.Heard.Length > 0 && KnowsAny([other.Self])).ToList();
+        var unaware = members.FindAll(other => !other.KnowsAny([Self]));
+
+        // Without gossip, this node does not know which members run. Those that it does not list have joined later.
+        string[] possibleInformants =
+        [
+            .. members.Select(static other => other.Self)
+                .Concat(unaware.SelectMany(static other => other.Heard).Where(node => KnowsAny([node])))
+                .Except(unaware.Select(static other => other.Self)),
+        ];
+        return unaware.IntersectBy(up, static other => other.Self).Any()
+            && !unaware.Exists(other => other.KnowsAny(possibleInformants));
+    }
+
     private bool KnowsAny(string[] nodes) => Heard.Concat(Silent).Intersect(nodes).Any();
 
     private static string[] Names(string line) => line.Split(' ', StringSplitOptions.RemoveEmptyEntries);

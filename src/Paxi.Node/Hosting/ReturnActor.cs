@@ -11,6 +11,7 @@ namespace Paxi.Node.Hosting;
 /// to get in, and was removed (<see cref="Paxi.Actors.Membership.EntryActor"/>). Akka tells it nothing, and lets an actor
 /// system in only once. So while a voter or member is missing, it asks the voters in turn how they see the cluster.
 /// A voter's address may have been reassigned, so before the node leaves it also asks that voter for its cluster ID.
+/// Until the node is Up, it also asks all members, to detect a lost join (<see cref="ClusterPicture.IsJoinLost"/>).
 /// </summary>
 internal sealed class ReturnActor : ReceiveActor, IWithTimers
 {
@@ -22,13 +23,20 @@ internal sealed class ReturnActor : ReceiveActor, IWithTimers
 
     private const int MaxRemoved = 256;
 
+    /// <summary>A join must appear lost in this many consecutive rounds, because an answer can be late.</summary>
+    private const int LostJoinRounds = 3;
+
     private static readonly TimeSpan s_interval = TimeSpan.FromSeconds(1);
 
     private readonly Cluster _cluster = Cluster.Get(Context.System);
     private readonly Queue<string> _removed = [];
     private readonly Func<IEnumerable<Address>> _voters;
     private readonly Action _outside;
+
+    /// <summary>The pictures that have arrived in this round, by node.</summary>
+    private readonly Dictionary<string, ClusterPicture> _answers = [];
     private int _turn;
+    private int _roundsWithLostJoin;
 
     /// <param name="voters">Where they are now.</param>
     /// <param name="clusterId">Of this node; 0 while it has none.</param>
@@ -48,7 +56,13 @@ internal sealed class ReturnActor : ReceiveActor, IWithTimers
         });
         Receive<string>(text =>
         {
-            if (ClusterPicture.Parse(text) is { } other && Picture().YieldsTo(other))
+            var other = ClusterPicture.Parse(text);
+            if (other is not null)
+            {
+                _answers[other.Self] = other;
+            }
+
+            if (other is not null && Picture().YieldsTo(other))
             {
                 Context.ActorSelection($"{Sender.Path.Address}/user/{AddressBookActor.Name}")
                     .Tell(AddressBookActor.Question);
@@ -85,6 +99,8 @@ internal sealed class ReturnActor : ReceiveActor, IWithTimers
 
     private void OnTick()
     {
+        var answers = _answers.Values.ToList();
+        _answers.Clear();
         if (_cluster.IsTerminated)
         {
             // It has heard that it is down, or it leaves because the node ends.
@@ -103,6 +119,27 @@ internal sealed class ReturnActor : ReceiveActor, IWithTimers
         {
             _turn = (_turn + 1) % others.Count;
             Context.ActorSelection($"{others[_turn]}/user/{Name}").Tell(Question);
+        }
+
+        if (_cluster.SelfMember.Status is MemberStatus.Joining or MemberStatus.WeaklyUp)
+        {
+            CheckJoin(state, answers);
+        }
+    }
+
+    private void CheckJoin(ClusterEvent.CurrentClusterState state, List<ClusterPicture> answers)
+    {
+        var up = state.Members.Where(static member => member.Status == MemberStatus.Up)
+            .Select(static member => NameOf(member.UniqueAddress));
+        _roundsWithLostJoin = Picture().IsJoinLost(answers, up) ? _roundsWithLostJoin + 1 : 0;
+        if (_roundsWithLostJoin >= LostJoinRounds)
+        {
+            _outside();
+        }
+
+        foreach (var member in state.Members.Where(member => !member.Address.Equals(_cluster.SelfAddress)))
+        {
+            Context.ActorSelection($"{member.Address}/user/{Name}").Tell(Question);
         }
     }
 

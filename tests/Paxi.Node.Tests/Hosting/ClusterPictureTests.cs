@@ -29,5 +29,21 @@ public sealed class ClusterPictureTests
         Assert.False(Picture(other).YieldsTo(Picture(one)));
     }
 
+    /// <summary>The members a, b and c are Up, and b has admitted the node that asks.</summary>
+    [Theory]
+    [InlineData(true, "n|a n|b|", "a|a|b|")] // b has stopped
+    [InlineData(true, "n|a n|b|", "a|a b2||b", "b2|a b2||")] // b has restarted
+    [InlineData(true, "n|a b c n||", "a|a c|b|", "c|a c|b|")] // n does not monitor b
+    [InlineData(true, "n|a m n|b|", "a|a|b|", "m|a m n|b|")] // m has joined through n
+    [InlineData(false, "n|a b n||", "a|a b||", "b|a b n||")] // the gossip has not arrived yet
+    [InlineData(false, "n|a n|b|", "a|a b||")] // only n cannot reach b
+    [InlineData(false, "n|a b n||", "a|a|b|", "b|b n|a|")] // only a cannot reach b
+    [InlineData(false, "n|a c n|b|", "a|a c|b|", "c|a c n|b|")] // b has told c
+    [InlineData(false, "n|a b m n||", "m|m||")] // m never got its welcome, and has formed another cluster
+    [InlineData(false, "n|a b n||", "a||b|")] // a has left
+    [InlineData(false, "n|n|a b|")] // n is cut off
+    public void A_join_is_lost_if_no_running_member_can_spread_it(bool isLost, string own, params string[] answers) =>
+        Assert.Equal(isLost, Picture(own).IsJoinLost(answers.Select(Picture), ["a", "b", "c"]));
+
     private static ClusterPicture Picture(string text) => ClusterPicture.Parse(ClusterPicture.Parse(text.Replace('|', '\n'))!.ToText())!;
 }
