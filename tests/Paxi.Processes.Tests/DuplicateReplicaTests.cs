@@ -11,6 +11,7 @@ public sealed class DuplicateReplicaTests
     {
         await using var cluster = new ProcessCluster(3);
         await cluster.StartAllAsync();
+        await ClusterMembershipTests.UntilMembersAsync(cluster, 0, 0, 1, 2);
         await cluster.PutAsync(0, "key", "old");
         await cluster.UntilCaughtUpAsync(1, 0);
         await cluster.KillAsync(1);
@@ -30,6 +31,13 @@ public sealed class DuplicateReplicaTests
         Task UntilMovedHasAsync(string value) => cluster.UntilAsync(
             $"the moved replica has {value}",
             async () => await http.GetStringAsync(new Uri("/key?read=any", UriKind.Relative)) == value);
+
+        // Until the move is complete, the original is valid, and other replicas answer the reads of the moved one.
+        await cluster.UntilAsync("the moved replica is ready", async () =>
+        {
+            using var health = await http.GetAsync(new Uri("/health", UriKind.Relative));
+            return health.IsSuccessStatusCode;
+        });
         await UntilMovedHasAsync("old");
         await cluster.PutAsync(0, "key", "new");
         await UntilMovedHasAsync("new");
