@@ -1,3 +1,4 @@
+using Paxi.Actors.Configuration;
 using Xunit;
 
 namespace Paxi.Processes.Tests;
@@ -5,6 +6,10 @@ namespace Paxi.Processes.Tests;
 /// <summary>Who is in the Akka.Cluster, after restarts in every order.</summary>
 public sealed class ClusterMembershipTests
 {
+    /// <summary>A paused member does not learn whom a node with this setting admits.</summary>
+    private const string OnlyAnswersGossip = "akka.cluster.gossip-interval = 1h\n";
+    private const string ToleratesPauses = "akka.cluster.failure-detector.acceptable-heartbeat-pause = 1h\n";
+
     /// <summary>The former self of whoever returns is removed only when nobody is missing.</summary>
     [Theory]
     [InlineData(0, 1)]
@@ -91,24 +96,44 @@ public sealed class ClusterMembershipTests
         await cluster.StartAllAsync();
         await cluster.KillAllAsync();
         var (leader, contact, newcomer) = (0, 1, 2);
-
-        // The contact only answers gossip, so the paused leader does not learn whom it admits.
-        var quiet = Path.Combine(cluster.Directory, "quiet.hocon");
-        await File.WriteAllTextAsync(quiet, await File.ReadAllTextAsync(cluster.ConfigurationFile)
-            + "akka.cluster { gossip-interval = 1h, failure-detector.acceptable-heartbeat-pause = 1h }");
         cluster.Start(leader);
-        await using var admitting = PaxiProcess.Start(
-            "server", "--id", cluster.Id(contact), "--config", quiet, "--data", cluster.Data);
+        cluster.StartWithSettings(contact, OnlyAnswersGossip + ToleratesPauses);
         await UntilMembersAsync(cluster, contact, leader, contact);
         cluster[leader].Pause();
-        cluster.Start(newcomer);
-        await cluster.UntilAsync(
-            "1.3 is admitted", async () => await MembersAsync(cluster, newcomer) is { Length: > 0 });
-        await admitting.KillAsync();
+        cluster.StartWithSettings(newcomer, ToleratesPauses);
+        await UntilMembersAsync(cluster, newcomer, leader, contact);
+        await cluster.KillAsync(contact);
         cluster[leader].Resume();
 
         cluster.Start(contact);
         await UntilMembersAsync(cluster, leader, 0, 1, 2);
+        await UntilMembersAsync(cluster, newcomer, 0, 1, 2);
+    }
+
+    /// <summary>The newcomer has the lowest address of those that are left, so it makes itself Up.</summary>
+    [Fact]
+    public async Task Two_nodes_end_in_one_cluster_although_its_founder_stopped_before_introducing_them()
+    {
+        await using var cluster = new ProcessCluster(3);
+        await cluster.StartAllAsync();
+        await cluster.KillAllAsync();
+        var replicas = PaxiSettings.Load(cluster.ConfigurationFile, SettingsOverrides.None).Replicas;
+        var (founder, newcomer, unaware) = replicas[1].Remote.Port < replicas[2].Remote.Port ? (0, 1, 2) : (0, 2, 1);
+        cluster.StartWithSettings(
+            founder, OnlyAnswersGossip + ToleratesPauses + "akka.cluster.leader-actions-interval = 1h");
+        await UntilMembersAsync(cluster, founder, founder);
+        cluster.Start(unaware);
+        await UntilMembersAsync(cluster, unaware, founder);
+        cluster[unaware].Pause();
+        cluster.StartWithSettings(newcomer, ToleratesPauses);
+        await UntilMembersAsync(cluster, newcomer, founder);
+        await cluster.KillAsync(founder);
+        cluster.Start(founder);
+        await cluster.UntilAsync("the newcomer is Up", async () =>
+            (await MembersAsync(cluster, newcomer))?.Contains(cluster.Id(newcomer), StringComparison.Ordinal) == true);
+
+        cluster[unaware].Resume();
+        await UntilMembersAsync(cluster, unaware, 0, 1, 2);
         await UntilMembersAsync(cluster, newcomer, 0, 1, 2);
     }
 

@@ -93,6 +93,14 @@ internal sealed class ProcessCluster : IRestCluster, IAsyncDisposable
     public void StartWith(int index, params string[] options) => _replicas[index] =
         PaxiProcess.Start(["server", "--id", Id(index), "--config", ConfigurationFile, "--data", Data, .. options]);
 
+    /// <summary>Starts one of the first voters with additional HOCON that the others lack.</summary>
+    public void StartWithSettings(int index, string settings)
+    {
+        var file = Path.Combine(Directory, $"{Id(index)}.hocon");
+        File.WriteAllText(file, File.ReadAllText(ConfigurationFile) + settings);
+        _replicas[index] = PaxiProcess.Start("server", "--id", Id(index), "--config", file, "--data", Data);
+    }
+
     public async Task StartAllAsync()
     {
         for (var index = 0; index < _voters; index++)

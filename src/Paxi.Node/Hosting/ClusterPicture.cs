@@ -40,12 +40,11 @@ internal sealed record ClusterPicture(string Self, string[] Heard, string[] Sile
     }
 
     /// <summary>
-    /// Whether the cluster cannot learn that this node has joined, because the member that admitted it stopped before
-    /// its next gossip. Akka ignores the gossip of a node that it does not list, so this node cannot announce itself.
+    /// The members that do not list this node and cannot learn of it, for example because the one that admitted it
+    /// stopped before its next gossip. Akka ignores the gossip of an unlisted node, so it cannot announce itself.
     /// </summary>
     /// <param name="answers">Recent pictures of other nodes.</param>
-    /// <param name="up">The members that this node lists as Up.</param>
-    public bool IsJoinLost(IEnumerable<ClusterPicture> answers, IEnumerable<string> up)
+    public string[] FindUnaware(IEnumerable<ClusterPicture> answers)
     {
         var members = answers.Where(other => other.Heard.Length > 0 && KnowsAny([other.Self])).ToList();
         var unaware = members.FindAll(other => !other.KnowsAny([Self]));
@@ -57,9 +56,13 @@ internal sealed record ClusterPicture(string Self, string[] Heard, string[] Sile
                 .Concat(unaware.SelectMany(static other => other.Heard).Where(node => KnowsAny([node])))
                 .Except(unaware.Select(static other => other.Self)),
         ];
-        return unaware.IntersectBy(up, static other => other.Self).Any()
-            && !unaware.Exists(other => other.KnowsAny(possibleInformants));
+        return unaware.Exists(other => other.KnowsAny(possibleInformants))
+            ? []
+            : [.. unaware.Select(static other => other.Self)];
     }
+
+    public ClusterPicture Without(string[] nodes) =>
+        this with { Heard = [.. Heard.Except(nodes)], Silent = [.. Silent.Except(nodes)] };
 
     private bool KnowsAny(string[] nodes) => Heard.Concat(Silent).Intersect(nodes).Any();
 

@@ -11,8 +11,12 @@ namespace Paxi.Node.Hosting;
 /// to get in, and was removed (<see cref="Paxi.Actors.Membership.EntryActor"/>). Akka tells it nothing, and lets an actor
 /// system in only once. So while a voter or member is missing, it asks the voters in turn how they see the cluster.
 /// A voter's address may have been reassigned, so before the node leaves it also asks that voter for its cluster ID.
-/// Until the node is Up, it also asks all members, to detect a lost join (<see cref="ClusterPicture.IsJoinLost"/>).
 /// </summary>
+/// <remarks>
+/// While a reachable member has not seen its gossip, it asks all members, to find those that will never list it
+/// (<see cref="ClusterPicture.FindUnaware"/>). A node that is still joining then joins again. A node that is Up counts
+/// them as another cluster, so the smaller side joins again.
+/// </remarks>
 internal sealed class ReturnActor : ReceiveActor, IWithTimers
 {
     /// <summary>Its name under <c>/user</c>.</summary>
@@ -23,8 +27,8 @@ internal sealed class ReturnActor : ReceiveActor, IWithTimers
 
     private const int MaxRemoved = 256;
 
-    /// <summary>A join must appear lost in this many consecutive rounds, because an answer can be late.</summary>
-    private const int LostJoinRounds = 3;
+    /// <summary>Members must appear unaware in this many consecutive rounds, because an answer can be late.</summary>
+    private const int UnawareRounds = 3;
 
     private static readonly TimeSpan s_interval = TimeSpan.FromSeconds(1);
 
@@ -36,7 +40,8 @@ internal sealed class ReturnActor : ReceiveActor, IWithTimers
     /// <summary>The pictures that have arrived in this round, by node.</summary>
     private readonly Dictionary<string, ClusterPicture> _answers = [];
     private int _turn;
-    private int _roundsWithLostJoin;
+    private int _roundsWithUnaware;
+    private string[] _unaware = [];
 
     /// <param name="voters">Where they are now.</param>
     /// <param name="clusterId">Of this node; 0 while it has none.</param>
@@ -121,18 +126,23 @@ internal sealed class ReturnActor : ReceiveActor, IWithTimers
             Context.ActorSelection($"{others[_turn]}/user/{Name}").Tell(Question);
         }
 
-        if (_cluster.SelfMember.Status is MemberStatus.Joining or MemberStatus.WeaklyUp)
+        if (state.Members.Except(state.Unreachable).All(member => state.SeenBy.Contains(member.Address)))
         {
-            CheckJoin(state, answers);
+            (_roundsWithUnaware, _unaware) = (0, []);
+        }
+        else
+        {
+            CheckMembers(state, answers);
         }
     }
 
-    private void CheckJoin(ClusterEvent.CurrentClusterState state, List<ClusterPicture> answers)
+    private void CheckMembers(ClusterEvent.CurrentClusterState state, List<ClusterPicture> answers)
     {
-        var up = state.Members.Where(static member => member.Status == MemberStatus.Up)
-            .Select(static member => NameOf(member.UniqueAddress));
-        _roundsWithLostJoin = Picture().IsJoinLost(answers, up) ? _roundsWithLostJoin + 1 : 0;
-        if (_roundsWithLostJoin >= LostJoinRounds)
+        var unaware = AkkaPicture().FindUnaware(answers);
+        _roundsWithUnaware = unaware.Length > 0 ? _roundsWithUnaware + 1 : 0;
+        var (isConfirmed, status) = (_roundsWithUnaware >= UnawareRounds, _cluster.SelfMember.Status);
+        _unaware = isConfirmed && status == MemberStatus.Up ? unaware : [];
+        if (isConfirmed && status is MemberStatus.Joining or MemberStatus.WeaklyUp)
         {
             _outside();
         }
@@ -143,7 +153,9 @@ internal sealed class ReturnActor : ReceiveActor, IWithTimers
         }
     }
 
-    private ClusterPicture Picture()
+    private ClusterPicture Picture() => AkkaPicture().Without(_unaware);
+
+    private ClusterPicture AkkaPicture()
     {
         var state = _cluster.State;
         var silent = state.Unreachable.Select(static member => NameOf(member.UniqueAddress)).ToArray();

@@ -29,21 +29,32 @@ public sealed class ClusterPictureTests
         Assert.False(Picture(other).YieldsTo(Picture(one)));
     }
 
-    /// <summary>The members a, b and c are Up, and b has admitted the node that asks.</summary>
+    /// <summary>The member b has admitted n.</summary>
     [Theory]
-    [InlineData(true, "n|a n|b|", "a|a|b|")] // b has stopped
-    [InlineData(true, "n|a n|b|", "a|a b2||b", "b2|a b2||")] // b has restarted
-    [InlineData(true, "n|a b c n||", "a|a c|b|", "c|a c|b|")] // n does not monitor b
-    [InlineData(true, "n|a m n|b|", "a|a|b|", "m|a m n|b|")] // m has joined through n
-    [InlineData(false, "n|a b n||", "a|a b||", "b|a b n||")] // the gossip has not arrived yet
-    [InlineData(false, "n|a n|b|", "a|a b||")] // only n cannot reach b
-    [InlineData(false, "n|a b n||", "a|a|b|", "b|b n|a|")] // only a cannot reach b
-    [InlineData(false, "n|a c n|b|", "a|a c|b|", "c|a c n|b|")] // b has told c
-    [InlineData(false, "n|a b m n||", "m|m||")] // m never got its welcome, and has formed another cluster
-    [InlineData(false, "n|a b n||", "a||b|")] // a has left
-    [InlineData(false, "n|n|a b|")] // n is cut off
-    public void A_join_is_lost_if_no_running_member_can_spread_it(bool isLost, string own, params string[] answers) =>
-        Assert.Equal(isLost, Picture(own).IsJoinLost(answers.Select(Picture), ["a", "b", "c"]));
+    [InlineData("a", "n|a n|b|", "a|a|b|")] // b has stopped
+    [InlineData("a", "n|a n|b|", "a|a b2||b", "b2|a b2||")] // b has restarted
+    [InlineData("a c", "n|a b c n||", "a|a c|b|", "c|a c|b|")] // n does not monitor b
+    [InlineData("a", "n|a m n|b|", "a|a|b|", "m|a m n|b|")] // m has joined through n
+    [InlineData("m", "n|a b m n||", "m|m||")] // m never got its welcome, and has formed another cluster
+    [InlineData("", "n|a b n||", "a|a b||", "b|a b n||")] // the gossip has not arrived yet
+    [InlineData("", "n|a n|b|", "a|a b||")] // only n cannot reach b
+    [InlineData("", "n|a b n||", "a|a|b|", "b|b n|a|")] // only a cannot reach b
+    [InlineData("", "n|a c n|b|", "a|a c|b|", "c|a c n|b|")] // b has told c
+    [InlineData("", "n|a b n||", "a||b|")] // a has left
+    [InlineData("", "n|n|a b|")] // n is cut off
+    public void Members_stay_unaware_if_no_running_member_can_inform_them(
+        string unaware, string own, params string[] answers) =>
+        Assert.Equal(unaware, string.Join(' ', Picture(own).FindUnaware(answers.Select(Picture))));
+
+    [Theory]
+    [InlineData("n|a n||b", "a|a b2||b", true)]
+    [InlineData("n|a b m n||", "m|m||", false)]
+    public void Without_the_unaware_members_only_the_smaller_side_joins_again(string own, string other, bool yields)
+    {
+        var corrected = Picture(own).Without(Picture(own).FindUnaware([Picture(other)]));
+        Assert.Equal(yields, corrected.YieldsTo(Picture(other)));
+        Assert.Equal(!yields, Picture(other).YieldsTo(corrected));
+    }
 
     private static ClusterPicture Picture(string text) => ClusterPicture.Parse(ClusterPicture.Parse(text.Replace('|', '\n'))!.ToText())!;
 }
