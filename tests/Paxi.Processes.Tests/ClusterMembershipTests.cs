@@ -101,7 +101,7 @@ public sealed class ClusterMembershipTests
         await UntilMembersAsync(cluster, contact, leader, contact);
         cluster[leader].Pause();
         cluster.StartWithSettings(newcomer, ToleratesPauses);
-        await UntilMembersAsync(cluster, newcomer, leader, contact);
+        await UntilAdmittedAsync(cluster, newcomer);
         await cluster.KillAsync(contact);
         cluster[leader].Resume();
 
@@ -126,7 +126,7 @@ public sealed class ClusterMembershipTests
         await UntilMembersAsync(cluster, unaware, founder);
         cluster[unaware].Pause();
         cluster.StartWithSettings(newcomer, ToleratesPauses);
-        await UntilMembersAsync(cluster, newcomer, founder);
+        await UntilAdmittedAsync(cluster, newcomer);
         await cluster.KillAsync(founder);
         cluster.Start(founder);
         await cluster.UntilAsync("the newcomer is Up", async () =>
@@ -142,6 +142,9 @@ public sealed class ClusterMembershipTests
         var expected = string.Join(' ', members.Order().Select(cluster.Id));
         return cluster.UntilAsync($"{cluster.Id(at)} sees {expected} in the cluster", async () => await MembersAsync(cluster, at) == expected);
     }
+
+    private static Task UntilAdmittedAsync(ProcessCluster cluster, int index) => cluster.UntilAsync(
+        $"{cluster.Id(index)} is admitted", async () => await MembersAsync(cluster, index) is { Length: > 0 });
 
     /// <summary>Those that are up and reachable, as that replica sees it.</summary>
     private static Task<string?> MembersAsync(ProcessCluster cluster, int at) =>

@@ -40,29 +40,22 @@ internal sealed record ClusterPicture(string Self, string[] Heard, string[] Sile
     }
 
     /// <summary>
-    /// The members that do not list this node and cannot learn of it, for example because the one that admitted it
-    /// stopped before its next gossip. Akka ignores the gossip of an unlisted node, so it cannot announce itself.
+    /// Omits the members that do not list this node and cannot learn of it, for example because the one that admitted
+    /// it stopped before its next gossip. Akka ignores the gossip of an unlisted node, so it cannot announce itself.
     /// </summary>
     /// <param name="answers">Recent pictures of other nodes.</param>
-    public string[] FindUnaware(IEnumerable<ClusterPicture> answers)
+    /// <returns>Null if there are no such members.</returns>
+    public ClusterPicture? WithoutUnawareMembers(IEnumerable<ClusterPicture> answers)
     {
         var members = answers.Where(other => other.Heard.Length > 0 && KnowsAny([other.Self])).ToList();
         var unaware = members.FindAll(other => !other.KnowsAny([Self]));
 
-        // Without gossip, this node does not know which members run. Those that it does not list have joined later.
-        string[] possibleInformants =
-        [
-            .. members.Select(static other => other.Self)
-                .Concat(unaware.SelectMany(static other => other.Heard).Where(node => KnowsAny([node])))
-                .Except(unaware.Select(static other => other.Self)),
-        ];
-        return unaware.Exists(other => other.KnowsAny(possibleInformants))
-            ? []
-            : [.. unaware.Select(static other => other.Self)];
+        // Without gossip, only the answers show which members run.
+        string[] aware = [Self, .. members.Except(unaware).Select(static other => other.Self)];
+        string[] silent = [.. Heard.Concat(Silent).Except([Self, .. members.Select(static other => other.Self)])];
+        var mayLearn = unaware.Exists(other => other.KnowsAny(aware) || other.Heard.Intersect(silent).Any());
+        return unaware.Count == 0 || mayLearn ? null : this with { Heard = aware, Silent = silent };
     }
-
-    public ClusterPicture Without(string[] nodes) =>
-        this with { Heard = [.. Heard.Except(nodes)], Silent = [.. Silent.Except(nodes)] };
 
     private bool KnowsAny(string[] nodes) => Heard.Concat(Silent).Intersect(nodes).Any();
 

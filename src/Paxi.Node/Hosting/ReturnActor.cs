@@ -14,8 +14,7 @@ namespace Paxi.Node.Hosting;
 /// </summary>
 /// <remarks>
 /// While a reachable member has not seen its gossip, it asks all members, to find those that will never list it
-/// (<see cref="ClusterPicture.FindUnaware"/>). A node that is still joining then joins again. A node that is Up counts
-/// them as another cluster, so the smaller side joins again.
+/// (<see cref="ClusterPicture.WithoutUnawareMembers"/>). They count as another cluster, and the smaller one rejoins.
 /// </remarks>
 internal sealed class ReturnActor : ReceiveActor, IWithTimers
 {
@@ -41,7 +40,9 @@ internal sealed class ReturnActor : ReceiveActor, IWithTimers
     private readonly Dictionary<string, ClusterPicture> _answers = [];
     private int _turn;
     private int _roundsWithUnaware;
-    private string[] _unaware = [];
+
+    /// <summary>Replaces Akka's picture while that includes unaware members; otherwise null.</summary>
+    private ClusterPicture? _corrected;
 
     /// <param name="voters">Where they are now.</param>
     /// <param name="clusterId">Of this node; 0 while it has none.</param>
@@ -128,7 +129,7 @@ internal sealed class ReturnActor : ReceiveActor, IWithTimers
 
         if (state.Members.Except(state.Unreachable).All(member => state.SeenBy.Contains(member.Address)))
         {
-            (_roundsWithUnaware, _unaware) = (0, []);
+            (_roundsWithUnaware, _corrected) = (0, null);
         }
         else
         {
@@ -138,11 +139,12 @@ internal sealed class ReturnActor : ReceiveActor, IWithTimers
 
     private void CheckMembers(ClusterEvent.CurrentClusterState state, List<ClusterPicture> answers)
     {
-        var unaware = AkkaPicture().FindUnaware(answers);
-        _roundsWithUnaware = unaware.Length > 0 ? _roundsWithUnaware + 1 : 0;
-        var (isConfirmed, status) = (_roundsWithUnaware >= UnawareRounds, _cluster.SelfMember.Status);
-        _unaware = isConfirmed && status == MemberStatus.Up ? unaware : [];
-        if (isConfirmed && status is MemberStatus.Joining or MemberStatus.WeaklyUp)
+        var corrected = AkkaPicture().WithoutUnawareMembers(answers);
+        _roundsWithUnaware = corrected is null ? 0 : _roundsWithUnaware + 1;
+        _corrected = _roundsWithUnaware >= UnawareRounds ? corrected : null;
+
+        // The other side asks only voters, so it never yields to a side without one, however large that is.
+        if (_corrected?.HeardAddresses.Intersect(_voters().Select(static voter => voter.ToString())).Any() == false)
         {
             _outside();
         }
@@ -153,7 +155,7 @@ internal sealed class ReturnActor : ReceiveActor, IWithTimers
         }
     }
 
-    private ClusterPicture Picture() => AkkaPicture().Without(_unaware);
+    private ClusterPicture Picture() => _corrected is null || _cluster.IsTerminated ? AkkaPicture() : _corrected;
 
     private ClusterPicture AkkaPicture()
     {

@@ -31,27 +31,28 @@ public sealed class ClusterPictureTests
 
     /// <summary>The member b has admitted n.</summary>
     [Theory]
-    [InlineData("a", "n|a n|b|", "a|a|b|")] // b has stopped
-    [InlineData("a", "n|a n|b|", "a|a b2||b", "b2|a b2||")] // b has restarted
-    [InlineData("a c", "n|a b c n||", "a|a c|b|", "c|a c|b|")] // n does not monitor b
-    [InlineData("a", "n|a m n|b|", "a|a|b|", "m|a m n|b|")] // m has joined through n
-    [InlineData("m", "n|a b m n||", "m|m||")] // m never got its welcome, and has formed another cluster
-    [InlineData("", "n|a b n||", "a|a b||", "b|a b n||")] // the gossip has not arrived yet
-    [InlineData("", "n|a n|b|", "a|a b||")] // only n cannot reach b
-    [InlineData("", "n|a b n||", "a|a|b|", "b|b n|a|")] // only a cannot reach b
-    [InlineData("", "n|a c n|b|", "a|a c|b|", "c|a c n|b|")] // b has told c
-    [InlineData("", "n|a b n||", "a||b|")] // a has left
-    [InlineData("", "n|n|a b|")] // n is cut off
-    public void Members_stay_unaware_if_no_running_member_can_inform_them(
-        string unaware, string own, params string[] answers) =>
-        Assert.Equal(unaware, string.Join(' ', Picture(own).FindUnaware(answers.Select(Picture))));
+    [InlineData("n", "n|a n|b|", "a|a|b|")] // b has stopped
+    [InlineData("n", "n|a n|b|", "a|a b2||b", "b2|a b2||")] // b has restarted
+    [InlineData("n", "n|a b c n||", "a|a c|b|", "c|a c|b|")] // n does not monitor b
+    [InlineData("n m", "n|a m n|b|", "a|a|b|", "m|a m n|b|")] // m has joined through n
+    [InlineData(null, "n|a b n||", "a|a b||", "b|a b n||")] // the gossip has not arrived yet
+    [InlineData(null, "n|a n|b|", "a|a b||")] // only n cannot reach b
+    [InlineData(null, "n|a b n||", "a|a|b|", "b|b n|a|")] // only a cannot reach b
+    [InlineData(null, "n|a c n|b|", "a|a c|b|", "c|a c n|b|")] // b has told c
+    [InlineData(null, "n|a b n||", "a||b|")] // a has left
+    [InlineData(null, "n|n|a b|")] // n is cut off
+    public void Members_are_omitted_if_no_running_member_can_inform_them(
+        string? heard, string own, params string[] answers) =>
+        Assert.Equal(heard?.Split(' '), Picture(own).WithoutUnawareMembers(answers.Select(Picture))?.Heard);
 
     [Theory]
-    [InlineData("n|a n||b", "a|a b2||b", true)]
-    [InlineData("n|a b m n||", "m|m||", false)]
-    public void Without_the_unaware_members_only_the_smaller_side_joins_again(string own, string other, bool yields)
+    [InlineData(true, "n|a n||b", "a|a b2||b")]
+    [InlineData(true, "n|a b d e f n||", "a|a b|d e f|", "b|a b|d e f|")] // n does not monitor the stopped members
+    [InlineData(false, "n|a m n||", "m|m||", "a|a m n||")] // m never got its welcome, and has formed another cluster
+    public void Without_the_unaware_members_only_the_smaller_side_joins_again(
+        bool yields, string own, string other, params string[] moreAnswers)
     {
-        var corrected = Picture(own).Without(Picture(own).FindUnaware([Picture(other)]));
+        var corrected = Picture(own).WithoutUnawareMembers(moreAnswers.Append(other).Select(Picture))!;
         Assert.Equal(yields, corrected.YieldsTo(Picture(other)));
         Assert.Equal(!yields, Picture(other).YieldsTo(corrected));
     }
