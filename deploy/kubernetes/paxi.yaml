@@ -86,8 +86,8 @@ metadata:
   name: paxi
 spec:
   maxUnavailable: 1
-  # By default, two pods that are not ready would block the drain of their nodes.
-  unhealthyPodEvictionPolicy: AlwaysAllow
+  # A pod that is not ready may still vote, so it too is evicted only while all others are ready.
+  unhealthyPodEvictionPolicy: IfHealthyBudget
   selector:
     matchLabels:
       app.kubernetes.io/name: paxi
@@ -101,6 +101,12 @@ spec:
   replicas: 3
   # By default the second pod would wait until the first is ready, which needs the second.
   podManagementPolicy: Parallel
+  # A rolling update would delete a pod even while another is down. Run the script rolling-restart instead.
+  updateStrategy:
+    type: OnDelete
+    # Clears the default of an existing StatefulSet, which is invalid with OnDelete. A server-side apply cannot
+    # clear it, so run a plain kubectl apply once.
+    rollingUpdate: null
   minReadySeconds: 10
   selector:
     matchLabels:

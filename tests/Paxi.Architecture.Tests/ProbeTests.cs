@@ -17,6 +17,17 @@ public sealed class ProbeTests
         Assert.DoesNotMatch("(liveness|startup)Probe", manifest);
     }
 
+    /// <summary>With parallel starts, a rolling update deletes a pod even while a lower one is not ready.</summary>
+    [Fact]
+    public void Kubernetes_stops_no_pod_while_another_is_not_ready()
+    {
+        var manifest = Read("kubernetes/paxi.yaml");
+        Assert.Matches(@"(?m)^ +type: OnDelete", manifest);
+        Assert.Matches(@"(?m)^ +rollingUpdate: null", manifest);
+        Assert.Matches(@"(?m)^ +maxUnavailable: 1\b", manifest);
+        Assert.DoesNotContain("AlwaysAllow", manifest, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void Systemd_waits_without_a_limit_and_does_not_hold_up_the_boot()
     {
