@@ -63,7 +63,8 @@ internal static class DotNettyAccessCheck
         try
         {
             using var client = new TcpClient();
-            await client.ConnectAsync(peer.Host!.Trim('[', ']'), peer.Port ?? 0, end.Token).ConfigureAwait(false);
+            var found = await NameResolver.Shared.ResolveAsync(peer.Host!, end.Token).ConfigureAwait(false);
+            await client.ConnectAsync(found, peer.Port ?? 0, end.Token).ConfigureAwait(false);
             using var tls = files is null ? null : new SslStream(client.GetStream());
             if (tls is not null)
             {

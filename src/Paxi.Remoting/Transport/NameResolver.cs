@@ -3,22 +3,20 @@ using System.Net.Sockets;
 
 namespace Paxi.Remoting.Transport;
 
-/// <summary>Resolves host names so that a slow name server delays only the first connection. Thread-safe.</summary>
+/// <summary>Resolves host names, and uses the last known address while DNS is slow or fails. Thread-safe.</summary>
 /// <remarks>
 /// A lookup takes 5 s for each name server that is down, and cannot be cancelled. So it has its own thread, outlives a
-/// caller that gives up, and is shared by all who ask meanwhile. Addresses change, so the previous answer is used only
-/// if it is recent and the new one is slow.
+/// caller that gives up, and is shared by all who ask meanwhile. Only a new address replaces the known one. Even "no
+/// such name" does not, because some systems report an outage that way. The address may have been reassigned, as
+/// with any stale record, which is why replicas check cluster IDs.
 /// </remarks>
 /// <param name="lookUp">The blocking lookup.</param>
-/// <param name="time">The clock for the age of answers and for the wait.</param>
-internal sealed class NameResolver(Func<string, IPAddress[]> lookUp, TimeProvider time)
+/// <param name="time">The clock for the wait and for the order of lookups.</param>
+/// <param name="maxNames">How many names are remembered.</param>
+internal sealed class NameResolver(Func<string, IPAddress[]> lookUp, TimeProvider time, int maxNames = 1024)
 {
     /// <summary>A lookup that takes longer than this is slow.</summary>
     public static readonly TimeSpan SlowAfter = TimeSpan.FromMilliseconds(250);
-
-    public static readonly TimeSpan MaxAge = TimeSpan.FromSeconds(30);
-
-    private const int MaxNames = 1024;
 
     private readonly Dictionary<string, Lookups> _names = new(StringComparer.OrdinalIgnoreCase);
 
@@ -27,7 +25,7 @@ internal sealed class NameResolver(Func<string, IPAddress[]> lookUp, TimeProvide
     /// <param name="host">A name or an IP address, which may be in brackets.</param>
     /// <param name="cancellation">Ends the wait, but not the lookup.</param>
     /// <returns>At least one address. The caller must not change the array.</returns>
-    /// <exception cref="SocketException">The name is not known.</exception>
+    /// <exception cref="SocketException">The lookup failed, and no earlier address is known.</exception>
     public async Task<IPAddress[]> ResolveAsync(string host, CancellationToken cancellation = default)
     {
         if (IPAddress.TryParse(host.Trim('[', ']'), out var literal))
@@ -35,20 +33,16 @@ internal sealed class NameResolver(Func<string, IPAddress[]> lookUp, TimeProvide
             return [literal];
         }
 
-        var (current, previous) = Start(host);
-        if (previous is not null && time.GetElapsedTime(previous.At) < MaxAge)
+        var (current, previous, _) = Start(host);
+        try
         {
-            try
-            {
-                return (await current.WaitAsync(SlowAfter, time, cancellation).ConfigureAwait(false)).Addresses;
-            }
-            catch (TimeoutException)
-            {
-                return previous.Addresses;
-            }
+            var timeout = previous is null ? Timeout.InfiniteTimeSpan : SlowAfter;
+            return await current.WaitAsync(timeout, time, cancellation).ConfigureAwait(false);
         }
-
-        return (await current.WaitAsync(cancellation).ConfigureAwait(false)).Addresses;
+        catch (Exception fault) when (previous is not null && fault is TimeoutException or SocketException)
+        {
+            return previous;
+        }
     }
 
     private Lookups Start(string host)
@@ -61,23 +55,24 @@ internal sealed class NameResolver(Func<string, IPAddress[]> lookUp, TimeProvide
                 return last;
             }
 
-            if (_names.Count >= MaxNames)
+            if (last is null && _names.Count >= maxNames)
             {
-                _names.Clear();
+                // Names without an address go first, so that an outage does not displace the known ones.
+                _names.Remove(_names.MinBy(static name => (name.Value.Known is not null, name.Value.StartedAt)).Key);
             }
 
             var next = Task.Factory.StartNew(
                 () => LookUp(host), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
-            return _names[host] = new Lookups(next, last is { Current.Exception: null } ? last.Current.Result : null);
+            return _names[host] = new Lookups(next, last?.Known, time.GetTimestamp());
         }
     }
 
-    private Answer LookUp(string host) => lookUp(host) is { Length: > 0 } found
-        ? new Answer(found, time.GetTimestamp())
-        : throw new SocketException((int)SocketError.HostNotFound);
+    private IPAddress[] LookUp(string host) =>
+        lookUp(host) is { Length: > 0 } found ? found : throw new SocketException((int)SocketError.HostNotFound);
 
-    private sealed record Answer(IPAddress[] Addresses, long At);
-
-    /// <param name="Previous">Null if the lookup before the current one failed, or if there was none.</param>
-    private sealed record Lookups(Task<Answer> Current, Answer? Previous);
+    /// <param name="Previous">The last successful answer before the current lookup, if there was one.</param>
+    private sealed record Lookups(Task<IPAddress[]> Current, IPAddress[]? Previous, long StartedAt)
+    {
+        public IPAddress[]? Known => Current is { IsCompleted: true, Exception: null } ? Current.Result : Previous;
+    }
 }
