@@ -110,6 +110,8 @@ internal sealed class DivergenceGuard(
     /// <remarks>A non-voter is not asked, because it may have left. If it runs, it asks by itself.</remarks>
     public IEnumerable<ReplicaId> ToAsk => HasQuestions ? _voters.Where(voter => voter != self) : [];
 
+    private StampFlags DiskFlag => CanStore() ? 0 : StampFlags.CannotStore;
+
     /// <param name="cluster">0 if the replica has no cluster ID.</param>
     /// <param name="journalOf">The ID of the journal with which a replica votes; 0 for none.</param>
     public void SetEpoch(ulong cluster, ImmutableArray<ReplicaId> voters, Func<ReplicaId, ulong>? journalOf = null)
@@ -152,13 +154,37 @@ internal sealed class DivergenceGuard(
         var flags = (asks ? StampFlags.Asks : 0)
             | (_move is null ? 0 : StampFlags.IsMoving)
             | (_move is not { IsAnnounced: false } && journal.HasStoredRunOf(to) ? StampFlags.HasStored : 0)
-            | (CanStore() ? 0 : StampFlags.CannotStore)
+            | DiskFlag
             | (peer.IsWitness ? StampFlags.Admits : 0)
             | (peer.IsStale && _rejects ? StampFlags.Rejects : 0);
         lineage = peer.HasConfirmed && !isUrgent ? lineage with { Runs = [lineage.Runs[^1]] } : lineage;
         var seen = peer.Lineage is { } heard && IsSubstitute(to, heard.Journal) ? heard.Position
             : journal.PositionOf(to);
         return new Stamp(_cluster, flags, lineage, seen, HashesFor(to, peer));
+    }
+
+    public JournalPosition? PositionOf(ReplicaId peer) => journal.PositionOf(peer);
+
+    /// <summary>A stamp that its receiver only answers.</summary>
+    public Stamp Probe() =>
+        new(_cluster, StampFlags.Asks | StampFlags.IsMoving | DiskFlag, journal.Lineage with { Journal = 0 }, null, []);
+
+    /// <summary>
+    /// The answer to a process that has a peer's ID but not its address, by which an old copy learns that it must stop.
+    /// That process does not speak for the peer, so its stamp starts no dispute. Null if this replica has stopped.
+    /// </summary>
+    public Stamp? AnswerToOther(ReplicaId from, Stamp stamp, TimeSpan now)
+    {
+        if (stamp.IsProbe)
+        {
+            Check(from, stamp, now);
+        }
+
+        var rejects = stamp.Has(StampFlags.Admits) && new Verdict(self, _peers, now).MayReject(_voters);
+        var flags = StampFlags.ReportsContact | DiskFlag
+            | (_move is null ? 0 : StampFlags.IsMoving) | (rejects ? StampFlags.Rejects : 0);
+        var lineage = _move is { IsAnnounced: false } ? journal.Lineage with { Journal = 0 } : journal.Lineage;
+        return _isStopped ? null : new Stamp(_cluster, flags, lineage, journal.PositionOf(from), []);
     }
 
     /// <summary>Whether the messages of an envelope without a stamp may be delivered.</summary>
@@ -171,9 +197,8 @@ internal sealed class DivergenceGuard(
     }
 
     /// <summary>Checks an envelope with a stamp.</summary>
-    /// <param name="isDuplicated">Several processes run with the sender's ID.</param>
     /// <returns>Whether its messages may be delivered, and whether the peer needs a stamp at once.</returns>
-    public (bool Accepts, bool Answers) Check(ReplicaId from, Stamp stamp, TimeSpan now, bool isDuplicated = false)
+    public (bool Accepts, bool Answers) Check(ReplicaId from, Stamp stamp, TimeSpan now)
     {
         if (_isStopped || (stamp.Cluster != _cluster && stamp.Cluster != 0 && _cluster != 0))
         {
@@ -203,7 +228,6 @@ internal sealed class DivergenceGuard(
 
         var wasDisputed = peer.IsDisputed;
         peer.OnHeard(now);
-        peer.IsDuplicated = isDuplicated;
         var isCurrent = CheckPeerJournal(from, peer, stamp);
         if (isCurrent)
         {
@@ -321,10 +345,7 @@ internal sealed class DivergenceGuard(
     {
         var position = stamp.Lineage.Position;
         peer.IsStale |= stamp.Has(StampFlags.Admits);
-
-        // Within one run, a lower count of commits only means that envelopes were reordered.
-        if (stamp.Has(StampFlags.Admits)
-            || (journal.PositionOf(from) is { } known && !known.IsSameRun(position) && stamp.Lineage.Lacks(known)))
+        if (stamp.IsOfOldCopy(journal.PositionOf(from)))
         {
             return false;
         }

@@ -29,9 +29,6 @@ internal sealed class PeerHistory(ulong journal)
     /// <summary>It has admitted that its journal lacks a state that this replica knows.</summary>
     public bool IsStale { get; set; }
 
-    /// <summary>Several processes ran with its ID when its last stamp came.</summary>
-    public bool IsDuplicated { get; set; }
-
     /// <summary>One of its logs has other entries.</summary>
     public bool Differs =>
         _hasDiffered && _logs.Any(static log => log.Key.IsCompared && log.Value.DiffersAt is not null);
@@ -67,9 +64,8 @@ internal sealed class PeerHistory(ulong journal)
 
     public bool IsPresent(TimeSpan now) => now <= LastHeard + AnswerTimeout;
 
-    /// <summary>Whether it answers and shares this replica's history, even if an old copy of it runs as well.</summary>
-    public bool IsAlly(TimeSpan now) =>
-        now <= LastCurrent + AnswerTimeout && (Agrees || (IsStale && IsDuplicated && !IsWitness && !Differs));
+    /// <summary>Whether it answers and shares this replica's history.</summary>
+    public bool IsAlly(TimeSpan now) => now <= LastCurrent + AnswerTimeout && Agrees;
 
     /// <summary>Whether the position is of a run that preceded its latest one.</summary>
     public bool IsEarlierRun(JournalPosition position) => Lineage is { } latest

@@ -8,8 +8,8 @@ namespace Paxi.Actors.Divergence;
 // 100 ms, or every 10 s if they have nothing else to send.
 //
 // Until a peer that knows a later state stops the copy, other peers count its votes, and it answers --read any. Those
-// peers may afterwards mistake the current directory for the old one. A second copy can be stopped only once it has
-// joined Akka.Cluster.
+// peers may afterwards mistake the current directory for the old one. Old copies at other addresses than the
+// voters' do not outvote a replica.
 //
 // A VM that is restored with its memory may be missed, and so may a copy that restarts 64 times before it reaches a
 // peer. A paused original that resumes is accepted for about 100 ms.
@@ -35,9 +35,8 @@ internal sealed class Verdict(ReplicaId self, IReadOnlyDictionary<ReplicaId, Pee
     /// <param name="log">Null to consider only the journals.</param>
     public ReplicaId[] Outvoting(IReadOnlyCollection<ReplicaId> voters, HashedLog? log)
     {
-        // An old copy does not speak for a voter whose current copy may be running too.
         ReplicaId[] against = [.. voters.Where(voter => Of(voter) is { } peer && peer.IsPresent(now)
-            && (peer is { IsStale: true, IsDuplicated: false } || DiffersAt(voter, log) is not null))];
+            && (peer.IsStale || DiffersAt(voter, log) is not null))];
         return 2 * against.Length > voters.Count ? against : [];
     }
 

@@ -1,5 +1,4 @@
 using Akka.Actor;
-using Akka.Cluster;
 using Akka.Event;
 using Paxi.Actors.Administration;
 using Paxi.Actors.Clients;
@@ -43,17 +42,15 @@ internal sealed class EmbeddedMember : IReplicaObserver
             ? new ClusterInfoFile(settings, settings.Find(Self), line => _log.Warning("{0}", line))
             : null;
         _addresses = new AddressBook(settings, options.Protocol, Self, file?.ReadUnlessMoved(), settings.Ids[0]);
-        _addresses.AddUnlistedTo(transport);
+        _addresses.ApplyTo(transport);
         _addressBookActor = actors.Start(
-            AddressBookActor.Props(_addresses, info => file?.WriteIfNeeded(info), Administer), AddressBookActor.Name,
-            "paxi-roster");
-        system.EventStream.Subscribe(_addressBookActor, typeof(MembershipView));
+            AddressBookActor.Props(_addresses, info => file?.WriteIfNeeded(info), [], Administer),
+            AddressBookActor.Name, "paxi-roster");
+        AddressBookActor.Subscribe(system, _addressBookActor);
         if (options.Joins)
         {
-            _whyNotJoined = HasClusterRoles()
-                ? $"if the voters have access rules, {Self} needs the permission replicate; the log shows a denial"
-                : $"voters that do not list {Self} find it only if it is in their Akka.Cluster with the roles of "
-                    + "NodeRoles.Of";
+            _whyNotJoined =
+                $"if the voters have access rules, {Self} needs the permission replicate; the log shows a denial";
         }
     }
 
@@ -132,9 +129,6 @@ internal sealed class EmbeddedMember : IReplicaObserver
             return true;
         }
     }
-
-    private bool HasClusterRoles() =>
-        _system.HasExtension<Cluster>() && Cluster.Get(_system).SelfRoles.IsSupersetOf(NodeRoles.Of(Self));
 
     private async Task JoinAsync(bool hadVote, bool isReplacement, CancellationToken cancellation)
     {

@@ -30,8 +30,8 @@ public sealed partial class LinksActor
         /// <summary>All who vote in the epoch, including those that the protocol leaves out.</summary>
         public ImmutableArray<ReplicaId> Voters { get; init; } = [];
 
-        /// <summary>Says with which journal each of them votes; null if that is not known.</summary>
-        public DeploymentIdentity? Identity { get; init; }
+        /// <summary>The newest epoch in the journal; null if that has no cluster ID.</summary>
+        public Epoch? Stored { get; init; }
 
         /// <summary>The settings as they apply in the epoch; null if they are unchanged.</summary>
         public AgreedSettings? Settings { get; init; }
@@ -74,6 +74,11 @@ public sealed partial class LinksActor
     private sealed record KeepalivesDue : INoSerializationVerificationNeeded
     {
         public static readonly KeepalivesDue Instance = new();
+    }
+
+    private sealed record SearchDue : INoSerializationVerificationNeeded
+    {
+        public static readonly SearchDue Instance = new();
     }
 
     private sealed record Flush : INoSerializationVerificationNeeded

@@ -45,6 +45,9 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
     /// <summary>Status key: the voters whose first answer may still be on its way; absent if there are none.</summary>
     internal const string Awaited = "awaited";
 
+    /// <summary>Status key: the <see cref="PeerLocator.Duplicates"/>. It is absent if there are none.</summary>
+    internal const string Duplicates = "duplicates";
+
     private const int MaxPeers = 1024;
 
     /// <summary>Requests that wait between two epochs.</summary>
@@ -60,6 +63,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
 
     /// <summary>Null in the simulator, where a replica ID is also the address.</summary>
     private readonly UnrelatedClusters? _unrelated;
+    private readonly PeerLocator? _locator;
     private readonly Dictionary<ReplicaId, PeerLink> _byId = [];
 
     /// <summary>In the order of their ids.</summary>
@@ -97,9 +101,12 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
         _transport = transport;
         _registry = registry;
         _random = random;
-        _unrelated = transport is AkkaTransport remote
-            ? new UnrelatedClusters(self, remote, Remoting.ClusterIds.Find(Context.System))
-            : null;
+        if (transport is AkkaTransport remote)
+        {
+            _unrelated = new UnrelatedClusters(self, remote, Remoting.ClusterIds.Find(Context.System));
+            _locator = new PeerLocator(self, remote, Context, SealForOther);
+        }
+
         SetMembers(members);
     }
 
@@ -157,9 +164,20 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
                 _settings = start.Settings ?? _settings;
                 SetCluster(start.Cluster);
                 SetMembers(start.Members);
-                (_guard, _identity, _contacts, _voters) = (start.Guard, start.Identity, start.Contacts, start.Voters);
-                _guard?.SetEpoch(start.Cluster, start.Voters, start.Identity is { } seats ? seats.JournalOf : null);
+                (_guard, _contacts, _voters) = (start.Guard, start.Contacts, start.Voters);
+                _identity = start.Stored?.Identity;
+                _guard?.SetEpoch(start.Cluster, start.Voters, _identity is { } seats ? seats.JournalOf : null);
                 AskForStampsSoon();
+                StartLocator(start.Stored);
+                break;
+            case SearchDue:
+                _locator!.Search(_voters);
+                break;
+            case AddressSuggested suggested:
+                _locator?.Addresses.Suggest(suggested.Id, suggested.Address);
+                break;
+            case MembersSeen seen:
+                _locator?.Addresses.SetMembers(seen.Id, seen.Addresses);
                 break;
             case StampsDue:
                 AskForStamps();
@@ -322,6 +340,39 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
         AskForStampsSoon();
     }
 
+    private void StartLocator(Epoch? stored)
+    {
+        if (_locator is not null && _guard is not null && _contacts is not null)
+        {
+            _locator.Start(_guard, stored, _contacts.Timeout);
+            if (!Timers.IsTimerActive(SearchDue.Instance))
+            {
+                Timers.StartPeriodicTimer(SearchDue.Instance, SearchDue.Instance, PeerLocator.SearchInterval);
+            }
+        }
+    }
+
+    /// <summary>False if another process than the peer has sent the envelope.</summary>
+    private bool PassesLocator(Envelope envelope, PeerLocator locator)
+    {
+        var (sender, link) = (PeerLocator.AddressOf(Sender), _byId.GetValueOrDefault(envelope.From));
+        if (sender is null && (link is null || (link.HasStamps && envelope.Stamp.IsEmpty)))
+        {
+            return true;
+        }
+
+        var stamp = envelope.Stamp.IsEmpty ? null : Stamp.TryRead(envelope.Stamp);
+        link?.HasStamps |= stamp is not null;
+        var passes = locator.Admits(envelope, sender, stamp, _cluster);
+        if (link is null && locator.Addresses.AllOf(envelope.From).Contains(sender))
+        {
+            // A new replica introduces itself.
+            AddPeer(envelope.From);
+        }
+
+        return passes;
+    }
+
     private void StartKeepalives()
     {
         if (_contacts is not null)
@@ -386,8 +437,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
             return false;
         }
 
-        var isDuplicated = _transport is AkkaTransport remote && remote.HasDuplicates(link.Peer);
-        var (accepts, answers) = _guard.Check(link.Peer, stamp, now, isDuplicated);
+        var (accepts, answers) = _guard.Check(link.Peer, stamp, now);
         if ((accepts && RecordContact(envelope, stamp, now)) || answers)
         {
             Send(link, now, _guard.StampFor(link.Peer, now, isUrgent: true));
@@ -443,25 +493,38 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
         Transmit(link, messages, now, stamp ?? _guard?.StampFor(link.Peer, now));
     }
 
-    private void Transmit(PeerLink link, OutgoingMessages messages, TimeSpan now, Stamp? stamp)
+    private Envelope Seal(IReadOnlyList<IWireMessage> messages, Stamp? stamp, bool namesSender)
     {
         if (stamp is not null && _registry.AnnouncedTags.Count > 0)
         {
             stamp = stamp with { Tags = _registry.AnnouncedTags };
         }
 
+        var fingerprint = LevelFingerprint.Of(_fingerprint, _store?.Level ?? default, _epoch > 0 ? _cluster : 0);
+        return new Envelope(_self, fingerprint, messages)
+        {
+            Epoch = _epoch,
+            Count = messages as OutgoingMessages,
+            Stamp = stamp?.ToBytes() ?? default,
+            Sender = namesSender ? Self : null,
+        };
+    }
+
+    private Envelope? SealForOther(ReplicaId id, IWireMessage[] messages, Stamp stamp) =>
+        _byId.GetValueOrDefault(id)?.Loses(Context.System.Scheduler.MonotonicClock, _random) == true
+            ? null
+            : Seal(messages, stamp, namesSender: true);
+
+    private void Transmit(PeerLink link, OutgoingMessages messages, TimeSpan now, Stamp? stamp)
+    {
         if (stamp is not null && _contacts is not null)
         {
             stamp = _contacts.Complete(stamp, link.Peer, now, HasRoles);
         }
 
-        var fingerprint = LevelFingerprint.Of(_fingerprint, _store?.Level ?? default, _epoch > 0 ? _cluster : 0);
-        var envelope = new Envelope(_self, fingerprint, messages)
-        {
-            Epoch = _epoch,
-            Count = messages,
-            Stamp = stamp?.ToBytes() ?? default,
-        };
+        // A sender costs time at both ends. Only the process that gets this replica's traffic can be connected.
+        var envelope = Seal(messages, stamp, namesSender: _locator is not null
+            && (stamp is not null || _contacts?.With(link.Peer, now) is not (null or ContactState.Connected)));
         _envelopes++;
         if (link.Loses(now, _random) || link.IsFull)
         {
@@ -528,6 +591,12 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
 
     private void Deliver(Envelope envelope)
     {
+        if (_locator is not null && !PassesLocator(envelope, _locator))
+        {
+            _missed += envelope.Messages.Count;
+            return;
+        }
+
         var identity = FindIdentity(envelope.Messages);
         if (identity is not null && RefusesAsUnrelated(envelope, identity))
         {
@@ -778,6 +847,9 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
         new("refused", (_refused + WireExtension.Get(Context.System).Refusals.Count).ToString(CultureInfo.InvariantCulture)),
         new("missed", _missed.ToString(CultureInfo.InvariantCulture)),
         .. _guard is { IsDiverged: true } ? (KeyValuePair<string, string>[])[new("diverged", "yes")] : [],
+        .. _locator?.Duplicates() is [_, ..] duplicates
+            ? (KeyValuePair<string, string>[])[new(Duplicates, string.Join(' ', duplicates))]
+            : [],
         .. VoterLists(Context.System.Scheduler.MonotonicClock).Where(static list => list.Voters.Any())
             .Select(static list => KeyValuePair.Create(list.Key, string.Join(' ', list.Voters))),
         .. MismatchedVoters(Context.System.Scheduler.MonotonicClock).Select(voter => _byId[voter].Mismatch?.Difference)

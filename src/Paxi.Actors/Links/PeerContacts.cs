@@ -40,8 +40,9 @@ internal sealed class PeerContacts(
     /// <summary>How often the links look for peers that need a keepalive.</summary>
     public static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(500);
 
-    private readonly TimeSpan _timeout = TimeSpan.FromSeconds(Math.Max(3, 3 * electionTimeout.TotalSeconds));
     private readonly Dictionary<ReplicaId, Peer> _peers = [];
+
+    public TimeSpan Timeout { get; } = TimeSpan.FromSeconds(Math.Max(3, 3 * electionTimeout.TotalSeconds));
 
     /// <summary>A peer whose envelopes are queued on a saturated link is not silent.</summary>
     public LinkSaturation Saturation { get; set; } = new();
@@ -50,7 +51,7 @@ internal sealed class PeerContacts(
     {
         var peer = PeerOf(id);
         var hasNoStamps = peer is { Contact: ContactState.Connected, Flags: null };
-        var timeout = hasNoStamps && maxSilence > _timeout ? maxSilence : _timeout;
+        var timeout = hasNoStamps && maxSilence > Timeout ? maxSilence : Timeout;
         return peer.Since is { } since && now > Saturation.InboundTimeoutStart(since, id) + timeout
             ? ContactState.Silent
             : peer.Contact;

@@ -9,18 +9,12 @@ using Paxi.Remoting.Discovery;
 namespace Paxi.Actors.Membership;
 
 /// <summary>
-/// The current addresses of the replicas as one node knows them: from its settings, from a peer or its own saved copy,
-/// and from Akka.Cluster. Only one caller at a time may change it; <see cref="Now"/> is thread-safe.
+/// The addresses of the replicas that a node saves and reports. It starts with the saved or configured ones, and then
+/// follows the links (PeerAddresses.cs). Only one caller at a time may change it; <see cref="Now"/> is thread-safe.
 /// </summary>
 internal sealed class AddressBook
 {
     private readonly SortedDictionary<ReplicaId, ReplicaAddress> _places = [];
-
-    /// <summary>Where each replica was before its last move.</summary>
-    private readonly Dictionary<ReplicaId, ReplicaAddress> _before = [];
-
-    /// <summary>The replicas that were known at the start and that the settings do not list.</summary>
-    private readonly ImmutableArray<ReplicaAddress> _unlisted;
     private HashSet<ReplicaId> _running = [];
     private volatile ClusterInfo _now;
 
@@ -29,11 +23,9 @@ internal sealed class AddressBook
     public AddressBook(
         PaxiSettings settings, IProtocol protocol, ReplicaId self, ClusterInfo? received, ReplicaId founder)
     {
-        _unlisted = [.. received?.Replicas.Where(replica => !settings.Ids.Contains(replica.Id)) ?? []];
-        Moved = [.. received?.Replicas.Where(replica => replica.Id != self
-            && settings.Replicas.Any(listed => listed.Id == replica.Id && !listed.Remote.Equals(replica.Remote)))
-                ?? []];
-        foreach (var replica in settings.Replicas.Concat(_unlisted).Concat(Moved))
+        Initial = [.. settings.Replicas, .. received?.Replicas.Where(replica => replica.Id != self
+            && !settings.Replicas.Any(listed => (listed.Id, listed.Remote) == (replica.Id, replica.Remote))) ?? []];
+        foreach (var replica in Initial)
         {
             Place(replica);
         }
@@ -45,11 +37,8 @@ internal sealed class AddressBook
             settings.Algorithm == protocol.Name ? shared : shared.SetItem("algorithm", protocol.Name));
     }
 
-    /// <summary>
-    /// The replicas last seen at another address than the settings give. Either address may be correct until the
-    /// cluster confirms one.
-    /// </summary>
-    public ImmutableArray<ReplicaAddress> Moved { get; }
+    /// <summary>The configured addresses, and then the saved ones that differ, which take precedence.</summary>
+    public ImmutableArray<ReplicaAddress> Initial { get; }
 
     public ClusterInfo Now => _now;
 
@@ -57,10 +46,9 @@ internal sealed class AddressBook
     public IEnumerable<Address> AddressesOf(Epoch epoch) =>
         _now.Replicas.Where(replica => epoch.Members.Contains(replica.Id)).Select(static replica => replica.Remote);
 
-    /// <summary>Lets a restarted replica reach those that joined later, even before Akka.Cluster has formed.</summary>
-    public void AddUnlistedTo(AkkaTransport transport)
+    public void ApplyTo(AkkaTransport transport)
     {
-        foreach (var replica in _unlisted)
+        foreach (var replica in _places.Values)
         {
             transport.Move(replica.Id, replica.Remote);
         }
@@ -73,31 +61,35 @@ internal sealed class AddressBook
         Settings = _now.Settings.SetItems(AgreedSettings.ReplacedIn(epoch)),
     });
 
+    public void Move(ReplicaId id, Address address)
+    {
+        if (!address.Equals(_places.GetValueOrDefault(id)?.Remote))
+        {
+            Place(new ReplicaAddress(id, address, null));
+            Publish(_now);
+        }
+    }
+
+    /// <summary>Takes the HTTP and etcd addresses of a known replica, or all addresses of an unknown one.</summary>
+    public void Describe(ReplicaAddress replica)
+    {
+        if (replica.Id != _now.From && _places.GetValueOrDefault(replica.Id)?.Remote.Equals(replica.Remote) != false)
+        {
+            Place(replica);
+            Publish(_now);
+        }
+    }
+
     public void See(MembershipView view)
     {
         _running = [.. view.Members.Where(static member => member.Reachable).Select(static member => member.Id)];
-        foreach (var member in view.Foreign)
+        foreach (var member in view.Members)
         {
-            var isTaken = member.Address.Address.Equals(_places.GetValueOrDefault(member.Id)?.Remote);
-            if (isTaken && _before.Remove(member.Id, out var before))
-            {
-                _places[member.Id] = before;
-            }
-        }
-
-        foreach (var member in view.Members.Where(member => member.Id != _now.From))
-        {
-            var (remote, known) = (member.Address.Address, _places.GetValueOrDefault(member.Id));
             // Older releases do not report their REST address.
             var rest = member.Rest is { } text ? Contact.Find(text, Contact.HttpScheme)?.Rest
-                : remote.Equals(known?.Remote) ? known.Rest : null;
+                : _places.GetValueOrDefault(member.Id)?.Rest;
             var etcd = member.Etcd is null ? null : Contact.Find(member.Etcd, Contact.HttpScheme)?.Rest;
-            if (known is not null && !known.Remote.Equals(remote))
-            {
-                _before[member.Id] = known;
-            }
-
-            Place(new ReplicaAddress(member.Id, remote, rest) { Etcd = etcd });
+            Describe(new ReplicaAddress(member.Id, member.Address.Address, rest) { Etcd = etcd });
         }
 
         Publish(_now);
@@ -118,7 +110,6 @@ internal sealed class AddressBook
         foreach (var id in _places.Keys.OrderBy(Rank).Skip(ClusterInfo.MaxReplicas).ToList())
         {
             _places.Remove(id);
-            _before.Remove(id);
         }
 
         _now = next with { Replicas = [.. _places.Values.Where(replica => Rank(replica.Id) < int.MaxValue)] };

@@ -52,8 +52,8 @@ public static class NodeRoles
 }
 
 /// <summary>
-/// Keeps a replica's address book in step with the cluster, at <c>/user/membership</c>. It moves addresses only: who votes is decided by the voters
-/// (<see cref="EpochsActor"/>) and never changes by what the cluster sees, or a partition would shrink the quorums.
+/// Follows Akka.Cluster, at <c>/user/membership</c>, and suggests the addresses of its members to the replica. It
+/// decides neither who votes (<see cref="EpochsActor"/>) nor where a voter's messages go.
 /// After each change it publishes a <see cref="MembershipView"/> on the event stream.
 /// </summary>
 public sealed class MembershipActor : ReceiveActor
@@ -66,15 +66,15 @@ public sealed class MembershipActor : ReceiveActor
 
     /// <summary>Members that are replicas of another Paxi cluster. They are not among the other members.</summary>
     private readonly List<MemberView> _foreign = [];
-
-    /// <summary>Where each replica was before its last move.</summary>
-    private readonly Dictionary<ReplicaId, Address> _before = [];
     private readonly AkkaTransport _transport;
     private readonly IActorRef _links;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly Cluster _cluster = Cluster.Get(Context.System);
 
-    /// <param name="links">Told of every replica that is seen, so that one that has no vote yet can catch up; nobody where there is no replica.</param>
+    /// <param name="links">
+    /// Told of every replica that is seen. Where there is no replica, pass nobody: the transport then follows the
+    /// reachable members.
+    /// </param>
     public MembershipActor(AkkaTransport transport, IActorRef links)
     {
         (_transport, _links) = (transport, links);
@@ -85,6 +85,7 @@ public sealed class MembershipActor : ReceiveActor
         Receive<ClusterEvent.MemberRemoved>(removed => Remove(removed.Member));
         Receive<ClusterEvent.IMemberEvent>(other => Up(other.Member));
         Receive<ForeignPeer>(_ => DropForeign());
+        Receive<PeerMoved>(_ => Context.System.EventStream.Publish(View()));
         Receive<MembershipQuery>(_ => Sender.Tell(View()));
     }
 
@@ -94,6 +95,7 @@ public sealed class MembershipActor : ReceiveActor
     protected override void PreStart()
     {
         Context.System.EventStream.Subscribe(Self, typeof(ForeignPeer));
+        Context.System.EventStream.Subscribe(Self, typeof(PeerMoved));
         _cluster.Subscribe(
             Self, ClusterEvent.SubscriptionInitialStateMode.InitialStateAsEvents,
             typeof(ClusterEvent.IMemberEvent), typeof(ClusterEvent.IReachabilityEvent));
@@ -123,10 +125,7 @@ public sealed class MembershipActor : ReceiveActor
         _links.Tell(new PeerSeen(id));
     }
 
-    /// <summary>
-    /// A node without a cluster ID is let into any Akka.Cluster, so a member can turn out to be foreign after its
-    /// address was taken into the address book. That move is undone.
-    /// </summary>
+    /// <summary>A node without a cluster ID is let into any Akka.Cluster, and can turn out to be foreign.</summary>
     private void DropForeign()
     {
         if (ClusterIds.Find(Context.System) is not { } ids)
@@ -138,11 +137,6 @@ public sealed class MembershipActor : ReceiveActor
         {
             _members.Remove(member);
             _foreign.Add(member);
-            if (member.Address.Address.Equals(_transport.Find(member.Id)) && _before.Remove(member.Id, out var before))
-            {
-                _transport.Move(member.Id, before);
-            }
-
             Changed(member.Id);
         }
     }
@@ -170,32 +164,20 @@ public sealed class MembershipActor : ReceiveActor
 
     private void Changed(ReplicaId id)
     {
-        if (Current(id)?.Address.Address is { } address && !address.Equals(_transport.Find(id)))
+        var reachable = _members.Where(member => member.Id == id && member.Reachable)
+            .Select(static member => member.Address.Address).ToArray();
+        _links.Tell(new MembersSeen(id, reachable));
+        if (_links.IsNobody() && reachable is [.., var newest] && !reachable.Contains(_transport.Find(id)))
         {
-            _log.Info("replica {0} is at {1}", id, address);
-            if (_transport.Find(id) is { } before)
-            {
-                _before[id] = before;
-            }
-
-            _transport.Move(id, address);
+            _transport.Move(id, newest);
         }
 
-        _transport.SetDuplicates(id, _members
-            .Where(member => member.Id == id && member.Reachable)
-            .Select(static member => member.Address.Address)
-            .Where(other => !other.Equals(_transport.Find(id))));
         Context.System.EventStream.Publish(View());
     }
 
-    /// <summary>
-    /// A node that was replaced at another address stays in the cluster, unreachable, beside its successor. One that is reachable keeps its id against a second.
-    /// </summary>
-    private MemberView? Current(ReplicaId id)
-    {
-        var present = _members.Find(member => member.Id == id && member.Address.Address.Equals(_transport.Find(id)));
-        return present is { Reachable: true } ? present : _members.FindLast(member => member.Id == id && member.Reachable) ?? present;
-    }
+    /// <summary>A member at another address than the replica's is another process, such as a replaced one.</summary>
+    private MemberView? Current(ReplicaId id) =>
+        _members.FindLast(member => member.Id == id && _transport.Find(id)?.Equals(member.Address.Address) != false);
 
     private MembershipView View() =>
         new([.. _members.Select(static member => member.Id).Distinct().Order().Select(Current).OfType<MemberView>()])

@@ -380,7 +380,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
             Guard = _guard,
             Contacts = _contacts,
             Voters = epoch.Members,
-            Identity = identity,
+            Stored = identity is null ? null : _epoch,
             Settings = _start.Agreed.WithGridOf(_epoch),
         });
     }
@@ -437,7 +437,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
             Guard = _guard,
             Contacts = _contacts,
             Voters = _epoch.Members,
-            Identity = _epoch.Identity,
+            Stored = _epoch.Identity is null ? null : _epoch,
             Settings = _start.Agreed.WithGridOf(_epoch),
         });
         context.Add(KernelRoles.Journal, journal);

@@ -73,10 +73,19 @@ internal sealed record Stamp(
     /// </summary>
     public IReadOnlyList<KeyValuePair<string, string>> Settings { get; init; } = [];
 
-    /// <summary>Whether this is the first step of a move to another address (PendingMove.cs).</summary>
+    /// <summary>
+    /// Whether the receiver only answers, and records nothing. That is the first step of a move to another address
+    /// (PendingMove.cs), and the search for a silent peer (PeerAddresses.cs).
+    /// </summary>
     public bool IsProbe => Has(StampFlags.IsMoving) && Lineage.Journal == 0;
 
     public bool Has(StampFlags flag) => (Flags & flag) != 0;
+
+    /// <summary>True for an old copy, and for a delayed envelope that cannot be distinguished from one.</summary>
+    /// <remarks>Within one run, a lower count of commits only means that envelopes were reordered.</remarks>
+    /// <param name="known">The last position of the sender's journal that the receiver knows.</param>
+    public bool IsOfOldCopy(JournalPosition? known) =>
+        Has(StampFlags.Admits) || (known is { } seen && !seen.IsSameRun(Lineage.Position) && Lineage.Lacks(seen));
 
     public ReadOnlyMemory<byte> ToBytes()
     {

@@ -18,7 +18,7 @@ namespace Paxi.Node.Diagnosis;
 /// <param name="Executed">The last executed slot, if it reports one.</param>
 /// <param name="Lag">How many slots it is behind the one that executed most.</param>
 /// <param name="Cluster">
-/// Its state in Akka.Cluster as seen by the leader, or else by any replica that answers: <c>up</c>, <c>unreachable</c>
+/// Its state in Akka.Cluster as seen by one of the members: <c>up</c>, <c>unreachable</c>
 /// or <c>absent</c>. It is <c>?</c> if no replica answers.
 /// </param>
 internal sealed record ReplicaLine(
@@ -91,6 +91,10 @@ internal sealed record ReplicaLine(
 
     /// <summary>False up to release 0.4.0, which may not hear an idle peer for seconds after a restart.</summary>
     public bool HasKeepalives => OfLinks(LinksActor.Hears) is not null;
+
+    /// <summary>The other processes with a peer's ID that it hears. An address is null if it is not known.</summary>
+    public IEnumerable<(string Id, string? Address)> Duplicates => (OfLinks(LinksActor.Duplicates) ?? [])
+        .Select(static text => text.Split('=', 2)).Select(static parts => (parts[0], parts.ElementAtOrDefault(1)));
 
     /// <summary>Why its own health check fails; null if it is ready.</summary>
     public HealthProblem? Health
@@ -202,8 +206,12 @@ internal sealed record ClusterStatus(
         ImmutableArray<(NodeStatus? Status, string? Problem)> statuses)
     {
         var (leader, ballot) = FindLeader(statuses.Select(read => read.Status));
-        var witness = statuses.FirstOrDefault(read => read.Status?.Id == leader).Status
-            ?? statuses.FirstOrDefault(read => read.Status is not null).Status;
+
+        // A node that was removed from Akka.Cluster sees no members, or outdated ones.
+        var answers = statuses.Select(static read => read.Status).OfType<NodeStatus>().ToList();
+        var witness = answers.MaxBy(one => (
+            answers.Count(other => other.Members.Any(member => (member?.Id, member?.Cluster) == (one.Id, "up"))),
+            one.Id == leader));
         var executed = statuses.Select(read => Executed(read.Status)).ToImmutableArray();
         var most = executed.Max();
         return new ClusterStatus(

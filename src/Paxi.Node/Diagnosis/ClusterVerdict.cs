@@ -26,7 +26,24 @@ internal sealed record ClusterVerdict(Severity Severity, string Title, string Ca
 
     public string Line => $"{Title}: {Cause}. {Advice}".TrimEnd();
 
+    /// <summary>A second process with a replica's ID is named beside any other problem, which it may explain.</summary>
     public static ClusterVerdict Of(ClusterStatus status, QuorumCheck quorum)
+    {
+        var verdict = OfService(status, quorum);
+
+        // An old copy takes the current one for the second process, so only the replicas with a quorum count, if any.
+        var ready = status.Replicas.Where(static line => line.Health is null).ToList();
+        var duplicates = (ready.Count > 0 ? ready : [.. status.Replicas]).SelectMany(static line => line.Duplicates)
+            .Select(static one => ValueText.Escape($"{one.Id} runs at {one.Address ?? "an unknown address"}"))
+            .Distinct().ToList();
+        var cause = $"second process with the ID {string.Join(", and one with the ID ", duplicates)}";
+        return duplicates.Count == 0 ? verdict
+            : verdict.Severity == Severity.Healthy
+                ? new(Severity.Warning, "Duplicate replica", $"a {cause}", "Stop it, and disable its service.")
+            : verdict with { Cause = $"{verdict.Cause}. A {cause}" };
+    }
+
+    private static ClusterVerdict OfService(ClusterStatus status, QuorumCheck quorum)
     {
         var stalled = string.Join(", ", status.Replicas
             .Where(static line => line.Health?.Kind == ProblemKind.DiskStalled)

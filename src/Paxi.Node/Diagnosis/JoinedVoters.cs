@@ -6,7 +6,10 @@ using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Diagnosis;
 
-/// <summary>Finds the voters that the configuration file lacks, which would otherwise count as missing.</summary>
+/// <summary>
+/// Finds the voters that the configuration file lacks or lists at a previous address. They would otherwise count as
+/// missing.
+/// </summary>
 internal static class JoinedVoters
 {
     /// <summary>Adds those voters. It asks all replicas again, so that their lags are comparable.</summary>
@@ -14,18 +17,24 @@ internal static class JoinedVoters
         ClusterStatus status, ReplicaApi rest, CancellationToken cancellation)
     {
         var replicas = await FindAllAsync(status, rest, cancellation);
-        return replicas.Length == status.Replicas.Length ? status : ClusterStatus.Combine(
-            status.Algorithm, replicas, await rest.GetAllAsync(replicas, static _ => "/status", cancellation));
+        return replicas.SequenceEqual(status.Replicas.Select(static line => line.Replica))
+            ? status
+            : ClusterStatus.Combine(
+                status.Algorithm, replicas, await rest.GetAllAsync(replicas, static _ => "/status", cancellation));
     }
 
-    /// <summary>The replicas of the status, followed by those voters.</summary>
+    /// <summary>The replicas of the status at their current addresses, followed by the other voters.</summary>
     public static async Task<ImmutableArray<ReplicaAddress>> FindAllAsync(
         ClusterStatus status, ReplicaApi rest, CancellationToken cancellation)
     {
         var listed = status.Replicas.Select(static line => line.Replica).ToImmutableArray();
-        if (status.NewestEpoch is not { } newest
-            || newest.Voters.Except(listed.Select(static replica => replica.Id.ToString())).ToArray()
-                is not [_, ..] unlisted)
+
+        // An old copy can know the newest epoch too, but it hears no voters.
+        var newest = status.Replicas.Where(static line => line.Epoch is not null)
+            .MaxBy(static line => (line.Epoch, line.Health is null, line.Heard.Length));
+        var sought = newest?.Voters.Except(
+            status.Replicas.Where(static line => line.Health is null).Select(static line => line.Id.ToString()));
+        if (newest is null || !sought!.Any())
         {
             return listed;
         }
@@ -36,8 +45,10 @@ internal static class JoinedVoters
             return listed;
         }
 
-        return listed.AddRange(info.Replicas.Where(
-            replica => unlisted.Contains(replica.Id.ToString()) && !IsDowngrade(newest.Replica, replica)));
+        var found = info.Replicas.Where(replica => sought!.Contains(replica.Id.ToString())
+            && !listed.Any(known => (known.Id, known.Remote) == (replica.Id, replica.Remote))
+            && !IsDowngrade(newest.Replica, replica)).ToList();
+        return [.. listed.Select(known => found.Find(one => one.Id == known.Id) ?? known).Union(found)];
     }
 
     /// <summary>A user whose file has HTTPS addresses does not expect the token to be sent unencrypted.</summary>

@@ -55,7 +55,7 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
             }
         }
 
-        foreach (var warning in _settings.Warnings)
+        foreach (var warning in _settings.Warnings.Concat(FixedAkkaSettings.WarningsFor(_settings)))
         {
             output.Error($"warning: {warning}");
         }

@@ -1,89 +1,158 @@
+using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Cluster;
+using Akka.Event;
+using Paxi.Actors.Membership;
 
 namespace Paxi.Node.Hosting;
 
-/// <summary>
-/// Gets this node into an Akka.Cluster when its seed nodes do not, because one of them is lost. Without that cluster,
-/// the voters cannot learn the address of a new node. The actor stops when the node is a member.
-/// </summary>
+/// <summary>Gets this node into the Akka.Cluster of the voters, and tells other nodes how it sees that.</summary>
 /// <remarks>
-/// In each round, it asks the voters whether they are in a cluster, and joins one that is. If a majority stays in none,
-/// a voter forms the cluster. It waits longer for each voter with a lower ID that answers, so two clusters are rare,
-/// and <see cref="ReturnActor"/> merges them.
+/// In each round, it asks the voters for their members, and joins the voter that most of them list. A node that was
+/// removed unnoticed, or that is in a second cluster, therefore attracts no others, and a rolling restart unites them.
+/// If no voter is a member, the seed nodes form the cluster. If one of those is lost, a voter forms it when a majority
+/// stays outside. It waits longer for each voter with a lower ID that runs.
 /// </remarks>
 internal sealed class FormationActor : ReceiveActor, IWithTimers
 {
-    /// <summary>Its name under <c>/user</c>.</summary>
-    public const string Name = "formation";
+    /// <summary>Its name under <c>/user</c>, where all releases ask.</summary>
+    public const string Name = "return";
+
+    /// <summary>Answered with the text of a <see cref="ClusterPicture"/>.</summary>
+    public const string Question = "cluster";
 
     /// <summary>How long the first seed node, and then each voter with a lower ID, has to form the cluster.</summary>
     private const int RoundsPerVoter = 2;
 
+    private const int MaxRemoved = 256;
+
     private static readonly TimeSpan s_round = TimeSpan.FromSeconds(2);
 
     private readonly Cluster _cluster = Cluster.Get(Context.System);
+    private readonly ImmutableArray<Address> _seeds;
+    private readonly bool _isFirstStart;
     private readonly Func<IEnumerable<Address>> _voters;
     private readonly Func<bool> _hasEpoch;
 
-    /// <summary>The voters that have answered in this round, and whether each is in a cluster.</summary>
-    private readonly Dictionary<Address, bool> _isMember = [];
-    private int _roundsWithMajority;
+    /// <summary>The voters that were heard in this round. The picture is null if one has only asked.</summary>
+    private readonly Dictionary<Address, ClusterPicture?> _heard = [];
+    private string[] _removed = [];
+    private (int Rank, int Rounds) _waited;
+    private bool _hasEntry;
 
+    /// <param name="isFirstStart">Whether the node goes to the seed nodes without waiting for the first round.</param>
     /// <param name="voters">Their current addresses, in the order of their IDs.</param>
-    /// <param name="hasEpoch">Whether the replica has started. Until then, the others may not know its address.</param>
-    public FormationActor(Func<IEnumerable<Address>> voters, Func<bool> hasEpoch)
+    /// <param name="hasEpoch">Whether the replica has started. Until then, it may not know the voters.</param>
+    public FormationActor(
+        ImmutableArray<Address> seeds, bool isFirstStart, Func<IEnumerable<Address>> voters, Func<bool> hasEpoch)
     {
-        (_voters, _hasEpoch) = (voters, hasEpoch);
-        Receive<RoundEnded>(_ => OnRoundEnded());
-        Receive<string>(text =>
+        (_seeds, _isFirstStart, _voters, _hasEpoch) = (seeds, isFirstStart, voters, hasEpoch);
+        Receive<RoundEnded>(_ => EndRound());
+        Receive<ClusterEvent.MemberRemoved>(removed => OnRemoved(removed.Member.UniqueAddress));
+        Receive<string>(static text => text == Question, _ =>
         {
-            if (ClusterPicture.Parse(text) is { } picture && _voters().Contains(Sender.Path.Address))
-            {
-                _isMember[Sender.Path.Address] = picture.Heard.Length > 0;
-            }
+            Sender.Tell(Picture().ToText());
+            OnHeard(Sender.Path.Address, null);
         });
+        Receive<string>(text => OnHeard(Sender.Path.Address, ClusterPicture.Parse(text)));
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    public static Props Props(Func<IEnumerable<Address>> voters, Func<bool> hasEpoch) =>
-        Akka.Actor.Props.Create(() => new FormationActor(voters, hasEpoch));
+    private IEnumerable<Address> OtherVoters => _voters().Where(voter => !voter.Equals(_cluster.SelfAddress));
 
-    protected override void PreStart() => Timers.StartPeriodicTimer(RoundEnded.Instance, RoundEnded.Instance, s_round);
+    public static Props Props(
+        ImmutableArray<Address> seeds, bool isFirstStart, Func<IEnumerable<Address>> voters, Func<bool> hasEpoch) =>
+        Akka.Actor.Props.Create(() => new FormationActor(seeds, isFirstStart, voters, hasEpoch));
 
-    private void OnRoundEnded()
+    protected override void PreStart()
+    {
+        _cluster.Subscribe(Self, ClusterEvent.InitialStateAsEvents, typeof(ClusterEvent.MemberRemoved));
+        BeginRound();
+        if (_isFirstStart || !OtherVoters.Any())
+        {
+            StartEntry(_seeds);
+        }
+    }
+
+    private static string NameOf(UniqueAddress node) => $"{node.Address}#{node.Uid}";
+
+    private void BeginRound()
+    {
+        _heard.Clear();
+        Timers.StartSingleTimer(nameof(RoundEnded), new RoundEnded(), s_round);
+        foreach (var voter in OtherVoters)
+        {
+            Context.ActorSelection($"{voter}/user/{Name}").Tell(Question);
+        }
+    }
+
+    private void OnHeard(Address node, ClusterPicture? picture)
+    {
+        if (OtherVoters.Contains(node))
+        {
+            _heard[node] = picture ?? _heard.GetValueOrDefault(node);
+        }
+
+        if (!_hasEntry && OtherVoters.All(_heard.ContainsKey))
+        {
+            EndRound();
+        }
+    }
+
+    private void EndRound()
     {
         if (_cluster.IsTerminated || !_cluster.State.Members.IsEmpty)
         {
-            Context.Stop(Self);
+            StartEntry([]);
             return;
         }
 
         var (self, voters) = (_cluster.SelfAddress, _voters().ToList());
-        var present = voters.FindAll(voter => voter.Equals(self) || _isMember.ContainsKey(voter));
-        var member = present.Find(voter => _isMember.GetValueOrDefault(voter));
-        var rank = present.IndexOf(self);
-        var mayForm = member is null && rank >= 0 && 2 * present.Count > voters.Count && _hasEpoch();
-        _roundsWithMajority = mayForm ? _roundsWithMajority + 1 : 0;
-        if (member is not null)
+        var present = voters.FindAll(voter => voter.Equals(self) || _heard.ContainsKey(voter));
+        var member = present.Where(voter => _heard.GetValueOrDefault(voter) is { Heard.Length: > 0 })
+            .MaxBy(voter => _heard.Values.Count(other => other?.Heard.Contains(_heard[voter]!.Self) == true));
+        var rank = member is null && 2 * present.Count > voters.Count && _hasEpoch() ? present.IndexOf(self) : -1;
+        _waited = (rank, rank == _waited.Rank ? _waited.Rounds + 1 : 1);
+        StartEntry(member is null ? _seeds : []);
+        if (member is not null || (rank >= 0 && _waited.Rounds >= (rank + 1) * RoundsPerVoter))
         {
-            _cluster.Join(member);
-        }
-        else if (mayForm && _roundsWithMajority >= (rank + 1) * RoundsPerVoter)
-        {
-            _cluster.Join(self);
+            _cluster.Join(member ?? self);
         }
 
-        _isMember.Clear();
-        foreach (var voter in voters.Where(voter => !voter.Equals(self)))
-        {
-            Context.ActorSelection($"{voter}/user/{ReturnActor.Name}").Tell(ReturnActor.Question);
-        }
+        BeginRound();
     }
 
-    private sealed record RoundEnded : INoSerializationVerificationNeeded
+    /// <param name="seeds">Empty if the node joins a voter instead.</param>
+    private void StartEntry(ImmutableArray<Address> seeds)
     {
-        public static readonly RoundEnded Instance = new();
+        if (!_hasEntry)
+        {
+            var founds = EntryActor.Founds(_cluster.SelfAddress, seeds);
+            Context.ActorOf(EntryActor.Props(founds ? seeds : []), EntryActor.Name);
+            _cluster.JoinSeedNodes(founds ? [] : seeds);
+            _hasEntry = true;
+        }
     }
+
+    private void OnRemoved(UniqueAddress node)
+    {
+        _removed = [.. _removed.TakeLast(MaxRemoved - 1), NameOf(node)];
+        if (node == _cluster.SelfUniqueAddress
+            && CoordinatedShutdown.Get(Context.System).ShutdownReason is not CoordinatedShutdown.ClrExitReason)
+        {
+            Context.GetLogger().Warning(
+                "This node was removed from Akka.Cluster until its next start. Its replica is not affected.");
+        }
+    }
+
+    private ClusterPicture Picture()
+    {
+        var state = _cluster.State;
+        var silent = state.Unreachable.Select(static member => NameOf(member.UniqueAddress)).ToArray();
+        var heard = state.Members.Select(static member => NameOf(member.UniqueAddress)).Except(silent).ToArray();
+        return new(NameOf(_cluster.SelfUniqueAddress), _cluster.IsTerminated ? [] : heard, silent, _removed);
+    }
+
+    private sealed record RoundEnded : INoSerializationVerificationNeeded;
 }

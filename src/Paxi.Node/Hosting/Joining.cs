@@ -49,23 +49,16 @@ internal static class Joining
     }
 
     /// <summary>Asks for votes until this replica has one.</summary>
-    /// <param name="system">The node's.</param>
-    /// <param name="settings">Say where the voters are.</param>
-    /// <param name="self">This node.</param>
     /// <param name="arrival">Whom to ask first, and for whom.</param>
-    /// <param name="epoch">The newest epoch that this node knows.</param>
-    /// <param name="output">Told what goes on.</param>
-    /// <param name="cancellation">Ends the asking.</param>
     public static async Task AskForVotesAsync(
-        ActorSystem system, PaxiSettings settings, ReplicaAddress self, Arrival arrival, Func<Epoch> epoch, NodeConsole output,
-        CancellationToken cancellation)
+        ReplicaNode node, PaxiSettings settings, Arrival arrival, NodeConsole output, CancellationToken cancellation)
     {
-        var (first, add) = (arrival.Epoch, arrival.Newcomers.ToArray());
-        output.Line($"{self.Id} has no vote yet in {first}; asking for votes for {string.Join(", ", add)}");
-        var addresses = arrival.Seeds.Union(settings.Replicas.Where(replica => first.Voters.Contains(replica.Id)).Select(replica => replica.Remote)).ToArray();
-        await new VoteRequest(system, settings, self.Id, epoch)
-            .RunAsync(() => add, () => addresses, error => output.Line($"no vote yet: {error}"), cancellation);
-        output.Highlight($"{self.Id} votes: {epoch()}");
+        var add = arrival.Newcomers.ToArray();
+        output.Line($"{node.Id} has no vote yet in {arrival.Epoch}; asking for votes for {string.Join(", ", add)}");
+        await new VoteRequest(node.System, settings, node.Id, () => node.Epoch).RunAsync(
+            () => add, () => arrival.Seeds.Union(node.Voters()), error => output.Line($"no vote yet: {error}"),
+            cancellation);
+        output.Highlight($"{node.Id} votes: {node.Epoch}");
     }
 
     /// <summary>For a replica that has a vote, or had one with a journal that is lost: then it asks by itself, and gets the vote back when it has caught up.</summary>

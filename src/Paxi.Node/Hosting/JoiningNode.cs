@@ -14,7 +14,7 @@ namespace Paxi.Node.Hosting;
 
 // A node without a file stores the cluster's settings in deployment.json, beside its journal. A node with a file, or an
 // embedded replica, stores only the addresses that it was not given. With a journal in memory or a custom
-// PaxiOptions.Store, nothing is stored, and the addresses are learned from Akka.Cluster after each restart.
+// PaxiOptions.Store, nothing is stored, and the addresses are learned again after each restart.
 
 /// <summary>
 /// A node that knows its own addresses and where to ask. It runs with what it is told there; after its first start,
@@ -149,14 +149,13 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
 
         kept = WithProtocol(kept, answer.Find(answer.From)!.Remote.Protocol);
         var (later, earlier) = answer.Epoch.Number > kept.Epoch!.Number ? (answer, kept) : (kept, answer);
+
+        // A replica with an earlier epoch may have been replaced.
+        var sender = answer.Epoch.Number < kept.Epoch.Number ? [] : new[] { answer.Find(answer.From)! };
         return answer with
         {
             Epoch = later.Epoch,
-            Replicas =
-            [
-                .. later.Replicas.Concat(earlier.Replicas).Prepend(answer.Find(answer.From)!)
-                    .DistinctBy(static replica => replica.Id),
-            ],
+            Replicas = [.. sender.Concat(later.Replicas).Concat(earlier.Replicas).DistinctBy(static one => one.Id)],
         };
     }
 

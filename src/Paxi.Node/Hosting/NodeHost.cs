@@ -96,7 +96,7 @@ public static class NodeHost
             // A replica without a vote hears no leader.
             var needsLeader = first is null && deployment.Protocol.NeedsLeader;
             _ = diagnosis?.WatchAsync(nodes, needsLeader, Patience, starting.Token);
-            var seen = await RejoiningAsync(token => WaitAsync(nodes, needsLeader, token));
+            var seen = await UnlessExcludedAsync(nodes, WaitAsync(nodes, needsLeader, cancellation));
             var hasVote = nodes.Exists(static node => node.HasLastingVote);
             announce.Ready(seen, needsLeader && hasVote, hasVote, clock.Elapsed);
 
@@ -112,10 +112,9 @@ public static class NodeHost
                 _ = WhenReadyAsync(nodes, needsLeader, ReadyAtLast, starting.Token);
             }
 
-            announce.Joined(await Readiness.WaitForMembersAsync(nodes, Patience, cancellation), clock.Elapsed);
-            _ = Task.Run(HyperionSerializer.CompileAhead, CancellationToken.None);
-            _ = StartupMemory.ReturnAsync(cancellation);
-            _ = GarbageBound.KeepAsync(cancellation);
+            // A request for a vote does not wait for Akka.Cluster.
+            var joined = AnnounceMembersAsync();
+            await (first is null ? joined : Task.CompletedTask);
             foreach (var node in nodes.Where(node => first is null && node.HasNoVote))
             {
                 output.Line($"{node.Id} has no vote in {node.Epoch}; "
@@ -129,32 +128,25 @@ public static class NodeHost
                 arrival = arrival with { Epoch = first, Newcomers = [.. arrival.Newcomers.Add(nodes[0].Id).Order()] };
             }
 
+            var end = UntilEndAsync(nodes, output, cancellation);
             if (first is not null && !await Readiness.IsOfLostZoneAsync(nodes[0], cancellation))
             {
-                await RejoiningAsync(token => Task.WhenAny(
-                    first.Voters.Contains(nodes[0].Id)
-                        ? Joining.AwaitVoteAsync(nodes[0].Id, () => nodes[0].Epoch, output, token)
-                        : Joining.AskForVotesAsync(
-                            nodes[0].System, deployment.Settings, replicas[0], arrival!, () => nodes[0].Epoch, output,
-                            token),
-                    UntilEndAsync(nodes, output, token)));
+                var vote = first.Voters.Contains(nodes[0].Id)
+                    ? Joining.AwaitVoteAsync(nodes[0].Id, () => nodes[0].Epoch, output, cancellation)
+                    : Joining.AskForVotesAsync(nodes[0], deployment.Settings, arrival!, output, cancellation);
+                await UnlessExcludedAsync(nodes, Task.WhenAny(vote, end));
                 if (!hasVote && nodes[0].HasLastingVote)
                 {
                     announce.ReadyAtLast(clock.Elapsed);
                 }
             }
 
-            var status = await RejoiningAsync(token => UntilEndAsync(nodes, output, token));
+            var status = await UnlessExcludedAsync(nodes, end);
             return supervisor.HasFailed ? 1 : status;
         }
         catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
         {
             return supervisor.HasFailed ? 1 : 0;
-        }
-        catch (TimeoutException) when (nodes.Find(static node => node.Outside.IsCompleted) is { } stuck)
-        {
-            output.Error($"the actor system of replica {stuck.Id} did not stop in time");
-            return 1;
         }
         finally
         {
@@ -176,8 +168,13 @@ public static class NodeHost
             announce.ReadyAtLast(clock.Elapsed);
         }
 
-        Task<T> RejoiningAsync<T>(Func<CancellationToken, Task<T>> wait) =>
-            WaitAndRejoinAsync(nodes, deployment.Settings, output, wait, cancellation);
+        async Task AnnounceMembersAsync()
+        {
+            announce.Joined(await Readiness.WaitForMembersAsync(nodes, Patience, cancellation), clock.Elapsed);
+            _ = Task.Run(HyperionSerializer.CompileAhead, CancellationToken.None);
+            _ = StartupMemory.ReturnAsync(cancellation);
+            _ = GarbageBound.KeepAsync(cancellation);
+        }
     }
 
     /// <summary>After a slow start: a script waits for the line that says so, and the others may be started much later.</summary>
@@ -187,9 +184,7 @@ public static class NodeHost
         do
         {
             await Task.Delay(Pause, cancellation);
-
-            // A node that rejoins is replaced in the list, possibly during this call.
-            seen = await Readiness.WaitForLeaderAsync(nodes.ToArray(), needsLeader, TimeSpan.Zero, cancellation);
+            seen = await Readiness.WaitForLeaderAsync(nodes, needsLeader, TimeSpan.Zero, cancellation);
         }
         while (!seen.IsReady(nodes.Count, needsLeader) || !nodes.Exists(static node => node.HasLastingVote));
 
@@ -266,41 +261,13 @@ public static class NodeHost
         }
     }
 
-    /// <summary>
-    /// Waits, and meanwhile replaces each node that is outside the voters' Akka.Cluster, because an actor system can
-    /// join only once. The wait then starts again.
-    /// </summary>
-    /// <exception cref="TimeoutException">The actor system of such a node does not stop.</exception>
     /// <exception cref="ConfigurationException">The cluster has access control, but a node has no users.</exception>
-    private static async Task<T> WaitAndRejoinAsync<T>(
-        List<ReplicaNode> nodes, PaxiSettings settings, NodeConsole output, Func<CancellationToken, Task<T>> wait,
-        CancellationToken cancellation)
+    private static async Task<T> UnlessExcludedAsync<T>(List<ReplicaNode> nodes, Task<T> wait)
     {
-        while (true)
-        {
-            using var watching = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-            var end = wait(watching.Token);
-            var excluded = Task.WhenAny(nodes.Select(static node => node.Access.Protection.Excluded)).Unwrap();
-            var first = await Task.WhenAny([excluded, end, .. nodes.Select(static node => node.Outside)]);
-            await watching.CancelAsync();
-            if (first == excluded)
-            {
-                throw new ConfigurationException($"{await excluded} (--config FILE)");
-            }
-
-            if (first == end)
-            {
-                return await end;
-            }
-
-            await ((Task)end).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            var index = nodes.FindIndex(static node => node.Outside.IsCompleted);
-            output.Line(
-                $"{nodes[index].Id} is not in the Akka.Cluster of the other voters; "
-                + "restarting its actor system to rejoin");
-            nodes[index] = await nodes[index].SucceedAsync(output);
-            await StartAsync([nodes[index]], settings, cancellation);
-        }
+        var excluded = Task.WhenAny(nodes.Select(static node => node.Access.Protection.Excluded)).Unwrap();
+        return await Task.WhenAny(excluded, wait) == excluded
+            ? throw new ConfigurationException($"{await excluded} (--config FILE)")
+            : await wait;
     }
 
     private static async Task<int> UntilEndAsync(List<ReplicaNode> nodes, NodeConsole output, CancellationToken cancellation)

@@ -122,10 +122,7 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
         }
         else if (line.StartsWith("Couldn't join seed nodes", StringComparison.Ordinal))
         {
-            Show(
-                "warning: cannot join Akka.Cluster yet, which needs a majority of the voters; "
-                + "this replica can still serve, but does not see new nodes",
-                Patience);
+            Show("warning: cannot join Akka.Cluster yet; this replica serves without it", Patience);
         }
         else if (Buffered().Match(line) is { Success: true } buffered)
         {

@@ -41,8 +41,8 @@ internal sealed class ReplicaNode : IAsyncDisposable
 {
     private static readonly TimeSpan StatusPatience = TimeSpan.FromSeconds(2);
 
-    /// <summary>For the last actors to stop, before their journal is another's.</summary>
-    private static readonly TimeSpan EndPatience = TimeSpan.FromSeconds(30);
+    /// <summary>For the last actors to stop, before their journal is closed.</summary>
+    private static readonly TimeSpan EndPatience = TimeSpan.FromSeconds(10);
 
     /// <summary>A graceful end takes no longer than this; then the node ends anyway, which loses nothing.</summary>
     private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(5);
@@ -67,24 +67,19 @@ internal sealed class ReplicaNode : IAsyncDisposable
     private readonly AddressBook _roster;
     private readonly Action<ClusterInfo> _keep;
     private readonly ImmutableArray<Address> _seeds;
-
-    /// <summary>Whether it founds the cluster where there is none.</summary>
-    private readonly bool _founds;
     private readonly TaskCompletionSource _lostVote = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly TaskCompletionSource _outside = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Arrival? _arrival;
     private bool _hadVote;
-    private bool _isSucceeded;
+    private ActorSystem? _system;
 
     /// <param name="store">This node's from now on; closed when it stops.</param>
     /// <param name="arrival">Null for a node that goes by its configuration alone.</param>
     /// <param name="budget">Shared by the nodes of this process; null for no limit.</param>
-    /// <param name="access">That of the node which this one succeeds; null for the rules in the settings.</param>
     public ReplicaNode(
         Deployment deployment, ReplicaAddress self, IJournalStore store, Arrival? arrival, NodeConsole output,
-        ConnectionBudget? budget = null, AccessControl? access = null)
+        ConnectionBudget? budget = null)
     {
-        Access = access ?? new AccessControl(
+        Access = new AccessControl(
             deployment.Settings.Access,
             line => output.Line($"{self.Id} {line}"), line => output.Error($"{self.Id} warning: {line}"));
         _ = AccessMark.KeepCompletionAsync(
@@ -105,12 +100,6 @@ internal sealed class ReplicaNode : IAsyncDisposable
         _roster = new AddressBook(
             deployment.Settings, deployment.Protocol, self.Id, told,
             arrival?.Told?.Founder ?? deployment.Settings.Ids[0]);
-        foreach (var moved in _roster.Moved)
-        {
-            output.Error(
-                $"warning: {moved.Id} was last seen at {moved.Remote}; if it is still there, "
-                + $"update its address in {deployment.Settings.Source}");
-        }
 
         // The cluster may live on at a listed replica that was replaced at another address.
         _seeds = arrival is { IsHint: false } ? arrival.Seeds :
@@ -118,7 +107,6 @@ internal sealed class ReplicaNode : IAsyncDisposable
             .. deployment.Settings.Seeds.Union(told?.Replicas.Select(static replica => replica.Remote) ?? [])
                 .Union(arrival?.Seeds ?? []),
         ];
-        _founds = EntryActor.Founds(self.Remote, _seeds);
         if (arrival?.Told is { } handed)
         {
             // On disk before it can get a vote: from then on the others may be unable to do without it.
@@ -150,9 +138,6 @@ internal sealed class ReplicaNode : IAsyncDisposable
     /// <summary>How many replicas share the memory of this process.</summary>
     public int ReplicasInProcess { get; init; } = 1;
 
-    /// <summary>How long a postponed restart may keep two nodes from learning each other's address.</summary>
-    public TimeSpan MissingAddressTimeout { get; set; } = TimeSpan.FromSeconds(20);
-
     /// <summary>The epoch in which the replica acts.</summary>
     public Epoch Epoch => _observer.Epoch ?? _first ?? new Epoch(1, _deployment.Quorums.Members);
 
@@ -168,8 +153,8 @@ internal sealed class ReplicaNode : IAsyncDisposable
     /// <summary>Done when the replica has lost its vote: it has handed over what it had, and may go.</summary>
     public Task LostVote => _lostVote.Task;
 
-    /// <summary>Done when the node is outside Akka.Cluster, and <see cref="RestartActor"/> lets it restart.</summary>
-    public Task Outside => _outside.Task;
+    /// <summary>The known addresses of the voters.</summary>
+    public IEnumerable<Address> Voters() => _roster.AddressesOf(Epoch);
 
     /// <summary>Cancelled when the actor system ends by itself.</summary>
     public CancellationToken Ended => _host.Lifetime.ApplicationStopping;
@@ -200,11 +185,6 @@ internal sealed class ReplicaNode : IAsyncDisposable
 
     public async Task StopAsync()
     {
-        if (_isSucceeded)
-        {
-            return;
-        }
-
         // Replicas that share a process stop together, so none of them could take over.
         if (_handle is not null && ReplicasInProcess == 1 && !Ended.IsCancellationRequested)
         {
@@ -221,47 +201,14 @@ internal sealed class ReplicaNode : IAsyncDisposable
         {
             // It took too long to be graceful.
         }
-    }
 
-    /// <summary>Ends this node, and makes another one on the same journal, which is yet to be started.</summary>
-    /// <exception cref="TimeoutException">The actors of this one do not stop.</exception>
-    /// <exception cref="JournalException">The journal cannot be opened again.</exception>
-    public async Task<ReplicaNode> SucceedAsync(NodeConsole output)
-    {
-        var system = System;
-        await StopAsync();
-        await system.Terminate().WaitAsync(EndPatience);
-        _isSucceeded = true;
-        await _host.DisposeAsync();
-        _observer.Dispose();
-        if (!_store.IsVolatile)
-        {
-            _store.Dispose();
-        }
-
-        // Whom it joined through may be gone by now.
-        var known = _roster.Now.Replicas.Select(static replica => replica.Remote).Where(remote => !remote.Equals(_self.Remote));
-        var arrival = _arrival is null ? null : _arrival with
-        {
-            Seeds = [.. _arrival.Seeds.Union(known)],
-            // It is written to disk, and what it was told at first lacks those that have come since.
-            Told = _arrival.Told is not null && _roster.Now is { Epoch: not null } now ? now : _arrival.Told,
-        };
-        var store = _store.IsVolatile ? _store : NodeStores.Open(_deployment, [_self])[0];
-        return new ReplicaNode(_deployment, _self, store, arrival, output, _budget, Access)
-        {
-            _hadVote = _hadVote,
-            ReplicasInProcess = ReplicasInProcess,
-        };
+        // Akka.Cluster can start the coordinated shutdown too, so that does not end the actor system.
+        await (_system?.Terminate() ?? Task.CompletedTask).WaitAsync(EndPatience)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
     }
 
     public async ValueTask DisposeAsync()
     {
-        if (_isSucceeded)
-        {
-            return;
-        }
-
         await _host.DisposeAsync();
         _observer.Dispose();
         // After the actors: a commit that was handed over is finished, none comes any more.
@@ -341,7 +288,8 @@ internal sealed class ReplicaNode : IAsyncDisposable
 
         akka.AddHocon(SystemConfiguration.Node(settings), HoconAddMode.Prepend)
             .AddHocon(NodeIdentity.Of(_store, _arrival?.Cluster ?? 0), HoconAddMode.Prepend)
-            .AddHocon(_founds ? EntryActor.Founder : Config.Empty, HoconAddMode.Prepend)
+            .AddHocon(EntryActor.Founds(_self.Remote, _seeds) ? EntryActor.Founder : Config.Empty, HoconAddMode.Prepend)
+            .AddHocon(FixedAkkaSettings.Config, HoconAddMode.Prepend)
             .AddHocon(ConfigurationFactory.ParseString($"akka.remote.dot-netty.tcp.dns-use-ipv6 = {SystemConfiguration.UsesIpv6(host)}"), HoconAddMode.Prepend)
             .AddHocon(AkkaLog.Own, HoconAddMode.Prepend)
             .AddHocon(log.HasDetails ? AkkaLog.WithoutMessages : Config.Empty, HoconAddMode.Prepend)
@@ -356,7 +304,6 @@ internal sealed class ReplicaNode : IAsyncDisposable
             .WithClustering(new ClusterOptions
             {
                 Roles = [.. NodeRoles.Of(_self.Id), NodeRoles.OfRest(_self.Rest), .. NodeRoles.OfEtcd(_self.Etcd)],
-                SeedNodes = _founds ? [] : [.. _seeds.Select(static seed => seed.ToString())],
             })
             .ConfigureLoggers(loggers =>
             {
@@ -371,13 +318,15 @@ internal sealed class ReplicaNode : IAsyncDisposable
     private void Start(ActorSystem system)
     {
         var settings = _deployment.Settings;
-        var transport = new AkkaTransport(system, settings);
-        _roster.AddUnlistedTo(transport);
+        var transport = new AkkaTransport(_system = system, settings);
+        var isFirstStart = _arrival is null && EpochJournal.ClusterIdIn(_store) == 0;
+        _roster.ApplyTo(transport);
         _observer.EpochBegan += epoch => transport.SetOtherVoters(epoch.Members.Remove(_self.Id));
         _ = DotNettyAccessCheck.RunAsync(
             (ExtendedActorSystem)system, settings, EpochJournal.ClusterIdIn(_store), Access.Protection);
-        _rosterActor = system.ActorOf(AddressBookActor.Props(_roster, _keep), AddressBookActor.Name);
-        system.EventStream.Subscribe(_rosterActor, typeof(MembershipView));
+        _rosterActor = system.ActorOf(
+            AddressBookActor.Props(_roster, _keep, _arrival?.Seeds ?? []), AddressBookActor.Name);
+        AddressBookActor.Subscribe(system, _rosterActor);
         var memoryBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / ReplicasInProcess;
         var handle = ReplicaHandle.Start(system, new ReplicaStart
         {
@@ -402,9 +351,9 @@ internal sealed class ReplicaNode : IAsyncDisposable
         });
         (_handle, _replica) = (handle, handle.Replica);
         _membership = system.ActorOf(MembershipActor.Props(transport, handle.Links), MembershipActor.Name);
-        system.ActorOf(EntryActor.Props(_founds ? _seeds : []), EntryActor.Name);
-        StartRejoining(system, transport);
-        system.ActorOf(FormationActor.Props(Voters, () => _observer.Epoch is not null), FormationActor.Name);
+        system.ActorOf(
+            FormationActor.Props(_seeds, isFirstStart, Voters, () => _observer.Epoch is not null), FormationActor.Name);
+        system.ActorOf(FormerMemberActor.Props(Voters, () => TryGetStatusAsync(default)), FormerMemberActor.Name);
         // Requests go through this node's own replica first, and elsewhere when it is down; histories are asked of this one alone, since they are compared.
         // Where every replica proposes, back to the own one as soon as it answers again: who asks for an object is where its owner should be.
         int? own = _deployment.Protocol.ProposesAnywhere ? 1 : null;
@@ -451,22 +400,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         };
     }
 
-    private void StartRejoining(ActorSystem system, AkkaTransport transport)
-    {
-        var rule = new RestartRule(_self.Id, _deployment.Protocol, _deployment.Settings.Section);
-        var restart = system.ActorOf(
-            RestartActor.Props(rule, () => Epoch, transport, MissingAddressTimeout, () => _outside.TrySetResult()),
-            RestartActor.Name);
-        system.EventStream.Subscribe(restart, typeof(RestartActor.NodeSeen));
-        system.EventStream.Subscribe(restart, typeof(MembershipView));
-        system.ActorOf(
-            ReturnActor.Props(Voters, () => _roster.Now.Deployment, () => restart.Tell(new RestartActor.Outside())),
-            ReturnActor.Name);
-    }
-
     private TimeSpan RoundTripTo(ReplicaId peer) => _deployment.Regions!.RoundTrip(_self.Id.Zone, peer.Zone);
-
-    private IEnumerable<Address> Voters() => _roster.AddressesOf(Epoch);
 
     private void OnEpoch(Epoch epoch)
     {

@@ -35,7 +35,7 @@ internal sealed class Supervisor(NodeConsole output) : IAsyncDisposable
     /// <summary>Cancelled when <paramref name="cancellation"/> is, or when the process is to end with a failure.</summary>
     public CancellationToken Until(CancellationToken cancellation) => (_end = CancellationTokenSource.CreateLinkedTokenSource(cancellation)).Token;
 
-    /// <param name="nodes">Started; one may be replaced by its successor.</param>
+    /// <param name="nodes">Started.</param>
     public void Watch(IReadOnlyList<ReplicaNode> nodes, bool needsLeader)
     {
         if (_socket is not null || _readyFile is not null || _exitsOnFailure)
@@ -66,8 +66,7 @@ internal sealed class Supervisor(NodeConsole output) : IAsyncDisposable
     {
         while (!end.IsCancellationRequested)
         {
-            var all = await Task.WhenAll(
-                Enumerable.Range(0, nodes.Count).Select(index => nodes[index].TryGetStatusAsync(end)));
+            var all = await Task.WhenAll(nodes.Select(node => node.TryGetStatusAsync(end)));
             if (_exitsOnFailure && all.FirstOrDefault(static status => status?.State == ReplicaState.Failed) is { } failed)
             {
                 output.Error(

@@ -218,12 +218,12 @@ public static class SystemConfiguration
 
     /// <summary>
     /// Akka.Cluster only reports which nodes are where, and decides nothing. A downed node keeps its process and its
-    /// connections, because a partition would otherwise stop replicas whose quorums are intact. Only <c>EntryActor</c>
-    /// downs nodes, so that a returning node can join or a leave completes. There is no minimum number of members,
-    /// because that setting also applies after the start. The protocols detect failures themselves, so the cluster's
-    /// heartbeats can be slow. Akka.Remote quarantines a peer's running process if a connection from its previous
-    /// process arrives late. Nodes exchange no system messages, which a quarantine protects, so each one ends when Akka
-    /// next prunes them, within a second. A longer duration would never end, because every failed attempt renews it.
+    /// connections, because a partition would otherwise stop replicas whose quorums are intact. There is no minimum
+    /// number of members, because that setting also applies after the start. The protocols detect failures themselves,
+    /// so the cluster's heartbeats can be slow. Akka.Remote quarantines a peer's running process if a connection from
+    /// its previous process arrives late. Nodes exchange no system messages, which a quarantine protects, so each one
+    /// ends when Akka next prunes them, within a second. A longer duration would never end, because every failed
+    /// attempt renews it. Akka does not support such a short one (docs/internals/dependencies.md).
     /// </summary>
     private const string Cluster = """
         akka {

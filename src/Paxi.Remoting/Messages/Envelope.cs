@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using Akka.Actor;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Links;
@@ -22,6 +23,9 @@ public sealed record Envelope(ReplicaId From, uint Settings, IReadOnlyList<IWire
 
     /// <summary>What the receiver needs to detect an old journal or a diverged log; empty in most envelopes.</summary>
     internal ReadOnlyMemory<byte> Stamp { get; init; }
+
+    /// <summary>Akka's sender, which shows the receiver where this replica runs. Null in a received envelope.</summary>
+    internal IActorRef? Sender { get; init; }
 
     /// <summary>Receives the serialized length. It is not sent, and is null in a received envelope.</summary>
     internal ByteCount? Count { get; init; }

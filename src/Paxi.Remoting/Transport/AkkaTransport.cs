@@ -22,9 +22,11 @@ namespace Paxi.Actors.Links;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AkkaTransport : ITransport, IClientTransport
 {
+    private const int MaxOthers = 256;
+
     private readonly ExtendedActorSystem _system;
     private readonly ConcurrentDictionary<ReplicaId, Peer> _peers = new();
-    private readonly ConcurrentDictionary<ReplicaId, Peer[]> _duplicates = new();
+    private readonly ConcurrentDictionary<Address, Peer> _others = new();
 
     /// <summary>Null where the system hosts one of the replicas, whose cluster ID is then the one expected.</summary>
     private readonly ClusterPin? _pin;
@@ -123,13 +125,6 @@ public sealed class AkkaTransport : ITransport, IClientTransport
     /// <summary>The last known address of a replica, or null if the replica is unknown.</summary>
     public Address? Find(ReplicaId id) => _peers.TryGetValue(id, out var known) ? known.Address : null;
 
-    /// <summary>
-    /// Sets the other addresses at which a process runs with that ID. They get the stamps of the replica's envelopes
-    /// and no messages, so that an old copy learns that it must stop.
-    /// </summary>
-    internal void SetDuplicates(ReplicaId id, IEnumerable<Address> addresses) =>
-        _duplicates[id] = [.. addresses.Select(address => new Peer(_system, address))];
-
     /// <summary>The replicas whose address has this <see cref="PeerInfo.NameOf"/>.</summary>
     internal IEnumerable<ReplicaId> ReplicasAt(string name) =>
         _peers.Where(peer => PeerInfo.NameOf(peer.Value.Address) == name).Select(static peer => peer.Key);
@@ -139,18 +134,22 @@ public sealed class AkkaTransport : ITransport, IClientTransport
         Security.RemoteAccess.Find(_system)?.Control.Replicas.SetVoters(
             () => [.. voters.Select(voter => Find(voter) is { } address ? PeerInfo.NameOf(address) : "")]);
 
-    internal bool HasDuplicates(ReplicaId id) => _duplicates.TryGetValue(id, out var others) && others.Length > 0;
+    /// <summary>Sends an envelope to a process that need not be any replica's.</summary>
+    internal void Send(Address to, Envelope envelope)
+    {
+        if (_others.Count >= MaxOthers)
+        {
+            _others.Clear();
+        }
+
+        if (_others.GetOrAdd(to, address => new Peer(_system, address)) is { Gate.IsClosed: false } other)
+        {
+            other.Links.Tell(envelope, envelope.Sender);
+        }
+    }
 
     public void Send(ReplicaId to, Envelope envelope)
     {
-        if (!envelope.Stamp.IsEmpty && _duplicates.TryGetValue(to, out var duplicates))
-        {
-            foreach (var duplicate in duplicates)
-            {
-                duplicate.Links.Tell(envelope with { Messages = [], Count = null }, ActorRefs.NoSender);
-            }
-        }
-
         if (_peers.TryGetValue(to, out var peer) && !peer.Gate.IsClosed)
         {
             var links = peer.Links;
@@ -160,7 +159,7 @@ public sealed class AkkaTransport : ITransport, IClientTransport
                 messages.Hand();
             }
 
-            links.Tell(envelope, ActorRefs.NoSender);
+            links.Tell(envelope, envelope.Sender);
         }
     }
 

@@ -16,9 +16,9 @@ internal static class PortProbe
     public static void Ask(Address address, IActorRef asker) => _ = AskAsync(address, asker);
 
     private static async Task AskAsync(Address address, IActorRef asker) =>
-        asker.Tell(new Probed(address, await ConnectAsync(address)), ActorRefs.NoSender);
+        asker.Tell(new Probed(address, await IsRefusedAsync(address)), ActorRefs.NoSender);
 
-    private static async Task<PortState> ConnectAsync(Address address)
+    private static async Task<bool> IsRefusedAsync(Address address)
     {
         using var client = new TcpClient();
         using var timeout = new CancellationTokenSource(s_timeout);
@@ -26,25 +26,18 @@ internal static class PortProbe
         {
             var found = await NameResolver.Shared.ResolveAsync(address.Host, timeout.Token);
             await client.ConnectAsync(found, address.Port ?? 0, timeout.Token);
-            return PortState.Open;
+            return false;
         }
         catch (SocketException fault)
         {
-            return fault.SocketErrorCode == SocketError.ConnectionRefused ? PortState.Refused : PortState.Silent;
+            return fault.SocketErrorCode == SocketError.ConnectionRefused;
         }
         catch (OperationCanceledException)
         {
-            return PortState.Silent;
+            return false;
         }
     }
 }
 
 /// <summary>What became of a connection to that address.</summary>
-internal sealed record Probed(Address Address, PortState Port) : INoSerializationVerificationNeeded;
-
-internal enum PortState
-{
-    Open,
-    Refused,
-    Silent,
-}
+internal sealed record Probed(Address Address, bool IsRefused) : INoSerializationVerificationNeeded;

@@ -130,7 +130,7 @@ public sealed class DivergenceGuardTests
     [Theory]
     [InlineData(false, 1)]
     [InlineData(true, 0)]
-    public void Old_copies_outvote_a_replica_only_if_no_other_copies_run(bool isDuplicated, int stops)
+    public void Old_copies_outvote_a_replica_only_at_the_addresses_of_the_voters(bool isElsewhere, int stops)
     {
         var one = Start(1);
         foreach (var node in (ushort[])[2, 3])
@@ -142,7 +142,14 @@ public sealed class DivergenceGuardTests
             Send(one, original);
             var admission = original.Guard.StampFor(one.Id, TimeSpan.Zero)!;
             Assert.True(admission.Has(StampFlags.Admits));
-            one.Guard.Check(original.Id, admission, TimeSpan.Zero, isDuplicated);
+            if (isElsewhere)
+            {
+                one.Guard.AnswerToOther(original.Id, admission, TimeSpan.Zero);
+            }
+            else
+            {
+                one.Guard.Check(original.Id, admission, TimeSpan.Zero);
+            }
         }
 
         Assert.Equal(stops, one.Events.OfType<GuardEvent.Diverged>().Count());
@@ -196,9 +203,13 @@ public sealed class DivergenceGuardTests
         var (one, two) = (Start(1), Start(2));
         var duplicate = Start(2, Copy(two));
         Exchange(one, Start(2, two.Store));
-        Send(one, duplicate);
-        one.Guard.Check(two.Id, duplicate.Guard.StampFor(one.Id, TimeSpan.Zero)!, TimeSpan.Zero, isDuplicated: true);
-        Send(one, duplicate);
+        for (var round = 0; round < 2; round++)
+        {
+            var stamp = duplicate.Guard.StampFor(one.Id, TimeSpan.Zero)!;
+            duplicate.Guard.Check(one.Id, one.Guard.AnswerToOther(two.Id, stamp, TimeSpan.Zero)!, TimeSpan.Zero);
+        }
+
+        Assert.Empty(one.Events);
         Assert.Null(one.Guard.Objection);
         Assert.Single(duplicate.Events.OfType<GuardEvent.Diverged>());
     }

@@ -125,10 +125,29 @@ public sealed class JoinTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_replica_that_the_voters_cannot_find_says_what_it_needs()
+    public async Task Replicas_join_and_move_without_akka_cluster_and_the_old_copy_gets_no_traffic()
     {
         _provider = "remote";
-        await UntilWaitingAsync(Start(1, listed: 2), "NodeRoles.Of");
+        var first = Start(0, listed: 1);
+        await first.Client.SetAsync("k", "before");
+        await Task.WhenAll(Start(1, listed: 3).WhenReadyAsync(), Start(2, listed: 3).WhenReadyAsync())
+            .WaitAsync(s_timeout);
+        await _systems[2].Terminate();
+        var (directory, original, port) = (Path.Combine(_data, "2.2"), Path.Combine(_data, "aside"), _ports[2]);
+        Directory.Move(directory, original);
+        _ports[2] = FreePorts.Take(1)[0];
+        var replacement = Start(2, listed: 3);
+        await replacement.WhenReadyAsync().WaitAsync(s_timeout);
+        var (moved, system) = ((await InfoAsync()).Find(s_ids[2])!.Remote, _systems[2]);
+        Assert.Equal(_ports[2], moved.Port);
+
+        Directory.Move(original, Path.Combine(Directory.CreateDirectory($"{_data}/old").FullName, "2.2"));
+        (_systems[3], _ports[2], _settings) = (system, port, $"data = {HoconValues.Quote($"{_data}/old")}");
+        await UntilWaitingAsync(Start(2, listed: 3), "from before the replica was replaced");
+        await _systems[1].Terminate();
+
+        Assert.Equal("before", await replacement.Client.SetAsync("k", "after"));
+        Assert.Equal(moved, (await InfoAsync()).Find(s_ids[2])!.Remote);
     }
 
     private static Task UntilWaitingAsync(PaxiExtension paxi, string reason) =>

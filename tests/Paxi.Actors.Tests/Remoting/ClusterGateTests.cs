@@ -74,22 +74,37 @@ public sealed class ClusterGateTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
-    public async Task A_member_that_turns_out_to_be_foreign_is_taken_out_of_the_address_book()
+    public async Task A_member_that_turns_out_to_be_foreign_is_no_longer_suggested()
     {
         var (listed, other) = (new Address("akka.tcp", "test", "127.0.0.1", 1), AddressOf(_other));
         var book = new AkkaTransport(Sys, [new(new ReplicaId(1, 1), AddressOf(Sys)), new(s_peer, listed)]);
-        var membership = Sys.ActorOf(MembershipActor.Props(book));
+        var links = CreateTestProbe();
+        var membership = Sys.ActorOf(MembershipActor.Props(book, links));
         ClusterIds.Of(Sys).SetOwn(7);
         Cluster.Get(Sys).Join(AddressOf(Sys));
         Cluster.Get(_other).JoinSeedNodes([AddressOf(Sys)]);
-        await AwaitAssertAsync(() => Assert.Equal(other, book.Find(s_peer)), s_timeout);
+        await links.FishForMessageAsync(
+            message => message is MembersSeen seen && seen.Addresses.Contains(other), s_timeout);
 
         ClusterIds.Of(_other).SetOwn(9);
 
-        await AwaitAssertAsync(() => Assert.Equal(listed, book.Find(s_peer)), s_timeout);
+        await links.FishForMessageAsync(
+            message => message is MembersSeen { Addresses: [] } seen && seen.Id == s_peer, s_timeout);
+        Assert.Equal(listed, book.Find(s_peer));
         var view = await membership.Ask<MembershipView>(MembershipQuery.Instance, s_timeout);
         Assert.DoesNotContain(view.Members, static member => member.Id == s_peer);
         Assert.Equal(other, Assert.Single(view.Foreign).Address.Address);
+    }
+
+    [Fact]
+    public async Task A_transport_without_a_replica_follows_the_members()
+    {
+        var book = new AkkaTransport(Sys, [new(s_peer, new Address("akka.tcp", "test", "127.0.0.1", 1))]);
+        Sys.ActorOf(MembershipActor.Props(book));
+        Cluster.Get(Sys).Join(AddressOf(Sys));
+        Cluster.Get(_other).JoinSeedNodes([AddressOf(Sys)]);
+
+        await AwaitAssertAsync(() => Assert.Equal(AddressOf(_other), book.Find(s_peer)), s_timeout);
     }
 
     protected override void AfterAll()

@@ -231,18 +231,33 @@ public sealed class ClusterInfoTests : ConfigurationFiles
         StringComparison.Ordinal);
 
     [Fact]
-    public void The_address_of_a_member_of_another_cluster_is_taken_back()
+    public void A_saved_address_follows_the_links_and_not_akka_cluster()
     {
         var roster = RosterOf("");
         var listed = roster.Now.Replicas[1];
         var elsewhere = listed.Remote.WithPort(9);
-        var member = new MemberView(listed.Id, new UniqueAddress(elsewhere, 1), "Up", true);
-        roster.See(new MembershipView([member]));
-        Assert.Equal(elsewhere, roster.Now.Find(listed.Id)!.Remote);
-
-        roster.See(new MembershipView([]) { Foreign = [member] });
-
+        var view = new MembershipView(
+            [new MemberView(listed.Id, new UniqueAddress(elsewhere, 1), "Up", true) { Rest = "http://host:10" }]);
+        roster.See(view);
         Assert.Equal(listed, roster.Now.Find(listed.Id));
+
+        roster.Move(listed.Id, elsewhere);
+        roster.See(view);
+
+        Assert.Equal(new ReplicaAddress(listed.Id, elsewhere, new Uri("http://host:10")), roster.Now.Find(listed.Id));
+    }
+
+    [Fact]
+    public void A_restart_does_not_take_the_address_of_a_replaced_machine_that_answers()
+    {
+        var answer = Told();
+        var kept = answer with
+        {
+            Epoch = new Epoch(5, answer.Epoch!.Voters),
+            Replicas = answer.Replicas.SetItem(0, answer.Replicas[0] with { Remote = At(9) }),
+        };
+
+        Assert.Equal(At(9), JoiningNode.Merge(kept, answer)!.Find(answer.From)!.Remote);
     }
 
     private ClusterInfo With(string key, string value) =>

@@ -5,173 +5,123 @@ using Akka.Cluster;
 using Akka.Remote;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Membership;
+using Paxi.Node.Cli;
 using Paxi.Node.Configuration;
+using Paxi.Node.Diagnosis;
 using Paxi.Node.Hosting;
+using Paxi.Remoting.Discovery;
 using Xunit;
 
 namespace Paxi.Node.Tests.Hosting;
 
 public sealed class DownedNodeTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private const string AllUp = "1.1:Up 1.2:Up 1.3:Up";
 
-    /// <summary>Its replica still votes; in quarantine it would be lost to the others until somebody restarts it.</summary>
-    [Fact]
-    [Trait("Category", "processes")]
-    public async Task A_node_that_was_downed_alive_is_still_heard_and_learns_that_it_is_outside()
-    {
-        await using var cluster = new TestCluster(3);
-        await cluster.StartAsync(1, 2, 3);
-        var first = Cluster.Get(cluster[1].System);
-        await cluster.UntilAsync("all are up", () => Task.FromResult(first.State.Members.Count(IsUp) == 3));
-        var third = Cluster.Get(cluster[3].System).SelfAddress;
-        first.Down(third);
-        await cluster.UntilAsync("it is removed", () => Task.FromResult(first.State.Members.Count == 2));
-
-        await cluster[3].Outside.WaitAsync(Patience);
-        var roster = cluster[1].System.ActorSelection($"{third}/user/{AddressBookActor.Name}");
-        Assert.NotEmpty(await roster.Ask<string>(AddressBookActor.Question, Patience));
-
-        static bool IsUp(Member member) => member.Status == MemberStatus.Up;
-    }
-
-    [Fact]
-    [Trait("Category", "processes")]
-    public async Task A_downed_node_serves_until_the_quorum_does_not_need_it()
-    {
-        await using var cluster = new TestCluster(3);
-        await DownSecondWithoutThirdAsync(cluster);
-        await cluster.PutAsync(2, "key", "value");
-        Assert.False(cluster[2].Outside.IsCompleted);
-
-        await cluster.StartAsync(3);
-
-        await cluster[2].Outside.WaitAsync(Patience);
-    }
+    /// <summary>These are Akka's defaults, with which a node that is down or leaves ends its actor system.</summary>
+    private const string ApplicationSettings = """
+        akka.cluster.downing-provider-class = "Akka.Cluster.SBR.SplitBrainResolverProvider, Akka.Cluster"
+        akka.cluster.run-coordinated-shutdown-when-down = on
+        akka.coordinated-shutdown { terminate-actor-system = on, run-by-actor-system-terminate = on }
+        """;
 
     [Theory]
     [Trait("Category", "processes")]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_postponed_restart_does_not_block_a_replacement(bool atNewAddress)
+    public async Task A_node_that_is_downed_or_made_to_leave_serves_and_joins_at_its_next_start(bool leaves)
     {
-        await using var cluster = new TestCluster(3)
-        {
-            MissingAddressTimeout = atNewAddress ? TimeSpan.FromSeconds(3) : null,
-        };
-        await DownSecondWithoutThirdAsync(cluster);
-        var old = cluster.Settings.Replicas[2].Remote.Port;
-        var port = atNewAddress ? TestKit.FreePorts.Take(1)[0] : old;
-        var text = await File.ReadAllTextAsync(cluster.ConfigurationFile);
-        await File.WriteAllTextAsync(
-            cluster.ConfigurationFile, text.Replace($":{old}\"", $":{port}\"", StringComparison.Ordinal));
-        var settings = PaxiSettings.Load(
-            cluster.ConfigurationFile, new SettingsOverrides { Data = Path.Combine(cluster.Directory, "empty") });
-        using var stop = new CancellationTokenSource();
-
-        var run = NodeHost.RunServerAsync(
-            settings, TestCluster.Id(3), settings.Replicas[1].Remote.ToString(), cluster.Console, stop.Token);
-        try
-        {
-            await cluster.UntilAsync("1.2 restarts", () => Task.FromResult(cluster[2].Outside.IsCompleted));
-            await cluster.StopAsync(2);
-            if (atNewAddress)
-            {
-                await cluster.StartAsync(2);
-            }
-
-            await cluster.UntilAsync("1.3 votes", () =>
-                Task.FromResult(cluster.Console.ToString().Contains("1.3 votes", StringComparison.Ordinal)));
-            await cluster.PutAsync(3, "key", "value");
-        }
-        finally
-        {
-            await stop.CancelAsync();
-            await run;
-        }
-    }
-
-    [Fact]
-    [Trait("Category", "processes")]
-    public async Task A_new_replica_at_a_known_address_ends_the_wait()
-    {
-        await using var cluster = new TestCluster(3) { MissingAddressTimeout = TimeSpan.Zero };
-        await DownSecondWithoutThirdAsync(cluster);
-        var text = await File.ReadAllTextAsync(cluster.ConfigurationFile);
-        await File.WriteAllTextAsync(
-            cluster.ConfigurationFile, text.Replace("\"1.3\"", "\"1.4\"", StringComparison.Ordinal));
-        var settings = PaxiSettings.Load(cluster.ConfigurationFile, new SettingsOverrides { Data = cluster.Data });
-        var (deployment, self) = (Deployment.Of(settings), settings.Replicas[2]);
-        await using var node = new ReplicaNode(
-            deployment, self, NodeStores.Open(deployment, [self])[0], null, cluster.Console);
-
-        await node.StartAsync(CancellationToken.None);
-
-        await cluster.UntilAsync("1.2 restarts", () => Task.FromResult(cluster[2].Outside.IsCompleted));
-    }
-
-    /// <summary>Neither release 0.4.0 nor an embedded replica has a <see cref="RestartActor"/>.</summary>
-    [Fact]
-    [Trait("Category", "processes")]
-    public async Task An_unready_voter_of_an_earlier_release_does_not_end_the_wait()
-    {
-        await using var cluster = new TestCluster(3) { MissingAddressTimeout = TimeSpan.Zero };
+        await using var cluster = new TestCluster(3, akka: ApplicationSettings);
         await StartThreeAsync(cluster);
-        var restart = await cluster[3].System.ActorSelection($"/user/{RestartActor.Name}").ResolveOne(Patience);
-        await restart.GracefulStop(Patience);
-        await cluster.GetAsync(3, "crash?t=0");
+        var (first, second) = (Cluster.Get(cluster[1].System), Cluster.Get(cluster[2].System));
+        (leaves ? first.Leave : (Action<Address>)first.Down)(second.SelfAddress);
+        await UntilLoggedAsync(cluster, "1.2 warning: This node was removed from Akka.Cluster");
+        await cluster.UntilMembersAsync(1, "1.1:Up 1.3:Up");
 
-        Down(cluster, 2);
+        await cluster.StopAsync(3);
+        await cluster.UntilLedAsync();
+        await cluster.PutAsync(2, "key", "second");
+        Assert.False(cluster[2].Ended.IsCancellationRequested);
 
-        await AssertWaitsAsync(cluster, 2);
+        await cluster.StartAsync(3);
+        await cluster.StopAsync(2);
+        await cluster.StartAsync(2);
+        await cluster.UntilMembersAsync(2, AllUp);
+    }
+
+    [Theory]
+    [InlineData(ApplicationSettings, 4)]
+    [InlineData("akka.cluster { min-nr-of-members = 3, shutdown-after-unsuccessful-join-seed-nodes = 20s }", 2)]
+    [InlineData("akka.remote.prune-quarantine-marker-after = 5d", 1)]
+    [InlineData("akka.cluster { min-nr-of-members = 1, run-coordinated-shutdown-when-down = false }", 0)]
+    [InlineData("akka.cluster.gossip-interval = 2s", 0)]
+    [InlineData("", 0)]
+    public async Task A_setting_that_could_stop_a_replica_gets_a_warning(string akka, int warnings)
+    {
+        await using var cluster = new TestCluster(1, akka: akka);
+
+        Assert.Equal(warnings, FixedAkkaSettings.WarningsFor(cluster.Settings).Count());
     }
 
     [Fact]
     [Trait("Category", "processes")]
-    public async Task Nodes_that_are_downed_together_leave_a_quorum()
+    public async Task A_voter_is_replaced_while_no_node_is_in_akka_cluster_and_its_old_machine_is_named()
     {
-        await using var cluster = new TestCluster(3);
+        await using var cluster = new TestCluster(3, "epochs.beat-interval = 100ms");
         await StartThreeAsync(cluster);
-        Down(cluster, 2);
-        Down(cluster, 3);
-        await Task.WhenAny(cluster[2].Outside, cluster[3].Outside).WaitAsync(Patience);
-        var (first, second) = cluster[2].Outside.IsCompleted ? (2, 3) : (3, 2);
-        await AssertWaitsAsync(cluster, second);
+        await cluster.AbortAsync(3);
+        foreach (var node in (int[])[1, 2])
+        {
+            var own = Cluster.Get(cluster[node].System);
+            own.Down(own.SelfAddress);
+            await UntilLoggedAsync(cluster, $"1.{node} warning: This node was removed");
+        }
 
-        await cluster.StopAsync(first);
-        await cluster.StartAsync(first);
+        await using var replacement = await Replacement.StartAsync(cluster);
+        var (old, moved) = (cluster.Settings.Replicas[2].Remote, replacement.Self.Remote);
+        await UntilLoggedAsync(cluster, $"1.1 warning: Replica 1.1 now sends to 1.3 at {moved} instead of {old}");
 
-        await cluster[second].Outside.WaitAsync(Patience);
+        // The file still lists the old machine, for the restarted voter and for the command.
+        await cluster.StartAsync(3);
+        await UntilLoggedAsync(cluster, "from before the replica was replaced");
+        await cluster.StopAsync(1);
+        await cluster.StartAsync(1);
+        await using var access = new ClusterAccess(cluster.Settings);
+        await cluster.UntilAsync("the verdict names the old machine", async () =>
+        {
+            var listed = await ClusterStatus.ReadAsync(cluster.Settings, access.Rest, default);
+            var status = await JoinedVoters.IncludeAsync(listed, access.Rest, default);
+            return ClusterVerdict.Of(status, QuorumCheck.Of(status, cluster.Settings.Section)).Line
+                == $"Duplicate replica: a second process with the ID 1.3 runs at {old}. "
+                    + "Stop it, and disable its service.";
+        });
+        await cluster.StopAsync(2);
+        await cluster.PutAsync(1, "key", "second");
+        Assert.DoesNotContain($"instead of {moved}", cluster.Console.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
     [Trait("Category", "processes")]
-    public async Task A_running_node_is_not_downed_with_the_silent_one_that_reported_it_as_unreachable()
+    public async Task A_silent_voter_stays_a_member_until_it_is_replaced()
     {
-        await using var cluster = new TestCluster(5, "journal = memory");
-        await cluster.StartAsync(1, 2, 3, 4, 5);
-        var clusters = Enumerable.Range(1, 5).ToDictionary(node => node, node => Cluster.Get(cluster[node].System));
-        await cluster.UntilAsync("all are up", () => Task.FromResult(clusters.Values.All(
-            static one => one.State.Members.Count(member => member.Status == MemberStatus.Up) == 5)));
-        var nodes = clusters.Keys.OrderBy(node => clusters[node].SelfAddress != clusters[1].State.Leader).ToList();
-        var (leader, healthy, silent, stopped) = (clusters[nodes[0]], nodes[2], nodes[3], nodes[4]);
-        ((IRemoteActorRefProvider)clusters[silent].System.Provider).Quarantine(
-            clusters[healthy].SelfAddress, AddressUidExtension.Uid(cluster[healthy].System));
-        await UntilUnreachableAsync(1);
+        await using var cluster = new TestCluster(3, "epochs.beat-interval = 100ms");
+        await StartThreeAsync(cluster);
+        var (first, old) = (Cluster.Get(cluster[1].System), cluster.Settings.Replicas[2].Remote);
 
         // A port whose backlog is full neither accepts nor refuses a connection.
-        await cluster.AbortAsync(silent);
-        using var port = new TcpListener(IPAddress.Loopback, clusters[silent].SelfAddress.Port!.Value);
-        port.Start(backlog: 0);
-        await UntilUnreachableAsync(2);
-        await cluster.AbortAsync(stopped);
-        leader.Down(clusters[stopped].SelfAddress);
+        await cluster.AbortAsync(3);
+        using var silent = new TcpListener(IPAddress.Loopback, old.Port!.Value);
+        silent.Start(backlog: 0);
+        await cluster.UntilMembersAsync(1, "1.1:Up 1.2:Up 1.3:Up:unreachable");
+        await cluster.StopAsync(2);
+        await cluster.StartAsync(2);
+        await cluster.PutAsync(2, "key", "second");
+        Assert.Contains(first.State.Members, member => member.Address == old && member.Status == MemberStatus.Up);
 
-        await cluster.UntilAsync("both are removed", () => Task.FromResult(leader.State.Members.Count <= 3));
-        Assert.Contains(leader.State.Members, member => member.Address.Equals(clusters[healthy].SelfAddress));
+        await using var replacement = await Replacement.StartAsync(cluster);
 
-        Task UntilUnreachableAsync(int count) => cluster.UntilAsync(
-            $"{count} are unreachable", () => Task.FromResult(leader.State.Unreachable.Count >= count));
+        await cluster.UntilMembersAsync(2, AllUp);
+        await cluster.UntilAsync("the old machine is removed", () => Task.FromResult(first.State.Members.Count == 3));
     }
 
     /// <summary>Akka does this by itself if a connection from the peer's previous process arrives late.</summary>
@@ -197,25 +147,34 @@ public sealed class DownedNodeTests
     private static async Task StartThreeAsync(TestCluster cluster)
     {
         await cluster.StartAsync(1, 2, 3);
-        await cluster.UntilMembersAsync(1, "1.1:Up 1.2:Up 1.3:Up");
+        await cluster.UntilMembersAsync(1, AllUp);
         await cluster.PutAsync(3, "key", "first");
     }
 
-    private static async Task DownSecondWithoutThirdAsync(TestCluster cluster)
-    {
-        await StartThreeAsync(cluster);
-        await cluster.StopAsync(3);
-        Down(cluster, 2);
-        await AssertWaitsAsync(cluster, 2);
-    }
+    private static Task UntilLoggedAsync(TestCluster cluster, string text) => cluster.UntilAsync(
+        text, () => Task.FromResult(cluster.Console.ToString().Contains(text, StringComparison.Ordinal)));
 
-    private static void Down(TestCluster cluster, int node) =>
-        Cluster.Get(cluster[1].System).Down(Cluster.Get(cluster[node].System).SelfAddress);
-
-    private static async Task AssertWaitsAsync(TestCluster cluster, int node)
+    /// <summary>An empty replica 1.3 at other addresses, without a configuration file.</summary>
+    private sealed record Replacement(ReplicaAddress Self, CancellationTokenSource Stop, Task Run) : IAsyncDisposable
     {
-        await cluster.UntilAsync("it decides", () => Task.FromResult(cluster[node].Outside.IsCompleted
-            || cluster.Console.ToString().Contains($"1.{node} warning: postponing", StringComparison.Ordinal)));
-        Assert.False(cluster[node].Outside.IsCompleted, "it restarts although the quorum needs it");
+        public static async Task<Replacement> StartAsync(TestCluster cluster)
+        {
+            var (seed, ports) = (cluster.Settings.Replicas[0], TestKit.FreePorts.Take(2));
+            var self = new ReplicaAddress(
+                TestCluster.Id(3), seed.Remote.WithPort(ports[0]), new Uri($"http://127.0.0.1:{ports[1]}"));
+            var own = MachineSettings.Load(null, new SettingsOverrides { Data = $"{cluster.Directory}/empty" });
+            var stop = new CancellationTokenSource();
+            var run = new JoiningNode(self, [], own).RunAsync(
+                [new Contact(Contact.HttpScheme, seed.Rest!.Host, seed.Rest.Port)], cluster.Console, stop.Token);
+            await await Task.WhenAny(run, UntilLoggedAsync(cluster, "1.3 votes:"));
+            return new Replacement(self, stop, run);
+        }
+
+        public async ValueTask DisposeAsync()
+        {
+            await Stop.CancelAsync();
+            await Run;
+            Stop.Dispose();
+        }
     }
 }

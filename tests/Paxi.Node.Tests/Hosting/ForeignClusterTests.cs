@@ -218,8 +218,7 @@ public sealed class ForeignClusterTests
         var store = NodeStores.Open(deployment, [self])[0];
         await using var node = new ReplicaNode(deployment, self, store, arrival, ours.Console);
         await node.StartAsync(CancellationToken.None);
-        var asking = Joining.AskForVotesAsync(
-            node.System, ours.Settings, self, arrival, () => node.Epoch, ours.Console, end.Token);
+        var asking = Joining.AskForVotesAsync(node, ours.Settings, arrival, ours.Console, end.Token);
         await UntilLoggedAsync(ours, $"1.2 warning: 127.0.0.1:{seed.Port} has a {Mismatch}");
         await end.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => asking);
@@ -243,28 +242,6 @@ public sealed class ForeignClusterTests
         await UntilLoggedAsync(cluster, "1.3 warning: has lost the journal");
 
         Assert.Equal("ours", await cluster.GetAsync(3, "who"));
-    }
-
-    /// <summary>The transport does not stop an older release or a node that has no ID yet.</summary>
-    [Theory]
-    [InlineData(7, true)]
-    [InlineData(9, false)]
-    [InlineData(0, false)]
-    public async Task A_node_leaves_its_akka_cluster_only_for_a_voter_with_its_id(ulong theirs, bool leaves)
-    {
-        var timeout = TimeSpan.FromSeconds(30);
-        await using var cluster = new TestCluster(1, "journal = memory");
-        await cluster.StartAsync(1);
-        var roster = await cluster[1].System.ActorSelection($"/user/{AddressBookActor.Name}").ResolveOne(timeout);
-        var json = await roster.Ask<string>(AddressBookActor.Question, timeout);
-        var told = ClusterInfo.Parse(json)! with { Deployment = theirs };
-        var outside = new TaskCompletionSource();
-        var actor = cluster[1].System.ActorOf(ReturnActor.Props(() => [], () => 7, outside.SetResult));
-
-        actor.Tell(told.ToJson(), roster);
-        await actor.Ask<string>("cluster", timeout);
-
-        Assert.Equal(leaves, outside.Task.IsCompleted);
     }
 
     private static PaxiSettings Without(TestCluster cluster, int node)

@@ -24,12 +24,10 @@ public sealed class FormationTests
         await cluster.StartAsync(first, second);
 
         await cluster.UntilMembersAsync(second, $"1.{first}:Up 1.{second}:Up");
-        Assert.False(cluster[first].Outside.IsCompleted || cluster[second].Outside.IsCompleted);
     }
 
-    /// <summary>The voters learn the new address only when the node has left its own cluster for theirs.</summary>
     [Fact]
-    public async Task A_replacement_that_formed_its_own_cluster_merges_and_votes()
+    public async Task A_replacement_that_knows_no_seed_node_votes()
     {
         await using var cluster = new TestCluster(3, "journal = memory\n epochs.beat-interval = 100ms");
         await cluster.StartAsync(2, 3);

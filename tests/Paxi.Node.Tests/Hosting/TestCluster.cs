@@ -51,8 +51,6 @@ internal sealed class TestCluster : IAsyncDisposable
 
     public ConnectionBudget? Budget { get; init; }
 
-    public TimeSpan? MissingAddressTimeout { get; init; }
-
     public ReplicaNode this[int node] => _nodes[node];
 
     public static ReplicaId Id(int node) => new(1, (ushort)node);
@@ -68,7 +66,6 @@ internal sealed class TestCluster : IAsyncDisposable
             var self = AddressOf(node);
             _nodes[node] = new ReplicaNode(
                 deployment, self, NodeStores.Open(deployment, [self])[0], null, Console, Budget);
-            this[node].MissingAddressTimeout = MissingAddressTimeout ?? this[node].MissingAddressTimeout;
         }
 
         await Task.WhenAll(nodes.Select(node => this[node].StartAsync(CancellationToken.None)));

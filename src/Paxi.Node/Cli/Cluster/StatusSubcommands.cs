@@ -30,7 +30,7 @@ internal static class StatusSubcommands
             [
                 "Columns: executed is the last slot that the replica executed, and lag is how many slots it is behind "
                 + "the most advanced replica. The cluster column shows each replica's Akka.Cluster status, "
-                + "as seen by the leader, or by another replica if there is no leader.",
+                + "which does not affect its vote or its health.",
                 "Protocols such as wpaxos add three columns: owns (keys that the replica leads), "
                 + "steals/min (keys that it took over in the last minute) and holds (keys that it stores).",
                 "Exit status: 0 at least one replica answers, 1 none does. With --check: 0 the cluster has a quorum, "
@@ -134,7 +134,8 @@ internal static class StatusSubcommands
     /// <summary>Prints the problems that the table of replicas does not show.</summary>
     private static void PrintConnectivity(CliContext context, ClusterStatus status, QuorumCheck quorum)
     {
-        var line = quorum.CutLinks.Count > 0 ? ClusterVerdict.Of(status, quorum).Line
+        var line = quorum.CutLinks.Count > 0 || status.Replicas.Any(static replica => replica.Duplicates.Any())
+            ? ClusterVerdict.Of(status, quorum).Line
             : quorum.Prefixes.Count > 0 ? quorum.Summary
             : null;
         if (line is not null)

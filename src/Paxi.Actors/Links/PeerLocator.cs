@@ -1,0 +1,148 @@
+using System.Collections.Immutable;
+using Akka.Actor;
+using Akka.Event;
+using Paxi.Actors.Divergence;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Stamps;
+using Paxi.Actors.Wire;
+using Paxi.Remoting.Transport;
+
+namespace Paxi.Actors.Links;
+
+/// <summary>
+/// Carries out the choices of <see cref="PeerAddresses"/> on Akka.Remote: it moves addresses, probes candidates, and
+/// answers the processes that do not get a peer's traffic. Only the links call it.
+/// </summary>
+internal sealed class PeerLocator
+{
+    public static readonly TimeSpan SearchInterval = TimeSpan.FromSeconds(1);
+
+    private readonly ReplicaId _self;
+    private readonly AkkaTransport _transport;
+    private readonly IActorContext _context;
+    private readonly ILoggingAdapter _log;
+    private readonly Func<ReplicaId, IWireMessage[], Stamp, Envelope?> _seal;
+    private DivergenceGuard? _guard;
+    private Epoch? _stored;
+    private string[] _loggedDuplicates = [];
+
+    /// <param name="context">That of the links.</param>
+    /// <param name="seal">Builds an envelope for a peer. It returns null if an injected fault drops it.</param>
+    public PeerLocator(
+        ReplicaId self, AkkaTransport transport, IActorContext context,
+        Func<ReplicaId, IWireMessage[], Stamp, Envelope?> seal)
+    {
+        (_self, _transport, _context, _log, _seal) = (self, transport, context, context.GetLogger(), seal);
+        Addresses = new PeerAddresses(transport.Find, Move, id => _guard?.PositionOf(id));
+    }
+
+    public PeerAddresses Addresses { get; }
+
+    private TimeSpan Now => _context.System.Scheduler.MonotonicClock;
+
+    /// <summary>The address of an envelope's sender; null if it names none, or cannot be dialled.</summary>
+    public static Address? AddressOf(IActorRef sender) => sender.Path.Address is { HasGlobalScope: true } address
+        && !address.System.StartsWith(AliasedConnection.AliasPrefix, StringComparison.Ordinal) ? address : null;
+
+    public void Start(DivergenceGuard guard, Epoch? stored, TimeSpan timeout)
+    {
+        (_guard, _stored) = (guard, stored);
+        Addresses.SetEpoch(stored, timeout, Now);
+    }
+
+    /// <summary>Each second process with a peer's ID, as <c>ID=ADDRESS</c>, or as <c>ID</c> alone.</summary>
+    public string[] Duplicates() =>
+        [.. Addresses.Duplicates(Now).Select(static one => $"{one.Id}={one.Address}".TrimEnd('='))];
+
+    /// <summary>Probes the silent voters at all their addresses, and asks for further candidates.</summary>
+    public void Search(ImmutableArray<ReplicaId> voters)
+    {
+        var silent = voters.Where(voter => voter != _self && Addresses.IsSilent(voter, Now)).ToList();
+        if (silent.Count > 0)
+        {
+            silent.ForEach(voter => SendToAll(voter, [], _guard!.Probe()));
+            _context.System.EventStream.Publish(new PeersMissing(_context.Self));
+        }
+
+        var duplicates = Duplicates();
+        foreach (var parts in duplicates.Except(_loggedDuplicates).Select(static text => text.Split('=')))
+        {
+            _log.Warning(
+                "Replica {0} ignores a second process with the ID {1} at {2}. Stop it, and disable its service.",
+                _self, parts[0], parts.ElementAtOrDefault(1) ?? "an unknown address");
+        }
+
+        _loggedDuplicates = duplicates;
+    }
+
+    /// <summary>Whether the envelope goes on to the other checks. If not, its sender has had any answer.</summary>
+    /// <param name="cluster">This replica's cluster ID; 0 for none.</param>
+    public bool Admits(Envelope envelope, Address? sender, Stamp? stamp, ulong cluster)
+    {
+        // The epochs report another cluster. A replica without an ID cannot recognize one, so it needs a suggestion.
+        var (id, theirs) = (envelope.From, envelope.Cluster != 0 ? envelope.Cluster : stamp?.Cluster ?? 0);
+        var mayBeForeign = cluster != 0
+            ? theirs != 0 && theirs != cluster
+            : sender is not null && !Addresses.AllOf(id).Contains(sender);
+        if (_guard is null || id == _self || mayBeForeign)
+        {
+            return true;
+        }
+
+        var origin = Addresses.Check(id, sender, stamp, envelope.Epoch, Now);
+        if (origin != Origin.Peer && stamp is not null && _guard.AnswerToOther(id, stamp, Now) is { } answer)
+        {
+            // A replaced journal stops serving its outdated keys when it learns of the epoch.
+            IWireMessage[] messages = origin == Origin.Replaced ? [new EpochNotice(_self, _stored!)] : [];
+            if (sender is null)
+            {
+                SendToAll(id, messages, answer);
+            }
+            else if (stamp.Has(StampFlags.Asks) && _seal(id, messages, answer) is { } sealedAnswer)
+            {
+                _transport.Send(sender, sealedAnswer);
+            }
+        }
+
+        return origin == Origin.Peer;
+    }
+
+    /// <summary>The envelopes have no epoch, so no receiver takes them as proof of a working link.</summary>
+    private void SendToAll(ReplicaId id, IWireMessage[] messages, Stamp stamp)
+    {
+        if (_seal(id, messages, stamp) is { } envelope)
+        {
+            foreach (var address in Addresses.AllOf(id))
+            {
+                _transport.Send(address, envelope with { Epoch = 0, Settings = LevelFingerprint.Any });
+            }
+        }
+    }
+
+    private void Move(ReplicaId id, Address address)
+    {
+        if (_transport.Find(id) is { } before)
+        {
+            _log.Warning("Replica {0} now sends to {1} at {2} instead of {3}.", _self, id, address, before);
+        }
+        else
+        {
+            _log.Info("Replica {0} sends to {1} at {2}.", _self, id, address);
+        }
+
+        _transport.Move(id, address);
+        _context.System.EventStream.Publish(new PeerMoved(id, address));
+    }
+}
+
+/// <summary>Published when the links have changed the address of a peer.</summary>
+internal sealed record PeerMoved(ReplicaId Id, Address Address) : INoSerializationVerificationNeeded;
+
+/// <summary>Published while a voter is silent. The links then want <see cref="AddressSuggested"/>.</summary>
+internal sealed record PeersMissing(IActorRef Links) : INoSerializationVerificationNeeded;
+
+/// <summary>Tells the links of a candidate for the address of a peer.</summary>
+internal sealed record AddressSuggested(ReplicaId Id, Address Address) : INoSerializationVerificationNeeded;
+
+/// <summary>Tells the links which reachable members of Akka.Cluster have an ID.</summary>
+internal sealed record MembersSeen(ReplicaId Id, Address[] Addresses) : INoSerializationVerificationNeeded;

@@ -1,0 +1,266 @@
+using Akka.Actor;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Links;
+using Paxi.Actors.Stamps;
+using Xunit;
+
+namespace Paxi.Actors.Tests.Links;
+
+/// <summary>Replica 1.1 chooses the address of 1.2, whose old machines are never cleaned up.</summary>
+public sealed class PeerAddressesTests
+{
+    private const ulong Cluster = 5;
+    private const int TimeoutSeconds = 3;
+
+    private static readonly ReplicaId s_self = new(1, 1);
+    private static readonly ReplicaId s_peer = new(1, 2);
+
+    private readonly List<Machine> _machines = [];
+    private PeerAddresses _addresses = null!;
+    private Address _address;
+    private Machine _voter;
+    private Epoch _epoch = null!;
+    private JournalPosition? _known;
+    private TimeSpan _now;
+    private ulong _nonce;
+    private bool _namesSender = true;
+
+    public PeerAddressesTests()
+    {
+        _voter = Add(new JournalLineage(1, 0, [], 0));
+        _address = _voter.Address;
+        Restart();
+        List(_voter);
+        Hear(_voter);
+    }
+
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, 40)];
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void Only_the_listed_journal_gets_the_traffic_in_a_random_history(int seed)
+    {
+        var random = new Random(seed);
+        for (var step = 0; step < 200; step++)
+        {
+            Change(random);
+            Assert.Equal(_voter.Address, _address);
+            Pass(seconds: random.Next(2 * TimeoutSeconds), voterRuns: random.Next(3) > 0);
+            Assert.Equal(_voter.Address, _address);
+        }
+
+        Assert.True(_machines.Count > 20);
+    }
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void A_release_that_does_not_name_itself_is_found_among_the_candidates(int seed)
+    {
+        var random = new Random(seed);
+        _namesSender = false;
+        for (var step = 0; step < 50; step++)
+        {
+            Change(random);
+            _addresses.SetMembers(s_peer, [_voter.Address]);
+            Pass(seconds: (PeerAddresses.MaxCandidates + 2) * (TimeoutSeconds + 1), voterRuns: true);
+            for (var second = 0; second < 3 * TimeoutSeconds; second++)
+            {
+                Assert.Equal(_voter.Address, _address);
+                Pass(seconds: 1, voterRuns: true);
+            }
+        }
+    }
+
+    [Fact]
+    public void An_empty_journal_waits_until_the_listed_one_is_silent_also_after_a_restart()
+    {
+        var empty = Add(new JournalLineage(2, 0, [], 0));
+        Restart();
+        Assert.Equal(Origin.Other, Hear(empty));
+        Assert.Empty(_addresses.Duplicates(_now));
+        Pass(seconds: 5, voterRuns: true);
+        Assert.Equal(Origin.Other, Hear(empty));
+        Assert.Equal([(s_peer, empty.Address)], _addresses.Duplicates(_now));
+
+        _now += TimeSpan.FromSeconds(TimeoutSeconds + 1);
+        Assert.Equal(Origin.Peer, Hear(empty));
+        Assert.Equal(empty.Address, _address);
+        Assert.Empty(_addresses.Duplicates(_now));
+
+        Assert.Equal(Origin.Peer, Hear(_voter));
+        Assert.Equal(_voter.Address, _address);
+    }
+
+    [Fact]
+    public void A_replica_that_has_missed_a_replacement_follows_the_newer_epoch()
+    {
+        var next = Add(new JournalLineage(2, 0, [], 0));
+        next.Epoch = _epoch.Number + 4;
+
+        Assert.Equal(Origin.Peer, Hear(next));
+        Assert.Equal(next.Address, _address);
+    }
+
+    [Fact]
+    public void A_replaced_machine_is_named_until_it_has_stopped()
+    {
+        var old = _voter;
+        Replace();
+
+        Assert.Equal(Origin.Replaced, Hear(old));
+        Assert.Equal(Origin.Other, _addresses.Check(s_peer, old.Address, stamp: null, old.Epoch, _now));
+        Assert.Equal([(s_peer, old.Address)], _addresses.Duplicates(_now));
+        Assert.Empty(_addresses.Duplicates(_now + TimeSpan.FromMinutes(1)));
+    }
+
+    [Fact]
+    public void A_probe_moves_nothing_because_the_move_may_be_abandoned()
+    {
+        var copy = Add(_voter.Lineage);
+        _now += TimeSpan.FromMinutes(1);
+        var probe = new Stamp(Cluster, StampFlags.IsMoving, copy.Lineage with { Journal = 0 }, null, []);
+
+        Assert.Equal(Origin.Other, _addresses.Check(s_peer, copy.Address, probe, epoch: 0, _now));
+        Assert.Equal(_voter.Address, _address);
+        Assert.Empty(_addresses.Duplicates(_now));
+    }
+
+    [Fact]
+    public void A_release_without_stamps_is_followed_in_akka_cluster()
+    {
+        var elsewhere = _voter.Address.WithPort(9);
+        _addresses.SetMembers(s_peer, [elsewhere, _voter.Address]);
+        HearTwice();
+        Assert.Equal(_voter.Address, _address);
+
+        _addresses.SetMembers(s_peer, [elsewhere]);
+        HearTwice();
+        Assert.Equal(elsewhere, _address);
+
+        void HearTwice()
+        {
+            _addresses.Check(s_peer, sender: null, stamp: null, epoch: 1, _now);
+            _addresses.Check(s_peer, sender: null, stamp: null, epoch: 1, _now += TimeSpan.FromSeconds(10));
+        }
+    }
+
+    private void Change(Random random)
+    {
+        var any = _machines[random.Next(_machines.Count)];
+        switch (random.Next(8))
+        {
+            case 0:
+                Replace();
+                break;
+            case 1:
+                // A move completes only when this replica has recorded it.
+                _voter = Add(_voter.Lineage);
+                _voter.Epoch = _epoch.Number;
+                Hear(_voter);
+                break;
+            case 2:
+                any.Lineage = any.Lineage.Start(++_nonce);
+                any.Runs = true;
+                Hear(any);
+                break;
+            case 3:
+                any.Runs = !any.Runs;
+                break;
+            case 4:
+                Restart();
+                break;
+            case 5:
+                _addresses.Suggest(s_peer, any.Address);
+                break;
+            case 6:
+                _addresses.SetMembers(s_peer, [any.Address]);
+                break;
+            default:
+                any.IsLoading = !any.IsLoading;
+                break;
+        }
+    }
+
+    /// <summary>The old machine is silent while the new one is removed and added.</summary>
+    private void Replace()
+    {
+        _now += TimeSpan.FromSeconds(TimeoutSeconds + 1);
+        _voter = Add(new JournalLineage((ulong)_machines.Count + 1, 0, [], 0));
+        Hear(_voter);
+        List(null);
+        Hear(_voter);
+        List(_voter);
+        Hear(_voter);
+    }
+
+    private void Pass(int seconds, bool voterRuns)
+    {
+        for (; seconds > 0; seconds--)
+        {
+            _now += TimeSpan.FromSeconds(1);
+            foreach (var machine in _machines.Where(machine => machine == _voter ? voterRuns : machine.Runs))
+            {
+                machine.Lineage = machine.Lineage with { Commits = machine.Lineage.Commits + 1 };
+                var origin = Hear(machine);
+                Assert.True(!_namesSender || (origin == Origin.Peer) == (machine == _voter), $"{machine.Address}");
+            }
+        }
+    }
+
+    /// <summary>Records the position of the listed journal, as the guard does.</summary>
+    private Origin Hear(Machine machine)
+    {
+        var flags = StampFlags.ReportsContact | (machine.Address == _address ? StampFlags.Hears : StampFlags.None);
+        var stamp = new Stamp(machine.Epoch > 0 ? Cluster : 0, flags, machine.Lineage, null, []);
+        var origin = _addresses.Check(
+            s_peer, _namesSender ? machine.Address : null, stamp, machine.IsLoading ? 0 : machine.Epoch, _now);
+        if (origin == Origin.Peer && !stamp.IsOfOldCopy(_known)
+            && stamp.Lineage.Journal == _epoch.Identity!.JournalOf(s_peer))
+        {
+            _known = stamp.Lineage.Position;
+        }
+
+        return origin;
+    }
+
+    private Machine Add(JournalLineage lineage)
+    {
+        _machines.Add(new Machine(new Address("akka.tcp", "paxi", $"host{_machines.Count}", 4211))
+        {
+            Lineage = lineage.Start(++_nonce),
+        });
+        return _machines[^1];
+    }
+
+    private void List(Machine? machine)
+    {
+        var identity = new DeploymentIdentity(Cluster, 1, []);
+        _epoch = new Epoch((_epoch?.Number ?? 0) + 2, machine is null ? [s_self] : [s_self, s_peer])
+        {
+            Identity = machine is null ? identity : identity.With(s_peer, machine.Lineage.Journal),
+        };
+        _voter.Epoch = _epoch.Number;
+        _addresses.SetEpoch(_epoch, TimeSpan.FromSeconds(TimeoutSeconds), _now);
+    }
+
+    /// <summary>Only the address, the epoch and the position are saved. The file has the first address.</summary>
+    private void Restart()
+    {
+        _addresses = new PeerAddresses(_ => _address, (_, address) => _address = address, _ => _known);
+        _addresses.SetEpoch(_epoch, TimeSpan.FromSeconds(TimeoutSeconds), _now);
+        _addresses.Suggest(s_peer, _machines[0].Address);
+    }
+
+    private sealed record Machine(Address Address)
+    {
+        public required JournalLineage Lineage { get; set; }
+
+        /// <summary>The newest epoch in its journal; 0 for none.</summary>
+        public long Epoch { get; set; }
+
+        public bool Runs { get; set; }
+
+        /// <summary>Whether its roles have not started, so that its envelopes have no epoch.</summary>
+        public bool IsLoading { get; set; }
+    }
+}
