@@ -28,6 +28,7 @@ internal sealed class Rollout(Replicas replicas, string before, string after, Ti
         }
 
         var revisions = await RevisionCheck.BeginAsync(replicas, before, Writer.PrefixOf(RestWriters), _progress);
+        var finish = await FinishCheck.BeginAsync(replicas, before, after, _progress);
         using var stop = new CancellationTokenSource();
         var writers = new List<Writer>();
         for (var number = 0; number < RestWriters + ShellWriters; number++)
@@ -40,7 +41,7 @@ internal sealed class Rollout(Replicas replicas, string before, string after, Ti
         _progress.Begin();
         var running = writers.ConvertAll(writer => Task.Run(() => writer.RunAsync(stop.Token)));
         await Task.Delay(time / 4);
-        await UpgradeAsync();
+        await UpgradeAsync(finish);
         await stop.CancelAsync();
         await Task.WhenAll(running);
         _progress.NoteEnd();
@@ -49,10 +50,9 @@ internal sealed class Rollout(Replicas replicas, string before, string after, Ti
         return await JudgeAsync(keys, revisions);
     }
 
-    private async Task UpgradeAsync()
+    private async Task UpgradeAsync(FinishCheck? finish)
     {
         var placement = new PlacementCheck(replicas, before, after, _progress);
-        var finish = replicas.Algorithm == "wpaxos" ? new FinishCheck(replicas, after, _progress) : null;
         for (var index = 0; index < Replicas.Count; index++)
         {
             await placement.RunAsync(upgraded: index);
@@ -63,7 +63,7 @@ internal sealed class Rollout(Replicas replicas, string before, string after, Ti
         {
             // While 1.2 restarts, every write needs the vote of the replica that was rolled back.
             await ReplaceAsync(0, before, "rolled back");
-            await (finish?.ExpectRefusalAsync(outdated: 0) ?? Task.CompletedTask);
+            await (finish?.TryInMixedClusterAsync(outdated: 0) ?? Task.CompletedTask);
             await ReplaceAsync(1, after, "restarted", whileStopped: () => Replicas.UntilAsync(
                 "the old program votes", async () => await replicas.ReadAsync(0, $"{Writer.PrefixOf(0)}0") > 0));
             await ReplaceAsync(0, after, "upgraded again");
