@@ -1,7 +1,7 @@
 # Checks against the releases: their programs, built from this repository's history, and their stored data.
 # start_release_builds and the checks use the functions of .ci/run and .ci/live.sh.
 
-declare -gA release_commit=([0.1.0]=a502d1f [0.2.0]=679b48a [0.3.0]=ac8a013 [0.4.0]=7a57e6f)
+declare -gA release_commit=([0.1.0]=a502d1f [0.2.0]=679b48a [0.3.0]=ac8a013 [0.4.0]=7a57e6f [0.5.0]=928c061)
 releases=($(printf '%s\n' "${!release_commit[@]}" | sort -V))
 # The oldest and the newest release stand for the others, so that a usual run takes no longer with each release.
 [ -n "${PAXI_EXTENDED:-}" ] || releases=("${releases[0]}" "${releases[-1]}")
@@ -65,9 +65,10 @@ check_upgrades() { # check_upgrades PAXI_DLL: call start_release_builds first
   local number rollback
   await_background "releases"
   # Only the oldest and the newest release, so that this takes no longer with each release.
-  for number in "${releases[0]}" "${releases[-1]}"; do
+  # The part "extended" adds 0.4.0, because a replica that is rolled back to it must block "paxi upgrade finish".
+  for number in "${releases[0]}" ${PAXI_EXTENDED:+0.4.0} "${releases[-1]}"; do
     [ -n "${release_program[$number]:-}" ] || { count "release $number was built before its upgrade" 1; continue; }
-    [ "$number" = "${releases[-1]}" ] && rollback=rollback || rollback=
+    [ "$number" = "${releases[0]}" ] && rollback= || rollback=rollback
     step "upgrade from $number under load" 12 .ci/upgrade "$1" paxos,wpaxos 4 "${release_program[$number]}" $rollback
   done
 }
