@@ -1,9 +1,14 @@
 using System.Formats.Tar;
 using System.IO.Compression;
 using System.Text;
+using System.Text.Json.Nodes;
 using Akka.Actor;
 using Akka.Hosting;
 using Akka.Persistence;
+using Akka.Persistence.Journal;
+using Akka.Persistence.Query;
+using Akka.Streams;
+using Akka.Streams.Dsl;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Paxi.Actors.Clients;
@@ -67,6 +72,40 @@ public sealed class ApplicationDataTests : IDisposable
                 [$"snapshot 2: {LargeSnapshot}", "3: new"], await SendAsync(system, "large", new Append("new")));
         }));
 
+    [Fact]
+    public async Task Tagged_events_keep_their_offsets_and_new_ones_follow()
+    {
+        await ExtractAsync(Released.PathOf("0.5.0", "applications/tagged-events-paxos.tar.gz"), _folder);
+        var sample = Path.Combine(_folder, "persistence-sample");
+        var expected = JsonNode.Parse(await File.ReadAllTextAsync(Path.Combine(sample, "expected.json")))!;
+        var data = Path.Combine(sample, "data");
+        await WithReplicasAsync(3, "paxos", data, client => WithPluginsAsync(client, ReadAsync));
+
+        async Task ReadAsync(ActorSystem system)
+        {
+            var journal = system.ReadJournalFor<PaxiReadJournal>(PaxiReadJournal.Identifier);
+            Assert.Equal(
+                expected["persistence_ids"]!.AsArray().Select(static id => (string)id!).Order(StringComparer.Ordinal),
+                (await ToListAsync(system, journal.CurrentPersistenceIds())).Order(StringComparer.Ordinal));
+            foreach (var (tag, rows) in expected["by_tag"]!.AsObject())
+            {
+                var found = await ToListAsync(system, journal.CurrentEventsByTag(tag, Offset.NoOffset()));
+                Assert.Equal(
+                    rows!.AsArray().Select(row => ((long)row![0]!, (string)row[1]!, (long)row[2]!, EventOf(row))),
+                    found.Select(static one =>
+                        (((Sequence)one.Offset).Value, one.PersistenceId, one.SequenceNr, (string)one.Event)));
+            }
+
+            var last = Offset.Sequence((long)expected["by_tag"]!["cart"]!.AsArray()[^1]![0]!);
+            await SendAsync(system, "cart-bob", new Tagged("new", ["cart"]));
+            var added = Assert.Single(await ToListAsync(system, journal.CurrentEventsByTag("cart", last)));
+            Assert.Equal(("cart-bob", 6, "new"), (added.PersistenceId, added.SequenceNr, (string)added.Event));
+        }
+
+        string EventOf(JsonNode row) =>
+            (string)expected["events"]![(string)row[1]!]!.AsArray().Single(one => (long)one![0]! == (long)row[2]!)![1]!;
+    }
+
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     private async Task CheckAsync(
@@ -76,7 +115,7 @@ public sealed class ApplicationDataTests : IDisposable
         if (Released.Recording is { } recording)
         {
             var data = Path.Combine(_folder, "recorded");
-            await WithReplicaAsync(algorithm, data, write);
+            await WithReplicasAsync(1, algorithm, data, write);
             Directory.CreateDirectory(Released.PathOf(recording, "applications"));
             await using var sample =
                 new GZipStream(File.Create(Released.PathOf(recording, name)), CompressionLevel.SmallestSize);
@@ -86,16 +125,23 @@ public sealed class ApplicationDataTests : IDisposable
         foreach (var number in Released.NumbersSince(name))
         {
             var data = Directory.CreateDirectory(Path.Combine(_folder, number)).FullName;
-            await using var sample =
-                new GZipStream(File.OpenRead(Released.PathOf(number, name)), CompressionMode.Decompress);
-            await TarFile.ExtractToDirectoryAsync(sample, data, overwriteFiles: false);
-            await WithReplicaAsync(algorithm, data, read);
+            await ExtractAsync(Released.PathOf(number, name), data);
+            await WithReplicasAsync(1, algorithm, data, read);
         }
     }
 
-    private static async Task WithReplicaAsync(string algorithm, string data, Func<PaxiClient, Task> use)
+    private static async Task ExtractAsync(string archive, string folder)
     {
-        await using var cluster = await LocalCluster.StartAsync(1, $$"""
+        await using var sample = new GZipStream(File.OpenRead(archive), CompressionMode.Decompress);
+        await TarFile.ExtractToDirectoryAsync(sample, folder, overwriteFiles: false);
+    }
+
+    private static async Task<IReadOnlyList<T>> ToListAsync<T>(ActorSystem system, Source<T, Akka.NotUsed> query) =>
+        await query.RunWith(Sink.Seq<T>(), system.Materializer()).WaitAsync(LocalCluster.Timeout);
+
+    private static async Task WithReplicasAsync(int count, string algorithm, string data, Func<PaxiClient, Task> use)
+    {
+        await using var cluster = await LocalCluster.StartAsync(count, $$"""
             algorithm = {{algorithm}}, journal = disk, data = "{{data.Replace('\\', '/')}}"
             snapshot { every-slots = 40, retain-slots = 10 }
             """);
@@ -167,6 +213,9 @@ public sealed class ApplicationDataTests : IDisposable
                 case Append append:
                     PersistAll(append.Events, OnRecover);
                     DeferAsync(Sender, caller => caller.Tell(_history.ToList()));
+                    break;
+                case Tagged tagged:
+                    Persist(tagged, _ => Sender.Tell(_history.ToList()));
                     break;
                 case Save save:
                     _caller = Sender;

@@ -1,4 +1,5 @@
 using System.Net.Http.Headers;
+using System.Net.ServerSentEvents;
 using System.Text;
 using System.Text.Json;
 using Xunit;
@@ -14,7 +15,7 @@ public sealed class RestTests
     private const string PageState = "GET /_paxi/state";
 
     /// <summary>
-    /// The method, path and body, then optionally a header after " | ". They are sent in this order, with short faults
+    /// The method, path and body, then any headers, each after " | ". They are sent in this order, with short faults
     /// last.
     /// </summary>
     private static readonly string[] Requests =
@@ -33,6 +34,7 @@ public sealed class RestTests
         "GET / | Accept: text/html", "GET /_paxi/live.js", "GET /_paxi/live.css", PageState,
         "POST /_paxi/fault?at=1.2&kind=slow&id=1.3&ms=1&t=0.01", "POST /drop?id=1.2&t=0.01",
             "POST /slow?id=1.2&ms=1&t=0.01", "POST /flaky?id=1.2&p=0.1&t=0.01", "POST /partition?ids=1.1&t=0.01",
+        "POST /partition?heal=all",
         "GET /drop?id=1.2&t=0.01", "GET /slow?id=1.2&ms=1&t=0.01", "GET /flaky?id=1.2&p=0.1&t=0.01",
             "GET /partition?ids=1.1&t=0.01", "GET /crash?t=0.01", "GET /crash", "POST /crash",
     ];
@@ -47,7 +49,26 @@ public sealed class RestTests
     private static readonly string[] PlacementRequests =
     [
         "GET /members?with=placement", "GET /members?lost=1", "POST /members?accept-loss=1&lock-ttl=1",
-        "POST /members?placement=1 no-json",
+        "POST /members?placement=1 no-json", "POST /members?accept-loss=1&lock-ttl=1&wait=30",
+        "POST /members?accept-loss=1&lock-ttl=1&wait=0", "POST /members?upgrade=finish", "POST /members?upgrade=x",
+        "GET /members?with=floors", "POST /members?floors=x", "POST /members?floors=1000,1000",
+    ];
+
+    /// <summary><c>Paxi-Lock</c> takes the last handle. Requests that repeat a route differ in their text.</summary>
+    private static readonly string[] ApiRequests =
+    [
+        "PUT /v1/kv/a one", "GET /v1/kv/a", "GET /v1/kv/absent", "GET /v1/kv/absent?stale=true",
+        "PUT /v1/kv/a two | If-Match: *", "PUT /v1/kv/a x | If-Match: \"999\"", "PUT /v1/kv/a x | If-None-Match: *",
+        "PUT /v1/kv/b?ttl=5m brief", "POST /v1/renew/b", "POST /v1/renew/a", "POST /v1/renew/absent",
+        "GET /v1/list/", "GET /v1/list/?limit=1", "GET /v1/list/?after=a", "GET /v1/list/?revision=1",
+        """POST /v1/txn {"if":[{"key":"a","value":"two"},{"key":"c","exists":false}],"""
+            + """ "then":[{"op":"put","key":"c","value_base64":"/Q==","ttl":300},{"op":"get","key":"a"}]}""",
+        """POST /v1/txn {"if":[{"key":"a","revision":999}],"""
+            + """ "else":[{"op":"get","key":"c"},{"op":"delete","key":"b"}]}""",
+        "GET /v1/watch/a?prefix=true&state=true",
+        "POST /v1/lock/job?ttl=5m&wait=30 holder", "POST /v1/lock/job", "GET /v1/lock/job", "GET /v1/lock/free",
+        "PUT /v1/lock/job | Paxi-Lock", "PUT /v1/kv/a held | Paxi-Lock", "DELETE /v1/lock/job | Paxi-Lock",
+        "PUT /v1/kv/a lost | Paxi-Lock", "DELETE /v1/kv/a", "GET /v1/unknown", "PATCH /v1/kv/a x",
     ];
 
     private readonly Dictionary<string, string> _lastHeaders = [];
@@ -61,6 +82,10 @@ public sealed class RestTests
     [Fact]
     public Task Placement_routes_remain() => CheckAsync(
         "rest-wpaxos.txt", "algorithm = wpaxos, placement = [{ prefix = a, zones = [1], fz = 0 }]", PlacementRequests);
+
+    [Fact]
+    public Task Routes_of_the_HTTP_API_remain() => CheckAsync(
+        "http-api.txt", "algorithm = paxos", [.. ApiRequests.Select(static request => $"{request} | Paxi-Api: 1")]);
 
     private async Task CheckAsync(string file, string settings, string[] requests)
     {
@@ -84,9 +109,8 @@ public sealed class RestTests
             message.Content = new ByteArrayContent(Encoding.UTF8.GetBytes(words[2]));
         }
 
-        if (parts.Length > 1)
+        foreach (var header in parts.Skip(1).Select(static part => part.Split(": ")))
         {
-            var header = parts[1].Split(": ");
             message.Headers.Add(header[0], header.Length > 1 ? header[1] : _lastHeaders[header[0]]);
         }
 
@@ -96,7 +120,7 @@ public sealed class RestTests
     private async Task<IEnumerable<string>> DescribeAsync(HttpClient http, string request)
     {
         using var message = Parse(request);
-        using var answer = await http.SendAsync(message);
+        using var answer = await http.SendAsync(message, HttpCompletionOption.ResponseHeadersRead);
         var lines = new List<string> { $"{(int)answer.StatusCode}" };
         foreach (var (name, values) in ((HttpHeaders)answer.Headers).Concat(answer.Content.Headers)
             .Where(static header => header.Key is not ("Date" or "Transfer-Encoding" or "Content-Length"))
@@ -110,21 +134,52 @@ public sealed class RestTests
             }
         }
 
-        var body = await answer.Content.ReadAsStringAsync();
-        if (answer.Content.Headers.ContentType?.MediaType == "application/json")
+        using var timeout = new CancellationTokenSource(LocalCluster.Timeout);
+        var type = answer.Content.Headers.ContentType?.MediaType;
+        var body = type == "text/event-stream" ? "" : await answer.Content.ReadAsStringAsync(timeout.Token);
+        if (type == "text/event-stream")
+        {
+            lines.AddRange(await DescribeEventsAsync(answer.Content, timeout.Token));
+        }
+        else if (type is "application/json" or "application/problem+json")
         {
             if (message.Method != HttpMethod.Head && request != PageState)
             {
                 using var json = JsonDocument.Parse(body);
                 lines.AddRange(Fields("", json.RootElement).Distinct().Select(static field => $"field {field}"));
+                if (json.RootElement is { ValueKind: JsonValueKind.Object } root
+                    && root.TryGetProperty("handle", out var handle))
+                {
+                    _lastHeaders["Paxi-Lock"] = handle.GetString()!;
+                }
             }
         }
-        else if (request.Contains(" /k", StringComparison.Ordinal) && answer.IsSuccessStatusCode)
+        else if (answer.IsSuccessStatusCode && (request.Contains(" /k", StringComparison.Ordinal)
+            || request.Contains(" /v1/kv/", StringComparison.Ordinal)))
         {
             lines.Add($"body '{body}'");
         }
 
         return lines.Select(line => $"{request} -> {line}");
+    }
+
+    /// <summary>The events of a watch up to <c>ready</c>, with the fields of their data.</summary>
+    private static async Task<List<string>> DescribeEventsAsync(HttpContent content, CancellationToken cancellation)
+    {
+        var lines = new List<string>();
+        var events = SseParser.Create(await content.ReadAsStreamAsync(cancellation));
+        await foreach (var item in events.EnumerateAsync(cancellation))
+        {
+            using var json = JsonDocument.Parse(item.Data);
+            lines.Add($"event {item.EventType}");
+            lines.AddRange(Fields("", json.RootElement).Select(field => $"event {item.EventType} has {field}"));
+            if (item.EventType == "ready")
+            {
+                break;
+            }
+        }
+
+        return lines;
     }
 
     /// <summary>Without what roles tell of themselves, which is for people.</summary>

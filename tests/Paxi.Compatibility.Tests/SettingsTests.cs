@@ -36,6 +36,11 @@ public sealed class SettingsTests
         "access.users.app { token-file = \"FOLDER/token\", may = [replicate] }",
         "access.users.app { certificate = app, may = [read] }",
         $"access {{ anonymous = [read], users.app {{ token = \"{Token}\", may = [write] }} }}",
+        "access.users.\"app.1@example.com\" { certificate = app, may = [monitor] }",
+        "access.users.app { password-file = \"FOLDER/token\", may = [read] }",
+        $"access.users.app {{ token = [\"{Token}\", \"{Token}0\"], may = [read] }}",
+        $"access.users.app {{ token-sha256 = [\"{Token}{Token}\", \"{Token}{new string('0', 32)}\"], may = [read] }}",
+        "access.rules-file = \"FOLDER/access.hocon\"",
     ];
 
     [Fact]
@@ -64,6 +69,7 @@ public sealed class SettingsTests
         try
         {
             File.WriteAllText(Path.Combine(folder, "token"), Token);
+            File.WriteAllText(Path.Combine(folder, "access.hocon"), "users.app { certificate = app, may = [read] }");
             Assert.NotNull(Rejection(folder, "access.users.app { unknown = 1 }"));
             Released.AssertKept("settings-accepted.txt", () => Choices, released => released
                 .Select(line => Rejection(folder, line) is { } reason ? $"{line} is rejected: {reason}" : null)
