@@ -12,8 +12,7 @@ installed() { # installed FOLDER [env SETTING...]
   cp global.json "$folder"
   echo "<configuration><packageSources><add key=\"paxi\" value=\"feed\" /></packageSources></configuration>" >"$folder/nuget.config"
 
-  [ -z "${PAXI_EXTENDED:-}" ] ||
-    in_background check_archive "the archive is built" "${building_in_background[@]}" deploy/build-archive "$folder/archive"
+  in_background check_archive "the archive is built" "${building_in_background[@]}" deploy/build-archive "$folder/archive"
   timeout 300 dotnet pack -c Release --no-build -warnaserror "-p:MinVerVersionOverride=$version" -o "$folder/feed" >"$log" 2>&1
   count "dotnet pack" $?
   (cd "$folder" && tool paxi && tool paxi-bench) >>"$log" 2>&1
