@@ -165,7 +165,7 @@ internal sealed class DivergenceGuard(
 
     public JournalPosition? PositionOf(ReplicaId peer) => journal.PositionOf(peer);
 
-    /// <summary>A stamp that its receiver only answers.</summary>
+    /// <summary>A stamp that its receiver only answers. Unlike the probe of a move, it has no known position.</summary>
     public Stamp Probe() =>
         new(_cluster, StampFlags.Asks | StampFlags.IsMoving | DiskFlag, journal.Lineage with { Journal = 0 }, null, []);
 
@@ -208,8 +208,12 @@ internal sealed class DivergenceGuard(
         _lastCheck = now;
         if (stamp.IsProbe)
         {
-            // Two replicas that move at once must not wait for each other.
-            _move?.OnAnswer(from, stamp, now);
+            // Two replicas that move at once must not wait for each other. A search may come from any old machine.
+            if (stamp.Seen is not null)
+            {
+                _move?.OnAnswer(from, stamp, now);
+            }
+
             Decide();
             return (false, stamp.Has(StampFlags.Asks));
         }
@@ -232,6 +236,12 @@ internal sealed class DivergenceGuard(
         if (isCurrent)
         {
             (peer.LastCurrent, peer.CannotStore) = (now, stamp.Has(StampFlags.CannotStore));
+        }
+
+        // An old copy or a replaced machine cannot record a move for the voter, which would then accept the original.
+        var recordsMoves = isCurrent && (stamp.Cluster == 0 || !IsSubstitute(from, stamp.Lineage.Journal));
+        if (recordsMoves)
+        {
             _move?.OnAnswer(from, stamp, now);
         }
 
@@ -239,7 +249,7 @@ internal sealed class DivergenceGuard(
         // of this journal from an old copy of this replica.
         if (isCurrent || peer.Lineage is null)
         {
-            CheckOwnJournal(from, peer, stamp);
+            CheckOwnJournal(from, peer, stamp, recordsMoves);
         }
 
         if (isCurrent && !peer.IsWitness && stamp.Cluster == _cluster)
@@ -319,7 +329,7 @@ internal sealed class DivergenceGuard(
         return hashes;
     }
 
-    private void CheckOwnJournal(ReplicaId from, PeerHistory peer, Stamp stamp)
+    private void CheckOwnJournal(ReplicaId from, PeerHistory peer, Stamp stamp, bool recordsMoves)
     {
         if (stamp.Seen is not { } seen)
         {
@@ -336,7 +346,7 @@ internal sealed class DivergenceGuard(
         else if (!peer.IsWitness && seen.IsSameRun(own.Position))
         {
             peer.HasConfirmed = true;
-            peer.HasStored |= stamp.Has(StampFlags.HasStored);
+            peer.HasStored |= recordsMoves && stamp.Has(StampFlags.HasStored);
         }
     }
 

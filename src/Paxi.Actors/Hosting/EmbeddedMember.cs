@@ -41,10 +41,11 @@ internal sealed class EmbeddedMember : IReplicaObserver
         var file = options.Store is null
             ? new ClusterInfoFile(settings, settings.Find(Self), line => _log.Warning("{0}", line))
             : null;
-        _addresses = new AddressBook(settings, options.Protocol, Self, file?.ReadUnlessMoved(), settings.Ids[0]);
+        _addresses = new AddressBook(settings, options.Protocol, Self, file?.ReadUnlessCopied(), settings.Ids[0]);
         _addresses.ApplyTo(transport);
         _addressBookActor = actors.Start(
-            AddressBookActor.Props(_addresses, info => file?.WriteIfNeeded(info), [], Administer),
+            AddressBookActor.Props(
+                _addresses, info => file?.WriteIfNeeded(info), [], EpochJournal.ClusterIdIn(store), Administer),
             AddressBookActor.Name, "paxi-roster");
         AddressBookActor.Subscribe(system, _addressBookActor);
         if (options.Joins)

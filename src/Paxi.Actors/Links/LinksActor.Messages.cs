@@ -33,6 +33,9 @@ public sealed partial class LinksActor
         /// <summary>The newest epoch in the journal; null if that has no cluster ID.</summary>
         public Epoch? Stored { get; init; }
 
+        /// <summary>Whether a voter keeps its vote with another journal than the listed one.</summary>
+        public bool AcceptsAnyJournal { get; init; }
+
         /// <summary>The settings as they apply in the epoch; null if they are unchanged.</summary>
         public AgreedSettings? Settings { get; init; }
     }

@@ -168,7 +168,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
                 _identity = start.Stored?.Identity;
                 _guard?.SetEpoch(start.Cluster, start.Voters, _identity is { } seats ? seats.JournalOf : null);
                 AskForStampsSoon();
-                StartLocator(start.Stored);
+                StartLocator(start.AcceptsAnyJournal ? null : start.Stored);
                 break;
             case SearchDue:
                 _locator!.Search(_voters);

@@ -95,7 +95,7 @@ internal sealed class PeerAddresses(
     public IEnumerable<(ReplicaId Id, Address? Address)> Duplicates(TimeSpan now) =>
         from pair in _peers.OrderBy(static pair => pair.Key)
         let other = FindDuplicate(pair.Value, now)
-        where other is not null && (other.IsOutdated || pair.Value.HeardAt > other.Since)
+        where other is { IsCertain: true }
         select (pair.Key, other.Address ?? Array.Find(pair.Value.Members, member => !member.Equals(find(pair.Key))));
 
     /// <summary>Checks an envelope of this cluster, and changes the peer's address if the envelope proves it.</summary>
@@ -116,8 +116,9 @@ internal sealed class PeerAddresses(
         {
             if ((sender ?? GuessAddress(id, stamp, now)) is { } proven && !proven.Equals(address))
             {
-                peer.Candidates =
-                    [.. AllOf(id).OrderBy(known => known.Equals(address)).Except([proven]).TakeLast(MaxCandidates)];
+                // A guess may be wrong, so the previous address gets another turn.
+                Address[] previous = sender is null && address is not null ? [address] : [];
+                peer.Candidates = [.. peer.Candidates.Except([proven]).Take(MaxCandidates - 1).Union(previous)];
                 (peer.Duplicate, peer.UnconfirmedSince) = (null, null);
                 move(id, proven);
             }
@@ -133,11 +134,11 @@ internal sealed class PeerAddresses(
             return Origin.Peer;
         }
 
-        var other = FindDuplicate(peer, now) ?? new Duplicate(sender, now, now, IsOutdated: false);
+        var other = FindDuplicate(peer, now) ?? new Duplicate(sender, now, now, IsCertain: false);
         if (Equals(other.Address, sender))
         {
-            var isOutdated = other.IsOutdated || kind is JournalKind.Replaced or JournalKind.OldCopy;
-            peer.Duplicate = other with { HeardAt = now, IsOutdated = isOutdated };
+            var isCertain = kind is JournalKind.Replaced or JournalKind.OldCopy || peer.HeardAt > other.Since;
+            peer.Duplicate = other with { HeardAt = now, IsCertain = other.IsCertain || isCertain };
         }
 
         return kind == JournalKind.Replaced ? Origin.Replaced : Origin.Other;
@@ -178,13 +179,12 @@ internal sealed class PeerAddresses(
         : _peers.Count < MaxPeers ? _peers[id] = new Peer()
         : new Peer();
 
-    /// <param name="Since">When it was first heard. If the peer has been silent since, it may be its successor.</param>
-    /// <param name="IsOutdated">Whether it has shown a journal that never gets the traffic.</param>
-    private sealed record Duplicate(Address? Address, TimeSpan Since, TimeSpan HeardAt, bool IsOutdated);
+    /// <param name="IsCertain">False while it may be the peer's successor, or a move that has been abandoned.</param>
+    private sealed record Duplicate(Address? Address, TimeSpan Since, TimeSpan HeardAt, bool IsCertain);
 
     private sealed class Peer
     {
-        /// <summary>The newest suggestion is first, and the previous address is last.</summary>
+        /// <summary>In the order in which they are tried, with the newest suggestion first.</summary>
         public Address[] Candidates { get; set; } = [];
 
         public Address[] Members { get; set; } = [];

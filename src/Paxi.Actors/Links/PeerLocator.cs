@@ -24,7 +24,7 @@ internal sealed class PeerLocator
     private readonly Func<ReplicaId, IWireMessage[], Stamp, Envelope?> _seal;
     private DivergenceGuard? _guard;
     private Epoch? _stored;
-    private string[] _loggedDuplicates = [];
+    private (ReplicaId Id, Address? Address)[] _loggedDuplicates = [];
 
     /// <param name="context">That of the links.</param>
     /// <param name="seal">Builds an envelope for a peer. It returns null if an injected fault drops it.</param>
@@ -64,12 +64,12 @@ internal sealed class PeerLocator
             _context.System.EventStream.Publish(new PeersMissing(_context.Self));
         }
 
-        var duplicates = Duplicates();
-        foreach (var parts in duplicates.Except(_loggedDuplicates).Select(static text => text.Split('=')))
+        var duplicates = Addresses.Duplicates(Now).ToArray();
+        foreach (var (id, address) in duplicates.Except(_loggedDuplicates))
         {
             _log.Warning(
                 "Replica {0} ignores a second process with the ID {1} at {2}. Stop it, and disable its service.",
-                _self, parts[0], parts.ElementAtOrDefault(1) ?? "an unknown address");
+                _self, id, address?.ToString() ?? "an unknown address");
         }
 
         _loggedDuplicates = duplicates;

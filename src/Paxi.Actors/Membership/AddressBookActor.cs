@@ -25,17 +25,19 @@ internal sealed class AddressBookActor : ReceiveActor
     private readonly AddressBook _book;
     private readonly Action<ClusterInfo> _keep;
     private readonly ImmutableArray<Address> _contacts;
+    private readonly ulong _cluster;
     private IActorRef _links = ActorRefs.Nobody;
     private uint _turn;
 
     /// <param name="keep">Called with the configuration whenever it may have changed.</param>
-    /// <param name="contacts">The nodes through which this one joins. They are trusted before it has an epoch.</param>
+    /// <param name="contacts">The nodes through which this one joins.</param>
+    /// <param name="cluster">The cluster ID that the node has before its roles start; 0 for none.</param>
     /// <param name="administer">Gets each request of <c>AdminWire</c> with its sender; null in a server.</param>
     public AddressBookActor(
-        AddressBook book, Action<ClusterInfo> keep, ImmutableArray<Address> contacts,
+        AddressBook book, Action<ClusterInfo> keep, ImmutableArray<Address> contacts, ulong cluster,
         Action<byte[], IActorRef>? administer)
     {
-        (_book, _keep, _contacts) = (book, keep, contacts);
+        (_book, _keep, _contacts, _cluster) = (book, keep, contacts, cluster);
         Receive<string>(
             static text => text == Question,
             _ => Sender.Tell((book.Now with { ServesAdmin = administer is not null }).ToJson()));
@@ -54,9 +56,9 @@ internal sealed class AddressBookActor : ReceiveActor
     }
 
     public static Props Props(
-        AddressBook book, Action<ClusterInfo> keep, ImmutableArray<Address> contacts,
+        AddressBook book, Action<ClusterInfo> keep, ImmutableArray<Address> contacts, ulong cluster,
         Action<byte[], IActorRef>? administer = null) =>
-        Akka.Actor.Props.Create(() => new AddressBookActor(book, keep, contacts, administer));
+        Akka.Actor.Props.Create(() => new AddressBookActor(book, keep, contacts, cluster, administer));
 
     /// <summary>Call this before the links start, so that the actor misses no event.</summary>
     public static void Subscribe(ActorSystem system, IActorRef actor) => Array.ForEach(
@@ -82,13 +84,12 @@ internal sealed class AddressBookActor : ReceiveActor
 
     private void OnBookRead(BookRead read)
     {
-        var now = _book.Now;
+        var cluster = _book.Now.Deployment != 0 ? _book.Now.Deployment : _cluster;
         if (read.Info is not { } info)
         {
             Read(read.Node, read.AttemptsLeft);
         }
-        else if (now.Deployment != 0 ? info.Deployment is 0 || info.Deployment == now.Deployment
-            : _contacts.Contains(read.Node))
+        else if (cluster != 0 && (info.Deployment == 0 || info.Deployment == cluster))
         {
             Change(() => _book.Describe(info.Find(info.From)!));
             Suggest(info.Replicas);

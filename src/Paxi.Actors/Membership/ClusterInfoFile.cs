@@ -44,9 +44,13 @@ internal sealed class ClusterInfoFile(PaxiSettings settings, ReplicaAddress self
         return null;
     }
 
-    /// <summary>A copy of a data directory at another address must not contact the original's peers.</summary>
-    public ClusterInfo? ReadUnlessMoved() =>
-        Read() is { } saved && saved.Find(self.Id)!.Remote.Equals(self.Remote) ? saved : null;
+    /// <summary>
+    /// Null if the settings list none of the saved addresses. The directory then belongs to a copy of the cluster,
+    /// which must not contact the original.
+    /// </summary>
+    public ClusterInfo? ReadUnlessCopied() =>
+        Read()?.WithProtocol(self.Remote.Protocol) is { } saved
+        && settings.Replicas.Any(listed => listed.Remote.Equals(saved.Find(listed.Id)?.Remote)) ? saved : null;
 
     /// <summary>A replica whose settings have always listed every address needs no file.</summary>
     public void WriteIfNeeded(ClusterInfo info)

@@ -438,6 +438,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
             Contacts = _contacts,
             Voters = _epoch.Members,
             Stored = _epoch.Identity is null ? null : _epoch,
+            AcceptsAnyJournal = _start.Store.IsVolatile && !_start.Protocol.ChangesMembers,
             Settings = _start.Agreed.WithGridOf(_epoch),
         });
         context.Add(KernelRoles.Journal, journal);

@@ -110,8 +110,8 @@ internal sealed class FormationActor : ReceiveActor, IWithTimers
 
         var (self, voters) = (_cluster.SelfAddress, _voters().ToList());
         var present = voters.FindAll(voter => voter.Equals(self) || _heard.ContainsKey(voter));
-        var member = present.Where(voter => _heard.GetValueOrDefault(voter) is { Heard.Length: > 0 })
-            .MaxBy(voter => _heard.Values.Count(other => other?.Heard.Contains(_heard[voter]!.Self) == true));
+        var chosen = ClusterPicture.ChooseToJoin([.. _heard.Values.OfType<ClusterPicture>()]);
+        var member = chosen is null ? null : _heard.First(voter => voter.Value == chosen).Key;
         var rank = member is null && 2 * present.Count > voters.Count && _hasEpoch() ? present.IndexOf(self) : -1;
         _waited = (rank, rank == _waited.Rank ? _waited.Rounds + 1 : 1);
         StartEntry(member is null ? _seeds : []);
@@ -151,7 +151,10 @@ internal sealed class FormationActor : ReceiveActor, IWithTimers
         var state = _cluster.State;
         var silent = state.Unreachable.Select(static member => NameOf(member.UniqueAddress)).ToArray();
         var heard = state.Members.Select(static member => NameOf(member.UniqueAddress)).Except(silent).ToArray();
-        return new(NameOf(_cluster.SelfUniqueAddress), _cluster.IsTerminated ? [] : heard, silent, _removed);
+        return new(NameOf(_cluster.SelfUniqueAddress), _cluster.IsTerminated ? [] : heard, silent, _removed)
+        {
+            Uptime = (long)Context.System.Uptime.TotalSeconds,
+        };
     }
 
     private sealed record RoundEnded : INoSerializationVerificationNeeded;

@@ -58,7 +58,7 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
         // TLS is enabled while all replicas are stopped. The reverse needs an answer, because --config may be missing.
         if (kept is not null && self.Remote.Protocol == ReplicaAddresses.Secure)
         {
-            kept = WithProtocol(kept, ReplicaAddresses.Secure);
+            kept = kept.WithProtocol(ReplicaAddresses.Secure);
         }
 
         output.Line($"asking {string.Join(", ", contacts)} for the configuration");
@@ -147,7 +147,7 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
             return null;
         }
 
-        kept = WithProtocol(kept, answer.Find(answer.From)!.Remote.Protocol);
+        kept = kept.WithProtocol(answer.Find(answer.From)!.Remote.Protocol);
         var (later, earlier) = answer.Epoch.Number > kept.Epoch!.Number ? (answer, kept) : (kept, answer);
 
         // A replica with an earlier epoch may have been replaced.
@@ -158,17 +158,6 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
             Replicas = [.. sender.Concat(later.Replicas).Concat(earlier.Replicas).DistinctBy(static one => one.Id)],
         };
     }
-
-    /// <summary>The HTTP schemes have probably changed too, so those addresses are learned again.</summary>
-    private static ClusterInfo WithProtocol(ClusterInfo info, string protocol) => info with
-    {
-        Replicas =
-        [
-            .. info.Replicas.Select(replica => replica.Remote.Protocol == protocol
-                ? replica
-                : new ReplicaAddress(replica.Id, replica.Remote.WithProtocol(protocol), null)),
-        ],
-    };
 
     private static IEnumerable<KeyValuePair<string, string>> GridOf(ClusterInfo info) =>
         info.Settings.Where(static pair => pair.Key is "grid.fz" or "grid.fn");

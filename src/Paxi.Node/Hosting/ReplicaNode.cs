@@ -96,7 +96,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         _requests = new RequestTimes(self.Id);
         var file = new ClusterInfoFile(deployment.Settings, self, line => output.Error($"warning: {line}"));
         _keep = arrival?.Told is null ? file.WriteIfNeeded : file.Write;
-        var told = arrival?.Told ?? file.ReadUnlessMoved();
+        var told = arrival?.Told ?? file.ReadUnlessCopied();
         _roster = new AddressBook(
             deployment.Settings, deployment.Protocol, self.Id, told,
             arrival?.Told?.Founder ?? deployment.Settings.Ids[0]);
@@ -104,7 +104,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         // The cluster may live on at a listed replica that was replaced at another address.
         _seeds = arrival is { IsHint: false } ? arrival.Seeds :
         [
-            .. deployment.Settings.Seeds.Union(told?.Replicas.Select(static replica => replica.Remote) ?? [])
+            .. deployment.Settings.Seeds.Union(_roster.Initial.Select(static replica => replica.Remote))
                 .Union(arrival?.Seeds ?? []),
         ];
         if (arrival?.Told is { } handed)
@@ -319,13 +319,13 @@ internal sealed class ReplicaNode : IAsyncDisposable
     {
         var settings = _deployment.Settings;
         var transport = new AkkaTransport(_system = system, settings);
-        var isFirstStart = _arrival is null && EpochJournal.ClusterIdIn(_store) == 0;
+        var stored = EpochJournal.ClusterIdIn(_store);
+        var (cluster, isFirstStart) = (stored != 0 ? stored : _arrival?.Cluster ?? 0, stored == 0 && _arrival is null);
         _roster.ApplyTo(transport);
         _observer.EpochBegan += epoch => transport.SetOtherVoters(epoch.Members.Remove(_self.Id));
-        _ = DotNettyAccessCheck.RunAsync(
-            (ExtendedActorSystem)system, settings, EpochJournal.ClusterIdIn(_store), Access.Protection);
+        _ = DotNettyAccessCheck.RunAsync((ExtendedActorSystem)system, settings, stored, Access.Protection);
         _rosterActor = system.ActorOf(
-            AddressBookActor.Props(_roster, _keep, _arrival?.Seeds ?? []), AddressBookActor.Name);
+            AddressBookActor.Props(_roster, _keep, _arrival?.Seeds ?? [], cluster), AddressBookActor.Name);
         AddressBookActor.Subscribe(system, _rosterActor);
         var memoryBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / ReplicasInProcess;
         var handle = ReplicaHandle.Start(system, new ReplicaStart

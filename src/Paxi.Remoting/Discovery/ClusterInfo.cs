@@ -43,6 +43,17 @@ internal sealed partial record ClusterInfo(
 
     public bool HasVote(ReplicaId id) => Epoch?.Members.Contains(id) ?? true;
 
+    /// <summary>After TLS was turned on or off. The HTTP addresses are learned again, with their schemes.</summary>
+    public ClusterInfo WithProtocol(string protocol) => this with
+    {
+        Replicas =
+        [
+            .. Replicas.Select(replica => replica.Remote.Protocol == protocol
+                ? replica
+                : new ReplicaAddress(replica.Id, replica.Remote.WithProtocol(protocol), null)),
+        ],
+    };
+
     /// <summary>A client can do without what a later version has added. It expects this cluster's ID.</summary>
     /// <exception cref="ConfigurationException">A value is none that its key may have.</exception>
     public PaxiSettings ForClient(string source, MachineSettings? own = null)

@@ -185,6 +185,25 @@ public sealed class DivergenceGuardTests
         Assert.Equal(announcements, copy.Events.OfType<GuardEvent.MoveAnnounced>().Count());
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_replaced_machine_does_not_answer_a_move_for_the_voter(bool searches)
+    {
+        var (one, two, three) = Acquainted();
+        var (copy, replaced) = (Start(2, Copy(two), moves: true), Start(3));
+        replaced.Journal.Identify(99);
+        copy.Guard.SetEpoch(cluster: 5, [one.Id, two.Id, three.Id], journalOf: static id => id.Node);
+        Exchange(copy, one);
+
+        var stamp = searches ? replaced.Guard.Probe() : replaced.Guard.StampFor(copy.Id, TimeSpan.Zero)!;
+        copy.Guard.Check(three.Id, stamp, TimeSpan.Zero);
+        Assert.Empty(copy.Events);
+
+        Exchange(copy, three);
+        Assert.Single(copy.Events.OfType<GuardEvent.MoveAnnounced>());
+    }
+
     [Fact]
     public void A_copy_that_may_still_be_abandoned_does_not_confirm_another_move()
     {

@@ -122,6 +122,7 @@ public sealed class PeerAddressesTests
 
         Assert.Equal(Origin.Other, _addresses.Check(s_peer, copy.Address, probe, epoch: 0, _now));
         Assert.Equal(_voter.Address, _address);
+        Pass(seconds: 1, voterRuns: true);
         Assert.Empty(_addresses.Duplicates(_now));
     }
 
