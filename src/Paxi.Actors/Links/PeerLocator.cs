@@ -68,7 +68,7 @@ internal sealed class PeerLocator
         foreach (var (id, address) in duplicates.Except(_loggedDuplicates))
         {
             _log.Warning(
-                "Replica {0} ignores a second process with the ID {1} at {2}. Stop it, and disable its service.",
+                "{0} ignores a second process with the ID {1} at {2}. Stop it, and disable its service.",
                 _self, id, address?.ToString() ?? "an unknown address");
         }
 
@@ -123,11 +123,11 @@ internal sealed class PeerLocator
     {
         if (_transport.Find(id) is { } before)
         {
-            _log.Warning("Replica {0} now sends to {1} at {2} instead of {3}.", _self, id, address, before);
+            _log.Warning("{0} now sends to {1} at {2} instead of {3}.", _self, id, address, before);
         }
         else
         {
-            _log.Info("Replica {0} sends to {1} at {2}.", _self, id, address);
+            _log.Info("{0} sends to {1} at {2}.", _self, id, address);
         }
 
         _transport.Move(id, address);

@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
 using Akka.Actor;
+using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Hosting;
 using Paxi.Actors.Links;
-using Paxi.Client.Members;
 using Paxi.Remoting.Discovery;
 
 namespace Paxi.Actors.Membership;
@@ -19,9 +20,6 @@ internal sealed class AddressBookActor : ReceiveActor
     /// <summary>Answered with the JSON of a <see cref="ClusterInfo"/>.</summary>
     public const string Question = ClusterInfo.Question;
 
-    private static readonly TimeSpan s_askTimeout = TimeSpan.FromSeconds(5);
-
-    private readonly ActorSystem _system = Context.System;
     private readonly AddressBook _book;
     private readonly Action<ClusterInfo> _keep;
     private readonly ImmutableArray<Address> _contacts;
@@ -49,10 +47,10 @@ internal sealed class AddressBookActor : ReceiveActor
             Change(() => book.Move(moved.Id, moved.Address));
 
             // The node need not be in Akka.Cluster, whose roles have its HTTP and etcd addresses.
-            Read(moved.Address, attempts: 3);
+            AskForBook(moved.Address);
         });
         Receive<PeersMissing>(OnPeersMissing);
-        Receive<BookRead>(OnBookRead);
+        Receive<string>(OnBook);
     }
 
     public static Props Props(
@@ -64,6 +62,16 @@ internal sealed class AddressBookActor : ReceiveActor
     public static void Subscribe(ActorSystem system, IActorRef actor) => Array.ForEach(
         [typeof(MembershipView), typeof(PeerMoved), typeof(PeersMissing)],
         type => system.EventStream.Subscribe(actor, type));
+
+    private static void AskForBook(Address node)
+    {
+        // In an application's actor system, the top-level name may belong to the application.
+        Context.ActorSelection($"{node}/user/{EmbeddedActors.Name}/{Name}").Tell(Question);
+        if (node.System == PaxiSettings.SystemName)
+        {
+            Context.ActorSelection($"{node}/user/{Name}").Tell(Question);
+        }
+    }
 
     private void Change(Action change)
     {
@@ -78,47 +86,25 @@ internal sealed class AddressBookActor : ReceiveActor
         var (now, own) = (_book.Now, _book.Now.Find(_book.Now.From)!.Remote);
         if (_contacts.Union(now.Replicas.Select(static one => one.Remote)).Except([own]).ToArray() is [_, ..] nodes)
         {
-            Read(nodes[_turn++ % nodes.Length], attempts: 1);
+            AskForBook(nodes[_turn++ % nodes.Length]);
         }
     }
 
-    private void OnBookRead(BookRead read)
+    private void OnBook(string json)
     {
         var cluster = _book.Now.Deployment != 0 ? _book.Now.Deployment : _cluster;
-        if (read.Info is not { } info)
-        {
-            Read(read.Node, read.AttemptsLeft);
-        }
-        else if (cluster != 0 && (info.Deployment == 0 || info.Deployment == cluster))
+        if (cluster != 0 && ClusterInfo.Parse(json) is { } info && (info.Deployment == 0 || info.Deployment == cluster))
         {
             Change(() => _book.Describe(info.Find(info.From)!));
             Suggest(info.Replicas);
         }
     }
 
-    private void Suggest(IEnumerable<Configuration.ReplicaAddress> replicas)
+    private void Suggest(IEnumerable<ReplicaAddress> replicas)
     {
         foreach (var replica in replicas)
         {
             _links.Tell(new AddressSuggested(replica.Id, replica.Remote));
         }
     }
-
-    private void Read(Address node, int attempts)
-    {
-        if (attempts > 0)
-        {
-            ReadAsync().PipeTo(
-                Self, success: info => new BookRead(node, info, 0),
-                failure: _ => new BookRead(node, null, attempts - 1));
-        }
-
-        async Task<ClusterInfo?> ReadAsync() =>
-            await RosterLookup.FindAsync(_system, node, s_askTimeout, default).ConfigureAwait(false) is { } roster
-                ? await RosterLookup.DescribeAsync(roster, s_askTimeout, default).ConfigureAwait(false)
-                : null;
-    }
-
-    private sealed record BookRead(Address Node, ClusterInfo? Info, int AttemptsLeft)
-        : INoSerializationVerificationNeeded;
 }

@@ -79,7 +79,7 @@ public sealed class DownedNodeTests
 
         await using var replacement = await Replacement.StartAsync(cluster);
         var (old, moved) = (cluster.Settings.Replicas[2].Remote, replacement.Self.Remote);
-        await UntilLoggedAsync(cluster, $"1.1 warning: Replica 1.1 now sends to 1.3 at {moved} instead of {old}");
+        await UntilLoggedAsync(cluster, $"1.1 warning: now sends to 1.3 at {moved} instead of {old}");
 
         // The file still lists the old machine, for the restarted voter and for the command.
         await cluster.StartAsync(3);
