@@ -30,13 +30,11 @@ internal static class ManualSnippets
 
     public static void Join(
         AkkaConfigurationBuilder akka,
-        string[] seeds,
         ReplicaId self,
         KeyValuePair<ReplicaId, Address>[] addresses,
         IProtocol protocol)
     {
-        akka.WithClustering(new ClusterOptions { SeedNodes = seeds, Roles = [.. NodeRoles.Of(self)] })
-            .WithPaxi(new PaxiOptions { Self = self, Joins = true, Addresses = addresses, Protocol = protocol });
+        akka.WithPaxi(new PaxiOptions { Self = self, Joins = true, Addresses = addresses, Protocol = protocol });
     }
 
     public static async Task ScaleDownAsync(ActorSystem system)
