@@ -2,8 +2,10 @@ using Paxi.Actors.Replicas;
 
 namespace Paxi.Processes.Tests.Robustness;
 
-/// <summary>Events that overlap: all of them begin before the first one ends.</summary>
-/// <param name="Gap">The time between the beginnings of two events.</param>
+/// <summary>
+/// Events that overlap: all of them begin before the first one ends. In a seed of maintenance, they follow each other.
+/// </summary>
+/// <param name="Gap">The least time between the beginnings of two events.</param>
 /// <param name="StartsClientsLate">Whether locks, watches and leases are first used during the events.</param>
 internal sealed record RoundPlan(ClusterEvent[] Events, ClusterEvent[] EndOrder, TimeSpan Gap, bool StartsClientsLate)
 {
@@ -22,11 +24,19 @@ internal sealed record Plan(Topology Topology, TimeSpan RoundTrip, int SnapshotS
 
     private static readonly int[] RoundTripsMs = [20, 60, 200];
 
+    /// <summary>Whether <see cref="MaintenancePlanner"/> has made this plan.</summary>
+    public bool IsMaintenance { get; init; }
+
     /// <param name="protocol">Null lets consecutive seeds take the protocols in turn.</param>
     public static Plan Of(int seed, string? protocol = null)
     {
         var random = new SeededRandom((ulong)seed);
         protocol ??= Protocols[seed % Protocols.Length];
+        if (seed >= MaintenancePlanner.FirstSeed)
+        {
+            return MaintenancePlanner.Sample(random, protocol);
+        }
+
         var topology = (protocol, random.Next(4)) switch
         {
             ("wpaxos", < 2) => new Topology(protocol, Zones: 2, ZoneSize: 3, Fz: 0),
@@ -49,8 +59,12 @@ internal sealed record Plan(Topology Topology, TimeSpan RoundTrip, int SnapshotS
             ]);
     }
 
+    /// <summary>The number of keys to preload. Maintenance copies them often, and is not about their number.</summary>
+    public int KeysWith(RunOptions options) => IsMaintenance ? Math.Min(options.Keys, 500) : options.Keys;
+
     public override string ToString() =>
-        $"{Topology}, round trip {RoundTrip.TotalMilliseconds} ms, snapshots every {SnapshotSlots} slots: "
+        $"{(IsMaintenance ? "maintenance of " : "")}{Topology}, "
+        + $"round trip {RoundTrip.TotalMilliseconds} ms, snapshots every {SnapshotSlots} slots: "
         + string.Join("; then ", Rounds.AsEnumerable());
 
     private static RoundPlan SampleSingleFault(SeededRandom random, Topology topology)

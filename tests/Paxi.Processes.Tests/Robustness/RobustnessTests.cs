@@ -38,7 +38,7 @@ public sealed class RobustnessTests(ITestOutputHelper output)
             $"seed {seed} {(hasPassed ? "passed" : "FAILED")} in {clock.Elapsed.TotalSeconds:0} s",
             obstacle is null ? "in namespaces" : $"ON LOOPBACK, without delay or dropped packets ({obstacle})",
             .. lines,
-            $"{options.Keys} keys, {plan}"]);
+            $"{plan.KeysWith(options)} keys, {plan}"]);
         output.WriteLine(summary);
         await File.AppendAllLinesAsync(Path.Combine(options.Output, $"results-{Environment.ProcessId}.txt"), [summary]);
         if (hasPassed)

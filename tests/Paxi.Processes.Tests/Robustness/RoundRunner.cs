@@ -3,7 +3,7 @@ using Paxi.Client.Sessions;
 namespace Paxi.Processes.Tests.Robustness;
 
 /// <summary>Runs the events of a round under its workloads, and checks availability and recovery.</summary>
-internal sealed class RoundRunner
+internal class RoundRunner
 {
     private readonly Round _round;
     private readonly RoundPlan _plan;
@@ -27,31 +27,28 @@ internal sealed class RoundRunner
         }
     }
 
-    private ClusterUnderTest Cluster => _round.Cluster;
+    protected Round Round => _round;
 
-    private Sandbox Sandbox => _round.Sandbox;
+    protected RoundPlan Plan => _plan;
+
+    protected ClusterUnderTest Cluster => _round.Cluster;
+
+    protected Sandbox Sandbox => _round.Sandbox;
+
+    protected IReadOnlyList<Workload> Workloads => _workloads;
+
+    /// <summary>The workloads that start before the events.</summary>
+    private List<Workload> Early => _plan.StartsClientsLate ? [.. _writers] : _workloads;
 
     public async Task RunAsync()
     {
         using var stop = new CancellationTokenSource();
         try
         {
-            await BeginEventsAsync(stop.Token);
-            if (_plan.IsSingleFault)
-            {
-                await CheckOutageAsync();
-            }
-
-            await CheckAsync();
-            await HealthCheck.RunStatusAsync(Cluster);
-            foreach (var step in _plan.EndOrder)
-            {
-                Sandbox.Log($"END {step}");
-                await step.EndAsync(_round);
-                await CheckAsync();
-            }
-
-            await CheckRecoveryAsync();
+            await _watches.PrepareAsync();
+            Early.ForEach(workload => workload.Start(stop.Token));
+            await AvailabilityCheck.RunAsync(Cluster, Early);
+            await RunEventsAsync(stop.Token);
         }
         finally
         {
@@ -66,12 +63,40 @@ internal sealed class RoundRunner
         await Task.WhenAll(_workloads.Select(workload => workload.Completion)).WaitAsync(Sandbox.Timeout);
     }
 
+    protected virtual async Task RunEventsAsync(CancellationToken stop)
+    {
+        await BeginEventsAsync(stop);
+        if (_plan.IsSingleFault)
+        {
+            await CheckOutageAsync();
+        }
+
+        await CheckAsync();
+        await HealthCheck.RunStatusAsync(Cluster);
+        foreach (var step in _plan.EndOrder)
+        {
+            Sandbox.Log($"END {step}");
+            await step.EndAsync(_round);
+            await CheckAsync();
+        }
+
+        await CheckRecoveryAsync();
+    }
+
+    // Unlike a .NET client, an HTTP caller cannot recover a lost acquisition. Each adds a time to live to the
+    // outage, so only a later check waits for its progress.
+    protected Task MeasureOutageAsync(string cause) =>
+        OutageCheck.RunAsync(_round, $"\"{cause}\"", _workloads.Where(workload => workload is not HttpLocks));
+
+    protected async Task CheckWatcherAsync()
+    {
+        _watches.StopWriting();
+        await _verdicts.ExpectAsync(WatchEventCheck.Current, _watches.FindLagAsync);
+        await Sandbox.ExpectAsync("the watcher catches up", _watches.FindLagAsync);
+    }
+
     private async Task BeginEventsAsync(CancellationToken stop)
     {
-        await _watches.PrepareAsync();
-        List<Workload> early = _plan.StartsClientsLate ? [.. _writers] : _workloads;
-        early.ForEach(workload => workload.Start(stop));
-        await AvailabilityCheck.RunAsync(Cluster, early);
         foreach (var step in _plan.Events)
         {
             await step.PrepareAsync(_round);
@@ -84,7 +109,7 @@ internal sealed class RoundRunner
             await Task.Delay(_plan.Gap, stop);
         }
 
-        _workloads.Except(early).ToList().ForEach(workload => workload.Start(stop));
+        _workloads.Except(Early).ToList().ForEach(workload => workload.Start(stop));
     }
 
     private async Task CheckOutageAsync()
@@ -95,9 +120,7 @@ internal sealed class RoundRunner
             await Task.WhenAll(Cluster.Intact.Select(replica => replica.UntilAnswersAsync()));
         }
 
-        // Unlike a .NET client, an HTTP caller cannot recover a lost acquisition. Each adds a time to live to the
-        // outage, so only the check that follows waits for its progress.
-        await OutageCheck.RunAsync(_round, $"\"{_plan}\"", _workloads.Where(workload => workload is not HttpLocks));
+        await MeasureOutageAsync($"{_plan}");
     }
 
     private async Task CheckAsync()
@@ -125,9 +148,7 @@ internal sealed class RoundRunner
             throw new InvalidOperationException($"The events have not restored every replica: {Cluster}");
         }
 
-        _watches.StopWriting();
-        await _verdicts.ExpectAsync(WatchEventCheck.Current, _watches.FindLagAsync);
-        await Sandbox.ExpectAsync("the watcher catches up", _watches.FindLagAsync);
+        await CheckWatcherAsync();
         await HealthCheck.RunStatusAsync(Cluster);
         if (!Cluster.Topology.HasTotalOrder)
         {

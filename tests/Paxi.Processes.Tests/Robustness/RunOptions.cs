@@ -11,10 +11,11 @@ internal sealed class RunOptions
     /// </summary>
     public const string DefaultSeeds = "14,519,1624";
 
+    public const int DefaultMaintenanceSeed = 1_000_000;
+
     private const string Prefix = "PAXI_ROBUSTNESS_";
 
-    public IEnumerable<int> Seeds { get; } = (Read("SEEDS") ?? DefaultSeeds).Split(',').Select(ParseSeeds).ToList()
-        .SelectMany(range => range);
+    public IEnumerable<int> Seeds { get; } = ParseSeeds(Read("SEEDS") ?? $"{DefaultSeeds},{DefaultMaintenanceSeed}");
 
     public TimeSpan Duration { get; } =
         Read("MINUTES") is { } minutes ? TimeSpan.FromMinutes(Number(minutes)) : TimeSpan.MaxValue;
@@ -36,13 +37,21 @@ internal sealed class RunOptions
         $"{Prefix}SEEDS={seed} {Prefix}PROTOCOL={protocol} {Prefix}KEYS={Keys} {Prefix}PROGRAM='{Program}' "
         + $"dotnet test '{typeof(RunOptions).Assembly.Location}' --filter Category=robustness";
 
+    /// <summary>The ranges take turns, so that a run with a time limit has seeds of each.</summary>
+    public static IEnumerable<int> ParseSeeds(string text)
+    {
+        var ranges = text.Split(',').Select(ParseRange).ToList();
+        return Enumerable.Range(0, ranges.Max(range => range.Count)).SelectMany(
+            turn => ranges.Where(range => turn < range.Count).Select(range => range.First + turn));
+    }
+
     private static string? Read(string name) =>
         Environment.GetEnvironmentVariable(Prefix + name) is { Length: > 0 } value ? value : null;
 
-    private static IEnumerable<int> ParseSeeds(string text) => text.Split("..").Select(Number).ToList() switch
+    private static (int First, int Count) ParseRange(string text) => text.Split("..").Select(Number).ToList() switch
     {
-        [var seed] => [seed],
-        [var first, var last] when first <= last => Enumerable.Range(first, last - first + 1),
+        [var seed] => (seed, 1),
+        [var first, var last] when first <= last => (first, last - first + 1),
         _ => throw new FormatException($"{Prefix}SEEDS contains '{text}'. Write seeds as in 4,10..20."),
     };
 

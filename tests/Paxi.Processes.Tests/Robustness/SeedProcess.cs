@@ -37,12 +37,15 @@ internal static class SeedProcess
             ? new NamespaceNetwork(
                 new Router(plan.RoundTrip, plan.Topology.IsWideArea), Path.Combine(directory, Sandbox.Data))
             : new LoopbackNetwork();
-        await using var sandbox = new Sandbox(directory, options.Program, options.Timeout, network);
+        await using var sandbox = new Sandbox(directory, options.Program, options.Timeout, network)
+        {
+            UsesHook = plan.IsMaintenance,
+        };
 
         // The input ends when the test host exits, even if it is killed.
         var orphaned = Task.Factory.StartNew(
             Console.In.ReadToEnd, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
-        var run = new SeedRunner(sandbox, plan, options.Keys).RunAsync();
+        var run = new SeedRunner(sandbox, plan, plan.KeysWith(options)).RunAsync();
         if (await Task.WhenAny(run, orphaned) == orphaned)
         {
             return 1;

@@ -11,7 +11,7 @@ internal sealed class SeedRunner(Sandbox sandbox, Plan plan, int keys)
     public async Task<Verdicts> RunAsync()
     {
         var (size, preloaded) = (new SizeCheck(_cluster), new PreloadedKeys(_cluster, keys));
-        if (await TryAsync("bootstrap", _cluster.BootstrapAsync)
+        if (await TryAsync("bootstrap", () => _cluster.BootstrapAsync(hasOwnFiles: plan.IsMaintenance))
             && await TryAsync("preload", () => PreloadAsync(preloaded, size)))
         {
             await using var clients = RecordedClients.StartAtEachReplica(_cluster, TimeSpan.FromMilliseconds(200));
@@ -20,12 +20,21 @@ internal sealed class SeedRunner(Sandbox sandbox, Plan plan, int keys)
             if (await TryAsync("linearizability", () => clients.FinishAsync(readers)) && hasRecovered)
             {
                 await TryAsync("final state", () => CheckFinalStateAsync(preloaded, size));
+                if (plan.IsMaintenance)
+                {
+                    await TryAsync(AkkaClusterCheck.Members, () => AkkaClusterCheck.RunAsync(_cluster));
+                }
             }
         }
 
         if (sandbox.Network.Router?.Dialers.ToList() is [_, ..] dialers)
         {
             _verdicts.Add(new Finding("no replica dials a client", $"{string.Join(", ", dialers)} tried to"));
+        }
+
+        if (plan.IsMaintenance && AkkaClusterCheck.FindRestart(sandbox.ReadLogs()) is { } restart)
+        {
+            _verdicts.Add(new Finding(AkkaClusterCheck.OneActorSystem, restart));
         }
 
         return _verdicts;
@@ -52,7 +61,10 @@ internal sealed class SeedRunner(Sandbox sandbox, Plan plan, int keys)
             {
                 sandbox.Log($"ROUND {number}: {roundPlan}");
                 await using var round = new Round(_cluster, number, _verdicts);
-                await new RoundRunner(round, roundPlan).RunAsync();
+                var runner = plan.IsMaintenance
+                    ? new MaintenanceRunner(round, roundPlan)
+                    : new RoundRunner(round, roundPlan);
+                await runner.RunAsync();
             }
         }
         finally

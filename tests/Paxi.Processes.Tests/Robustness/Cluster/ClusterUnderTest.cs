@@ -15,7 +15,7 @@ internal sealed class ClusterUnderTest : IRestCluster
     {
         (Sandbox, Topology) = (sandbox, topology);
         Listed = [.. Enumerable.Range(0, topology.Count)
-            .Select(index => new Replica(sandbox, topology.Id(index), [.. FileOptions, "--bootstrap", "on"]))];
+            .Select(index => new Replica(sandbox, topology.Id(index), []))];
 
         // The longer intervals keep an overloaded machine from causing one election after another.
         _settings = $$"""
@@ -39,8 +39,11 @@ internal sealed class ClusterUnderTest : IRestCluster
 
     public Topology Topology { get; }
 
-    /// <summary>The replicas in the configuration file.</summary>
-    public IReadOnlyList<Replica> Listed { get; }
+    /// <summary>The replicas in the configuration file of the clients, which is always current.</summary>
+    public IReadOnlyList<Replica> Listed { get; private set; }
+
+    /// <summary>The machines that replaced, moved and removed voters ran on, oldest first.</summary>
+    public IReadOnlyList<Replica> OldMachines { get; private set; } = [];
 
     /// <summary>A replica that joins for the current round.</summary>
     public Replica? Added { get; set; }
@@ -82,7 +85,8 @@ internal sealed class ClusterUnderTest : IRestCluster
 
     public int Count => Listed.Count;
 
-    public IReadOnlyList<Uri> Rest => [.. Listed.Select(replica => replica.Rest)];
+    /// <summary>The list repeats, because the recorded clients keep their indexes when a voter is removed.</summary>
+    public IReadOnlyList<Uri> Rest => [.. Enumerable.Repeat(Listed, 2).SelectMany(all => all).Select(one => one.Rest)];
 
     private string ConfigurationFile => Sandbox.PathOf("cluster.hocon");
 
@@ -92,14 +96,17 @@ internal sealed class ClusterUnderTest : IRestCluster
 
     public Task UntilAsync(string what, Func<Task<bool>> isSo) => Sandbox.UntilAsync(what, isSo);
 
-    public async Task BootstrapAsync()
+    /// <param name="hasOwnFiles">Whether each replica has a file of its own, which can become outdated.</param>
+    public async Task BootstrapAsync(bool hasOwnFiles)
     {
         await Disk.CompileAsync(Sandbox);
         WriteConfiguration();
         foreach (var replica in Listed)
         {
+            var options = hasOwnFiles ? WriteOwnFile(replica) : FileOptions;
+            replica.Options = [.. options, "--bootstrap", "on"];
             replica.Start();
-            replica.Options = FileOptions;
+            replica.Options = options;
         }
 
         await Task.WhenAll(Listed.Select(replica =>
@@ -125,6 +132,43 @@ internal sealed class ClusterUnderTest : IRestCluster
         WriteConfiguration();
     }
 
+    /// <summary>Changes the voters of the model, and updates the file of the clients.</summary>
+    public void SetListed(IEnumerable<Replica> voters)
+    {
+        (Listed, Added) = ([.. voters], null);
+        WriteConfiguration();
+    }
+
+    /// <summary>Writes the current addresses to the file on the replica's machine.</summary>
+    /// <returns>The options that select this file.</returns>
+    public string[] WriteOwnFile(Replica replica)
+    {
+        WriteConfiguration(replica.Machine.File, Listed.Union([replica]));
+        return ["--config", replica.Machine.File];
+    }
+
+    /// <summary>Adds the replica's current machine to <see cref="OldMachines"/>, and leaves it as it is.</summary>
+    public Replica Retire(Replica replica, string name)
+    {
+        var old = replica.CopyAs(name);
+        Sandbox.Network.Router?.SetOwner(old.Machine.Host, name);
+        OldMachines = [.. OldMachines, old];
+        return old;
+    }
+
+    /// <summary>Repeats <c>paxi remove</c> until no intact replica lists the voter.</summary>
+    public Task RemoveAsync(string id) => Sandbox.ExpectAsync($"{id} is removed", async () =>
+    {
+        var views = await Task.WhenAll(Intact.Select(replica => replica.RequestAsync("/members")));
+        var listing = views.FirstOrDefault(view => view.Contains(id, StringComparison.Ordinal));
+        if (listing is not null)
+        {
+            await Sandbox.RunAsync("remove", id, "--at", Contacts());
+        }
+
+        return listing;
+    });
+
     public PaxiClient Connect(Replica first) =>
         new PaxiConnectionOptions { File = ConfigurationFile, First = first.Id, ClusterId = _clusterId }
             .Connect(NullLoggerFactory.Instance);
@@ -133,21 +177,29 @@ internal sealed class ClusterUnderTest : IRestCluster
     public Task RunAsync(params string[] arguments) => UntilAsync(
         $"paxi {arguments[0]} succeeds", async () => await Sandbox.RunAsync([.. arguments, "--at", Contacts()]) == 0);
 
-    /// <summary>Adds each replica's health to the timeline, and saves its status.</summary>
-    public Task SaveStatusAsync() => Task.WhenAll(All.Select(async replica =>
+    /// <summary>Adds each replica's health to the timeline, and saves its status and the addresses it knows.</summary>
+    public Task SaveStatusAsync() => Task.WhenAll(All.Concat(OldMachines).Select(async replica =>
     {
-        var status = replica.DescribeAsync("/status");
-        Sandbox.Log($"{replica.Id} ({replica.State}) /health: {await replica.DescribeAsync("/health")}");
-        await File.WriteAllTextAsync(Sandbox.PathOf($"{replica.Id}.status"), await status);
+        var status = Task.WhenAll(
+            replica.DescribeAsync("/status"), replica.DescribeAsync("/members?with=configuration"));
+        var name = $"{replica.Name} ({replica.State}) at {replica.Machine.Address}";
+        Sandbox.Log($"{name} /health: {await replica.DescribeAsync("/health")}");
+        await File.WriteAllLinesAsync(Sandbox.PathOf($"{replica.Name}.status"), await status);
+        if (Sandbox.UsesHook && replica.IsRunning)
+        {
+            Sandbox.Log($"{name} has in Akka.Cluster: {await AkkaCluster.ListAsync(Sandbox, replica)}");
+        }
     }));
 
     public override string ToString() => string.Join(", ", All.Select(replica => $"{replica.Id} {replica.State}"));
 
+    private void WriteConfiguration() => WriteConfiguration(ConfigurationFile, Listed);
+
     /// <summary>Replaces the file atomically, because a replica may be reading it.</summary>
-    private void WriteConfiguration()
+    private void WriteConfiguration(string file, IEnumerable<Replica> replicas)
     {
-        var next = ConfigurationFile + ".new";
-        File.WriteAllLines(next, [_settings, .. Listed.Select(replica => replica.Machine.Settings(replica.Id))]);
-        File.Move(next, ConfigurationFile, overwrite: true);
+        var next = file + ".new";
+        File.WriteAllLines(next, [_settings, .. replicas.Select(replica => replica.Machine.Settings(replica.Id))]);
+        File.Move(next, file, overwrite: true);
     }
 }

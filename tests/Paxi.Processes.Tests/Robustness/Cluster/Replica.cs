@@ -13,6 +13,9 @@ internal sealed record Machine(Host Host, string Address, string HttpAddress, st
     public static Machine On(Sandbox sandbox, Host host) =>
         new(host, host.NewAddress(), host.NewAddress(), sandbox.NewDataDirectory());
 
+    /// <summary>Its own configuration file, which only seeds of maintenance use.</summary>
+    public string File => $"{Data}.hocon";
+
     /// <summary>The lines of a configuration file that place a replica here.</summary>
     public string Settings(string id) => $"""
         paxi.address."{id}" = "akka.tcp://paxi@{Address}"
@@ -29,6 +32,13 @@ internal sealed class Replica(Sandbox sandbox, string id, string[] options)
     private PaxiProcess? _process;
 
     public string Id => id;
+
+    /// <summary>The ID, with a suffix if this is an old machine.</summary>
+    public string Name
+    {
+        get => field ?? id;
+        private set;
+    }
 
     public int Zone => Topology.ZoneOf(id);
 
@@ -61,13 +71,40 @@ internal sealed class Replica(Sandbox sandbox, string id, string[] options)
 
     public void Start(NodeState state = NodeState.Intact)
     {
-        sandbox.Log($"start {id} at {Machine.Address}");
+        sandbox.Log($"start {Name} at {Machine.Address}");
         Starts++;
         State = state;
         IsIsolatedSinceStart = state == NodeState.Isolated;
         _process = sandbox.Start(
-            id, ["server", "--id", id, "--data", Machine.Data, "--log-time", "always", .. Options],
-            Machine.Host, Disk.Variables);
+            Name, ["server", "--id", id, "--data", Machine.Data, "--log-time", "always", .. Options],
+            Machine.Host, sandbox.UsesHook ? [.. Disk.Variables, AkkaCluster.HookVariable] : Disk.Variables);
+    }
+
+    /// <summary>Returns a separate replica that keeps the current machine, process and options.</summary>
+    public Replica CopyAs(string name)
+    {
+        var copy = (Replica)MemberwiseClone();
+        copy.Name = name;
+        return copy;
+    }
+
+    /// <summary>Makes the machine silent. Without a router, only killing the process comes close to that.</summary>
+    public async Task DisconnectAsync()
+    {
+        State = NodeState.Down;
+        sandbox.Network.Router?.Disconnect(Machine.Host);
+        await (sandbox.Network.Router is null ? KillAsync() : Task.CompletedTask);
+    }
+
+    /// <summary>Reconnects the machine, and starts the process unless it is still running.</summary>
+    public void Recover()
+    {
+        sandbox.Network.Router?.Reconnect(Machine.Host);
+        State = NodeState.Intact;
+        if (Process.HasExited)
+        {
+            Start();
+        }
     }
 
     /// <summary>A node with <c>--join</c> may exit while too few voters answer. An operator then tries again.</summary>
@@ -89,7 +126,7 @@ internal sealed class Replica(Sandbox sandbox, string id, string[] options)
     {
         State = NodeState.Down;
         Process.SendTerminate();
-        await sandbox.UntilAsync($"{id} exits on SIGTERM", () => Task.FromResult(Process.HasExited));
+        await sandbox.UntilAsync($"{Name} exits on SIGTERM", () => Task.FromResult(Process.HasExited));
     }
 
     public bool HasLogged(string text) => Process.Lines.Any(line => line.Contains(text, StringComparison.Ordinal));
@@ -139,9 +176,17 @@ internal sealed class Replica(Sandbox sandbox, string id, string[] options)
         }
     }
 
-    public Task UntilAnswersAsync() => sandbox.RetryAsync($"{id} reports its status", () => RequestAsync("/status"));
+    public Task UntilAnswersAsync() => sandbox.RetryAsync($"{id} reports its status", () => Process.HasExited
+        ? throw new ExpectationException($"{id} has exited: {string.Join(' ', Process.Lines.TakeLast(1))}")
+        : RequestAsync("/status"));
 
     public Task UntilHealthyAsync() => sandbox.RetryAsync($"{id} is healthy", () => RequestAsync("/health"));
+
+    public Task UntilMovedAsync() => sandbox.RetryAsync($"{id} completes its move", () =>
+    {
+        StartAgainIfRefused();
+        return RequestAsync("/health");
+    });
 
     public Task UntilVotesAsync()
     {

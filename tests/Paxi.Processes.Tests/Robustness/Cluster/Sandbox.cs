@@ -25,6 +25,9 @@ internal sealed class Sandbox(string directory, string program, TimeSpan timeout
 
     public INetwork Network => network;
 
+    /// <summary>Whether the replicas run with <see cref="StartupHook"/>.</summary>
+    public bool UsesHook { get; init; }
+
     /// <summary>Whether a request may end with this exception during an outage.</summary>
     public static bool IsOutage(Exception fault) => fault
         is PaxiException or HttpRequestException or SocketException or OperationCanceledException;
@@ -51,6 +54,15 @@ internal sealed class Sandbox(string directory, string program, TimeSpan timeout
             var process = PaxiProcess.StartThrough(host?.Launcher ?? [], program, arguments, variables);
             _processes.Add((name, $"----- {DateTime.UtcNow:HH:mm:ss.f} paxi {string.Join(' ', arguments)}", process));
             return process;
+        }
+    }
+
+    /// <summary>Returns the lines of all processes so far, each after the name of its log.</summary>
+    public IReadOnlyList<string> ReadLogs()
+    {
+        lock (_processes)
+        {
+            return [.. _processes.SelectMany(one => one.Process.Lines.Select(line => $"{one.Name}: {line}"))];
         }
     }
 

@@ -33,7 +33,7 @@ internal sealed class Join(string id, TimeSpan? abandonAfter) : ClusterEvent($"j
 
         if (_hasEnded)
         {
-            await round.Sandbox.ExpectAsync($"{id} is removed", () => RemoveAsync(round));
+            await round.Cluster.RemoveAsync(id);
             await round.Sandbox.UntilAsync($"the removed {id} exits", () => Task.FromResult(added.Process.HasExited));
             round.Cluster.Added = null;
         }
@@ -43,17 +43,5 @@ internal sealed class Join(string id, TimeSpan? abandonAfter) : ClusterEvent($"j
     {
         _hasEnded = true;
         return Task.CompletedTask;
-    }
-
-    private async Task<string?> RemoveAsync(Round round)
-    {
-        var views = await Task.WhenAll(round.Cluster.Intact.Select(replica => replica.RequestAsync("/members")));
-        var listing = views.FirstOrDefault(view => view.Contains(id, StringComparison.Ordinal));
-        if (listing is not null)
-        {
-            await round.Sandbox.RunAsync("remove", id, "--at", round.Cluster.Contacts());
-        }
-
-        return listing;
     }
 }

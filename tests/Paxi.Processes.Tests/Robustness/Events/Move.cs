@@ -38,11 +38,7 @@ internal sealed class Move(string id, TimeSpan? abandonAfter) : ClusterEvent($"m
         var (cluster, replica) = (round.Cluster, round.Cluster[id]);
         if (replica.State == NodeState.Arriving && 2 * cluster.Intact.Count > cluster.Count)
         {
-            await round.Sandbox.RetryAsync($"{id} completes its move", () =>
-            {
-                replica.StartAgainIfRefused();
-                return replica.RequestAsync("/health");
-            });
+            await replica.UntilMovedAsync();
             cluster.CompleteArrival(replica);
         }
     }

@@ -7,6 +7,9 @@ namespace Paxi.Processes.Tests.Robustness;
 /// <param name="Launcher">The words before a command that make it run there.</param>
 internal sealed record Host(string Name, string[] Launcher)
 {
+    /// <summary>The last byte of its address, by which the <see cref="Router"/> knows it.</summary>
+    public byte Number { get; init; }
+
     public string NewAddress() => $"{Name}:{FreePorts.Take(1)[0]}";
 }
 

@@ -52,7 +52,7 @@ internal sealed class NamespaceNetwork : INetwork
     {
         var name = Attach(owner);
         Run($"ip netns add {name}; ip link set {name} netns {name}; {Configure($"ip -n {name}", name)}");
-        return new Host($"{name}.test", ["nsenter", $"--net=/run/netns/{name}"]);
+        return new Host($"{name}.test", ["nsenter", $"--net=/run/netns/{name}"]) { Number = _hosts };
     }
 
     private static void Run(string script, params string[] arguments) =>

@@ -27,6 +27,7 @@ internal sealed class Router(TimeSpan roundTrip, LinkFilter isWideArea)
 
     private readonly ConcurrentDictionary<byte, Port> _ports = [];
     private readonly ConcurrentDictionary<string, bool> _dialers = [];
+    private readonly ConcurrentDictionary<byte, bool> _disconnected = [];
     private volatile LinkFilter[] _cuts = [];
 
     /// <summary>The owners of the hosts that have tried to open a connection to a client.</summary>
@@ -36,7 +37,7 @@ internal sealed class Router(TimeSpan roundTrip, LinkFilter isWideArea)
     /// <param name="number">The last byte of its address.</param>
     public void Attach(byte number, string owner, Stream device)
     {
-        var port = _ports[number] = new Port(owner, device, new(MaxDelayedPackets));
+        var port = _ports[number] = new Port(number, device, new(MaxDelayedPackets)) { Owner = owner };
         new Thread(() => Forward(port)) { IsBackground = true }.Start();
         new Thread(() => DeliverDelayed(port)) { IsBackground = true }.Start();
     }
@@ -44,6 +45,14 @@ internal sealed class Router(TimeSpan roundTrip, LinkFilter isWideArea)
     public void Cut(LinkFilter links) => _cuts = [.. _cuts, links];
 
     public void Heal(LinkFilter links) => _cuts = [.. _cuts.Where(cut => cut != links)];
+
+    /// <summary>Drops all packets from and to one host, whoever owns it.</summary>
+    public void Disconnect(Host host) => _disconnected[host.Number] = true;
+
+    public void Reconnect(Host host) => _disconnected.TryRemove(host.Number, out _);
+
+    /// <summary>Cuts that name the previous owner no longer apply to the host.</summary>
+    public void SetOwner(Host host, string owner) => _ports[host.Number].Owner = owner;
 
     /// <summary>Decides whether a packet arrives, and records an attempt to dial a client.</summary>
     public bool Admit(string from, string to, ReadOnlySpan<byte> packet)
@@ -64,6 +73,7 @@ internal sealed class Router(TimeSpan roundTrip, LinkFilter isWideArea)
         while (buffer.AsSpan(0, from.Device.Read(buffer)) is { IsEmpty: false } packet)
         {
             if (packet[0] >> 4 != 4 || !_ports.TryGetValue(packet[DestinationAt], out var to)
+                || _disconnected.ContainsKey(from.Number) || _disconnected.ContainsKey(to.Number)
                 || !Admit(from.Owner, to.Owner, packet))
             {
                 continue;
@@ -93,5 +103,8 @@ internal sealed class Router(TimeSpan roundTrip, LinkFilter isWideArea)
         }
     }
 
-    private sealed record Port(string Owner, Stream Device, BlockingCollection<(long Sent, byte[] Packet)> Delayed);
+    private sealed record Port(byte Number, Stream Device, BlockingCollection<(long Sent, byte[] Packet)> Delayed)
+    {
+        public required string Owner { get; set; }
+    }
 }

@@ -14,6 +14,7 @@ public sealed class ClusterCheckTests : IDisposable
     private readonly ClusterUnderTest _cluster;
     private (int Status, string Body) _response = (200, "ok");
     private string _voterHeader = "true";
+    private bool _refusesWrites;
 
     public ClusterCheckTests()
     {
@@ -55,6 +56,20 @@ public sealed class ClusterCheckTests : IDisposable
         await HealthCheck.RunAsync(_cluster);
         Directory.CreateDirectory(_cluster["1.2"].Disk.Variables.ToDictionary()["DISK_BLOCKED"]);
         await Assert.ThrowsAsync<ExpectationException>(() => HealthCheck.RunAsync(_cluster));
+    }
+
+    [LinuxFact]
+    public async Task A_healthy_voter_or_old_machine_must_accept_writes()
+    {
+        var verdicts = new Verdicts(_cluster.Sandbox);
+        _cluster.Retire(_cluster["1.2"], "1.2-old1");
+        await HealthCheck.RunWritesAsync(_cluster, verdicts, TimeSpan.Zero);
+        (_response, _refusesWrites) = ((503, "no quorum"), true);
+        await HealthCheck.RunWritesAsync(_cluster, verdicts, TimeSpan.Zero);
+        Assert.True(verdicts.HasPassed);
+        _response = (200, "ok");
+        await HealthCheck.RunWritesAsync(_cluster, verdicts, TimeSpan.Zero);
+        Assert.Equal(4, verdicts.Summary.Count());
     }
 
     [LinuxFact]
@@ -112,8 +127,9 @@ public sealed class ClusterCheckTests : IDisposable
     {
         while (_server.IsListening)
         {
-            var response = (await _server.GetContextAsync()).Response;
-            (response.StatusCode, response.KeepAlive) = (_response.Status, false);
+            var context = await _server.GetContextAsync();
+            var (response, isRefused) = (context.Response, _refusesWrites && context.Request.HttpMethod == "PUT");
+            (response.StatusCode, response.KeepAlive) = (isRefused ? 503 : _response.Status, false);
             response.Headers["Paxi-Voter"] = _voterHeader;
             response.Close(Encoding.UTF8.GetBytes(_response.Body), willBlock: true);
         }

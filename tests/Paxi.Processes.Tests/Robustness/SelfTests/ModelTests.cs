@@ -43,7 +43,8 @@ public sealed class ModelTests
     [Fact]
     public void Plans_overlap_two_or_three_events_and_use_every_kind()
     {
-        var rounds = Enumerable.Range(1, 100).SelectMany(seed => Plan.Of(seed).Rounds[1..]).ToList();
+        var rounds = Enumerable.Range(1, 100).Concat(Enumerable.Range(MaintenancePlanner.FirstSeed, 20))
+            .SelectMany(seed => Plan.Of(seed).Rounds[1..]).ToList();
         Assert.All(
             Enumerable.Range(1, 100).SelectMany(seed => Plan.Of(seed).Rounds[1..3]),
             round => Assert.InRange(round.Events.Count(step => step is not ApplyPlacement), 2, 3));
