@@ -34,7 +34,7 @@ internal sealed record Plan(Topology Topology, TimeSpan RoundTrip, int SnapshotS
         protocol ??= Protocols[seed % Protocols.Length];
         if (seed >= MaintenancePlanner.FirstSeed)
         {
-            return MaintenancePlanner.Sample(random, protocol);
+            return MaintenancePlanner.Sample(seed, protocol);
         }
 
         var topology = (protocol, random.Next(4)) switch

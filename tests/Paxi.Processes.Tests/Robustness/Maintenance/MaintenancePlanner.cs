@@ -6,7 +6,7 @@ namespace Paxi.Processes.Tests.Robustness;
 /// Samples a long history of maintenance. Each round has a replacement, a move or a removal, and then a few faults.
 /// A step is chosen only if the manual allows it, and if a quorum runs after it.
 /// </summary>
-internal sealed class MaintenancePlanner(SeededRandom random, Topology topology)
+internal sealed class MaintenancePlanner(SeededRandom random, SeededRandom restarts, Topology topology)
 {
     /// <summary>This seed and all higher ones are seeds of maintenance.</summary>
     public const int FirstSeed = 1_000_000;
@@ -24,12 +24,13 @@ internal sealed class MaintenancePlanner(SeededRandom random, Topology topology)
 
     private List<string> Running => [.. _voters.Except(_lost)];
 
-    public static Plan Sample(SeededRandom random, string protocol)
+    public static Plan Sample(int seed, string protocol)
     {
+        var random = new SeededRandom((ulong)seed);
         var topology = protocol == "wpaxos"
             ? new Topology(protocol, Zones: 3, ZoneSize: 1, Fz: 1)
             : new Topology(protocol, Zones: 1, ZoneSize: random.Next(5) == 0 ? MaxVoters : MinVoters);
-        var planner = new MaintenancePlanner(random, topology);
+        var planner = new MaintenancePlanner(random, new SeededRandom((ulong)seed).Fork("restarts"), topology);
         return new Plan(
             topology,
             TimeSpan.FromMilliseconds(planner.Pick([20, 60])),
@@ -157,7 +158,15 @@ internal sealed class MaintenancePlanner(SeededRandom random, Topology topology)
         [.. Running, .. Running.Where(id => _old.Exists(old => old.Id == id && old.IsBack))],
         id => Add(new RestartVoter(id, isKilled: Coin())));
 
-    private bool TryLose() => TryAdd(Running.FindAll(HasQuorumWithout), Lose);
+    /// <summary>Another voter often restarts next, and has to find its peers while one is missing.</summary>
+    private bool TryLose() => TryAdd(Running.FindAll(HasQuorumWithout), id =>
+    {
+        Lose(id);
+        if (restarts.Next(3) > 0)
+        {
+            _steps.Add(new RestartVoter(Running[restarts.Next(Running.Count)], isKilled: restarts.Next(2) == 0));
+        }
+    });
 
     private bool TryCut() => TryAdd(
         Running.FindAll(HasQuorumWithout), id => Add(new CutLink(id, Pick(Running.FindAll(other => other != id)))));
