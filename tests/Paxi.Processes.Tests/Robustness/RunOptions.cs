@@ -11,7 +11,8 @@ internal sealed class RunOptions
     /// </summary>
     public const string DefaultSeeds = "14,519,1624";
 
-    public const int DefaultMaintenanceSeed = 1_000_000;
+    /// <summary>A short history with every procedure, old machines that come back, and a downed member.</summary>
+    public const int DefaultMaintenanceSeed = 1_000_397;
 
     private const string Prefix = "PAXI_ROBUSTNESS_";
 
