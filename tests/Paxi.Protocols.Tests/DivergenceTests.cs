@@ -312,6 +312,26 @@ public sealed class DivergenceTests
         AssertRun(cluster, s_one, s_two);
     }
 
+    [Theory]
+    [InlineData("paxos")]
+    [InlineData("wpaxos")]
+    public void A_move_that_has_served_survives_a_power_cut(string algorithm)
+    {
+        using var cluster = Started(algorithm);
+        BeginMove(cluster, s_two);
+        while (cluster.StatusOf(s_two)?.State != ReplicaState.Running && cluster.World.Now < TimeSpan.FromMinutes(1))
+        {
+            cluster.World.Advance(TimeSpan.FromMilliseconds(1));
+        }
+
+        CrashAll(cluster);
+        cluster.Node(s_one).Start();
+        cluster.Node(s_two).Start();
+        Run(cluster, 5);
+
+        AssertRun(cluster, s_one, s_two);
+    }
+
     [Fact]
     public void Two_replicas_can_move_at_once()
     {

@@ -171,6 +171,10 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
                 && ReferenceEquals(persisted.Token, changing.Token):
                 StartRoles(changing.Journal, changing.Epochs, changing.Previous);
                 break;
+            case Persisted { Token: GuardEvent.MoveRecorded } when _phase is RecordingMove move:
+                // Otherwise a crash could make a replica that has served wait for the other voters again.
+                StartEpochs(move.Journal, move.Startup, move.Identity);
+                break;
             case Persisted:
                 break;
             case VoteDenied denied:
@@ -321,10 +325,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
                 });
                 _log.Warning("Replica {0} {1}.", _start.Self, _phase.Reason);
                 break;
-            case GuardEvent.MoveRecorded when _phase is RecordingMove move:
-                StartEpochs(move.Journal, move.Startup, move.Identity);
-                break;
-            case GuardEvent.CommitWanted when _phase is WithJournal phase:
+            case GuardEvent.MoveRecorded or GuardEvent.CommitWanted when _phase is WithJournal phase:
                 phase.Journal.Tell(new Persist([], found));
                 break;
             case GuardEvent.Disputed(var peer, var reason):
