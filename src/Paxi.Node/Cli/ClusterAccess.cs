@@ -4,6 +4,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Client.Members;
 using Paxi.Node.Configuration;
+using Paxi.Node.Diagnosis;
 using Paxi.Node.Embedded;
 
 namespace Paxi.Node.Cli;
@@ -23,6 +24,9 @@ internal interface IClusterAccess : IAsyncDisposable
 
     /// <summary>The replica that sent the configuration; null if that came from a file.</summary>
     ReplicaId? Nearest => null;
+
+    /// <summary>Adds the voters that have joined or moved to <see cref="Settings"/>.</summary>
+    Task FollowVotersAsync(CancellationToken cancellation) => Task.CompletedTask;
 
     /// <summary>Never throws for an outcome.</summary>
     /// <param name="first">Whom to ask first; null for the first replica listed.</param>
@@ -48,10 +52,10 @@ internal sealed class ClusterAccess(PaxiSettings settings, ReplicaId? nearest = 
     /// <summary>By the replica that is asked first; at most one for each replica of the configuration.</summary>
     private readonly Dictionary<ReplicaId, PaxiClient> _clients = [];
 
-    private readonly AdminChannel _admin = new(settings);
+    private AdminChannel _admin = new(settings);
     private ReplicaApi? _rest;
 
-    public PaxiSettings Settings { get; } = SystemConfiguration.Check(settings);
+    public PaxiSettings Settings { get; private set; } = SystemConfiguration.Check(settings);
 
     public ReplicaId? Nearest => nearest;
 
@@ -77,6 +81,26 @@ internal sealed class ClusterAccess(PaxiSettings settings, ReplicaId? nearest = 
         {
             Substitute = EmbeddedCall.Over(Admin),
         };
+
+    public async Task FollowVotersAsync(CancellationToken cancellation)
+    {
+        if (IsForwarded)
+        {
+            return;
+        }
+
+        var status = await JoinedVoters.IncludeAsync(
+            await ClusterStatus.ReadAsync(Settings, Rest, cancellation), Rest, cancellation);
+        if (status.Replicas.Select(static line => line.Replica).ToImmutableArray() is var current
+            && !current.SequenceEqual(Settings.Replicas))
+        {
+            // The channel sends the token only to the addresses with which it was created.
+            Rest.Dispose();
+            await _admin.DisposeAsync();
+            Settings = Settings with { Replicas = current };
+            (_rest, _admin) = (null, new(Settings));
+        }
+    }
 
     public async Task<Reply> SendAsync(Command command, ReplicaId? first, CancellationToken cancellation)
     {

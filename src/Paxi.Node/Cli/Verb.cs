@@ -62,6 +62,16 @@ internal sealed class Verb : Command
         });
     }
 
+    /// <summary>Like <see cref="RunsOnCluster"/>, for a verb that asks single replicas, which may have moved.</summary>
+    public void RunsOnReplicas(
+        CliContext context, Option<string?> config,
+        Func<ParseResult, IClusterAccess, CancellationToken, Task<int>> action) =>
+        RunsOnCluster(context, config, async (parsed, cluster, cancellation) =>
+        {
+            await cluster.FollowVotersAsync(cancellation);
+            return await action(parsed, cluster, cancellation);
+        });
+
     private async Task<IClusterAccess> OpenAsync(
         CliContext context, ParseResult parsed, string? at, string? config, SettingsOverrides credentials, CancellationToken cancellation)
     {

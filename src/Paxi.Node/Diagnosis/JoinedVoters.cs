@@ -12,15 +12,26 @@ namespace Paxi.Node.Diagnosis;
 /// </summary>
 internal static class JoinedVoters
 {
+    /// <summary>Only old machines may answer at first, so the voters that they name are asked too.</summary>
+    private const int MaxRounds = 2;
+
     /// <summary>Adds those voters. It asks all replicas again, so that their lags are comparable.</summary>
     public static async Task<ClusterStatus> IncludeAsync(
         ClusterStatus status, ReplicaApi rest, CancellationToken cancellation)
     {
-        var replicas = await FindAllAsync(status, rest, cancellation);
-        return replicas.SequenceEqual(status.Replicas.Select(static line => line.Replica))
-            ? status
-            : ClusterStatus.Combine(
+        for (var round = 0; round < MaxRounds; round++)
+        {
+            var replicas = await FindAllAsync(status, rest, cancellation);
+            if (replicas.SequenceEqual(status.Replicas.Select(static line => line.Replica)))
+            {
+                break;
+            }
+
+            status = ClusterStatus.Combine(
                 status.Algorithm, replicas, await rest.GetAllAsync(replicas, static _ => "/status", cancellation));
+        }
+
+        return status;
     }
 
     /// <summary>The replicas of the status at their current addresses, followed by the other voters.</summary>

@@ -95,6 +95,8 @@ public sealed class DownedNodeTests
                 == $"Duplicate replica: a second process with the ID 1.3 runs at {old}. "
                     + "Stop it, and disable its service.";
         });
+        await access.FollowVotersAsync(default);
+        Assert.Equal(replacement.Self, access.Settings.Find(TestCluster.Id(3)));
         await cluster.StopAsync(2);
         await cluster.PutAsync(1, "key", "second");
         Assert.DoesNotContain($"instead of {moved}", cluster.Console.ToString(), StringComparison.Ordinal);

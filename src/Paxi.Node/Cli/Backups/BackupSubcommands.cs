@@ -275,6 +275,7 @@ internal static class BackupSubcommands
 
         try
         {
+            await cluster.FollowVotersAsync(cancellation);
             return await ListedKeys.FetchAsync(cluster.Settings, cluster.Admin, cancellation);
         }
         catch (PaxiFailedException few) when (refusal.Fault == StoreFault.NotBegun)

@@ -45,7 +45,7 @@ internal static class HistorySubcommands
             verb.Add(option);
         }
 
-        verb.RunsOnCluster(context, config, async (parsed, cluster, cancellation) =>
+        verb.RunsOnReplicas(context, config, async (parsed, cluster, cancellation) =>
         {
             var name = parsed.GetRequiredValue(key);
             var replicas = parsed.GetValue(id) is { } one ? [cluster.Settings.Find(one)] : cluster.Settings.Replicas;
@@ -85,7 +85,7 @@ internal static class HistorySubcommands
         verb.Add(Inputs.Escaped());
         verb.Add(config);
         verb.Add(json);
-        verb.RunsOnCluster(context, config, async (parsed, cluster, cancellation) =>
+        verb.RunsOnReplicas(context, config, async (parsed, cluster, cancellation) =>
         {
             var name = parsed.GetRequiredValue(key);
             var (compared, silent) = await ReadAllAsync(cluster, name, cancellation);

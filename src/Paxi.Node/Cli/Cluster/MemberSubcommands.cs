@@ -32,7 +32,7 @@ internal static class MemberSubcommands
         var verb = new Verb("members", VerbGroup.Inspect, "Show the voters and the current epoch", "paxi members");
         verb.Add(config);
         verb.Add(json);
-        verb.RunsOnCluster(context, config, async (parsed, cluster, cancellation) =>
+        verb.RunsOnReplicas(context, config, async (parsed, cluster, cancellation) =>
         {
             var answers = await cluster.Rest.GetAllAsync(
                 cluster.Settings.Replicas, static _ => "/members", cancellation);
@@ -123,7 +123,7 @@ internal static class MemberSubcommands
         var (config, json) = (Inputs.Config(), Inputs.Json());
         verb.Add(config);
         verb.Add(json);
-        verb.RunsOnCluster(context, config, async (parsed, cluster, cancellation) =>
+        verb.RunsOnReplicas(context, config, async (parsed, cluster, cancellation) =>
         {
             var answers = await cluster.Rest.GetAllAsync(
                 cluster.Settings.Replicas, static _ => "/members", cancellation);

@@ -35,7 +35,7 @@ internal static class QuotaSubcommand
         verb.Add(unit);
         verb.Add(config);
         verb.Add(json);
-        verb.RunsOnCluster(context, config, async (parsed, cluster, cancellation) =>
+        verb.RunsOnReplicas(context, config, async (parsed, cluster, cancellation) =>
         {
             var wanted = ReadSize(parsed.GetValue(size), parsed.GetValue(unit));
             var status = await ClusterStatus.ReadAsync(cluster.Settings, cluster.Rest, cancellation);

@@ -161,7 +161,7 @@ internal static class StatusSubcommands
         verb.Add(key);
         verb.Add(config);
         verb.Add(json);
-        verb.RunsOnCluster(context, config, async (parsed, cluster, cancellation) =>
+        verb.RunsOnReplicas(context, config, async (parsed, cluster, cancellation) =>
         {
             var name = parsed.GetRequiredValue(key);
             var status = await ClusterStatus.ReadAsync(cluster.Settings, cluster.Rest, cancellation);

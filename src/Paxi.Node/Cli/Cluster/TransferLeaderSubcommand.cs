@@ -28,7 +28,7 @@ internal static class TransferLeaderSubcommand
         verb.Add(id);
         verb.Add(config);
         verb.Add(json);
-        verb.RunsOnCluster(context, config, async (parsed, cluster, cancellation) =>
+        verb.RunsOnReplicas(context, config, async (parsed, cluster, cancellation) =>
         {
             var target = parsed.GetRequiredValue(id);
             var status = await ClusterStatus.ReadAsync(cluster.Settings, cluster.Rest, cancellation);

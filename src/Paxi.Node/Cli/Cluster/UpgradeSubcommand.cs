@@ -28,7 +28,7 @@ internal static class UpgradeSubcommand
             Arguments = { action },
             Options = { config, json },
         };
-        verb.RunsOnCluster(context, config, async (parsed, cluster, cancellation) =>
+        verb.RunsOnReplicas(context, config, async (parsed, cluster, cancellation) =>
         {
             var word = parsed.GetValue(action);
             if (word is not (null or Finish))

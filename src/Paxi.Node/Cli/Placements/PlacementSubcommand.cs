@@ -33,7 +33,7 @@ internal static class PlacementSubcommand
             Arguments = { action, file },
             Options = { dryRun, weaker, config, json },
         };
-        verb.RunsOnCluster(context, config, async (parsed, cluster, cancellation) =>
+        verb.RunsOnReplicas(context, config, async (parsed, cluster, cancellation) =>
         {
             if (parsed.GetValue(action) is not { } word)
             {

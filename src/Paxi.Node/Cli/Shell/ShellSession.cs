@@ -186,6 +186,8 @@ internal sealed class ShellSession
 
         public AdminChannel? Admin => cluster.Admin;
 
+        public Task FollowVotersAsync(CancellationToken cancellation) => cluster.FollowVotersAsync(cancellation);
+
         public ReplicaApi CreateRest(TimeSpan timeout) => cluster.CreateRest(timeout);
 
         public Task<Reply> SendAsync(Actors.Clients.Command command, ReplicaId? first, CancellationToken cancellation) =>
