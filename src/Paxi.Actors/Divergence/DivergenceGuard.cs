@@ -197,8 +197,9 @@ internal sealed class DivergenceGuard(
     }
 
     /// <summary>Checks an envelope with a stamp.</summary>
+    /// <param name="hasNewerEpoch">Whether the sender's epoch is newer, and so may list another journal for it.</param>
     /// <returns>Whether its messages may be delivered, and whether the peer needs a stamp at once.</returns>
-    public (bool Accepts, bool Answers) Check(ReplicaId from, Stamp stamp, TimeSpan now)
+    public (bool Accepts, bool Answers) Check(ReplicaId from, Stamp stamp, TimeSpan now, bool hasNewerEpoch = false)
     {
         if (_isStopped || (stamp.Cluster != _cluster && stamp.Cluster != 0 && _cluster != 0))
         {
@@ -208,7 +209,8 @@ internal sealed class DivergenceGuard(
         _lastCheck = now;
         if (stamp.IsProbe)
         {
-            // Two replicas that move at once must not wait for each other. A search may come from any old machine.
+            // Two replicas that move at once must not wait for each other. A probe without a position only
+            // searches for this replica, and may come from a replaced machine.
             if (stamp.Seen is not null)
             {
                 _move?.OnAnswer(from, stamp, now);
@@ -239,7 +241,8 @@ internal sealed class DivergenceGuard(
         }
 
         // An old copy or a replaced machine cannot record a move for the voter, which would then accept the original.
-        var recordsMoves = isCurrent && (stamp.Cluster == 0 || !IsSubstitute(from, stamp.Lineage.Journal));
+        var recordsMoves = isCurrent
+            && (hasNewerEpoch || stamp.Cluster == 0 || !IsSubstitute(from, stamp.Lineage.Journal));
         if (recordsMoves)
         {
             _move?.OnAnswer(from, stamp, now);

@@ -41,7 +41,8 @@ internal sealed class EmbeddedMember : IReplicaObserver
         var file = options.Store is null
             ? new ClusterInfoFile(settings, settings.Find(Self), line => _log.Warning("{0}", line))
             : null;
-        _addresses = new AddressBook(settings, options.Protocol, Self, file?.ReadUnlessCopied(), settings.Ids[0]);
+        _addresses = new AddressBook(
+            settings, options.Protocol, Self, file?.ReadUnlessCopied(options.Joins), settings.Ids[0]);
         _addresses.ApplyTo(transport);
         _addressBookActor = actors.Start(
             AddressBookActor.Props(

@@ -81,6 +81,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
     private ImmutableArray<ReplicaId> _voters = [];
     private IActorRef _epochs = ActorRefs.Nobody;
     private ImmutableArray<ReplicaId> _members;
+    private Epoch? _stored;
     private DeploymentIdentity? _identity;
     private ulong _start;
     private uint _fingerprint;
@@ -165,7 +166,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
                 SetCluster(start.Cluster);
                 SetMembers(start.Members);
                 (_guard, _contacts, _voters) = (start.Guard, start.Contacts, start.Voters);
-                _identity = start.Stored?.Identity;
+                (_stored, _identity) = (start.Stored, start.Stored?.Identity);
                 _guard?.SetEpoch(start.Cluster, start.Voters, _identity is { } seats ? seats.JournalOf : null);
                 AskForStampsSoon();
                 StartLocator(start.AcceptsAnyJournal ? null : start.Stored);
@@ -437,7 +438,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
             return false;
         }
 
-        var (accepts, answers) = _guard.Check(link.Peer, stamp, now);
+        var (accepts, answers) = _guard.Check(link.Peer, stamp, now, hasNewerEpoch: envelope.Epoch > _stored?.Number);
         if ((accepts && RecordContact(envelope, stamp, now)) || answers)
         {
             Send(link, now, _guard.StampFor(link.Peer, now, isUrgent: true));

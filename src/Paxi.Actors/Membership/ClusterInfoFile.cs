@@ -45,12 +45,14 @@ internal sealed class ClusterInfoFile(PaxiSettings settings, ReplicaAddress self
     }
 
     /// <summary>
-    /// Null if the settings list none of the saved addresses. The directory then belongs to a copy of the cluster,
-    /// which must not contact the original.
+    /// Null if the replica has another address, because the directory may belong to a copy of the cluster, which must
+    /// not contact the original. A replica that joins through a saved address has only moved.
     /// </summary>
-    public ClusterInfo? ReadUnlessCopied() =>
-        Read()?.WithProtocol(self.Remote.Protocol) is { } saved
-        && settings.Replicas.Any(listed => listed.Remote.Equals(saved.Find(listed.Id)?.Remote)) ? saved : null;
+    public ClusterInfo? ReadUnlessCopied(bool joins) =>
+        Read()?.WithProtocol(self.Remote.Protocol) is { } saved && settings.Replicas.Any(
+            listed => (joins || listed.Id == self.Id) && listed.Remote.Equals(saved.Find(listed.Id)?.Remote))
+            ? saved
+            : null;
 
     /// <summary>A replica whose settings have always listed every address needs no file.</summary>
     public void WriteIfNeeded(ClusterInfo info)

@@ -172,7 +172,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
                 StartRoles(changing.Journal, changing.Epochs, changing.Previous);
                 break;
             case Persisted { Token: GuardEvent.MoveRecorded } when _phase is RecordingMove move:
-                // Otherwise a crash could make a replica that has served wait for the other voters again.
+                // The completed move is on disk, so the replica does not wait for the voters again after a crash.
                 StartEpochs(move.Journal, move.Startup, move.Identity);
                 break;
             case Persisted:

@@ -25,8 +25,8 @@ internal sealed record ClusterPicture(string Self, string[] Heard, string[] Sile
         + $"{UptimePrefix}{Uptime}";
 
     /// <summary>
-    /// The member that most pictures list; null if none is a member. Of equals it is the one that started last, so in a
-    /// rolling restart each node follows the previous one.
+    /// The member that most pictures list; null if none is a member. In a tie, the one that started last is chosen, so
+    /// each node of a rolling restart follows the previous one.
     /// </summary>
     public static ClusterPicture? ChooseToJoin(IReadOnlyCollection<ClusterPicture> pictures) =>
         pictures.Where(static one => one.Heard.Length > 0)

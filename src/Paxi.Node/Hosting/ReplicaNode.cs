@@ -96,7 +96,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         _requests = new RequestTimes(self.Id);
         var file = new ClusterInfoFile(deployment.Settings, self, line => output.Error($"warning: {line}"));
         _keep = arrival?.Told is null ? file.WriteIfNeeded : file.Write;
-        var told = arrival?.Told ?? file.ReadUnlessCopied();
+        var told = arrival?.Told ?? file.ReadUnlessCopied(joins: arrival is not null);
         _roster = new AddressBook(
             deployment.Settings, deployment.Protocol, self.Id, told,
             arrival?.Told?.Founder ?? deployment.Settings.Ids[0]);
@@ -202,7 +202,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
             // It took too long to be graceful.
         }
 
-        // Akka.Cluster can start the coordinated shutdown too, so that does not end the actor system.
+        // The coordinated shutdown leaves the actor system running (FixedAkkaSettings).
         await (_system?.Terminate() ?? Task.CompletedTask).WaitAsync(EndPatience)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
     }

@@ -205,6 +205,21 @@ public sealed class DivergenceGuardTests
     }
 
     [Fact]
+    public void A_replacement_that_the_moving_replica_has_missed_answers_for_the_voter()
+    {
+        var (one, two, three) = Acquainted();
+        var (copy, replacement) = (Start(2, Copy(two), moves: true), Start(3));
+        replacement.Journal.Identify(99);
+        copy.Guard.SetEpoch(cluster: 5, [one.Id, two.Id, three.Id], journalOf: static id => id.Node);
+        Exchange(copy, one);
+
+        var stamp = replacement.Guard.StampFor(copy.Id, TimeSpan.Zero)!;
+        copy.Guard.Check(three.Id, stamp, TimeSpan.Zero, hasNewerEpoch: true);
+
+        Assert.Single(copy.Events.OfType<GuardEvent.MoveAnnounced>());
+    }
+
+    [Fact]
     public void A_copy_that_may_still_be_abandoned_does_not_confirm_another_move()
     {
         var (one, two, three) = Acquainted();
