@@ -89,8 +89,18 @@ internal sealed class ClusterAccess(PaxiSettings settings, ReplicaId? nearest = 
             return;
         }
 
-        var status = await JoinedVoters.IncludeAsync(
-            await ClusterStatus.ReadAsync(Settings, Rest, cancellation), Rest, cancellation);
+        ClusterStatus status;
+        try
+        {
+            status = await JoinedVoters.IncludeAsync(
+                await ClusterStatus.ReadAsync(Settings, Rest, cancellation), Rest, cancellation);
+        }
+        catch (DeniedException)
+        {
+            // The command itself may need another permission than the status.
+            return;
+        }
+
         if (status.Replicas.Select(static line => line.Replica).ToImmutableArray() is var current
             && !current.SequenceEqual(Settings.Replicas))
         {

@@ -40,11 +40,16 @@ internal static class JoinedVoters
     {
         var listed = status.Replicas.Select(static line => line.Replica).ToImmutableArray();
 
+        // An old address may lead to another cluster, so only the cluster of most answers counts.
+        var ids = status.Replicas.Select(static line => line.Deployment).OfType<string>().ToList();
+        var own = status.Replicas
+            .Where(line => ids.Count == 0 || 2 * ids.Count(id => id == line.Deployment) > ids.Count).ToList();
+
         // An old copy can know the newest epoch too, but it hears no voters.
-        var newest = status.Replicas.Where(static line => line.Epoch is not null)
+        var newest = own.Where(static line => line.Epoch is not null)
             .MaxBy(static line => (line.Epoch, line.Health is null, line.Heard.Length));
         var sought = newest?.Voters.Except(
-            status.Replicas.Where(static line => line.Health is null).Select(static line => line.Id.ToString()));
+            own.Where(static line => line.Health is null).Select(static line => line.Id.ToString()));
         if (newest is null || !sought!.Any())
         {
             return listed;

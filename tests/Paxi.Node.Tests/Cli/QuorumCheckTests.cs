@@ -6,6 +6,7 @@ using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Node.Cli;
 using Paxi.Node.Diagnosis;
+using Paxi.Node.Rest;
 using Paxi.Protocols;
 using Xunit;
 
@@ -161,6 +162,17 @@ public sealed class QuorumCheckTests : CommandLineSpec
             Assert.Equal(0, (await RunAsync(line)).Status);
             Assert.Contains($"8184/{path}", Cluster.Requests);
         }
+    }
+
+    [Fact]
+    public async Task The_voters_of_another_cluster_at_an_old_address_are_not_followed()
+    {
+        Answer(new(), new(), new() { Cluster = "ffff", Epoch = 9, Voters = "1.3 7.7" });
+
+        await RunAsync("status");
+
+        Assert.DoesNotContain($"8183{ClusterInfoEndpoint.Path}", Cluster.Requests);
+        Assert.Contains($"8181{ClusterInfoEndpoint.Path}", Cluster.Requests);
     }
 
     [Fact]

@@ -126,6 +126,24 @@ public sealed class DownedNodeTests
         await cluster.UntilAsync("the old machine is removed", () => Task.FromResult(first.State.Members.Count == 3));
     }
 
+    [Fact]
+    [Trait("Category", "processes")]
+    public async Task A_user_who_may_not_read_the_status_keeps_the_listed_addresses()
+    {
+        await using var cluster = new TestCluster(1, """
+            access { token = p, users.r { token = p, may = [replicate] }, users.m { token = m, may = [members] } }
+            """);
+        await cluster.StartAsync(1);
+        var token = Path.Combine(cluster.Directory, "token");
+        await File.WriteAllTextAsync(token, "m");
+        await using var access = ClusterAccess.Load(cluster.ConfigurationFile, new() { TokenFile = token });
+        await Assert.ThrowsAsync<DeniedException>(() => ClusterStatus.ReadAsync(access.Settings, access.Rest, default));
+
+        await access.FollowVotersAsync(default);
+
+        Assert.Equal(cluster.Settings.Replicas.ToArray(), access.Settings.Replicas);
+    }
+
     /// <summary>Akka does this by itself if a connection from the peer's previous process arrives late.</summary>
     [Fact]
     [Trait("Category", "processes")]

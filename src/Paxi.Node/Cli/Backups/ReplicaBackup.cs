@@ -20,6 +20,7 @@ internal sealed class ReplicaBackup(
     /// <summary>Saves the given replica, or else the first that answers and has keys.</summary>
     public async Task<int> FromRunningAsync(IClusterAccess cluster, ReplicaId? only)
     {
+        await cluster.FollowVotersAsync(cancellation);
         var (settings, problems) = (cluster.Settings, new List<string>());
         foreach (var id in only is { } one ? [one] : settings.IdsFrom(cluster.Nearest ?? settings.Ids[0]))
         {
