@@ -102,8 +102,9 @@ public sealed partial class MonitoringTests
         Assert.Contains("_count{replica=\"1.1\",port=\"rest\",operation=\"write\",outcome=\"done\"} 2\n", text, StringComparison.Ordinal);
         Assert.True(Value(text, "paxi_journal_disk_bytes") > 0);
 
-        await cluster.GetAsync(2, "crash?t=0");
-        await cluster.GetAsync(3, "crash?t=0");
+        // After an injected crash, a replica still answers keepalives.
+        await cluster.AbortAsync(2);
+        await cluster.AbortAsync(3);
         await UntilAsync(cluster, "paxi_voters_reachable", 1);
         await UntilAsync(cluster, "paxi_leader_known", 0);
         await UntilAsync(cluster, "paxi_ready", 0);
