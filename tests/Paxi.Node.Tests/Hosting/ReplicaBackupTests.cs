@@ -120,8 +120,8 @@ public sealed class ReplicaBackupTests : IDisposable
         {
             var found = saved.ConvertAll(keys => keys.GetValueOrDefault(key));
 
-            // A placement rule of that sample lets one replica decide this prefix alone.
-            var isLocal = sample == "0.5.0/wpaxos-regions.tar.gz" && key.StartsWith("k1", StringComparison.Ordinal);
+            // The placement rules of that sample have fz = 0, so one replica decides these prefixes alone.
+            var isLocal = sample == "0.5.0/wpaxos-regions.tar.gz" && key is ['k', '1' or '2', ..];
             Assert.True(found.Count(one => one == value) >= (isPartitioned || isLocal ? 1 : 2),
                 $"{key} is {string.Join('|', found)}");
         }
