@@ -1,11 +1,11 @@
 using System.CommandLine;
-using System.Text.RegularExpressions;
 using Paxi.Actors.Configuration;
 using Paxi.Bench.Runs;
 using Paxi.Bench.Wan;
 using Paxi.Bench.Workloads;
 using Paxi.Node;
 using Paxi.Node.Cli;
+using Paxi.Node.Configuration;
 using Paxi.Protocols;
 using Paxi.TestKit.World;
 
@@ -19,7 +19,7 @@ internal sealed record WanCandidate(string Label, string Algorithm, ParseResult?
 /// The options of a simulated run. A candidate's options replace the common ones, except that <c>--set</c> adds to
 /// them. The value of <c>--over</c> replaces both.
 /// </summary>
-internal sealed partial class WanOptions
+internal sealed class WanOptions
 {
     private const string OwnRegions = "own";
 
@@ -148,10 +148,6 @@ internal sealed partial class WanOptions
     private static void RequireKnownSettings(string configuration) => SettingsCheck.CheckSection(HoconFile.Of(
         "--set", Akka.Configuration.ConfigurationFactory.ParseString($"paxi {{\n{configuration}\n}}")));
 
-    /// <summary>The other commands need this prefix in <c>--set</c>. Quoted text matches as group 1.</summary>
-    [GeneratedRegex("""("(?:\\.|[^"\\])*")|(?<=(?:^|[,\n])\s*)paxi\.""")]
-    private static partial Regex SectionPrefix();
-
     private Option? ReplacedBy(string? axis) => axis switch
     {
         "clients" => _clients,
@@ -199,7 +195,7 @@ internal sealed partial class WanOptions
             Length = TimeSpan.FromSeconds(given.Of(_seconds)),
             LeaderRegion = given.Of(_leader) is { } leader ? matrix.IndexOf(leader) : null,
             Costs = read + write == TimeSpan.Zero ? null : new MessageCosts(read, write, TimeSpan.Zero),
-            Configuration = SectionPrefix().Replace(configuration, "$1"),
+            Configuration = SettingsText.WithoutPrefix(configuration),
             Seed = (ulong)given.Of(_seed),
             IsChecked = given.Of(_check),
         };

@@ -15,7 +15,7 @@ internal static class ClusterFile
     /// <param name="zones">From 1.</param>
     /// <param name="nodes">Replicas in each zone, from 1.</param>
     /// <param name="servesRest">Whether the replicas get addresses for REST.</param>
-    /// <param name="more">Lines of HOCON to put behind it, as a user would write them; null for none.</param>
+    /// <param name="more">Lines of HOCON to put behind it, as in <c>--set</c>; null for none.</param>
     /// <param name="servesEtcd">Whether the replicas get addresses for clients of etcd.</param>
     /// <returns>The path of the file.</returns>
     public static string Write(string directory, int zones, int nodes, bool servesRest, string? more = null, bool servesEtcd = false)
@@ -59,7 +59,7 @@ internal static class ClusterFile
             Serve("etcd-address", ids.Count * 2);
         }
 
-        text.Append("}\n").Append(more).Append('\n');
+        text.Append("}\n").Append(SettingsText.WithPrefix(more ?? "")).Append('\n');
         var path = Path.Combine(directory, "cluster.hocon");
         File.WriteAllText(path, text.ToString());
         return path;

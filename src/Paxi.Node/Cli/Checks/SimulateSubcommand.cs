@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.CommandLine;
 using System.Diagnostics;
 using System.Globalization;
+using Paxi.Node.Configuration;
 using Paxi.TestKit.Simulation;
 using Spectre.Console;
 
@@ -101,7 +102,7 @@ internal static class SimulateSubcommand
                 Zones = parsed.GetValue(zones) ?? defaults.Zones,
                 Nodes = sizes is [var each] ? each : defaults.Nodes,
                 ZoneSizes = sizes.Length > 1 ? sizes : [],
-                Settings = parsed.GetValue(set) ?? "",
+                Settings = SettingsText.WithoutPrefix(parsed.GetValue(set) ?? ""),
                 Seeds = parsed.GetValue(seeds) ?? (parsed.GetValue(seed) is { } one ? (one, one) : defaults.Seeds),
                 Operations = parsed.GetValue(operations) ?? defaults.Operations,
                 Clients = parsed.GetValue(clients) ?? defaults.Clients,
