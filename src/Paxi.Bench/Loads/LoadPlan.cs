@@ -17,7 +17,11 @@ public sealed record LoadPlan(int Clients, TimeSpan WarmUp, TimeSpan Time, long 
 /// <param name="Elapsed">Since the phase began.</param>
 /// <param name="Length">Of the phase; null when nobody knows.</param>
 /// <param name="Operations">Done in the window so far.</param>
-public readonly record struct LoadTick(string Phase, TimeSpan Elapsed, TimeSpan? Length, long Operations);
+public readonly record struct LoadTick(string Phase, TimeSpan Elapsed, TimeSpan? Length, long Operations)
+{
+    /// <summary>For a phase that ends after a number of operations and not after a time: that number.</summary>
+    internal long? Total { get; init; }
+}
 
 /// <summary>Who else has a part in a load.</summary>
 internal sealed record LoadHooks

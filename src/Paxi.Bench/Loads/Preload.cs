@@ -10,21 +10,29 @@ internal static class Preload
     /// <summary>A key that was not written after so many attempts ends the run.</summary>
     private const int MaxAttempts = 20;
 
+    private const int KeysPerTick = 100;
+
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
     /// <exception cref="BenchException">A key could not be written.</exception>
     public static async Task RunAsync(IDriver driver, ClientWorkload[] clients, int keys, Action<LoadTick> onTick, CancellationToken cancellation)
     {
         var started = Stopwatch.GetTimestamp();
+        void Tick(int done) =>
+            onTick(new LoadTick("writing the keys", Stopwatch.GetElapsedTime(started), null, done) { Total = keys });
+
         var written = 0;
+        Tick(written);
         await Task.WhenAll(clients.Select((_, client) => Task.Run(async () =>
         {
             for (var key = client; key < keys; key += clients.Length)
             {
                 await WriteAsync(driver, clients[client], client, key, cancellation);
                 var all = Interlocked.Increment(ref written);
-                var elapsed = Stopwatch.GetElapsedTime(started);
-                onTick(new LoadTick("writing the keys", elapsed, elapsed * ((double)keys / all), 0));
+                if (all % KeysPerTick == 0)
+                {
+                    Tick(all);
+                }
             }
         }, cancellation)));
     }

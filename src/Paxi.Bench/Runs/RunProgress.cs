@@ -71,6 +71,13 @@ internal sealed class RunProgress
                 _loadStarted ??= Stopwatch.GetTimestamp();
             }
 
+            if (tick.Total is { } total)
+            {
+                // The first operations are far slower than the rest, so they give no estimate of the time.
+                Show(tick.Phase, $"{_what}: {tick.Phase}, {tick.Operations:N0} of {total:N0}", knowsTimeLeft: false);
+                return;
+            }
+
             var length = tick.Length is { } all ? $" of {all.TotalSeconds:0.#}" : "";
             Show(tick.Phase, $"{_what}: {tick.Phase} {tick.Elapsed.TotalSeconds:0}{length} s");
         }
@@ -86,19 +93,20 @@ internal sealed class RunProgress
         return _loadStarted is null ? left + _each : left;
     }
 
-    private void Show(string phase, string text)
+    private void Show(string phase, string text, bool knowsTimeLeft = true)
     {
         var left = LeftOfRun() + ((_each + Overhead) * (_runs - _run));
         var run = _runs > 1 ? $"run {_run} of {_runs}, " : "";
+        var line = knowsTimeLeft ? $"{run}{text}, about {left.TotalSeconds:0} s left" : run + text;
         if (_bar is { } bar)
         {
             bar.Value = Math.Clamp(1 - (left / ((_each + Overhead) * _runs)), 0, 0.99);
-            bar.Description = Markup.Escape($"{run}{text}, about {left.TotalSeconds:0} s left");
+            bar.Description = Markup.Escape(line);
         }
         else if (phase != _phase || Stopwatch.GetElapsedTime(_lastLine) >= LinePause)
         {
             _lastLine = Stopwatch.GetTimestamp();
-            _error.WriteLine($"{run}{text}, about {left.TotalSeconds:0} s left");
+            _error.WriteLine(line);
         }
 
         _phase = phase;
