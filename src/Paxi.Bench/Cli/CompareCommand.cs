@@ -105,7 +105,8 @@ internal static class CompareCommand
     /// <summary>A line for each run.</summary>
     internal static string Csv(IReadOnlyList<Candidate> candidates, IReadOnlyList<RunResult[]> results)
     {
-        var text = new StringBuilder("turn,candidate,operations_per_second,ratio,p50_ms,p99_ms,errors,unknown,generator_is_bottleneck\n");
+        var text = new StringBuilder("turn,candidate,operations_per_second,ratio,p50_ms,p99_ms,errors,unknown,"
+            + "generator_is_bottleneck,busiest_replica_microseconds\n");
         for (var turn = 0; turn < results.Count; turn++)
         {
             for (var index = 0; index < candidates.Count; index++)
@@ -113,7 +114,10 @@ internal static class CompareCommand
                 var report = results[turn][index].Report;
                 var name = candidates[index].Name.Replace("\"", "\"\"", StringComparison.Ordinal);
                 text.Append(CultureInfo.InvariantCulture, $"{turn + 1},\"{name}\",{report.OperationsPerSecond:0.0},{Ratio(results[turn], index):0.####},");
-                text.Append(CultureInfo.InvariantCulture, $"{report.Latency.P50:0.####},{report.Latency.P99:0.####},{report.Errors},{report.Unknown},{(Bottleneck.Find(report) is null ? "false" : "true")}\n");
+                text.Append(CultureInfo.InvariantCulture, $"{report.Latency.P50:0.####},{report.Latency.P99:0.####},");
+                var isBottleneck = Bottleneck.Find(report) is null ? "false" : "true";
+                text.Append(CultureInfo.InvariantCulture, $"{report.Errors},{report.Unknown},{isBottleneck},");
+                text.Append(CultureInfo.InvariantCulture, $"{report.BusiestReplicaMicroseconds:0.###}\n");
             }
         }
 
@@ -138,6 +142,9 @@ internal static class CompareCommand
             {
                 Console.Out.WriteLine($"     {(char)('A' + index)} / A        {Spread.Of(results.Select(turn => Ratio(turn, index))).Show("0.000")}");
             }
+
+            var busiest = Spread.Of(own.Select(static report => report.BusiestReplicaMicroseconds));
+            Console.Out.WriteLine($"     CPU          {busiest.Show("0.00")} µs/operation on the busiest replica");
 
             // The worst verdict of the turns.
             if (own.Where(static report => report.Check is not null).MinBy(static report => (report.Linearizable != false, report.Linearizable)) is { } judged)

@@ -103,6 +103,10 @@ public sealed record LoadReport
 
     public double OperationsPerSecond => Seconds > 0 ? Operations / Seconds : 0;
 
+    /// <summary>The most microseconds of processor time per operation of any replica; 0 if none was measured.</summary>
+    internal double BusiestReplicaMicroseconds =>
+        Processes.Skip(1).Select(MicrosecondsPerOperation).DefaultIfEmpty().Max();
+
     /// <summary>Microseconds of processor time that this process used for each operation.</summary>
     public double MicrosecondsPerOperation(ProcessUse use) => Operations > 0 ? use.Processor.TotalMicroseconds / Operations : 0;
 
@@ -120,7 +124,10 @@ public sealed record LoadReport
     /// <param name="history">Of all clients, warm-up included.</param>
     public LoadReport Judged(History history)
     {
-        var check = LinearizabilityChecker.Check(history);
+        // Even a history without conflicts takes about 10 s for each million operations.
+        var limits = new CheckLimits();
+        var time = limits.Time * Math.Max(1, history.Operations.Count / 1e6);
+        var check = LinearizabilityChecker.Check(history, limits with { Time = time });
         var verdict = check.Verdict switch
         {
             Verdict.Yes when !OwesLinearizability => $"no anomaly in this run, but {Algorithm} is {CheckReport.NotPromised}",

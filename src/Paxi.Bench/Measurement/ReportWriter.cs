@@ -158,6 +158,7 @@ public static class ReportWriter
         }
 
         json.WriteEndArray();
+        json.WriteNumber("busiest_replica_microseconds", Math.Round(report.BusiestReplicaMicroseconds, 3));
         if (report.MachineBusy is { } busy)
         {
             json.WriteNumber("machine_busy", Math.Round(busy, 3));

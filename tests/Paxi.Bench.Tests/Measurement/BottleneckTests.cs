@@ -26,6 +26,17 @@ public sealed class BottleneckTests
     }
 
     [Fact]
+    public void The_busiest_replica_is_not_the_load_generator()
+    {
+        static ProcessUse Use(string name, int milliseconds) =>
+            new(name, TimeSpan.FromMilliseconds(milliseconds), TimeSpan.Zero, 0);
+
+        var report = Report with { Processes = [Use("load", 9), Use("1.1", 1), Use("1.2", 3)] };
+
+        Assert.Equal((30, 0), (report.BusiestReplicaMicroseconds, Report.BusiestReplicaMicroseconds));
+    }
+
+    [Fact]
     public void Arrivals_that_were_missed_are_told()
     {
         Assert.Null(Bottleneck.FindMissed(Report));
