@@ -32,6 +32,7 @@ internal static class RegionsCommand
         var clients = BenchOptions.Whole("--clients", "the number of clients in each region", 10, 1, 1000);
         var rate = BenchOptions.Real("--rate", "writes, reads and locks per second in each region", 60, 1, 100_000);
         var keys = BenchOptions.Whole("--K", "the number of keys, and of locks, in each region", 30, 1, 100_000);
+        var workload = new RegionWorkloadOptions();
         var valueBytes = BenchOptions.Whole("--value-bytes", "the size of each value, in bytes", 100, 1, 8192);
         var warmUp = BenchOptions.Real("--warm-up", "seconds of load on Paxi to warm up the JIT compiler", 60, 0, 3600);
         var settle = BenchOptions.Real("--settle", "seconds of load before each measurement", 10, 0, 3600);
@@ -51,6 +52,7 @@ internal static class RegionsCommand
             regions, systems, localities, leader, nodes, clients, rate, keys, valueBytes, warmUp, settle, seconds,
             runs, paxi, program, data, set, folder, json,
         };
+        workload.AddTo(command);
         command.SetAction((parsed, cancellation) =>
         {
             var chosen = Regions.Parse(parsed.GetValue(regions) ?? "C,O,V");
@@ -66,6 +68,7 @@ internal static class RegionsCommand
                 Clients = (int)parsed.GetValue(clients),
                 Rate = parsed.GetValue(rate),
                 Keys = (int)parsed.GetValue(keys),
+                Realistic = workload.Read(parsed),
                 ValueBytes = (int)parsed.GetValue(valueBytes),
                 WarmUp = TimeSpan.FromSeconds(parsed.GetValue(warmUp)),
                 Settle = TimeSpan.FromSeconds(parsed.GetValue(settle)),

@@ -23,7 +23,7 @@ internal interface IRegionStore : IAsyncDisposable
 }
 
 /// <summary>
-/// One caller, which has one operation under way. An operation that fails throws an exception that
+/// One caller, whose operations may be concurrent. An operation that fails throws an exception that
 /// <see cref="Failures.IsOne"/> recognizes.
 /// </summary>
 internal interface IRegionClient

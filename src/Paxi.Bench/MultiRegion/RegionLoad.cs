@@ -4,6 +4,7 @@ using Paxi.Bench.Loads;
 using Paxi.Bench.Measurement;
 using Paxi.Bench.Processes;
 using Paxi.Bench.Versus;
+using Paxi.Bench.Workloads;
 
 namespace Paxi.Bench.MultiRegion;
 
@@ -22,6 +23,8 @@ internal sealed class RegionLoad(
 
     public static readonly RegionOperation[] NewKeyOperations = [RegionOperation.Create, RegionOperation.ReadAbsent];
 
+    public static readonly RegionOperation[] PeriodOperations = [RegionOperation.Read, RegionOperation.Write];
+
     private const int MaxNewKeys = 20;
 
     private static readonly RegionOperation[] s_steps =
@@ -30,6 +33,14 @@ internal sealed class RegionLoad(
     private readonly byte[] _value = Session.Value(spec.ValueBytes);
     private readonly ConcurrentDictionary<string, bool> _locksInUse = new();
     private readonly ConcurrentDictionary<(int Zone, RegionOperation, int? Home), LatencyRecorder> _recorders = new();
+    private readonly ConcurrentDictionary<(int Zone, RegionOperation, int Period), LatencyRecorder> _byPeriod = new();
+    private readonly KeyDistribution[]? _popularity = spec.Realistic is { } realistic
+        ? [.. spec.Zones.Select(zone => realistic.Popularity(zone, spec.Regions.Count))]
+        : null;
+
+    private RegionPreload? _preload;
+    private TimeSpan _period;
+    private int _created;
     private string? _firstError;
     private CpuUse? _cpu;
     private bool _hasLocks = true;
@@ -38,14 +49,25 @@ internal sealed class RegionLoad(
     /// <summary>How many operations have begun, including those that are not timed.</summary>
     public long Operations => Interlocked.Read(ref _operations);
 
-    /// <summary>Creates each key and lock from its own region.</summary>
+    /// <summary>
+    /// Creates each key and lock from its own region. The keys of a realistic workload all come from the leader's.
+    /// </summary>
     /// <exception cref="BenchException">The keys cannot be created.</exception>
-    public Task CreateKeysAsync(CancellationToken cancellation) =>
-        ForEachClientAsync((zone, index) => CreateKeysAsync(zone, index, cancellation));
+    public async Task CreateKeysAsync(CancellationToken cancellation)
+    {
+        await ForEachClientAsync((zone, index) => CreateKeysAsync(zone, index, cancellation));
+        if (spec.Realistic is { Keys: var keys })
+        {
+            var clock = Stopwatch.StartNew();
+            await PreloadAsync(keys, cancellation);
+            _preload = new RegionPreload(keys, spec.NameOf(spec.Leader), clock.Elapsed.TotalSeconds);
+        }
+    }
 
     /// <param name="settle">Steps that are due in this first part are not timed.</param>
     public async Task RunAsync(TimeSpan settle, TimeSpan length, CancellationToken cancellation)
     {
+        _period = (settle + length) / (spec.Realistic?.Periods ?? 1);
         var start = Stopwatch.GetTimestamp();
         var load = ForEachClientAsync((zone, index) =>
             RunClientAsync(zone, index, start, settle, length, cancellation));
@@ -55,14 +77,17 @@ internal sealed class RegionLoad(
         _cpu = CpuSample.Take().Since(settled);
     }
 
-    /// <summary>One client of each region alternately creates a key and reads one that was never used.</summary>
+    /// <summary>
+    /// One client of each region alternately creates a key and reads one that was never used. After a realistic
+    /// workload, which has its own creations, it only reads.
+    /// </summary>
     public Task MeasureNewKeysAsync(CancellationToken cancellation) => Task.WhenAll(spec.Zones.Select(async zone =>
     {
         var step = new Step(clients[zone - 1][0], zone, Home: zone, IsTimed: true, cancellation);
         for (var number = 0; number < Math.Min(spec.Keys, MaxNewKeys); number++)
         {
             var (key, absent) = (Name("new", zone, number), Name("absent", zone, number));
-            if (!await TimeAsync(step, RegionOperation.Create, () => step.Client.WriteAsync(key, _value, cancellation))
+            if ((spec.Realistic is null && !await WriteAsync(step, RegionOperation.Create, key))
                 || !await TimeAsync(step, RegionOperation.ReadAbsent, () => ReadAbsentAsync(step, absent)))
             {
                 return;
@@ -78,8 +103,17 @@ internal sealed class RegionLoad(
             Cpu = _cpu,
             ByHome = [.. spec.Zones.SelectMany(home => Rows(offered, home))],
             NewKeys = Rows(NewKeyOperations, home: null),
+            Preload = _preload,
+            Periods = spec.Realistic is { Periods: var count } ? [.. Enumerable.Range(0, count).Select(Period)] : null,
         };
     }
+
+    private RegionPeriod Period(int index) => new((_period * index).TotalSeconds, (_period * (index + 1)).TotalSeconds,
+    [
+        .. from operation in PeriodOperations
+           from zone in spec.Zones
+           select PeriodRecorder(zone, operation, index).Summarize(spec.NameOf(zone), operation),
+    ]);
 
     private List<RegionLatency> Rows(RegionOperation[] operations, int? home) =>
     [
@@ -101,7 +135,11 @@ internal sealed class RegionLoad(
         {
             await Failures.RetryAsync($"the first use of {Name("key", zone, number)} and its lock", async () =>
             {
-                await client.WriteAsync(Name("key", zone, number), _value, cancellation);
+                if (spec.Realistic is null)
+                {
+                    await client.WriteAsync(Name("key", zone, number), _value, cancellation);
+                }
+
                 try
                 {
                     var unlock = await client.LockAsync(Name("lock", zone, number), cancellation);
@@ -117,7 +155,29 @@ internal sealed class RegionLoad(
         }
     }
 
-    /// <summary>A step that is due while the one before it still runs begins when that one ends.</summary>
+    private Task PreloadAsync(int keys, CancellationToken cancellation)
+    {
+        var options = new ParallelOptions
+        {
+            MaxDegreeOfParallelism = RealisticWorkload.Loaders,
+            CancellationToken = cancellation,
+        };
+        return Parallel.ForAsync(0, keys, options, async (index, stop) =>
+        {
+            var (number, share) = Math.DivRem(index, spec.Regions.Count);
+            var key = Name("key", share + 1, number);
+            await Failures.RetryAsync($"loading {key}", async () =>
+            {
+                await clients[spec.Leader - 1][index % spec.Clients].WriteAsync(key, _value, stop);
+                return true;
+            }, stop);
+        });
+    }
+
+    /// <summary>
+    /// A step that is due while the one before it still runs begins when that one ends. A realistic workload is an
+    /// open loop instead: otherwise a slow system would get fewer requests, and its keys would move later.
+    /// </summary>
     private async Task RunClientAsync(
         int zone, int index, long start, TimeSpan settle, TimeSpan length, CancellationToken cancellation)
     {
@@ -125,23 +185,55 @@ internal sealed class RegionLoad(
         var arrivals = new PoissonArrivals(spec.Rate / spec.Clients, random);
         var client = clients[zone - 1][index];
         var end = settle + length;
-        while (TimeSpan.FromSeconds(arrivals.Next()) is var due && due < end && Stopwatch.GetElapsedTime(start) < end)
+        var running = new List<Task>();
+        while (TimeSpan.FromSeconds(arrivals.Next()) is var due && due < end
+            && (spec.Realistic is not null || Stopwatch.GetElapsedTime(start) < end))
         {
             var early = due - Stopwatch.GetElapsedTime(start);
             await Task.Delay(early > TimeSpan.Zero ? early : TimeSpan.Zero, cancellation);
             var other = ((zone + random.Next(spec.Regions.Count - 1)) % spec.Regions.Count) + 1;
             var (home, number) = (random.Next(100) < locality ? zone : other, random.Next(spec.Keys));
             var step = new Step(client, zone, home, IsTimed: Stopwatch.GetElapsedTime(start) >= settle, cancellation);
-            var key = Name("key", home, number);
-            await (s_steps[random.Next(s_steps.Length)] switch
+            if (spec.Realistic is { Periods: var periods })
             {
-                RegionOperation.Write =>
-                    TimeAsync(step, RegionOperation.Write, () => client.WriteAsync(key, _value, cancellation)),
-                RegionOperation.Read => TimeAsync(step, RegionOperation.Read, () => ReadAsync(step, key)),
-                _ => _hasLocks ? LockAndUnlockAsync(step, number) : Task.CompletedTask,
-            });
+                var period = Math.Min((int)(due / _period), periods - 1);
+                running.RemoveAll(static task => task.IsCompletedSuccessfully);
+                running.Add(RealisticStepAsync(step with { IsTimed = due >= settle, Period = period }, number, random));
+            }
+            else
+            {
+                await StepAsync(step, keyNumber: number, lockNumber: number, random);
+            }
         }
+
+        await Task.WhenAll(running);
     }
+
+    private Task RealisticStepAsync(Step step, int lockNumber, Random random)
+    {
+        if (random.Next(100) < RealisticWorkload.Creations)
+        {
+            var key = Name("new", step.Zone, Interlocked.Increment(ref _created));
+            return WriteAsync(step with { Home = step.Zone }, RegionOperation.Create, key);
+        }
+
+        long unused = 0;
+        return StepAsync(step, _popularity![step.Home - 1].Next(random, ref unused, TimeSpan.Zero), lockNumber, random);
+    }
+
+    private Task StepAsync(Step step, int keyNumber, int lockNumber, Random random)
+    {
+        var key = Name("key", step.Home, keyNumber);
+        return s_steps[random.Next(s_steps.Length)] switch
+        {
+            RegionOperation.Write => WriteAsync(step, RegionOperation.Write, key),
+            RegionOperation.Read => TimeAsync(step, RegionOperation.Read, () => ReadAsync(step, key)),
+            _ => _hasLocks ? LockAndUnlockAsync(step, lockNumber) : Task.CompletedTask,
+        };
+    }
+
+    private Task<bool> WriteAsync(Step step, RegionOperation operation, string key) =>
+        TimeAsync(step, operation, () => step.Client.WriteAsync(key, _value, step.Cancellation));
 
     private static async Task ReadAsync(Step step, string key)
     {
@@ -183,6 +275,7 @@ internal sealed class RegionLoad(
     private async Task<bool> TimeAsync(Step step, RegionOperation operation, Func<Task> call)
     {
         var (all, ofHome) = (Recorder(step.Zone, operation, home: null), Recorder(step.Zone, operation, step.Home));
+        var ofPeriod = step.Period is { } period ? PeriodRecorder(step.Zone, operation, period) : null;
         Interlocked.Increment(ref _operations);
         var began = Stopwatch.GetTimestamp();
         try
@@ -194,10 +287,12 @@ internal sealed class RegionLoad(
             step.Cancellation.ThrowIfCancellationRequested();
             all.Failed();
             ofHome.Failed();
+            ofPeriod?.Failed();
             Interlocked.CompareExchange(ref _firstError, fault.Message.ReplaceLineEndings(" "), null);
             return false;
         }
 
+        ofPeriod?.Done(began);
         if (step.IsTimed)
         {
             all.Done(began);
@@ -210,8 +305,15 @@ internal sealed class RegionLoad(
     private LatencyRecorder Recorder(int zone, RegionOperation operation, int? home) =>
         _recorders.GetOrAdd((zone, operation, home), static _ => new LatencyRecorder());
 
+    private LatencyRecorder PeriodRecorder(int zone, RegionOperation operation, int period) =>
+        _byPeriod.GetOrAdd((zone, operation, period), static _ => new LatencyRecorder());
+
     private string Name(string kind, int zone, int number) =>
         FormattableString.Invariant($"{system.PrefixOf(zone)}{prefix}/{kind}/{zone}/{number}");
 
-    private sealed record Step(IRegionClient Client, int Zone, int Home, bool IsTimed, CancellationToken Cancellation);
+    private sealed record Step(IRegionClient Client, int Zone, int Home, bool IsTimed, CancellationToken Cancellation)
+    {
+        /// <summary>From 0; null unless it is a step of a realistic workload.</summary>
+        public int? Period { get; init; }
+    }
 }

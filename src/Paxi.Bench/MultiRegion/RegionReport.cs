@@ -48,9 +48,17 @@ internal sealed class RegionReport(RegionSpec spec, string? etcdVersion, IReadOn
             $"etcd{(etcdVersion is null ? "" : $" {etcdVersion}")} and paxos have 1 member in each region, and ")
             + FormattableString.Invariant($"wpaxos has {spec.Nodes}. All sync to one disk and share ")
             + $"{Environment.ProcessorCount} cores with the clients.";
+        var keys = spec.Realistic?.Keys / spec.Regions.Count ?? spec.Keys;
         yield return FormattableString.Invariant(
-            $"Each region has {spec.Keys} keys, {spec.Keys} locks and {spec.Clients} clients, which begin {spec.Rate} ")
+            $"Each region has {keys} keys, {spec.Keys} locks and {spec.Clients} clients, which begin {spec.Rate} ")
             + "writes, reads or uncontended locks per second.";
+        if (spec.Realistic is not null)
+        {
+            yield return $"{spec.NameOf(spec.Leader)} writes all keys first. " + FormattableString.Invariant(
+                $"Their popularity is Zipf ({RealisticWorkload.Skew}), and {RealisticWorkload.Creations} % of the ")
+                + "operations create a key. Clients do not wait for answers, so all systems get the same requests.";
+        }
+
         yield return $"Clients call their own region: Paxi through Paxi.Client, etcd through {EtcdConnection.Library}.";
         yield return $"The Paxi replicas run {spec.Build.Label}"
             + (spec.Settings is { } settings ? $", with {settings.ReplaceLineEndings(", ")}." : ".");
@@ -158,6 +166,11 @@ internal sealed class RegionReport(RegionSpec spec, string? etcdVersion, IReadOn
             TextTable Latencies(string keys, List<string[]> rows) =>
                 new($"{locality.Key} % locality, {keys}, {LatencyHeading}", rows);
 
+            if (results[0].Periods is { } periods)
+            {
+                yield return Latencies("all keys over time", PeriodTable(results, periods));
+            }
+
             yield return Latencies("all keys", Table(results, spec.Regions.Names, RegionLoad.LoadOperations,
                 static (result, region, operation) => Text(result.Find(region, operation))));
             yield return Latencies("own keys", Table(results, spec.Regions.Names, RegionLoad.LoadOperations,
@@ -201,6 +214,28 @@ internal sealed class RegionReport(RegionSpec spec, string? etcdVersion, IReadOn
            select (string[])[NameOf(operation), region, home, .. cells],
     ];
 
+    private List<string[]> PeriodTable(RegionResult[] results, IReadOnlyList<RegionPeriod> periods)
+    {
+        static string Heading(RegionPeriod period) =>
+            FormattableString.Invariant($"{period.FromSeconds:0.#} to {period.ToSeconds:0.#} s");
+
+        string Rate(RegionPeriod period) => FormattableString.Invariant(
+            $"{period.Latencies.Sum(static row => row.Done) / (period.ToSeconds - period.FromSeconds) / spec.Runs:0}");
+
+        return
+        [
+            ["operation", "region", "system", .. periods.Select(Heading)],
+            .. from operation in RegionLoad.PeriodOperations
+               from region in spec.Regions.Names
+               from result in results
+               let cells = result.Periods!.Select(period =>
+                   Text(period.Latencies.First(row => (row.Region, row.Operation) == (region, operation))))
+               select (string[])[NameOf(operation), region, result.System, .. cells],
+            .. from result in results
+               select (string[])["both, per s", "all", result.System, .. result.Periods!.Select(Rate)],
+        ];
+    }
+
     private static List<string[]> CostTable(RegionResult[] columns)
     {
         string[] Row(string name, string format, Func<RegionResult, double?> value) =>
@@ -228,6 +263,15 @@ internal sealed class RegionReport(RegionSpec spec, string? etcdVersion, IReadOn
         {
             var places = led.Select(static result => $"{result.Leader} at {result.Locality} %").Distinct();
             yield return $"The leader of {led.Key} was in {string.Join(" and in ", places)}.";
+        }
+
+        foreach (var result in _results)
+        {
+            if (result.Preload is { } preload)
+            {
+                yield return FormattableString.Invariant(
+                    $"{result.System} loaded {preload.Keys} keys through {preload.Region} in {preload.Seconds:0} s.");
+            }
         }
 
         foreach (var result in runs.Where(static result => !result.IsSound))

@@ -42,6 +42,22 @@ internal sealed record RegionLatency(
     }
 }
 
+/// <summary>The reads and writes that were due in one part of a load.</summary>
+internal sealed record RegionPeriod(double FromSeconds, double ToSeconds, IReadOnlyList<RegionLatency> Latencies)
+{
+    /// <summary>Combines the same period of several runs.</summary>
+    public static List<RegionPeriod> Combine(IEnumerable<RegionPeriod> periods) =>
+    [
+        .. periods.GroupBy(static period => period.FromSeconds).Select(static same => same.First() with
+        {
+            Latencies = RegionLatency.Combine(same.SelectMany(static period => period.Latencies)),
+        }),
+    ];
+}
+
+/// <summary>The keys that were loaded before a realistic workload, and the time that this took.</summary>
+internal sealed record RegionPreload(int Keys, string Region, double Seconds);
+
 /// <summary>One system at one locality.</summary>
 /// <param name="Locality">In percent.</param>
 /// <param name="Leader">The leader's region after the measurement; null for a system without a leader.</param>
@@ -63,6 +79,14 @@ internal sealed record RegionResult(
     /// <summary>Null for etcd, and if a replica did not report its counters.</summary>
     public RegionTraffic? Traffic { get; init; }
 
+    /// <summary>Null unless the workload is realistic. A combined result has that of its first run.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public RegionPreload? Preload { get; init; }
+
+    /// <summary>The whole load, including its untimed start. Null unless the workload is realistic.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<RegionPeriod>? Periods { get; init; }
+
     public bool IsSound => FirstError is null && Latencies.All(static row => row.Done > 0);
 
     /// <summary>Combines repeated runs into one result for each system and locality.</summary>
@@ -75,6 +99,9 @@ internal sealed record RegionResult(
             Latencies = RegionLatency.Combine(same.SelectMany(static run => run.Latencies)),
             ByHome = RegionLatency.Combine(same.SelectMany(static run => run.ByHome)),
             NewKeys = RegionLatency.Combine(same.SelectMany(static run => run.NewKeys)),
+            Periods = same.First().Periods is null
+                ? null
+                : RegionPeriod.Combine(same.SelectMany(static run => run.Periods ?? [])),
             Traffic = RegionTraffic.Combine([.. same.Select(static run => run.Traffic).OfType<RegionTraffic>()]),
         }),
     ];

@@ -38,7 +38,7 @@ internal static class RegionRun
             .Select(_ => RetryAsync("connecting", () => store.ConnectAsync(zone, cancellation))))));
         if (system != RegionSystem.Etcd && spec.WarmUp > TimeSpan.Zero)
         {
-            var faster = spec with { Rate = WarmUpFactor * spec.Rate };
+            var faster = spec with { Rate = WarmUpFactor * spec.Rate, Realistic = null };
             var load = new RegionLoad(faster, system, clients, "warm-up", spec.Localities.Min());
             await load.CreateKeysAsync(cancellation);
             await load.RunAsync(spec.WarmUp, TimeSpan.Zero, cancellation);
@@ -52,6 +52,10 @@ internal static class RegionRun
                 var prefix = FormattableString.Invariant($"at-{locality}");
                 var load = new RegionLoad(spec, measured, clients, prefix, locality);
                 await load.CreateKeysAsync(cancellation);
+                if (spec.Realistic is not null)
+                {
+                    await Task.Delay(RealisticWorkload.Rest, cancellation);
+                }
 
                 // The counters are read outside the load, so that reading them does not delay it.
                 var (before, clock) = (await store.CountAsync(cancellation), Stopwatch.StartNew());

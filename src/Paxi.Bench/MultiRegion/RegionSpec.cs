@@ -31,6 +31,9 @@ internal sealed record RegionSpec
     /// <summary>The keys of each region. It has as many locks.</summary>
     public int Keys { get; init; }
 
+    /// <summary>If not null, its keys replace those of <see cref="Keys"/>. The locks stay the same.</summary>
+    public RealisticWorkload? Realistic { get; init; }
+
     public int ValueBytes { get; init; }
 
     /// <summary>The load before Paxi's first measurement, while .NET compiles its code.</summary>

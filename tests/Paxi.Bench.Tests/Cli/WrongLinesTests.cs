@@ -11,6 +11,8 @@ public sealed class WrongLinesTests
     [InlineData("local --set paxi.batch.pipeline=abc", "paxi.batch.pipeline = abc: it must be a whole number of at least 1 (--set)")]
     [InlineData("local --algorithm wpaxos --zones 3 --set paxi.grid.fz=3", "fz = 3 must be from 0 to 2, less than the number of zones (--set)")]
     [InlineData("local --algorithm kpaxos --set paxi.partition=x", "(--set)")]
+    [InlineData("local --algorithm wpaxos --zones 3 --set paxi.read=leader,grid.fz=3", "fz = 3 must be from 0 to 2")]
+    [InlineData("regions --periods 3", "need --workload realistic")]
     [InlineData("local --data /proc/nothing", "cannot create a directory in /proc/nothing")]
     [InlineData("compare paxos @nowhere", "@nowhere cannot be read")]
     [InlineData("compare paxos paxos:--zones~99", "--zones is '99'")]

@@ -138,6 +138,37 @@ public sealed class RegionsCommandTests
     }
 
     [Fact]
+    public async Task A_realistic_workload_loads_through_one_region_and_does_not_wait_for_answers()
+    {
+        var spec = s_spec with { Realistic = new RealisticWorkload(Keys: 100, Periods: 2), Rate = 100_000 };
+        async Task<(RegionResult Result, RecordingClient[] Clients)> RunAsync(int? answerAfter)
+        {
+            RecordingClient[] clients = [new(), new(), new()];
+            var load = new RegionLoad(
+                spec, RegionSystem.Etcd, [.. clients.Select(one => new IRegionClient[] { one, one })], "p", 95);
+            await load.CreateKeysAsync(CancellationToken.None);
+            Assert.Equal([0, 100, 0], clients.Select(client => client.Writes.Distinct().Count()));
+            clients[0].AnswerAfter = answerAfter;
+            await load.RunAsync(TimeSpan.FromMilliseconds(5), TimeSpan.FromMilliseconds(5), CancellationToken.None);
+            return (load.Result(leader: null), clients);
+        }
+
+        var (result, clients) = await RunAsync(answerAfter: null);
+        var (_, stalled) = await RunAsync(clients[0].Reads.Count).WaitAsync(TimeSpan.FromMinutes(1));
+
+        Assert.Equal(clients[0].Reads.Order(), stalled[0].Reads.Order());
+        Assert.Subset(clients[1].Writes.ToHashSet(), clients[0].Reads.ToHashSet());
+        Assert.Equal("p/key/1/0", clients[0].Reads.CountBy(key => key).MaxBy(same => same.Value).Key);
+        Assert.InRange(clients[0].Writes.Count(key => key.StartsWith("p/new/", StringComparison.Ordinal)), 5, 40);
+        var reads = result.Periods!.Select(period => period.Latencies[0].Done).ToList();
+        Assert.Equal(clients[0].Reads.Count, reads.Sum());
+        Assert.Equal(result.Find("California", RegionOperation.Read)!.Done, reads[1]);
+        var output = new StringWriter();
+        new RegionReport(spec, "3.5", [result, result]).Print(output);
+        Assert.Matches(@"read +California +etcd( +\S+ / \S+ / \S+){2}\s", output.ToString());
+    }
+
+    [Fact]
     public void The_latency_of_foreign_keys_gives_each_other_region_the_same_weight()
     {
         static RegionResult Run(params double?[] medians) => new("etcd", 95, null, HasLocks: true, null, [])
@@ -194,6 +225,38 @@ public sealed class RegionsCommandTests
         Assert.True(File.Exists(Path.Combine(folder.Path, "charts", "write-lock-95.png")));
         Assert.True(File.Exists(Path.Combine(folder.Path, "charts", "overview-95.png")));
         Assert.Empty(Directory.GetFileSystemEntries(data.Path));
+    }
+
+    private sealed class RecordingClient : IRegionClient
+    {
+        private readonly TaskCompletionSource<bool> _answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public ConcurrentQueue<string> Reads { get; } = new();
+
+        public ConcurrentQueue<string> Writes { get; } = new();
+
+        /// <summary>No read is answered until this many have begun.</summary>
+        public int? AnswerAfter { get; set; }
+
+        public Task WriteAsync(string key, byte[] value, CancellationToken cancellation)
+        {
+            Writes.Enqueue(key);
+            return Task.CompletedTask;
+        }
+
+        public Task<bool> ReadAsync(string key, CancellationToken cancellation)
+        {
+            Reads.Enqueue(key);
+            if (Reads.Count >= (AnswerAfter ?? 0))
+            {
+                _answer.TrySetResult(true);
+            }
+
+            return _answer.Task;
+        }
+
+        public Task<Func<Task>> LockAsync(string name, CancellationToken cancellation) =>
+            throw new NotSupportedException();
     }
 
     private sealed class ForgetfulClient : IRegionClient
