@@ -36,6 +36,12 @@ const RANDOM = {
     witnesses: ['reusedWhileAbsent', 'holdOutlivesHome', 'sealOfFailedSweep'],
     models: { three: 200 },
   },
+  reads: {
+    steps: 30,
+    invariants: ['linearizableReads', 'atomicReads'],
+    witnesses: ['quorumRead', 'readAfterSweep', 'readWhileJoint', 'readAfterChange', 'readAfterTransaction'],
+    models: { wide: 60, narrow: 50 },
+  },
 }
 
 /** Traces in which a mistake is looked for, from its recorded seed on. */
