@@ -208,7 +208,8 @@ internal sealed class LoadOptions
         AddKeys("ScanKeys", BenchOptions.Whole("--scan-keys", "make each read "
             + "a transaction that reads up to this many consecutive keys", 0, 0, WorkloadSettings.MaxKeysAtOnce),
             static (keys, value) => keys with { ScanKeys = (int)value });
-        AddKeys("Preload", BenchOptions.Flag("--preload", "write every key once before the warm-up"), static (keys, value) => keys with { Preload = value });
+        AddKeys("Preload", BenchOptions.Flag("--preload", "write every key once before the warm-up, from its zone if it has one"),
+            static (keys, value) => keys with { Preload = value });
         Add("Seed", BenchOptions.Whole("--seed", "the random seed of the workload", 1, 0, long.MaxValue),
             static (spec, value) => spec with { Seed = value });
     }

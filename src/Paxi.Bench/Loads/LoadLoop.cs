@@ -26,7 +26,7 @@ internal static class LoadLoop
         var clients = Enumerable.Range(0, plan.Clients).Select(workload.ForClient).ToArray();
         if (workload.Settings.Preload)
         {
-            await Preload.RunAsync(driver, clients, workload.Settings.K, hooks.OnTick, cancellation);
+            await Preload.RunAsync(driver, workload, clients, hooks.OnTick, cancellation);
         }
 
         var load = plan.Rate > 0

@@ -15,9 +15,11 @@ internal static class Preload
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
     /// <exception cref="BenchException">A key could not be written.</exception>
-    public static async Task RunAsync(IDriver driver, ClientWorkload[] clients, int keys, Action<LoadTick> onTick, CancellationToken cancellation)
+    public static async Task RunAsync(
+        IDriver driver, Workload workload, ClientWorkload[] clients, Action<LoadTick> onTick,
+        CancellationToken cancellation)
     {
-        var started = Stopwatch.GetTimestamp();
+        var (started, keys) = (Stopwatch.GetTimestamp(), workload.Settings.K);
         void Tick(int done) =>
             onTick(new LoadTick("writing the keys", Stopwatch.GetElapsedTime(started), null, done) { Total = keys });
 
@@ -25,7 +27,7 @@ internal static class Preload
         Tick(written);
         await Task.WhenAll(clients.Select((_, client) => Task.Run(async () =>
         {
-            for (var key = client; key < keys; key += clients.Length)
+            foreach (var key in workload.PreloadedBy(client, clients.Length))
             {
                 await WriteAsync(driver, clients[client], client, key, cancellation);
                 var all = Interlocked.Increment(ref written);

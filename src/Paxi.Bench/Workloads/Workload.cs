@@ -60,6 +60,22 @@ public sealed class Workload
     public ClientWorkload ForClient(int client) =>
         new(this, _keys[client % _keys.Length], _random.Fork(client.ToString(CultureInfo.InvariantCulture)), client);
 
+    /// <summary>
+    /// The keys that a client writes before the run. If each zone has its own keys, the zone's clients write them, so
+    /// that the run does not measure how they move there.
+    /// </summary>
+    internal IEnumerable<int> PreloadedBy(int client, int clients)
+    {
+        var zones = Math.Min(_keys.Length, clients);
+        var zone = client % zones;
+        var (first, end) = ((long)Settings.K * zone / zones, (long)Settings.K * (zone + 1) / zones);
+        var clientsOfZone = (clients - zone + zones - 1) / zones;
+        for (var key = first + (client / zones); key < end; key += clientsOfZone)
+        {
+            yield return (int)key;
+        }
+    }
+
     /// <summary>A key that did not exist, the next one after the newest.</summary>
     internal int NewKey() => Interlocked.Increment(ref _count) - 1;
 

@@ -6,6 +6,21 @@ namespace Paxi.Bench.Tests.Workloads;
 
 public sealed class WorkloadTests
 {
+    [Theory]
+    [InlineData(2)]
+    [InlineData(3)]
+    [InlineData(8)]
+    public void Each_key_is_preloaded_once_and_from_its_own_zone_if_that_has_a_client(int clients)
+    {
+        var workload = new Workload(new WorkloadSettings { K = 90 }.WithLocality(1, 3), seed: 1, zones: 3);
+
+        var written = Enumerable.Range(0, clients)
+            .SelectMany(client => workload.PreloadedBy(client, clients), static (client, key) => (client, key)).ToList();
+
+        Assert.Equal(Enumerable.Range(0, 90), written.Select(static write => write.key).Order());
+        Assert.True(clients < 3 || written.TrueForAll(static write => write.key / 30 == write.client % 3));
+    }
+
     private const int Draws = 60_000;
 
     [Theory]
