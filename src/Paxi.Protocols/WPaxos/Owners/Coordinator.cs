@@ -146,6 +146,10 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
             owners.Waiting += request.Batch.Count;
             _commands.Add(CommandOf(request));
             Begin(new ClientTransaction(++_lastNumber, objects, request, failures, since) { Refusal = refusal });
+            if (failures == 0)
+            {
+                TakeOverAtOnce(objects);
+            }
         }
     }
 
@@ -173,6 +177,18 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
     {
         _running.Add(transaction.Number, transaction);
         ReserveNext(transaction);
+    }
+
+    /// <summary>
+    /// Runs phase 1 for all objects in parallel. A retry takes them one after another instead, so that it does not
+    /// disturb a competing transaction before it has won the objects in front.
+    /// </summary>
+    private void TakeOverAtOnce(ObjectKey[] objects)
+    {
+        foreach (var key in objects.Skip(1).Where(key => !owners.Table[key].IsOwned))
+        {
+            owners.TakeOver(key);
+        }
     }
 
     /// <summary>Objects are reserved in ascending order, so that this replica's transactions never deadlock.</summary>
