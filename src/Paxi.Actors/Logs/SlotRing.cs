@@ -8,7 +8,7 @@ namespace Paxi.Actors.Logs;
 /// <param name="largest">The most slots from the first to the last.</param>
 public sealed class SlotRing<T>(long first, int largest)
 {
-    private T?[] _items = new T?[16];
+    private T?[] _items = new T?[4];
 
     /// <summary>The lowest slot that it may hold.</summary>
     public long First { get; private set; } = first;

@@ -157,10 +157,12 @@ internal static class OwnerLeaseBugs
             if (message is Confirm confirm)
             {
                 _asked.Enqueue(confirm);
-                message = confirm with { Places = [.. confirm.Places.Select(one => one with { Ballot = default })] };
+                message = confirm with { Places = [.. confirm.Places.Select(AsAbsent)] };
             }
 
             Pass(message);
         }
+
+        private static Place AsAbsent(Place place) => new(place.Object, Ballot: default, Slot: 1);
     }
 }

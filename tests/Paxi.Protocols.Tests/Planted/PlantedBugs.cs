@@ -20,6 +20,7 @@ internal static class PlantedBugs
         .. RaftBugs.All,
         .. DegradationBugs.All,
         .. PlacementBugs.All,
+        .. QuorumReadBugs.All,
     ];
 
     public static PlantedBug Find(string name) => All.Single(bug => bug.Name == name);

@@ -4,9 +4,9 @@ namespace Paxi.Protocols.WPaxos.Policies;
 
 /// <summary>
 /// Decides when the owner of an object should hand it over to the zone that its requests come from. There is one
-/// instance for each object and ownership, which is discarded when the owner actor is passivated. A new policy needs a
-/// class and a line in <see cref="StealPolicies"/>. Policies run in simulations, so they must not use their own clock
-/// or randomness.
+/// instance for each object and ownership, which is discarded after <c>paxi.owners.idle</c> without a request from
+/// another replica. A new policy needs a class and a line in <see cref="StealPolicies"/>. Policies run in simulations,
+/// so they must not use their own clock or randomness.
 /// </summary>
 public interface IStealPolicy
 {

@@ -435,12 +435,13 @@ internal sealed class AcceptorActor : RoleActor
     }
 
     /// <summary>
-    /// Confirms an owner's reads, or with the zero ballot that objects are absent. A promise counts as soon as it is in
-    /// memory, durable or not, so there is nothing to wait for.
+    /// Confirms an owner's reads, or with the zero ballot that nothing is known from a slot on. A promise or a vote
+    /// counts as soon as it is in memory, durable or not, so there is nothing to wait for.
     /// </summary>
     private void OnConfirm(Confirm confirm)
     {
         List<Refused>? refused = null;
+        List<(ObjectKey, Ballot)>? own = null;
         for (var index = 0; index < confirm.Places.Count; index++)
         {
             var place = confirm.Places[index];
@@ -450,9 +451,11 @@ internal sealed class AcceptorActor : RoleActor
                 return;
             }
 
-            // A row that was restored from another replica's state has decided slots, but may have no ballot.
+            // An absent object must have no ballot either. A row that was restored from another replica's state has
+            // decided slots, but may have no ballot.
             var row = _table.Find(place.Object);
-            if (row.Ballot > place.Ballot || (place.Ballot.IsZero && row.Last > 0))
+            var isQuorumRead = place is { Ballot.IsZero: true, Slot: > 1 };
+            if ((place.Ballot.IsZero && row.Last >= place.Slot) || (row.Ballot > place.Ballot && !isQuorumRead))
             {
                 (refused ??= []).Add(new Refused(index, place.Object, row.Ballot));
             }
@@ -466,9 +469,17 @@ internal sealed class AcceptorActor : RoleActor
                 // A loss is reported only to the owner of the row's ballot.
                 RaiseBallot(ref _table.Row(place.Object), place.Object, place.Ballot, isPromise: false);
             }
+            else if (isQuorumRead && row.Ballot.Owner == _self && confirm.From != _self)
+            {
+                (own ??= []).Add((place.Object, row.Ballot));
+            }
         }
 
         _context.Links.Send(confirm.From, new Confirmed(_self, confirm.Start, confirm.Round, refused ?? []));
+        if (own is not null)
+        {
+            _context.Role(WPaxosRoles.Owners).Tell(new ReadByQuorum(confirm.From, own), Self);
+        }
     }
 
     // Decisions and checkpoints.

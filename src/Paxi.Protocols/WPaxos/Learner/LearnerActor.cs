@@ -160,6 +160,9 @@ internal sealed class LearnerActor : RoleActor
             case ReadsConfirmed reads:
                 OnReadsConfirmed(reads);
                 break;
+            case ExecutedQuery query:
+                _reader.OnExecutedQuery(query, Sender, Self);
+                break;
             case Missing missing:
                 OnMissing(missing);
                 break;

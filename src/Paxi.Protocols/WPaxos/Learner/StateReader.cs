@@ -65,6 +65,12 @@ internal sealed class StateReader(
         return writer.WrittenMemory;
     }
 
+    public void OnExecutedQuery(ExecutedQuery query, IActorRef router, IActorRef learner)
+    {
+        var objects = query.Reads.Select(read => (table.Executed(read.Object), ties.Of(read.Object) is not null));
+        router.Tell(new ExecutedKnown(query.Reads, [.. objects]), learner);
+    }
+
     /// <summary>A trial run executes the command, and then restores the objects' states.</summary>
     public void OnStatesQuery(StatesQuery query, IActorRef router, IActorRef learner)
     {

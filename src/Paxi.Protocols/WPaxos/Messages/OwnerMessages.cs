@@ -20,8 +20,8 @@ namespace Paxi.Protocols.WPaxos;
 //     | <----- DecidedInOrder |    decided, in the order of the slots
 //     | <--------------- Lost |    another replica has a higher ballot: what waits comes back
 //     | Rest ---------------> |
-//     | <------------- Retire |    idle: the parent keeps a row and stops the child; messages that reach the child in
-//     |                       |    the meantime come back as Returned
+//     | <------------- Retire |    idle: the parent keeps a row, and stops or reuses the child; messages that reach the
+//     |                       |    child in the meantime come back as Returned
 
 /// <summary>Commands for one object.</summary>
 /// <param name="Batch">Blocks with commands for this object alone.</param>
@@ -35,7 +35,7 @@ internal readonly record struct OwnedRequest(
     /// <summary>It expires the key, or only observes a key that has a holder, which is no reason to move it.</summary>
     public bool KeepsOwner { get; init; }
 
-    /// <summary>It is a read that <c>AbsenceRounds</c> could not answer.</summary>
+    /// <summary>It is a read that <c>AbsenceRounds</c> or <c>QuorumReads</c> could not answer.</summary>
     public bool NeedsOwner { get; init; }
 
     /// <summary><see cref="ReadMode.Leader"/> for reads that a lease may answer.</summary>
@@ -57,8 +57,7 @@ internal enum ServeMode : byte
 
 /// <summary>Parent → child: get these decided.</summary>
 /// <param name="RoundTrip">The round-trip time to the farthest members.</param>
-/// <param name="Weight">How much the request counts for the steal policy.</param>
-internal sealed record Serve(OwnedRequest Request, ServeMode Mode, TimeSpan RoundTrip, double Weight = 1)
+internal sealed record Serve(OwnedRequest Request, ServeMode Mode, TimeSpan RoundTrip)
     : INoSerializationVerificationNeeded;
 
 /// <summary>Parent → child: the owner wants this replica to have the object.</summary>
@@ -110,9 +109,6 @@ internal sealed record Returned(ObjectKey Object, OwnedRequest Request) : INoSer
 /// <summary>Child → parent: this many commands were dropped. Their clients retry.</summary>
 internal sealed record Dropped(ObjectKey Object, int Commands) : INoSerializationVerificationNeeded;
 
-/// <summary>Child → parent: by the policy that replica should have the object.</summary>
-internal sealed record Move(ObjectKey Object, ReplicaId To) : INoSerializationVerificationNeeded;
-
 /// <summary>Parent → child: passivate if idle.</summary>
 internal sealed record Rest : INoSerializationVerificationNeeded
 {
@@ -123,5 +119,8 @@ internal sealed record Rest : INoSerializationVerificationNeeded
 /// <param name="Ballot">Zero when it does not own the object.</param>
 /// <param name="Decided">The last decided slot.</param>
 /// <param name="HasNewSlot">As in <see cref="OfferRead"/>.</param>
-internal sealed record Retire(ObjectKey Object, Ballot Ballot, long Decided, bool HasNewSlot)
+/// <param name="IsReusable">
+/// Whether the child may get another object. <see cref="SlotDecided"/> names none, so none may be outstanding.
+/// </param>
+internal sealed record Retire(ObjectKey Object, Ballot Ballot, long Decided, bool HasNewSlot, bool IsReusable)
     : INoSerializationVerificationNeeded;

@@ -67,6 +67,20 @@ internal sealed record ExecuteDecided(IReadOnlyList<Proposal> Proposals, bool Is
 internal sealed record ReadsConfirmed(IReadOnlyList<Place> Places, Batch Reads, ReadMode Mode = ReadMode.Log)
     : INoSerializationVerificationNeeded;
 
+/// <summary>Router → learner: how far are the objects of these reads executed?</summary>
+internal sealed record ExecutedQuery(IReadOnlyList<(ObjectKey Object, OwnedRequest Request)> Reads)
+    : INoSerializationVerificationNeeded;
+
+/// <summary>Learner → router: the answer to an <see cref="ExecutedQuery"/>.</summary>
+/// <param name="Objects">For each read, the last executed slot, and whether it ties the object to a transaction.</param>
+internal sealed record ExecutedKnown(
+    IReadOnlyList<(ObjectKey Object, OwnedRequest Request)> Reads, IReadOnlyList<(long Slot, bool IsTied)> Objects)
+    : INoSerializationVerificationNeeded;
+
+/// <summary>Acceptor → router: another replica reads these objects, whose highest ballots are this replica's.</summary>
+internal sealed record ReadByQuorum(ReplicaId Reader, IReadOnlyList<(ObjectKey Object, Ballot Ballot)> Objects)
+    : INoSerializationVerificationNeeded;
+
 /// <summary>
 /// Acceptor or router → learner: slots up to these places are decided, but not known here; that replica knows them.
 /// </summary>

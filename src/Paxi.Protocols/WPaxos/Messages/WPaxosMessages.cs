@@ -48,10 +48,11 @@ namespace Paxi.Protocols.WPaxos;
 // arrived. After that arrival, each acceptor of a Q2 quorum confirms that it has promised no higher ballot for the
 // object. Any later owner needs a promise from one of them, given after the confirmation. So when the read arrived, no
 // other replica had decided anything unknown to this owner. What phase 1 found is decided and executed before the first
-// read. An owner with a lease skips this round for reads in the mode "leader" (LeaseMessages.cs).
+// read. An owner with a lease skips this round for reads in the mode "leader" (LeaseMessages.cs). A replica that is
+// nearer to a Q1 quorum than to the owner reads without the owner (QuorumReads.cs).
 //
-// A transaction over several objects T = {x < y < ...} is run by a replica that owns them all. It acquires them in
-// ascending order, with phase 1 where it is not the owner, and waits until their proposals in flight are decided.
+// A transaction over several objects T = {x < y < ...} is run by a replica that owns them all. It runs phase 1 where
+// it is not the owner, reserves them in ascending order, and waits until their proposals in flight are decided.
 // Nothing else is proposed in them meanwhile. Then it takes these steps, each after the previous one is decided:
 //
 //   slot j of y (and so on)   Hold      its home (slot i of x), and y after T; or T, and the states of the other
@@ -206,8 +207,8 @@ public sealed record Accepted(ReplicaId From, ulong Start, long Round, IReadOnly
 /// </summary>
 /// <param name="Round">From the same numbers as that of <see cref="Accepts"/>.</param>
 /// <param name="Places">
-/// Each read's object, the ballot of its owner, and the slot before which it reads. The zero ballot asks whether the
-/// object is absent (<c>AbsenceRounds</c>).
+/// Each read's object, the ballot of its owner, and the slot before which it reads. The zero ballot asks whether
+/// nothing is known from that slot on (<c>QuorumReads</c>), and with slot 1 whether the object is absent.
 /// </param>
 public sealed record Confirm(ReplicaId From, ulong Start, long Round, IReadOnlyList<Place> Places) : IWireMessage
 {

@@ -35,10 +35,10 @@ internal sealed class AbsenceRounds(RouterContext router, OwnerPool owners, Acti
     private Retransmissions<ReadRound> Retransmissions => field ??= new(router, _rounds);
 
     /// <summary>Returns false if the read needs an owner.</summary>
+    /// <param name="key">An object for which this replica has seen no ballot.</param>
     public bool TryAdd(ObjectKey key, OwnedRequest request)
     {
-        if (!request.IsRead || request.NeedsOwner || _self < 0 || !owners.Table[key].Ballot.IsZero
-            || owners.Table.Find(key) is not null || (_probe is not null && _probe.Voters.HasQuorums))
+        if (_self < 0 || owners.Table.Find(key) is not null || (_probe is not null && _probe.Voters.HasQuorums))
         {
             return false;
         }

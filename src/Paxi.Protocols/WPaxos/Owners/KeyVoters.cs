@@ -11,7 +11,8 @@ namespace Paxi.Protocols.WPaxos;
 /// </summary>
 internal sealed class KeyVoters(ReplicaId self, KeyGroup group, Neighbours neighbours, bool isThrifty)
 {
-    private static readonly TimeSpan s_probeInterval = TimeSpan.FromSeconds(2);
+    /// <summary>How often the distances of the zones are measured while they matter.</summary>
+    public static readonly TimeSpan ProbeInterval = TimeSpan.FromSeconds(2);
 
     private readonly int _self = group.Quorums.IndexOf(self);
 
@@ -19,6 +20,10 @@ internal sealed class KeyVoters(ReplicaId self, KeyGroup group, Neighbours neigh
     private VoteSet _stranded;
 
     private bool _needsOtherZone;
+    private bool _writesSpanZones;
+
+    /// <summary>As <see cref="Neighbours.DistanceTo"/>, for the farthest of the <see cref="ReadTargets"/>.</summary>
+    private double _readDistance;
     private TimeSpan? _probedAt;
 
     public KeyGroup Group => group;
@@ -33,6 +38,16 @@ internal sealed class KeyVoters(ReplicaId self, KeyGroup group, Neighbours neigh
     /// <see cref="Neighbours.Slow"/> members are asked in addition, which shows when they have recovered.
     /// </summary>
     public VoteSet Targets { get; private set; }
+
+    /// <summary>The nearest phase-1 quorum of whole zones that is believed to be alive.</summary>
+    public VoteSet ReadTargets { get; private set; }
+
+    /// <summary>If one zone decides alone, every phase-1 quorum includes the owner's zone, and is no nearer.</summary>
+    public bool AllowsQuorumReads => _writesSpanZones && _self >= 0 && CanPrepare;
+
+    /// <summary>The round-trip time to the <see cref="ReadTargets"/>; zero if it is not known.</summary>
+    public TimeSpan ReadRoundTrip =>
+        _readDistance is > 0 and < double.MaxValue ? TimeSpan.FromTicks((long)_readDistance) : TimeSpan.Zero;
 
     /// <summary>
     /// Whether the unsuspected voters form quorums of both phases. Phase 1 takes an object from its owner before its
@@ -86,17 +101,25 @@ internal sealed class KeyVoters(ReplicaId self, KeyGroup group, Neighbours neigh
         : Quorums.Members.Where(member => member.Zone == ballot.Owner.Zone && !IsGone(member))
             .Select(static member => (ReplicaId?)member).FirstOrDefault();
 
+    /// <summary>
+    /// Whether the <see cref="ReadTargets"/> answer sooner than that owner. Without a lease, the owner needs a round of
+    /// its own. With one, the quorum must be nearer by more than the noise of the measurements.
+    /// </summary>
+    public bool IsReadQuorumFaster(ReplicaId owner, bool isLeased) =>
+        neighbours.DistanceTo(owner.Zone) is var toOwner and < double.MaxValue
+        && (isLeased ? (1.1 * _readDistance) + TimeSpan.TicksPerMillisecond : _readDistance) <= toOwner;
+
     /// <summary>Records the members with which a peer exchanges messages.</summary>
     public void SetReach(int peer, VoteSet reached) =>
         _stranded = Quorums.IsPhase2Quorum(reached) ? _stranded.Without(peer) : _stranded.With(peer);
 
     /// <summary>
     /// Whom to ask for the votes of the next small round. Only zones that are asked get measured, so while the quorum
-    /// needs another zone, one round in each <see cref="s_probeInterval"/> goes to all. A nearer zone answers first.
+    /// needs another zone, one round in each <see cref="ProbeInterval"/> goes to all. A nearer zone answers first.
     /// </summary>
     public VoteSet TargetsWithProbe(TimeSpan now)
     {
-        if (!_needsOtherZone || now - (_probedAt ??= now) < s_probeInterval)
+        if (!_needsOtherZone || now - (_probedAt ??= now) < ProbeInterval)
         {
             return Targets;
         }
@@ -121,6 +144,21 @@ internal sealed class KeyVoters(ReplicaId self, KeyGroup group, Neighbours neigh
             : isThrifty ? SmallestQuorumIn(targets.Except(slow)).Union(targets.Intersect(slow))
             : targets;
         HasQuorums = CanCommit && Quorums.IsPhase1Quorum(Alive);
+        ChooseReadTargets(zones);
+    }
+
+    private void ChooseReadTargets(VoteSet[] zones)
+    {
+        (ReadTargets, _writesSpanZones) = (VoteSet.Empty, true);
+        foreach (var zone in zones)
+        {
+            _writesSpanZones &= !Quorums.IsPhase2Quorum(zone);
+            foreach (var member in Quorums.IsPhase1Quorum(ReadTargets) ? VoteSet.Empty : zone.Intersect(Alive))
+            {
+                ReadTargets = ReadTargets.With(member);
+                _readDistance = neighbours.DistanceTo(Quorums.Members[member].Zone);
+            }
+        }
     }
 
     /// <summary>Leaves out the late members first, then the farthest ones, and never this replica.</summary>

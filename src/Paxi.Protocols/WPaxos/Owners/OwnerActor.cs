@@ -1,21 +1,20 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.WPaxos.Owners;
-using Paxi.Protocols.WPaxos.Policies;
 using Paxi.Shared;
 
 namespace Paxi.Protocols.WPaxos;
 
-/// <summary>The initial state of an owner actor.</summary>
+/// <summary>The initial state of an owner actor. As a message, it gives a retired actor its next object.</summary>
 /// <param name="Owned">The ballot in which this replica owns the object; zero when it does not.</param>
 /// <param name="Decided">When owned: the last decided slot.</param>
-/// <param name="Policy">Null where the owner never gives the object away.</param>
 internal sealed record OwnerStart(
-    ObjectKey Object, ReplicaContext Context, WPaxosOptions Options, bool IsPlaced, Ballot Owned, long Decided,
-    Func<IStealPolicy>? Policy)
+    ObjectKey Object, ReplicaContext Context, WPaxosOptions Options, bool IsPlaced, Ballot Owned, long Decided)
+    : INoSerializationVerificationNeeded
 {
     /// <summary>When owned: as <see cref="Ownership.HasNewSlot"/>.</summary>
     public bool HasNewSlot { get; init; }
@@ -44,14 +43,11 @@ internal sealed record OwnerStart(
 /// AwaitingLease  → Ownership        that replica has promised too, or its lease has expired; phase 2 begins
 /// Preparing and later states → Idle      a higher ballot is seen, or a timeout ends
 /// Idle, Ownership            → Retired   the router passivates the actor, and nothing is in progress
+/// Retired → Idle, Ownership              the router gives the actor another object, which is cheaper than a new actor
 /// </code>
 /// </summary>
 internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
 {
-    /// <summary>In election timeouts.</summary>
-    private const int StreakLength = 4;
-
-    private readonly IStealPolicy? _policy;
     private OwnerState _state = OwnerState.Idle.Instance;
 
     /// <summary>The highest ballot seen or chosen. It never decreases, and is this replica's from phase 1 on.</summary>
@@ -65,19 +61,14 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
 
     /// <summary>Whether a <see cref="FillDue"/> is in the mailbox.</summary>
     private bool _isFillQueued;
-    private ReplicaStreak _streak;
+
+    /// <summary>Whether the object was ever given up. Votes for its slots may then still be reported.</summary>
+    private bool _hasGivenUp;
     private Random? _random;
 
-    public OwnerActor(OwnerStart start)
-    {
-        (Start, _policy) = (start, start.Policy?.Invoke());
-        if (!start.Owned.IsZero)
-        {
-            (_highest, _state) = (start.Owned, Ownership.Resume(this, start.Owned, start.Decided, start.HasNewSlot));
-        }
-    }
+    public OwnerActor(OwnerStart start) => Assign(start);
 
-    public OwnerStart Start { get; }
+    public OwnerStart Start { get; private set; }
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -161,7 +152,7 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
             case AwaitingLease.CheckDue when _state is AwaitingLease awaiting:
                 BeginPhase2OrWait(awaiting);
                 break;
-            case TieKnown known:
+            case TieKnown known when known.Object == Key:
                 OnTieKnown(known);
                 break;
             case TieInquiry.RepeatDue:
@@ -182,7 +173,10 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
             case Rest:
                 RetireIfIdle();
                 break;
-            case SlotDecided or BackOffEnded or ObjectKnown or Promise or Preparing.RetransmitDue or Put
+            case OwnerStart next when _state is OwnerState.Retired:
+                Assign(next);
+                break;
+            case SlotDecided or BackOffEnded or ObjectKnown or Promise or Preparing.RetransmitDue or Put or TieKnown
                 or AwaitingLease.CheckDue or Preparing.Deferred or Preparing.Resumed:
                 // The state that waited for it has ended.
                 break;
@@ -190,6 +184,15 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
                 Unhandled(message);
                 break;
         }
+    }
+
+    [MemberNotNull(nameof(Start))]
+    private void Assign(OwnerStart start)
+    {
+        (Start, start.Stopped.Value, _highest, _losses, _random) = (start, null, start.Owned, 0, null);
+        _state = start.Owned.IsZero
+            ? OwnerState.Idle.Instance
+            : Ownership.Resume(this, start.Owned, start.Decided, start.HasNewSlot);
     }
 
     // Requests.
@@ -204,14 +207,13 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
             return;
         }
 
-        var now = Now;
         if (request.IsRead && _state is Ownership { CanRead: true } reader)
         {
             reader.OfferRead(request);
-            ApplyStealPolicy(serve, now);
             return;
         }
 
+        var now = Now;
         if (Waiting.TryPeek(out var oldest) && now - oldest.Since > Options.MaxWait)
         {
             // The client of a request that is queued behind it would time out before the request completes.
@@ -225,10 +227,6 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
         {
             case Ownership ownership:
                 FillNowOrQueue(ownership);
-                ApplyStealPolicy(serve, now);
-                break;
-            case OwnerState.Elected:
-                ApplyStealPolicy(serve, now);
                 break;
             case OwnerState.Idle:
                 Acquire(mustSteal: serve.Mode == ServeMode.Steal);
@@ -272,26 +270,6 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
 
         _isFillQueued = true;
         Self.Tell(FillDue.Instance);
-    }
-
-    /// <summary>
-    /// Moves the object towards the source of its requests (WPaxos, section 5). The policy decides between zones.
-    /// Within a zone, the object follows its clients slowly, because phase 1 costs more than the hop that it saves.
-    /// </summary>
-    private void ApplyStealPolicy(Serve serve, TimeSpan now)
-    {
-        if (_policy is not { } policy || serve.Request.KeepsOwner)
-        {
-            return;
-        }
-
-        var (asked, self) = (serve.Request.Asked, Start.Context.Self);
-        var isHit = policy is MajorityPolicy weighted ? weighted.Hit(asked, now, serve.Weight) : policy.Hit(asked, now);
-        var isStreak = _streak.Hit(asked, now, StreakLength * Options.ElectionTimeout);
-        if (asked.Zone == self.Zone ? isStreak && asked != self : isHit)
-        {
-            TellRouter(new Move(Key, asked));
-        }
     }
 
     // Phase 1.
@@ -529,7 +507,7 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
         var waited = WaitingCommands;
         requests.AddRange(Waiting.Select(static waiting => waiting.Request));
         Waiting.Clear();
-        (_state, Reservation) = (OwnerState.Idle.Instance, null);
+        (_state, Reservation, _hasGivenUp) = (OwnerState.Idle.Instance, null, true);
         Timers.CancelAll();
         TellRouter(new Lost(Key, _highest, requests, waited));
     }
@@ -540,7 +518,7 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
         {
             var slots = (_state as Ownership)?.Slots;
             var hasNewSlot = _state is Ownership { HasNewSlot: true };
-            TellRouter(new Retire(Key, slots?.Ballot ?? default, slots?.Decided ?? 0, hasNewSlot));
+            TellRouter(new Retire(Key, slots?.Ballot ?? default, slots?.Decided ?? 0, hasNewSlot, !_hasGivenUp));
             (Start.Stopped.Value, _state) = ((_state as Ownership)?.ToStopped(), OwnerState.Retired.Instance);
         }
     }

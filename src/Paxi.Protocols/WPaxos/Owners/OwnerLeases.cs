@@ -25,7 +25,8 @@ internal sealed class OwnerLeases(RouterContext router, OwnerPool owners)
     public long Reads { get; private set; }
 
     /// <summary>Whether a read in the mode "leader" may be answered now. Leases are renewed from here on.</summary>
-    public bool TryRead(OfferRead offer)
+    /// <param name="hasNewSlot">As in <see cref="OfferRead"/>.</param>
+    public bool TryRead(Place place, bool hasNewSlot)
     {
         var now = router.Now;
         if (_state is Idle)
@@ -40,12 +41,11 @@ internal sealed class OwnerLeases(RouterContext router, OwnerPool owners)
         }
 
         renewing.ReadAt = now;
-        var isCovered = offer.HasNewSlot
-            && Covers(offer.Place, renewing.Confirmations.GetValueOrDefault(offer.Place.Object), now);
-        if (isCovered && offer.Place.Ballot.Owner != router.Self)
+        var isCovered = hasNewSlot && Covers(place, renewing.Confirmations.GetValueOrDefault(place.Object), now);
+        if (isCovered && place.Ballot.Owner != router.Self)
         {
             throw new InvariantException("a lease covers only its holder's ballots",
-                $"{router.Self} would read {offer.Place.Object} in ballot {offer.Place.Ballot}");
+                $"{router.Self} would read {place.Object} in ballot {place.Ballot}");
         }
 
         Reads += isCovered ? 1 : 0;

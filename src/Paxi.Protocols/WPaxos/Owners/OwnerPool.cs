@@ -1,9 +1,8 @@
-using System.Globalization;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Policies;
+using Paxi.Protocols.WPaxos.Owners;
 
 namespace Paxi.Protocols.WPaxos;
 
@@ -13,14 +12,15 @@ namespace Paxi.Protocols.WPaxos;
 /// <param name="isPlaced">The owners are fixed by a <see cref="PartitionMap"/>.</param>
 internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool isPlaced)
 {
-    private const int MaxNameLength = 120;
+    /// <summary>Enough for the actors that one burst of requests evicts.</summary>
+    private const int MaxSpares = 1024;
 
-    private readonly Func<IStealPolicy>? _policy =
-        !isPlaced && router.Options.IsAdaptive
-            ? StealPolicies.Find(router.Options.Policy, router.Options.Threshold)
-            : null;
-
-    private long _names;
+    /// <summary>
+    /// Retired actors, with their last objects. Starting and stopping an actor costs more than the rest of a write.
+    /// </summary>
+    private readonly Queue<(IActorRef Actor, ObjectKey Last)> _spares = new();
+    private TimeSpan _activatedAt;
+    private long _started;
 
     public OwnerTable Table { get; init; } = new();
 
@@ -41,13 +41,12 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool
 
         var row = Table[key];
         var start = new OwnerStart(
-            key, router.Replica, router.Options, isPlaced, row.IsOwned ? row.Ballot : default, row.Decided, _policy)
+            key, router.Replica, router.Options, isPlaced, row.IsOwned ? row.Ballot : default, row.Decided)
         {
             HasNewSlot = row.HasNewSlot,
             Interrupted = Table.Interrupted.Remove(key, out var open) && row.IsOwned ? open : null,
         };
-        var actor = parent.ActorOf(OwnerActor.Props(start).WithDispatcher(Dispatchers.Roles), NameOf(key));
-        var added = new ActiveOwner(key, actor) { UsedAt = now, Stopped = start.Stopped };
+        var added = new ActiveOwner(key, ActorFor(start)) { UsedAt = _activatedAt = now, Stopped = start.Stopped };
         Table.Add(added);
         if (Table.TooMany(router.Options.MaxOwners) is { } oldest)
         {
@@ -57,18 +56,23 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool
         return added;
     }
 
-    /// <summary>The object's name, with a numeric suffix while a previous actor is still stopping.</summary>
-    private string NameOf(ObjectKey key)
+    /// <summary>
+    /// An actor never gets the same object twice in a row. What it returns after retiring would otherwise pass
+    /// <see cref="FindSender"/>, and be counted twice.
+    /// </summary>
+    private IActorRef ActorFor(OwnerStart start)
     {
-        var name = Uri.EscapeDataString(key.ToString());
-        if (name.Length is > 0 and <= MaxNameLength && parent.Child(name).IsNobody())
+        if (start.Interrupted is not null || !_spares.TryPeek(out var spare) || spare.Last == start.Object)
         {
-            return name;
+            return parent.ActorOf(
+                OwnerActor.Props(start).WithDispatcher(Dispatchers.Roles),
+                FormattableString.Invariant($"owner-{++_started}"));
         }
 
-        _names++;
-        return string.Create(
-            CultureInfo.InvariantCulture, $"{name[..Math.Min(name.Length, MaxNameLength)].TrimEnd('%')}~{_names}");
+        // The epoch may end before the actor gets the message.
+        start.Stopped.Value = new StoppedOwner(start.Owned, start.Decided, start.HasNewSlot, IsAtRest: true, []);
+        _spares.Dequeue().Actor.Tell(start, router.Actor);
+        return spare.Actor;
     }
 
     /// <summary>Null if the current message is from an actor that has since been passivated.</summary>
@@ -91,8 +95,7 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool
         owner.IsPreparing |= mode != ServeMode.IfOwned && !Table[key].IsOwned;
         owner.Waiting += request.Batch.Count;
         Waiting += request.Batch.Count;
-        var weight = router.Demand?.WeightOf(request.Asked.Zone) ?? 1;
-        owner.Actor.Tell(new Serve(request, mode, router.Neighbours.LongestRoundTrip, weight), router.Actor);
+        owner.Actor.Tell(new Serve(request, mode, router.Neighbours.LongestRoundTrip), router.Actor);
     }
 
     /// <summary>The owner actor, which runs phase 1 for its next message unless the object is owned here.</summary>
@@ -147,6 +150,11 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool
         {
             Ask(owner, now);
         }
+
+        while (now - _activatedAt >= router.Options.OwnerIdle && _spares.TryDequeue(out var spare))
+        {
+            spare.Actor.Tell(PoisonPill.Instance, router.Actor);
+        }
     }
 
     private void Ask(ActiveOwner owner, TimeSpan now)
@@ -166,8 +174,14 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool
             : OwnerRow.Seen(row.Ballot, row.SeenAt);
         Waiting -= owner.Waiting;
         Table.Remove(owner);
-
-        // The messages in its mailbox are returned first.
-        owner.Actor.Tell(PoisonPill.Instance, router.Actor);
+        if (retire.IsReusable && _spares.Count < MaxSpares)
+        {
+            _spares.Enqueue((owner.Actor, owner.Key));
+        }
+        else
+        {
+            // The messages in its mailbox are returned first.
+            owner.Actor.Tell(PoisonPill.Instance, router.Actor);
+        }
     }
 }

@@ -45,7 +45,7 @@ internal abstract class OwnerState
         public TieInquiry Inquiry => inquiry;
     }
 
-    /// <summary>The router is stopping the actor. Requests that still arrive are returned.</summary>
+    /// <summary>The router is stopping or reusing the actor. Requests that still arrive are returned.</summary>
     public sealed class Retired : OwnerState
     {
         public static readonly Retired Instance = new();

@@ -7,7 +7,7 @@ using Paxi.Protocols.WPaxos.Owners;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// What a replica knows about an object's owner. It is a struct of 24 bytes, because there may be a million of them.
+/// What a replica knows about an object's owner. It is a struct of 16 bytes, because there may be a million of them.
 /// </summary>
 internal readonly record struct OwnerRow
 {
@@ -37,6 +37,16 @@ internal readonly record struct OwnerRow
         new(ballot, (decided << 2) | (hasNewSlot ? 3L : 1L));
 
     public static OwnerRow Seen(Ballot ballot, TimeSpan at) => new(ballot, at.Ticks << 2);
+}
+
+/// <summary>How an object was used in its current ballot. It affects latency, and never what is decided.</summary>
+internal struct ObjectUsage
+{
+    /// <summary>At the owner.</summary>
+    public ZoneStreak Streak;
+
+    /// <summary>At other replicas: how many of the next reads go to the owner without asking a quorum.</summary>
+    public byte ReadsToSkip;
 }
 
 /// <summary>An owner actor and what its parent keeps beside it.</summary>
@@ -82,10 +92,6 @@ internal sealed class ActiveOwner(ObjectKey key, IActorRef actor)
 
     /// <summary>Set by the actor if it stops in phase 2. Read it only after that.</summary>
     public StrongBox<StoppedOwner?> Stopped { get; init; } = new();
-
-    public ReplicaId? MovingTo { get; set; }
-
-    public TimeSpan MovingUntil { get; set; }
 }
 
 /// <summary>
@@ -99,7 +105,7 @@ internal sealed class OwnerTable
     /// <summary>One in this many of the allowed actors may have been used only once.</summary>
     private const int OnceShare = 16;
 
-    private readonly ObjectTable<OwnerRow> _rows = new();
+    private readonly ObjectTable<(OwnerRow Row, ObjectUsage Usage)> _rows = new();
     private readonly SortedDictionary<ReplicaId, int> _census = [];
     private readonly Dictionary<ObjectKey, LinkedListNode<ActiveOwner>> _active = [];
 
@@ -108,6 +114,9 @@ internal sealed class OwnerTable
     /// </summary>
     private readonly LinkedList<ActiveOwner> _once = new();
     private readonly LinkedList<ActiveOwner> _again = new();
+
+    /// <summary>A sample of the objects that were read last without an actor, indexed by their row numbers.</summary>
+    private readonly ObjectKey?[] _read = new ObjectKey?[OrderlyStop.MaxObjects];
 
     /// <summary>Objects that have a row.</summary>
     public int Objects => _rows.Count;
@@ -133,7 +142,7 @@ internal sealed class OwnerTable
 
     public OwnerRow this[ObjectKey key]
     {
-        get => _rows.GetValueOrDefault(key);
+        get => _rows.GetValueOrDefault(key).Row;
         set
         {
             if (value.Ballot.IsZero && _rows.Find(key) < 0)
@@ -141,16 +150,32 @@ internal sealed class OwnerTable
                 return;
             }
 
-            ref var row = ref _rows[_rows.GetOrAdd(key, out _)];
+            ref var entry = ref _rows[_rows.GetOrAdd(key, out _)];
+            var row = entry.Row;
             Owned += (value.IsOwned ? 1 : 0) - (row.IsOwned ? 1 : 0);
             if (row.Ballot != value.Ballot)
             {
                 Count(row.Ballot, -1);
                 Count(value.Ballot, 1);
+                entry.Usage = default;
             }
 
-            row = value;
+            entry.Row = value;
         }
+    }
+
+    /// <param name="key">An object that has a row.</param>
+    public ref ObjectUsage UsageOf(ObjectKey key) => ref _rows[_rows.Find(key)].Usage;
+
+    /// <summary>Whether the object has no actor and no open proposal, so that its row is current.</summary>
+    public bool IsAtRest(ObjectKey key) =>
+        !_active.ContainsKey(key) && (Interrupted.Count == 0 || !Interrupted.ContainsKey(key));
+
+    /// <param name="key">An object that has a row.</param>
+    public void NoteRead(ObjectKey key)
+    {
+        var number = _rows.Find(key);
+        _read[number % _read.Length] = _rows.KeyAt(number);
     }
 
     /// <summary>Records a ballot for the object. The owner of a lower ballot no longer owns it.</summary>
@@ -164,9 +189,13 @@ internal sealed class OwnerTable
 
     public ActiveOwner? Find(ObjectKey key) => _active.TryGetValue(key, out var node) ? node.Value : null;
 
-    /// <summary>The owned objects that have an actor: first those used repeatedly, then by their last use.</summary>
+    /// <summary>
+    /// The owned objects whose actors were used repeatedly, then those with other actors, each by their last use, and
+    /// then some that were only read.
+    /// </summary>
     public IEnumerable<ObjectKey> RecentlyUsed() =>
-        _again.Reverse().Concat(_once.Reverse()).Select(static owner => owner.Key).Where(key => this[key].IsOwned);
+        _again.Reverse().Concat(_once.Reverse()).Select(static owner => owner.Key).Union(_read.OfType<ObjectKey>())
+            .Where(key => this[key].IsOwned);
 
     public void Erase(ObjectKey key)
     {

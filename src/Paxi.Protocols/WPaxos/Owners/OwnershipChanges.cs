@@ -5,15 +5,13 @@ namespace Paxi.Protocols.WPaxos.Owners;
 
 /// <summary>
 /// The router's part when an object changes its owner. It carries the phase 1 of the owner actors, records who has won,
-/// routes the requests of an actor that has lost, and hands objects over to other replicas.
+/// routes the requests of an actor that has lost, and takes the objects that other replicas hand over.
 /// </summary>
 /// <param name="inheritance">Null where the owners are fixed.</param>
 internal sealed class OwnershipChanges(
     RouterContext router, OwnerPool owners, Routes routes, Coordinator coordinator, OrderlyStop stop,
     Inheritance? inheritance)
 {
-    private const int MoveTimeoutIntervals = 4;
-
     /// <summary>
     /// With a probability of one in this many, a replica takes an unsettled object that another one should settle, in
     /// case that one cannot.
@@ -94,7 +92,7 @@ internal sealed class OwnershipChanges(
 
         WindowOf(owner).End(owner, isWon: true);
         router.Counts.CountWon(won.Before, router.Now);
-        (owner.IsPreparing, owner.PreparedAt, owner.MovingTo) = (false, null, null);
+        (owner.IsPreparing, owner.PreparedAt) = (false, null);
         if (owners.Table[won.Object].Ballot <= won.Ballot)
         {
             owners.Table[won.Object] = OwnerRow.Owned(won.Ballot, won.Decided);
@@ -129,7 +127,7 @@ internal sealed class OwnershipChanges(
             router.Counts.Losses.Add();
             owners.Unload(lost.Object, lost.Waited);
             BackOff(owner);
-            (owner.IsPreparing, owner.MovingTo) = (false, null);
+            owner.IsPreparing = false;
             var row = owners.Table[lost.Object];
 
             // Without quorums, the ballot for a new object is never sent. No acceptor would count its row in the quota.
@@ -182,23 +180,7 @@ internal sealed class OwnershipChanges(
         }
     }
 
-    // Handing over.
-
-    public void OnMove(Move move)
-    {
-        var voters = router.VotersOf(move.Object);
-        if (owners.FindSender(move.Object) is not { } owner || owners.Table[move.Object] is not { IsOwned: true } row
-            || (owner.MovingTo is not null && router.Now < owner.MovingUntil) || voters.IsGone(move.To)
-            || !voters.CanPrepare)
-        {
-            return;
-        }
-
-        router.Counts.Handovers.Add();
-        (owner.MovingTo, owner.MovingUntil) =
-            (move.To, router.Now + (MoveTimeoutIntervals * router.Options.RetransmitInterval));
-        router.Replica.Links.Send(move.To, new Handover(router.Self, move.Object, row.Ballot));
-    }
+    // Taking over.
 
     public void OnHandover(Handover handover)
     {

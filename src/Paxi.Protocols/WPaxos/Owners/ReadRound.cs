@@ -32,6 +32,9 @@ internal sealed class ReadRound : Round
     /// <summary>When the acceptors were asked first.</summary>
     public TimeSpan Began { get; }
 
+    /// <summary>The reads that were not taken yet.</summary>
+    public int Remaining => _requests.Count(static request => request is not null);
+
     public static RoundQueue<(Place Place, OwnedRequest Request)> CreateQueue(RouterContext router) =>
         new(router, static read => WPaxosWire.SizeOf(read.Place));
 

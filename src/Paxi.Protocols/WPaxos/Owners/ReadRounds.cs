@@ -1,13 +1,17 @@
 using Paxi.Actors.Commands;
 using Paxi.Actors.Rounds;
+using Paxi.Actors.StateMachines;
 using Paxi.Protocols.WPaxos.Owners;
 
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Reads without a slot: a quorum of phase 2, or a lease, confirms that this replica still owns their objects.
+/// Reads without a slot: a quorum of phase 2, or a lease, confirms that this replica still owns their objects. It also
+/// passes the reads that need no owner to the learner.
 /// </summary>
-internal sealed class ReadRounds(RouterContext router, OwnerPool owners, Routes routes, OwnerLeases leases)
+/// <param name="reroute">Takes a read that was not confirmed, and whether this replica has just lost its object.</param>
+internal sealed class ReadRounds(
+    RouterContext router, OwnerPool owners, OwnerLeases leases, Action<ObjectKey, OwnedRequest, bool> reroute)
 {
     private readonly OpenRounds<ReadRound> _rounds = new(router.Replica);
     private readonly RoundQueue<(Place Place, OwnedRequest Request)> _reads = ReadRound.CreateQueue(router);
@@ -18,21 +22,32 @@ internal sealed class ReadRounds(RouterContext router, OwnerPool owners, Routes 
 
     public long Answered { get; private set; }
 
+    public AbsenceRounds Absence { get; } = new(router, owners, (key, request) => reroute(key, request, false));
+
+    public QuorumReads Quorum { get; } = new(router, owners, (key, request) => reroute(key, request, false));
+
     private Retransmissions<ReadRound> Retransmissions => field ??= new(router, _rounds);
 
     public void OnOfferRead(OfferRead offer)
     {
-        var commands = offer.Request.Batch.Count;
-        owners.Unload(offer.Place.Object, commands);
-        if (offer.Request.Mode == ReadMode.Leader && leases.TryRead(offer))
+        owners.Unload(offer.Place.Object, offer.Request.Batch.Count);
+        Add(offer.Place, offer.Request, offer.HasNewSlot);
+    }
+
+    /// <summary>Reads an owned object without starting its actor, if its row has all that the actor would offer.</summary>
+    public bool TryAddAtRest(ObjectKey key, OwnerRow row, OwnedRequest request)
+    {
+        // Only an actor can propose the slot that a lease needs.
+        var needsSlot = request.Mode == ReadMode.Leader && !row.HasNewSlot
+            && router.Options.HasLeasesIn(router.Replica.Epoch);
+        if (needsSlot || !owners.Table.IsAtRest(key))
         {
-            _leaderReads.Add((offer.Place, offer.Request.Batch));
-            router.Flusher.Queue();
-            return;
+            return false;
         }
 
-        owners.Waiting += commands;
-        _reads.Add(offer.Place.Object, (offer.Place, offer.Request));
+        owners.Table.NoteRead(key);
+        Add(new Place(key, row.Ballot, row.Decided + 1), request, row.HasNewSlot);
+        return true;
     }
 
     public void Send()
@@ -43,13 +58,14 @@ internal sealed class ReadRounds(RouterContext router, OwnerPool owners, Routes 
             _rounds.Ask(round, round.Voters.Targets);
         }
 
-        routes.Absence.Send();
+        Absence.Send();
+        Quorum.Send();
     }
 
     public void OnConfirmed(Confirmed confirmed)
     {
         if (!router.IsFromMember(confirmed.From) || confirmed.Start != router.Start
-            || (Count(confirmed) ?? routes.Absence.OnConfirmed(confirmed)) is not { } round)
+            || (Count(confirmed) ?? Absence.OnConfirmed(confirmed) ?? Quorum.OnConfirmed(confirmed)) is not { } round)
         {
             return;
         }
@@ -81,7 +97,21 @@ internal sealed class ReadRounds(RouterContext router, OwnerPool owners, Routes 
         }
 
         Retransmissions.AskAgain();
-        routes.Absence.AskAgain();
+        Absence.AskAgain();
+        Quorum.GiveUpOverdue();
+    }
+
+    private void Add(Place place, OwnedRequest request, bool hasNewSlot)
+    {
+        if (request.Mode == ReadMode.Leader && leases.TryRead(place, hasNewSlot))
+        {
+            _leaderReads.Add((place, request.Batch));
+            router.Flusher.Queue();
+            return;
+        }
+
+        owners.Waiting += request.Batch.Count;
+        _reads.Add(place.Object, (place, request));
     }
 
     private void TellLearner(List<(Place Place, Batch Reads)> confirmed, ReadMode mode)
@@ -112,7 +142,7 @@ internal sealed class ReadRounds(RouterContext router, OwnerPool owners, Routes 
             if (round.Take(refused.Index) is { } request)
             {
                 // Another replica has the object, or wants it.
-                routes.Route(round.Places[refused.Index].Object, request, hasLost: true);
+                reroute(round.Places[refused.Index].Object, request, true);
             }
         }
 

@@ -23,6 +23,7 @@ internal sealed class RouterActor : RoleActor
     private readonly SweepFilter _filter;
     private readonly ObjectSplitter _splitter;
     private readonly OwnerPool _owners;
+    private readonly ObjectMoves _moves;
     private readonly Routes _routes;
     private readonly QuorumFilter _quorums;
     private readonly Announcer _announcer;
@@ -47,12 +48,13 @@ internal sealed class RouterActor : RoleActor
         _splitter = new ObjectSplitter(context, (IObjectStateMachine)context.OwnStateMachine, Route);
         var kept = KeptTables.Take<KeptOwners>(context);
         _owners = new OwnerPool(_router, Context, isPlaced: map is not null) { Table = kept?.Table ?? new() };
-        _routes = new Routes(_router, _owners, map);
         _quorums = new QuorumFilter(_router, _owners);
         _announcer = new Announcer(_router);
         _leases = new OwnerLeases(_router, _owners);
         _votes = new VoteRounds(_router, _owners, _announcer, _leases);
-        _reads = new ReadRounds(_router, _owners, _routes, _leases);
+        _reads = new ReadRounds(_router, _owners, _leases, Reroute);
+        _moves = new ObjectMoves(_router, _owners.Table, isPlaced: map is not null);
+        _routes = new Routes(_router, _owners, _reads, _moves, map);
         _coordinator = new Coordinator(_router, _owners, _routes);
         _stop = new OrderlyStop(_router, _owners, _coordinator, _votes, _announcer, isPlaced: map is not null);
         _inheritance = map is null ? new Inheritance(_router, _owners) : null;
@@ -130,8 +132,11 @@ internal sealed class RouterActor : RoleActor
             case Retire retire:
                 _changes.OnRetire(retire);
                 break;
-            case Move move:
-                _changes.OnMove(move);
+            case ExecutedKnown known:
+                _reads.Quorum.OnExecutedKnown(known);
+                break;
+            case ReadByQuorum read:
+                OnReadByQuorum(read);
                 break;
             case Handover handover:
                 _changes.OnHandover(handover);
@@ -152,7 +157,7 @@ internal sealed class RouterActor : RoleActor
                 _filter.Sessions = known.Sessions;
                 break;
             case OlderObjectsKnown:
-                _routes.Absence.KnowsOlderObjects = true;
+                _reads.Absence.KnowsOlderObjects = true;
                 break;
             case OwnerQuery query:
                 Sender.Tell(_routes.OwnerOf(query.Object), Self);
@@ -245,6 +250,21 @@ internal sealed class RouterActor : RoleActor
         }
     }
 
+    private void Reroute(ObjectKey key, OwnedRequest request, bool hasLost) => _routes.Route(key, request, hasLost);
+
+    /// <summary>A restarted replica has no rows for its objects, and must still hand them over.</summary>
+    private void OnReadByQuorum(ReadByQuorum read)
+    {
+        foreach (var (key, ballot) in read.Objects.Where(read => !_splitter.StaysWithHolder(read.Object)))
+        {
+            _owners.Table.See(key, ballot, _router.Now);
+            if (_owners.Table[key].Ballot == ballot)
+            {
+                _moves.Count(key, ballot, read.Reader);
+            }
+        }
+    }
+
     private void OnReturned(Returned returned)
     {
         _owners.Unload(returned.Object, returned.Request.Batch.Count);
@@ -291,6 +311,7 @@ internal sealed class RouterActor : RoleActor
         _announcer.OnTick();
         _coordinator.OnTick();
         _owners.PassivateIdle();
+        _moves.EndIdlePeriods();
         _inheritance?.Inherit();
         _router.Counts.ShowOwned(_owners.Table.Owned);
     }
@@ -307,6 +328,8 @@ internal sealed class RouterActor : RoleActor
         ("proposed", _votes.Proposed),
         ("reads", _reads.Answered),
         ("leased-reads", _leases.Reads),
+        ("quorum-reads", _reads.Quorum.Confirmed),
+        ("quorum-reads-failed", _reads.Quorum.Failed),
         ("commands", _commands),
         ("first-touches", _router.Counts.FirstTouches),
         ("steals", _router.Counts.Steals),

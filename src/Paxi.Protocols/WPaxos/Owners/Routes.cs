@@ -9,7 +9,8 @@ namespace Paxi.Protocols.WPaxos;
 
 /// <summary>Decides who serves a request: a local owner actor, or another replica to which it is forwarded.</summary>
 /// <param name="map">The fixed owners; null if objects are stolen.</param>
-internal sealed class Routes(RouterContext router, OwnerPool owners, PartitionMap? map)
+internal sealed class Routes(
+    RouterContext router, OwnerPool owners, ReadRounds reads, ObjectMoves moves, PartitionMap? map)
 {
     /// <summary>
     /// The round trips from the first message of a new owner to its first reply: phase 1, phase 2 for what it found,
@@ -21,10 +22,6 @@ internal sealed class Routes(RouterContext router, OwnerPool owners, PartitionMa
     private const int StaleAfter = 4;
 
     private readonly List<Passing> _passing = [];
-
-    /// <summary>Serves the reads of objects that were never written, which need no owner.</summary>
-    public AbsenceRounds Absence =>
-        field ??= new AbsenceRounds(router, owners, (key, request) => Route(key, request, hasLost: false));
 
     /// <summary>Finds who serves the request.</summary>
     /// <param name="hasLost">
@@ -41,7 +38,7 @@ internal sealed class Routes(RouterContext router, OwnerPool owners, PartitionMa
             return;
         }
 
-        if (Absence.TryAdd(key, request))
+        if (request.IsRead && !request.NeedsOwner && TryReadWithoutOwner(key, request, voters))
         {
             return;
         }
@@ -71,9 +68,9 @@ internal sealed class Routes(RouterContext router, OwnerPool owners, PartitionMa
         }
 
         var row = owners.Table[key];
-        var active = owners.Table.Find(key);
+        var active = row.IsOwned ? null : owners.Table.Find(key);
         hasLost |= active is not null && router.Now < active.BackOffUntil;
-        if (mayPass && active?.MovingTo is { } to && router.Now < active.MovingUntil && !voters.IsGone(to))
+        if (mayPass && moves.TargetOf(key, row.Ballot) is { } to && !voters.IsGone(to))
         {
             PassOn(to, request);
         }
@@ -84,7 +81,7 @@ internal sealed class Routes(RouterContext router, OwnerPool owners, PartitionMa
         }
         else if (row.IsOwned)
         {
-            owners.Give(key, request, ServeMode.IfOwned);
+            ServeOwned(key, row, request);
         }
         else if (active is not { IsPreparing: true } && mayPass
             && MayServe(voters, row.Ballot, hasLost || router.Options.IsAdaptive || request.KeepsOwner || IsNew(row)))
@@ -109,6 +106,29 @@ internal sealed class Routes(RouterContext router, OwnerPool owners, PartitionMa
             var asksFirst = row.Ballot.IsZero && mayPass
                 && (router.Options.IsAdaptive || request.KeepsOwner || !voters.HasQuorums);
             owners.Give(key, request, asksFirst ? ServeMode.IfUnknown : ServeMode.Steal);
+        }
+    }
+
+    private bool TryReadWithoutOwner(ObjectKey key, OwnedRequest request, KeyVoters voters)
+    {
+        var ballot = owners.Table[key].Ballot;
+        return ballot.IsZero
+            ? reads.Absence.TryAdd(key, request)
+            : map is null && router.Options.IsAdaptive && !router.Neighbours.IsStopping
+                && MayServe(voters, ballot, isPreferred: true) && owners.Table.Find(key) is not { IsPreparing: true }
+                && reads.Quorum.TryAdd(key, request, ballot.Owner);
+    }
+
+    private void ServeOwned(ObjectKey key, OwnerRow row, OwnedRequest request)
+    {
+        if (!(request.IsRead && reads.TryAddAtRest(key, row, request)))
+        {
+            owners.Give(key, request, ServeMode.IfOwned);
+        }
+
+        if (!request.KeepsOwner)
+        {
+            moves.Count(key, row.Ballot, request.Asked);
         }
     }
 

@@ -1,0 +1,116 @@
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+using Paxi.Protocols.Tests.Planted;
+using Paxi.Protocols.WPaxos;
+using Xunit;
+using static Paxi.Protocols.Tests.WPaxos.ThreeRegionCluster;
+
+namespace Paxi.Protocols.Tests.WPaxos;
+
+/// <summary>Reads of a key that another zone owns and keeps.</summary>
+public sealed class QuorumReadTests
+{
+    private const string NoMoves = "steal.policy = null";
+    private static readonly Get s_read = new("k");
+
+    [Theory]
+    [InlineData("", 1, California, Virginia, 11, true)]
+    [InlineData("", 1, California, Ohio, 11, true)]
+    [InlineData("", 1, Virginia, California, 49, true)]
+    [InlineData("", 3, California, Virginia, 11, true)]
+    [InlineData("", 1, Ohio, Virginia, 11, false)]
+    [InlineData("read = log", 1, Ohio, Virginia, 11, true)]
+    [InlineData("grid.fz = 0", 1, California, Virginia, 60, false)]
+    public void A_read_asks_the_quorum_if_that_is_faster(
+        string settings, int nodes, int owner, int reader, int milliseconds, bool asksQuorum)
+    {
+        using var cluster = Start(owner, reader, settings, nodes);
+
+        Assert.InRange(cluster.Time(reader, s_read), milliseconds, milliseconds + 2);
+        Assert.Equal(asksQuorum, cluster.Count(reader, "quorum-reads") > 0);
+    }
+
+    [Fact]
+    public void A_reader_that_has_missed_a_write_gets_it_from_the_owner()
+    {
+        using var cluster = Start(California, Virginia);
+        cluster.Do(California, Write("k", 2));
+
+        Assert.Equal([2], cluster.Do(Virginia, s_read).Value!.Value.ToArray());
+        Assert.Equal(1, cluster.Count(Virginia, "quorum-reads-failed"));
+    }
+
+    [Fact]
+    public void A_read_needs_neither_the_owner_nor_the_nearest_zone()
+    {
+        using var cluster = Start(California, Virginia);
+        var (california, ohio) = (new ReplicaId(California, 1), new ReplicaId(Ohio, 1));
+        var toCalifornia = cluster.Simulated.Network.Link(new ReplicaId(Virginia, 1), california);
+        toCalifornia.IsCut = true;
+        Assert.InRange(cluster.Time(Virginia, s_read), 11, 13);
+
+        toCalifornia.IsCut = false;
+        cluster.Simulated.Node(ohio).Crash();
+        Assert.InRange(cluster.Time(Virginia, s_read), 60, 62);
+    }
+
+    [Fact]
+    public void A_key_that_is_written_all_the_time_is_read_nearly_as_fast_as_from_its_owner()
+    {
+        using var cluster = Start(Virginia, California);
+        WriteAgain();
+
+        var mean = Enumerable.Range(0, 80).Average(_ => cluster.Time(California, s_read));
+
+        Assert.InRange(mean, 49, 1.15 * 60);
+
+        void WriteAgain() => cluster.ClientIn(Virginia).Send(Write("k"), _ => WriteAgain());
+    }
+
+    [Fact]
+    public void Quorum_reads_of_a_busy_key_count_for_the_policy()
+    {
+        using var cluster = Start(California, Virginia, "steal.policy = majority");
+        for (var read = 0; read < 40; read++)
+        {
+            cluster.Do(Virginia, s_read);
+            cluster.Advance(0.1);
+        }
+
+        Assert.InRange(cluster.Count(Virginia, "quorum-reads"), 15, 35);
+        Assert.Equal(Virginia, cluster.ZoneOf("k"));
+    }
+
+    /// <summary>An earlier release takes every question with the zero ballot for one about an absent key.</summary>
+    [Fact]
+    public void Reads_go_to_the_owner_while_the_peers_run_an_earlier_release()
+    {
+        var earlier = new PlantedProtocol(QuorumReadBugs.All[0] with { Plants = QuorumReadBugs.Asks(static _ => 1) });
+        using var cluster = new ThreeRegionCluster($"{NoMoves}\nread = log", earlier);
+        cluster.Do(California, Write("k", 7));
+        cluster.Advance(1);
+
+        for (var read = 0; read < 17; read++)
+        {
+            Assert.Equal([7], cluster.Do(Virginia, s_read).Value!.Value.ToArray());
+        }
+
+        Assert.Equal(0, cluster.Count(Virginia, "quorum-reads"));
+        Assert.Equal(2, cluster.Count(Virginia, "quorum-reads-failed"));
+    }
+
+    /// <summary>The first read goes to the owner, and measures the distances.</summary>
+    private static ThreeRegionCluster Start(int owner, int reader, string settings = "", int nodes = 1)
+    {
+        var cluster = new ThreeRegionCluster($"{NoMoves}\n{settings}", WPaxosProtocol.WPaxos, nodes);
+        cluster.Do(owner, Write("k"));
+        cluster.Advance(1);
+        for (var read = 0; read < 2; read++)
+        {
+            cluster.Do(reader, s_read);
+            cluster.Advance(0.2);
+        }
+
+        return cluster;
+    }
+}

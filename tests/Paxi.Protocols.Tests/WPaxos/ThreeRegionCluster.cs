@@ -1,0 +1,71 @@
+using System.Globalization;
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
+using Paxi.Protocols.WPaxos;
+using Paxi.TestKit.Simulation;
+using Paxi.TestKit.World;
+using Xunit;
+
+namespace Paxi.Protocols.Tests.WPaxos;
+
+/// <summary>California, Ohio and Virginia, with round trips of 49, 11 and 60 ms, <c>fz = 1</c> and leases.</summary>
+internal sealed class ThreeRegionCluster : IDisposable
+{
+    public const int California = 1, Ohio = 2, Virginia = 3;
+
+    private readonly SimulatedClient[] _clients;
+
+    public ThreeRegionCluster(string settings = "", IProtocol? protocol = null, int nodes = 1)
+    {
+        Simulated = new SimulatedCluster(protocol ?? WPaxosProtocol.WPaxos, new ClusterOptions
+        {
+            Zones = 3,
+            Nodes = nodes,
+            Settings = $"grid.fz = 1\nread = leader\n{settings}",
+            Network = new NetworkOptions
+            {
+                Delay = DelayDistribution.Zones(new[,] { { 0.2, 24.5, 30 }, { 24.5, 0.2, 5.5 }, { 30, 5.5, 0.2 } }),
+            },
+        });
+        Simulated.Start();
+        Advance(3);
+        _clients = [.. Enumerable.Range(1, 3).Select(zone => Simulated.ClientAt($"{zone}.1"))];
+    }
+
+    public SimulatedCluster Simulated { get; }
+
+    public static Set Write(string key, byte value = 1) => new(key, new[] { value });
+
+    public void Dispose()
+    {
+        using var cluster = Simulated;
+        cluster.ThrowIfFailed();
+    }
+
+    public void Advance(double seconds) => Simulated.World.Advance(TimeSpan.FromSeconds(seconds));
+
+    public SimulatedClient ClientIn(int zone) => _clients[zone - 1];
+
+    public Reply Do(int zone, Command command)
+    {
+        var reply = ClientIn(zone).Execute(command);
+        Assert.Equal(Outcome.Done, reply.Outcome);
+        return reply;
+    }
+
+    /// <summary>The virtual milliseconds that the command takes.</summary>
+    public double Time(int zone, Command command)
+    {
+        var began = Simulated.World.Now;
+        Do(zone, command);
+        return (Simulated.World.Now - began).TotalMilliseconds;
+    }
+
+    public int? ZoneOf(string key) => Simulated.OwnerOf(new ReplicaId(Ohio, 1), new ObjectKey(key))!.Owner?.Zone;
+
+    public long Count(int zone, string name) => long.Parse(
+        Simulated.StatusOf(new ReplicaId((ushort)zone, 1))!.Find(WPaxosRoles.Owners, name)!,
+        CultureInfo.InvariantCulture);
+}
