@@ -77,6 +77,30 @@ public sealed class ColdKeyTests
         Assert.Equal(California, cluster.ZoneOf("k"));
     }
 
+    [Fact]
+    public void Rare_writes_from_another_zone_leave_an_expiring_key_with_its_holder()
+    {
+        using var cluster = new ThreeRegionCluster(ShortIdle);
+        var put = new Actors.Store.Put("k", new byte[1]) { TimeToLive = TimeSpan.FromHours(1) };
+
+        Use(cluster, put, California, Virginia, Virginia, Virginia, Virginia);
+
+        Assert.Equal(California, cluster.ZoneOf("k"));
+    }
+
+    [Fact]
+    public void A_transaction_in_the_owners_zone_interrupts_the_uses_of_another_zone()
+    {
+        using var cluster = new ThreeRegionCluster(ShortIdle);
+        for (var turn = 0; turn < 4; turn++)
+        {
+            Use(cluster, new Transact([Write("a"), Write("b")]), Ohio);
+            Use(cluster, new Get("a"), California);
+        }
+
+        Assert.Equal(0, cluster.Count(Ohio, "handovers"));
+    }
+
     [Theory]
     [InlineData(2, 60)]
     [InlineData(3, 300)]

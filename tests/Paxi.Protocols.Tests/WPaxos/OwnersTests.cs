@@ -356,6 +356,23 @@ public sealed class OwnersTests() : OwnersSpec("retransmit-interval = 50ms, hear
         Assert.Equal("1", Status("active"));
     }
 
+    /// <summary>An acceptor refuses a frozen key with such a ballot, or has promised it before a crash.</summary>
+    [Fact]
+    public void A_read_without_an_actor_that_meets_a_higher_ballot_of_its_own_replica_ends_in_phase_1()
+    {
+        Own("x");
+        Advance(500);
+        Propose("x=?");
+        for (var refusal = 0; refusal < 2; refusal++)
+        {
+            var round = Sent<Confirm>()[0].Message;
+            Tell(new Confirmed(Self, round.Start, round.Round, [new Refused(0, Key("x"), Ballot(2, "1.1"))]));
+        }
+
+        Advance(100);
+        Assert.Equal(Ballot(3, "1.1"), Sent<Prepare>()[0].Message.Ballot);
+    }
+
     /// <summary>An object that somebody took while its actor was away is not this replica's any more.</summary>
     [Fact]
     public void A_ballot_seen_while_the_owner_is_passivated_counts()

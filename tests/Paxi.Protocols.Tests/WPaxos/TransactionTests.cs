@@ -10,14 +10,13 @@ namespace Paxi.Protocols.Tests.WPaxos;
 public sealed class TransactionTests() : OwnersSpec("retransmit-interval = 50ms, heartbeat-interval = 20ms, election-timeout = 100ms")
 {
     [Fact]
-    public void The_objects_are_gathered_in_their_order_and_the_commit_comes_after_every_hold()
+    public void The_objects_are_taken_in_parallel_and_the_commit_comes_after_every_hold()
     {
         Propose("y,x=1");
-        Assert.Equal("x", Asked());
-        PromisedByAll("x", Ballot(1, "1.1"));
-        Assert.Empty(Sent<Accepts>());
-        Assert.Equal("y", Asked());
+        Assert.Equal(["x", "y"], Sent<Prepare>().Select(static sent => sent.Message.Object.ToString()).Distinct());
         PromisedByAll("y", Ballot(1, "1.1"));
+        Assert.Empty(Sent<Accepts>());
+        PromisedByAll("x", Ballot(1, "1.1"));
         Assert.Equal("y 1 Hold", Steps());
         Assert.DoesNotContain(Told<ExecuteDecided>(), static learn => learn.IsOwn);
         Assert.Equal("x 1 Commit", Steps());
@@ -26,6 +25,17 @@ public sealed class TransactionTests() : OwnersSpec("retransmit-interval = 50ms,
         Assert.Equal("x 2", Steps());
         Assert.Equal("", Steps());
         Assert.Equal("0", Status("waiting"));
+    }
+
+    [Fact]
+    public void A_burst_of_transactions_starts_a_bounded_number_of_actors()
+    {
+        for (var number = 1UL; number <= 20; number++)
+        {
+            Propose($"{string.Join(',', Enumerable.Range(0, 100).Select(key => $"{number}/{key}"))}=1", session: number);
+        }
+
+        Assert.Equal("1010", Status("active"));
     }
 
     /// <summary>Nothing is put before all are reserved; who loses one gives all back, and gathers anew after a pause.</summary>

@@ -155,7 +155,7 @@ internal static class ExportSubcommands
                 return call.NotDone(Outcome.Failed, "failed, without effect", excess);
             }
 
-            // Without a total order, a transaction acquires its keys one after another, which is slow between regions.
+            // Without a total order, a transaction takes four rounds, and cannot span placement rules.
             var keysInCommand = hasNoOrder ? 1 : KeysOfBatch;
             foreach (var batch in Batches(source.Entries().Where(static entry => !entry.IsLeased)))
             {

@@ -35,7 +35,7 @@ internal readonly record struct OwnedRequest(
     /// <summary>It expires the key, or only observes a key that has a holder, which is no reason to move it.</summary>
     public bool KeepsOwner { get; init; }
 
-    /// <summary>It is a read that <c>AbsenceRounds</c> or <c>QuorumReads</c> could not answer.</summary>
+    /// <summary>It is a read that a round has not confirmed, so it goes to an owner actor next.</summary>
     public bool NeedsOwner { get; init; }
 
     /// <summary><see cref="ReadMode.Leader"/> for reads that a lease may answer.</summary>

@@ -72,7 +72,7 @@ internal sealed record ExecutedQuery(IReadOnlyList<(ObjectKey Object, OwnedReque
     : INoSerializationVerificationNeeded;
 
 /// <summary>Learner → router: the answer to an <see cref="ExecutedQuery"/>.</summary>
-/// <param name="Objects">For each read, the last executed slot, and whether it ties the object to a transaction.</param>
+/// <param name="Objects">For each read, the last executed slot, and whether that ties the object.</param>
 internal sealed record ExecutedKnown(
     IReadOnlyList<(ObjectKey Object, OwnedRequest Request)> Reads, IReadOnlyList<(long Slot, bool IsTied)> Objects)
     : INoSerializationVerificationNeeded;

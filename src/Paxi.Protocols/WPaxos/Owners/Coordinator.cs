@@ -19,11 +19,14 @@ namespace Paxi.Protocols.WPaxos.Owners;
 /// An attempt fails in any step if it loses an object or makes no progress. After a backoff, a client's transaction is
 /// routed again, and a settlement begins again if <see cref="Rechecking"/> shows that it is still needed.
 /// </summary>
-internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes routes)
+internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes routes, ObjectMoves moves)
 {
     /// <summary>The most transactions that may wait for objects or be in progress.</summary>
     private const int MaxTransactions = 1024;
 
+
+    /// <summary>With more objects in the running transactions, a new one takes its objects one after another.</summary>
+    private const int MaxParallelObjects = 1024;
     private const int MaxAttempts = 6;
     private const int LargestBackOff = 5;
 
@@ -148,6 +151,7 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
             Begin(new ClientTransaction(++_lastNumber, objects, request, failures, since) { Refusal = refusal });
             if (failures == 0)
             {
+                Array.ForEach(objects, key => moves.CountTransaction(key, request.Asked));
                 TakeOverAtOnce(objects);
             }
         }
@@ -181,13 +185,15 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
 
     /// <summary>
     /// Runs phase 1 for all objects in parallel. A retry takes them one after another instead, so that it does not
-    /// disturb a competing transaction before it has won the objects in front.
+    /// disturb a competing transaction before it has won the objects in front. So does a transaction in a burst, whose
+    /// objects would otherwise fill the <see cref="Phase1Window"/> for longer than other requests can wait.
     /// </summary>
     private void TakeOverAtOnce(ObjectKey[] objects)
     {
-        foreach (var key in objects.Skip(1).Where(key => !owners.Table[key].IsOwned))
+        var foreign = objects.Skip(1).Where(key => !owners.Table[key].IsOwned).ToList();
+        if (foreign.Count > 0 && _running.Values.Sum(static other => other.Objects.Length) <= MaxParallelObjects)
         {
-            owners.TakeOver(key);
+            foreign.ForEach(owners.TakeOver);
         }
     }
 

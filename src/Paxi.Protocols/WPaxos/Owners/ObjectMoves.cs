@@ -16,7 +16,11 @@ namespace Paxi.Protocols.WPaxos.Owners;
 /// </list>
 /// </summary>
 /// <param name="isPlaced">The owners are fixed by a <see cref="PartitionMap"/>.</param>
-internal sealed class ObjectMoves(RouterContext router, OwnerTable table, bool isPlaced)
+/// <param name="hasHolder">
+/// Whether an object is a lock or has a time to live. Rare writes from another zone may be attempts that fail.
+/// </param>
+internal sealed class ObjectMoves(
+    RouterContext router, OwnerTable table, bool isPlaced, Func<ObjectKey, bool> hasHolder)
 {
     /// <summary>In election timeouts.</summary>
     private const int ReplicaStreakLength = 4;
@@ -66,7 +70,7 @@ internal sealed class ObjectMoves(RouterContext router, OwnerTable table, bool i
         if (isForeign && period.Policy is null)
         {
             period.Policy = _createPolicy();
-            isWanted = streak.Extend(asked.Zone);
+            isWanted = !hasHolder(key) && streak.Extend(asked.Zone);
         }
 
         isWanted |= period.Policy is MajorityPolicy weighted
@@ -76,6 +80,15 @@ internal sealed class ObjectMoves(RouterContext router, OwnerTable table, bool i
         if (isForeign ? isWanted : isStreak && asked != router.Self)
         {
             HandOver(period, asked);
+        }
+    }
+
+    /// <summary>A transaction can end a streak, but extends none, because a move would interrupt it.</summary>
+    public void CountTransaction(ObjectKey key, ReplicaId asked)
+    {
+        if (table[key].IsOwned)
+        {
+            table.UsageOf(key).Streak.OnRequest(asked.Zone);
         }
     }
 

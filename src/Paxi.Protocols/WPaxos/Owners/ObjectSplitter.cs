@@ -44,7 +44,7 @@ internal sealed class ObjectSplitter(
         _propose = null;
     }
 
-    /// <summary>Whether reads are no reason to move the object, because it is a lock or has a time to live.</summary>
+    /// <summary>Whether the object is a lock or has a time to live.</summary>
     public bool StaysWithHolder(ObjectKey key) => HasHolder(key);
 
     protected override (CommandStatus Status, byte[] Result)? Place(

@@ -190,11 +190,13 @@ internal sealed class OwnerTable
     public ActiveOwner? Find(ObjectKey key) => _active.TryGetValue(key, out var node) ? node.Value : null;
 
     /// <summary>
-    /// The owned objects whose actors were used repeatedly, then those with other actors, each by their last use, and
-    /// then some that were only read.
+    /// The owned objects whose actors were used repeatedly, by their last use, alternating with those that were read
+    /// without an actor. Those of the other actors follow.
     /// </summary>
     public IEnumerable<ObjectKey> RecentlyUsed() =>
-        _again.Reverse().Concat(_once.Reverse()).Select(static owner => owner.Key).Union(_read.OfType<ObjectKey>())
+        _again.Reverse().Select(static owner => owner.Key).Index().Concat(_read.OfType<ObjectKey>().Index())
+            .OrderBy(static ranked => ranked.Index).Select(static ranked => ranked.Item)
+            .Union(_once.Reverse().Select(static owner => owner.Key))
             .Where(key => this[key].IsOwned);
 
     public void Erase(ObjectKey key)

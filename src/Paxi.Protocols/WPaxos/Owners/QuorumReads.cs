@@ -1,5 +1,6 @@
 using Paxi.Actors;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Quorums;
 using Paxi.Actors.Rounds;
 using Paxi.Actors.StateMachines;
 
@@ -25,7 +26,8 @@ namespace Paxi.Protocols.WPaxos.Owners;
 // votes (SyncMessages.cs). After a sweep, a key's new log may be shorter than s. But each quorum of the old epoch has a
 // member that has frozen the key or has left that epoch, so a reader that has missed the sweep gets no quorum.
 //
-// Earlier releases refuse this question for every object that they know, so it needs no feature level.
+// Releases 0.4.0 and 0.5.0 refuse this question for every object that they know. Earlier ones ignore it, and so are
+// never counted on. It therefore needs no feature level.
 
 /// <summary>Answers reads from the local learner if that is faster than asking the owner.</summary>
 /// <param name="route">Takes a read that needs the owner after all.</param>
@@ -42,8 +44,11 @@ internal sealed class QuorumReads(RouterContext router, OwnerPool owners, Action
     private readonly List<(ObjectKey Object, OwnedRequest Request)> _arrived = [];
     private readonly bool _hasLeases = router.Options.HasLeasesIn(router.Replica.Epoch);
 
-    /// <summary>The last empty round, which measures the distances for a replica that only reads.</summary>
+    /// <summary>The last round without reads, which measures the distances for a replica that only reads.</summary>
     private (long Round, TimeSpan SentAt)? _probe;
+
+    /// <summary>The members that have ever answered a probe, and so know the zero ballot.</summary>
+    private VoteSet _answering;
 
     /// <summary>The number of requests that went to the owner after an attempt.</summary>
     public long Failed { get; private set; }
@@ -62,7 +67,8 @@ internal sealed class QuorumReads(RouterContext router, OwnerPool owners, Action
         }
 
         ProbeIfDue();
-        if (!voters.IsReadQuorumFaster(owner, isLeased: _hasLeases && request.Mode == ReadMode.Leader))
+        if (!voters.IsReadQuorumFaster(owner, isLeased: _hasLeases && request.Mode == ReadMode.Leader)
+            || !voters.Quorums.IsPhase1Quorum(voters.ReadTargets.Intersect(_answering)))
         {
             return false;
         }
@@ -126,6 +132,7 @@ internal sealed class QuorumReads(RouterContext router, OwnerPool owners, Action
         if (_probe is var (probe, sentAt) && confirmed.Round == probe)
         {
             router.Neighbours.Measure(confirmed.From, router.Now - sentAt);
+            _answering = _answering.With(router.Quorums.IndexOf(confirmed.From));
         }
 
         if (!_rounds.TryCount(confirmed.Round, confirmed.From, out ReadRound? round, out _))
@@ -166,9 +173,9 @@ internal sealed class QuorumReads(RouterContext router, OwnerPool owners, Action
     {
         if (!(router.Now - _probe?.SentAt < KeyVoters.ProbeInterval))
         {
-            var confirm = new Confirm(router.Self, router.Start, router.NextRound(), []);
+            var confirm = new Confirm(router.Self, router.Start, router.NextRound(), [new Place(default, default, 1)]);
             _probe = (confirm.Round, router.Now);
-            router.Send(router.Neighbours.All.Except(router.Neighbours.OwnZone), confirm);
+            router.Send(router.Neighbours.All, confirm);
         }
     }
 

@@ -34,13 +34,13 @@ internal sealed class ReadRounds(
         Add(offer.Place, offer.Request, offer.HasNewSlot);
     }
 
-    /// <summary>Reads an owned object without starting its actor, if its row has all that the actor would offer.</summary>
+    /// <summary>Reads an owned object from its row, without starting an actor. Returns false if it needs one.</summary>
     public bool TryAddAtRest(ObjectKey key, OwnerRow row, OwnedRequest request)
     {
         // Only an actor can propose the slot that a lease needs.
         var needsSlot = request.Mode == ReadMode.Leader && !row.HasNewSlot
             && router.Options.HasLeasesIn(router.Replica.Epoch);
-        if (needsSlot || !owners.Table.IsAtRest(key))
+        if (needsSlot || request.NeedsOwner || !owners.Table.IsAtRest(key))
         {
             return false;
         }
@@ -141,8 +141,9 @@ internal sealed class ReadRounds(
             owners.SeeBallot(refused.Object, refused.Promised);
             if (round.Take(refused.Index) is { } request)
             {
-                // Another replica has the object, or wants it.
-                reroute(round.Places[refused.Index].Object, request, true);
+                // Another replica has the object, or wants it. If the higher ballot is this replica's own, only an
+                // actor gives the object up, so the read must not be served from the row again.
+                reroute(round.Places[refused.Index].Object, request with { NeedsOwner = true }, true);
             }
         }
 

@@ -53,9 +53,9 @@ internal sealed class RouterActor : RoleActor
         _leases = new OwnerLeases(_router, _owners);
         _votes = new VoteRounds(_router, _owners, _announcer, _leases);
         _reads = new ReadRounds(_router, _owners, _leases, Reroute);
-        _moves = new ObjectMoves(_router, _owners.Table, isPlaced: map is not null);
+        _moves = new ObjectMoves(_router, _owners.Table, isPlaced: map is not null, _splitter.StaysWithHolder);
         _routes = new Routes(_router, _owners, _reads, _moves, map);
-        _coordinator = new Coordinator(_router, _owners, _routes);
+        _coordinator = new Coordinator(_router, _owners, _routes, _moves);
         _stop = new OrderlyStop(_router, _owners, _coordinator, _votes, _announcer, isPlaced: map is not null);
         _inheritance = map is null ? new Inheritance(_router, _owners) : null;
         _changes = new OwnershipChanges(_router, _owners, _routes, _coordinator, _stop, _inheritance);
