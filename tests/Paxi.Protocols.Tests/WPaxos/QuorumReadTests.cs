@@ -60,9 +60,9 @@ public sealed class QuorumReadTests
         using var cluster = Start(Virginia, California);
         WriteAgain();
 
-        var mean = Enumerable.Range(0, 80).Average(_ => cluster.Time(California, s_read));
+        var mean = Enumerable.Range(0, 200).Average(_ => cluster.Time(California, s_read));
 
-        Assert.InRange(mean, 49, 1.15 * 60);
+        Assert.InRange(mean, 49, 1.04 * 60);
 
         void WriteAgain() => cluster.ClientIn(Virginia).Send(Write("k"), _ => WriteAgain());
     }
@@ -90,7 +90,7 @@ public sealed class QuorumReadTests
         cluster.Do(California, Write("k", 7));
         cluster.Advance(1);
 
-        for (var read = 0; read < 17; read++)
+        for (var read = 0; read < 15; read++)
         {
             Assert.Equal([7], cluster.Do(Virginia, s_read).Value!.Value.ToArray());
         }

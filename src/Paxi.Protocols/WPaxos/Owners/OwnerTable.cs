@@ -45,8 +45,8 @@ internal struct ObjectUsage
     /// <summary>At the owner.</summary>
     public ZoneStreak Streak;
 
-    /// <summary>At other replicas: how many of the next reads go to the owner without asking a quorum.</summary>
-    public byte ReadsToSkip;
+    /// <summary>At other replicas.</summary>
+    public QuorumReadBackOff Reads;
 }
 
 /// <summary>An owner actor and what its parent keeps beside it.</summary>

@@ -33,12 +33,6 @@ namespace Paxi.Protocols.WPaxos.Owners;
 /// <param name="route">Takes a read that needs the owner after all.</param>
 internal sealed class QuorumReads(RouterContext router, OwnerPool owners, Action<ObjectKey, OwnedRequest> route)
 {
-    /// <summary>
-    /// How many reads of an object go straight to its owner after each one that a quorum did not confirm. If the object
-    /// is written all the time, only one read in eight pays for both attempts.
-    /// </summary>
-    private const int SkipsPerFailure = 7;
-
     private readonly OpenRounds<ReadRound> _rounds = new(router.Replica);
     private readonly RoundQueue<(Place Place, OwnedRequest Request)> _reads = ReadRound.CreateQueue(router);
     private readonly List<(ObjectKey Object, OwnedRequest Request)> _arrived = [];
@@ -68,15 +62,9 @@ internal sealed class QuorumReads(RouterContext router, OwnerPool owners, Action
 
         ProbeIfDue();
         if (!voters.IsReadQuorumFaster(owner, isLeased: _hasLeases && request.Mode == ReadMode.Leader)
-            || !voters.Quorums.IsPhase1Quorum(voters.ReadTargets.Intersect(_answering)))
+            || !voters.Quorums.IsPhase1Quorum(voters.ReadTargets.Intersect(_answering))
+            || owners.Table.UsageOf(key).Reads.SkipsNext())
         {
-            return false;
-        }
-
-        ref var skips = ref owners.Table.UsageOf(key).ReadsToSkip;
-        if (skips > 0)
-        {
-            skips--;
             return false;
         }
 
@@ -152,7 +140,12 @@ internal sealed class QuorumReads(RouterContext router, OwnerPool owners, Action
         }
 
         _rounds.End(round);
-        Confirmed += round.Remaining;
+        foreach (var place in round.Remaining)
+        {
+            Confirmed++;
+            owners.Table.UsageOf(place.Object).Reads.OnConfirmed();
+        }
+
         return round;
     }
 
@@ -184,8 +177,7 @@ internal sealed class QuorumReads(RouterContext router, OwnerPool owners, Action
         if (round.Take(index) is { } request)
         {
             var key = round.Places[index].Object;
-            ref var skips = ref owners.Table.UsageOf(key).ReadsToSkip;
-            skips = (byte)Math.Min(skips + SkipsPerFailure, byte.MaxValue);
+            owners.Table.UsageOf(key).Reads.OnFailed();
             SendToOwner(key, request);
         }
     }

@@ -32,8 +32,8 @@ internal sealed class ReadRound : Round
     /// <summary>When the acceptors were asked first.</summary>
     public TimeSpan Began { get; }
 
-    /// <summary>The reads that were not taken yet.</summary>
-    public int Remaining => _requests.Count(static request => request is not null);
+    /// <summary>The places of the reads that were not taken yet.</summary>
+    public IEnumerable<Place> Remaining => Places.Where((_, index) => _requests[index] is not null);
 
     public static RoundQueue<(Place Place, OwnedRequest Request)> CreateQueue(RouterContext router) =>
         new(router, static read => WPaxosWire.SizeOf(read.Place));
