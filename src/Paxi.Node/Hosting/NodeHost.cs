@@ -128,6 +128,11 @@ public static class NodeHost
                 arrival = arrival with { Epoch = first, Newcomers = [.. arrival.Newcomers.Add(nodes[0].Id).Order()] };
             }
 
+            if (nodes[0].HasNoVote && first?.Voters.Contains(nodes[0].Id) == false)
+            {
+                nodes[0].ForgetVote();
+            }
+
             var end = UntilEndAsync(nodes, output, cancellation);
             if (first is not null && !await Readiness.IsOfLostZoneAsync(nodes[0], cancellation))
             {

@@ -67,8 +67,9 @@ internal sealed class ReplicaNode : IAsyncDisposable
     private readonly AddressBook _roster;
     private readonly Action<ClusterInfo> _keep;
     private readonly ImmutableArray<Address> _seeds;
-    private readonly TaskCompletionSource _lostVote = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Arrival? _arrival;
+    private readonly Lock _voteGate = new();
+    private TaskCompletionSource _lostVote = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private bool _hadVote;
     private ActorSystem? _system;
 
@@ -160,6 +161,15 @@ internal sealed class ReplicaNode : IAsyncDisposable
     public CancellationToken Ended => _host.Lifetime.ApplicationStopping;
 
     public ActorSystem System => _host.Services.GetRequiredService<ActorSystem>();
+
+    /// <summary>The stored vote was out of date, so its loss does not complete <see cref="LostVote"/>.</summary>
+    public void ForgetVote()
+    {
+        lock (_voteGate)
+        {
+            (_hadVote, _lostVote) = (false, new(TaskCreationOptions.RunContinuationsAsynchronously));
+        }
+    }
 
     /// <summary>Starts the actor system, then REST. The replica takes requests as soon as its journal is read.</summary>
     public Task StartAsync(CancellationToken cancellation) => _host.StartAsync(cancellation);
@@ -405,13 +415,15 @@ internal sealed class ReplicaNode : IAsyncDisposable
     private void OnEpoch(Epoch epoch)
     {
         _rosterActor!.Tell(epoch, ActorRefs.NoSender);
-        var hasVote = epoch.Voters.Contains(_self.Id);
-        if (_hadVote && !hasVote && !epoch.IsJoint)
+        lock (_voteGate)
         {
-            _lostVote.TrySetResult();
-        }
+            if (_hadVote && !epoch.Voters.Contains(_self.Id) && !epoch.IsJoint)
+            {
+                _lostVote.TrySetResult();
+            }
 
-        _hadVote |= VotesBeforeChange(epoch);
+            _hadVote |= VotesBeforeChange(epoch);
+        }
     }
 
     /// <summary>In a joint epoch it is not certain yet that a newcomer's vote stays.</summary>

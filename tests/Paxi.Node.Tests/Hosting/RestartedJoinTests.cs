@@ -1,3 +1,4 @@
+using Akka.Actor;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
@@ -60,6 +61,37 @@ public sealed class RestartedJoinTests
 
         Assert.Contains("s, without a vote", cluster.Console.ToString(), StringComparison.Ordinal);
         Assert.DoesNotContain("ready after", cluster.Console.ToString(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    [Trait("Category", "processes")]
+    public async Task A_voter_that_was_removed_while_it_was_down_gets_a_vote_again()
+    {
+        await using var cluster = new TestCluster(3, "client.timeout = 30s");
+        var deployment = Deployment.Of(cluster.Settings);
+        var (voter, self) = (cluster.Settings.Replicas[0], cluster.Settings.Replicas[2]);
+        await cluster.StartAsync(1, 2, 3);
+        await cluster.PutAsync(3, "k", "v");
+        await cluster.StopAsync(3);
+        var removal = await cluster[1].System.ActorSelection("/user/replica")
+            .Ask<ChangeEnded>(new ChangeMembers([], [self.Id]), TimeSpan.FromMinutes(2));
+        Assert.Null(removal.Error);
+        using var stop = new CancellationTokenSource();
+        var arrival = await new JoinTarget(voter.Remote).ArriveAsync(deployment, self, cluster.Console, stop.Token);
+
+        var run = NodeHost.RunAsync(deployment, [self], arrival, cluster.Console, stop.Token);
+        try
+        {
+            await cluster.UntilAsync("1.3 votes or exits", () => Task.FromResult(
+                run.IsCompleted || cluster.Console.ToString().Contains("1.3 votes:", StringComparison.Ordinal)));
+            Assert.DoesNotContain("was removed", cluster.Console.ToString(), StringComparison.Ordinal);
+            Assert.Contains(self.Id, cluster[1].Epoch.Voters);
+        }
+        finally
+        {
+            await stop.CancelAsync();
+            Assert.Equal(0, await run);
+        }
     }
 
     /// <summary>Closing the journal finishes the commit.</summary>
