@@ -171,6 +171,15 @@ internal sealed class KeyDeadlines(double maxDrift)
         }
     }
 
+    /// <summary>The states were read from the journal again, and the absent keys were erased meanwhile.</summary>
+    public void OnLoaded(Func<ObjectKey, bool> isAbsent)
+    {
+        lock (_gate)
+        {
+            _entries.Values.Where(entry => isAbsent(entry.State.Key)).ToList().ForEach(Remove);
+        }
+    }
+
     private int GroupOf(Entry entry) => _groups?.Of(entry.State.Key).Index ?? 0;
 
     private void Enqueue(Entry entry, bool isOwned)

@@ -94,7 +94,7 @@ internal sealed class StoreMonitor
     {
         var (deadlines, self) = (DeadlinesOf(context), context.Self);
         Members = context.Members;
-        states.Erased = deadlines.OnErased;
+        (states.Erased, states.Loaded) = (deadlines.OnErased, deadlines.OnLoaded);
         states.Decided = (key, record, lockRecord, owner, now) =>
         {
             Raise(record.Facts.Mod > 0 ? FeatureLevel.PerKey : FeatureLevel.Plain);

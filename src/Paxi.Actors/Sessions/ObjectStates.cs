@@ -124,6 +124,15 @@ public abstract class ObjectStates
         }
     }
 
+    /// <summary>
+    /// Tells the replica that all stored objects were read. It then no longer expires the keys that the last roles had
+    /// and that were erased from the journal since, because an expiry would create them again.
+    /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public void ReportLoaded(Func<ObjectKey, bool> isAbsent) => Loaded?.Invoke(isAbsent);
+
+    internal Action<Func<ObjectKey, bool>>? Loaded { get; set; }
+
     /// <summary>Gets what <see cref="ReportDecided"/> is told of locks, and of keys that have a revision.</summary>
     internal Action<ObjectKey, KeyRecord, LockRecord?, ReplicaId, TimeSpan>? Decided { get; set; }
 

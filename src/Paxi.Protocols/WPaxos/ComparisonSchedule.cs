@@ -66,6 +66,18 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
                 .Where(id => id == context.Self || Find(id).IsComparedOrGivenUp(now))
                 .Aggregate(VoteSet.Empty, (set, id) => set.With(context.Quorums.IndexOf(id)))));
 
+    /// <summary>Continues in the next epoch, which has the same quorums. A running comparison begins again.</summary>
+    public void Resume(ReplicaContext next)
+    {
+        foreach (var peer in _peers)
+        {
+            peer.IsWanted |= peer.IsReachable != true || peer == _running?.Peer;
+            peer.OwnTable = null;
+        }
+
+        (context, _running) = (next, null);
+    }
+
     public void Want(ReplicaId id) => Find(id).IsWanted = true;
 
     public void WantAll() => Array.ForEach(_peers, static peer => peer.IsWanted = true);

@@ -24,6 +24,19 @@ internal sealed class GapRepair(ReplicaContext context, WPaxosOptions options, C
 
     public void Start(TimeSpan now) => Array.ForEach(_peers, peer => peer.CoveredUpTo = now);
 
+    /// <summary>Replaces <see cref="Start"/> in the next epoch, which has the same quorums.</summary>
+    public void Resume(ReplicaContext next)
+    {
+        context = next;
+        foreach (var peer in _peers)
+        {
+            if (peer.Asked is { } asked)
+            {
+                Reopen(peer, asked, peer.Timeout);
+            }
+        }
+    }
+
     public void OnChecked(AnnouncementsChecked result, TimeSpan now)
     {
         if (Find(result.Announced.From) is not { } owner)

@@ -28,6 +28,9 @@ internal sealed class PeersActor : RoleActor
 
     /// <summary>Whether the suspicions of the last epoch apply, so that no write waits for a failed zone.</summary>
     private readonly bool _isResumed;
+
+    /// <summary>Whether the repairs of the last epoch continue, so that a sweep causes no comparison.</summary>
+    private readonly bool _continuesRepairs;
     private TableKnown _own = new(0, 0, HasCaughtUp: false, Dropped: 0, HasSettled: false);
     private AnnouncedHere? _announced;
     private bool _hearsQuorum = true;
@@ -48,11 +51,24 @@ internal sealed class PeersActor : RoleActor
         _peers = _isResumed
             ? kept!.Peers
             : [.. context.Members.Select(id => id == context.Self ? null : new Peer(id))];
-        _comparisons = new ComparisonSchedule(context, options);
-        _gaps = new GapRepair(context, options, _comparisons);
         _pace = new HeartbeatPace(options);
         _hasCaughtUp = TableKnown.HadCaughtUp(context);
         _isComplete = _hasCaughtUp && kept is not { IsComplete: false };
+
+        // Below level 5, a peer may have lost its list of recent slots. What a lagging voter has missed is not recent.
+        _continuesRepairs = _isResumed && _isComplete && context.Epoch.Level > 0
+            && context.Epoch.Number == kept!.Epoch + 1
+            && context.KeptFromLastEpoch<TableKnown>(nameof(TableKnown)) is { IsFetching: false };
+        _comparisons = _continuesRepairs ? kept!.Comparisons : new ComparisonSchedule(context, options);
+        _gaps = _continuesRepairs ? kept!.Gaps : new GapRepair(context, options, _comparisons);
+        if (_continuesRepairs)
+        {
+            _comparisons.Resume(context);
+            _gaps.Resume(context);
+
+            // Heartbeats with empty tables would look equal, and hide for how long the tables have differed.
+            _own = kept!.Own with { Dropped = 0 };
+        }
     }
 
     private bool CanVote => !_isStopping && !_context.IsDiskStalled;
@@ -114,7 +130,8 @@ internal sealed class PeersActor : RoleActor
         }
     }
 
-    protected override void PostStop() => KeptTables.Keep(_context, new Kept(_peers, _isComplete));
+    protected override void PostStop() =>
+        KeptTables.Keep(_context, new Kept(_context.Epoch.Number, _peers, _isComplete, _comparisons, _gaps, _own));
 
     private void OnStarted()
     {
@@ -130,7 +147,11 @@ internal sealed class PeersActor : RoleActor
             }
         }
 
-        _gaps.Start(Now);
+        if (!_continuesRepairs)
+        {
+            _gaps.Start(Now);
+        }
+
         _pace.OnActivity(Now);
         _context.Role(WPaxosRoles.Owners).Tell(AnnounceDue.Instance, Self);
         Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, TimeSpan.Zero, _options.HeartbeatInterval);
@@ -367,7 +388,8 @@ internal sealed class PeersActor : RoleActor
         ("gap-requests", _gaps.Requests),
         ("refused", _refused));
 
-    private sealed record Kept(Peer?[] Peers, bool IsComplete);
+    private sealed record Kept(
+        long Epoch, Peer?[] Peers, bool IsComplete, ComparisonSchedule Comparisons, GapRepair Gaps, TableKnown Own);
 
     private sealed class Peer(ReplicaId id)
     {

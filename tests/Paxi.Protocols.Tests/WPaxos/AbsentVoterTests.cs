@@ -60,16 +60,23 @@ public sealed class AbsentVoterTests : SweepScenario
         string[] names = [.. Enumerable.Range(0, 4400).Select(static name => $"{name}/{new string('x', 1000)}")];
         Do("3.1", new Set(names[0], Value()));
         Do("3.1", new Set("live", Value()));
+        Do("1.1", new Actors.Store.Put("expiring", Value()) { TimeToLive = TimeSpan.FromSeconds(2) });
+        Pass(0.1);
         Isolate("3.1");
         var client = Cluster.ClientAt("1.1");
         IsLost = static (_, _, message) => message is PartialStep or SweepStep;
         Array.ForEach(names, name => Done(client.Execute(new Delete(name))));
         Heal();
-        Until(() => Cluster.Coverage["keys swept"] == names.Length);
+        Until(() => Cluster.Coverage["keys swept"] == names.Length + 1);
         Assert.InRange(Sweeps, 5, 7);
         Return("3.1");
         Assert.Equal(1, Figure("3.1", WPaxosRoles.Acceptor, "objects"));
         Until(() => StatusOf("3.1").Find(WPaxosRoles.Learner, "caught-up") == "yes");
+
+        // The voter has read its journal again, and must not create the key anew by expiring it.
+        Pass(10);
+        Assert.Equal(
+            (names.Length + 1, 1), (Cluster.Coverage["keys swept"], Figure("1.1", WPaxosRoles.Acceptor, "objects")));
     }
 
     [Fact]

@@ -104,6 +104,28 @@ public sealed class LargeStoreTests : IDisposable
     }
 
     [Fact]
+    public void A_zone_that_fails_while_the_others_copy_its_keys_stops_no_sweep()
+    {
+        Start(keys: 0, $$"""{{Eager}}, placement = [{ prefix = "far/", zones = [3], fz = 0 }]""");
+        _cluster.Network.CutOneWay(["1.1", "2.1"], ["3.1"]);
+        _cluster.Network.CutOneWay(["3.1"], ["1.1", "2.1"]);
+        Pass(1);
+        Write(4000, name => $"far/{name}", valueBytes: 8, at: "3.1");
+        Pass(1);
+        _passes = static message => message is not (BulkStates or ObjectState);
+        _cluster.Network.Heal();
+        Within(10, () => Math.Min(Figure("1.1", "learner", "wanted"), Figure("2.1", "learner", "wanted")) > 3000);
+        Pass(0.2);
+        _cluster.Node(s_third).Crash();
+        _passes = static _ => true;
+        _cluster.ClientAt("1.1").Execute(new Delete("gone"));
+        Within(10, () => Sweeps > 0);
+
+        _cluster.Node(s_third).Start();
+        Within(20, () => Figure("1.1", "learner", "objects") == 4000);
+    }
+
+    [Fact]
     public void Many_changed_keys_get_a_checkpoint_soon()
     {
         Start(keys: 2500);
@@ -221,9 +243,9 @@ public sealed class LargeStoreTests : IDisposable
         Write(keys, name => $"key/{name}", valueBytes);
     }
 
-    private void Write(int count, Func<int, string> keyOf, int valueBytes)
+    private void Write(int count, Func<int, string> keyOf, int valueBytes, string at = "1.1")
     {
-        var (client, open) = (_cluster.ClientAt("1.1"), 0);
+        var (client, open) = (_cluster.ClientAt(at), 0);
         foreach (var names in Enumerable.Range(0, count).Chunk(Math.Min(250, 4_000_000 / valueBytes)))
         {
             open = names.Length;

@@ -1,4 +1,5 @@
 using Paxi.Actors;
+using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 
@@ -32,6 +33,9 @@ internal sealed class BulkFetch(ReplicaContext context, WPaxosOptions options, L
     private long _requests;
 
     public int Count => _sources.Sum(static source => source.Slots.Count);
+
+    /// <summary>The number of objects that were dropped because their source was lost.</summary>
+    public long Dropped { get; private set; }
 
     /// <summary>The objects that were queued here since the copy began.</summary>
     public MissedObjects Missed { get; } = new(context);
@@ -87,6 +91,22 @@ internal sealed class BulkFetch(ReplicaContext context, WPaxosOptions options, L
             {
                 (index < answer.Handled ? source.Omitted : source.Queued).Enqueue(asked[index].Object);
             }
+        }
+    }
+
+    /// <summary>
+    /// Drops what is queued for replicas that send neither answers nor heartbeats. Perhaps no other replica has those
+    /// objects, and asking for each would take minutes. A comparison lists them again where they exist.
+    /// </summary>
+    public void DropLostSources(VoteSet reached)
+    {
+        foreach (var source in _sources.Where(
+            source => source.IsSilent && !reached.Contains(context.Quorums.IndexOf(source.Id))))
+        {
+            Dropped += source.Slots.Count;
+            source.Slots.Clear();
+            source.Queued.Clear();
+            source.Omitted.Clear();
         }
     }
 

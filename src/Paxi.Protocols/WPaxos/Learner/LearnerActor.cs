@@ -101,6 +101,8 @@ internal sealed class LearnerActor : RoleActor
 
     private bool IsFetching => _fetch.Count > 0 || _bulk.Count > 0 || _comparer.IsRunning;
 
+    private bool HasMissedMany => _isFarBehind && _bulk.Missed.AreMany;
+
     protected override void PreStart()
     {
         if (KeptTables.Take<KeptLearner>(_context) is { } kept)
@@ -141,6 +143,8 @@ internal sealed class LearnerActor : RoleActor
             _dead.Note(place.Object, Now);
             _retained.Limit();
         }
+
+        _states.ReportLoaded(isAbsent: key => _table.Executed(key) == 0);
     }
 
     protected override void OnReceive(object message)
@@ -198,7 +202,8 @@ internal sealed class LearnerActor : RoleActor
                 _reader.OnStatesQuery(query, Sender, Self);
                 break;
             case DeadKeysQuery query:
-                _sweep.OnQuery(query, isCatchingUp: !_hasCaughtUp || _isFarBehind || !_recovered.AreSettled, Now);
+                var isCopying = query.IsUrgent ? HasMissedMany : _isFarBehind;
+                _sweep.OnQuery(query, isCatchingUp: !_hasCaughtUp || isCopying || !_recovered.AreSettled, Now);
                 break;
             case Freeze freeze:
                 _sweep.OnFreeze(freeze);
@@ -283,7 +288,7 @@ internal sealed class LearnerActor : RoleActor
             _checkpointer.WriteAtEnd();
         }
 
-        _context.KeepForNextEpoch(nameof(TableKnown), Summary());
+        _context.KeepForNextEpoch(nameof(TableKnown), Summary() with { IsFetching = IsFetching });
     }
 
     private bool IsMember(ReplicaId from) => _context.Quorums.IndexOf(from) >= 0;
@@ -451,13 +456,19 @@ internal sealed class LearnerActor : RoleActor
             _bulk.Missed.Clear();
         }
 
+        if (IsMember(_self))
+        {
+            // A replica without a vote gets no heartbeats.
+            _bulk.DropLostSources(query.Reached);
+        }
+
         _checkpointer.RewriteIfDue(Now);
         Sender.Tell(Summary() with { Reached = query.Reached }, Self);
     }
 
     private TableKnown Summary() =>
-        new(_table.Objects, _table.Digest, _hasCaughtUp, _fetch.Dropped, _recovered.AreSettled,
-            _isFarBehind && _bulk.Missed.AreMany);
+        new(_table.Objects, _table.Digest, _hasCaughtUp, _fetch.Dropped + _bulk.Dropped, _recovered.AreSettled,
+            HasMissedMany);
 
     private void OnMissing(Missing missing)
     {

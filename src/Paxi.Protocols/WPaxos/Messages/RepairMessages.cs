@@ -20,7 +20,8 @@ namespace Paxi.Protocols.WPaxos;
 //                                       | <--------------------- RecentSlots |
 //
 // The cost depends on the number of recent writes, and not on the number of objects. Whole tables are compared after a
-// start, and when a peer's list of recent slots is too short. None of this affects what is decided.
+// start or a change of quorums, and when a peer's list of recent slots is too short. A sweep counts as a restart of
+// every owner. None of this affects what is decided.
 
 /// <summary>
 /// Router → acceptors, after each batch of announcements. Each heartbeat repeats the last one.
@@ -104,6 +105,9 @@ internal sealed record TableKnown(
 {
     /// <summary>From the query. More members may allow votes to be settled that had been given up.</summary>
     public VoteSet Reached { get; init; }
+
+    /// <summary>Set only at the end of an epoch: whether the learner was waiting for states.</summary>
+    public bool IsFetching { get; init; }
 
     /// <summary>Whether the learner had caught up when the previous epoch ended.</summary>
     public static bool HadCaughtUp(ReplicaContext context) =>

@@ -127,6 +127,9 @@ internal sealed record DeadKeysQuery(DeadKeyAge Wanted, DeadKeysKnown? Unwritten
 {
     public Func<ObjectKey, bool> Includes { get; init; } = static _ => true;
 
+    /// <summary>Whether a sweep is worth interrupting the copy of keys that other zones have written alone.</summary>
+    public bool IsUrgent { get; init; }
+
     /// <summary>Random, so that keys that some voter never freezes do not fill every list.</summary>
     public int Offset { get; init; }
 
