@@ -48,7 +48,8 @@ internal sealed class EpochComponents
         Losses = new(host, state, context.Settings, quorumsOf, Peers);
         Timeout = new(host, state, options, rules);
         Changer = new(
-            host, state, options, Journals, InSync, rules, probe, Support, Losses, Proposer, Removal, Timeout);
+            host, state, options, Journals, InSync, rules, probe, Support, Losses, Proposer, Removal, Timeout,
+            context.ExpectedVoters);
         Replacement = new(host, state, options, changesMembers, Journal, report, roles, Changer);
         Eviction = new(host, state, options, Journals, Liveness, rules, context.Observer);
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Akka.Actor;
+using Paxi.Actors.Replicas;
 using static Paxi.Actors.Epochs.ChangePhase;
 
 namespace Paxi.Actors.Epochs;
@@ -30,7 +31,7 @@ namespace Paxi.Actors.Epochs;
 internal sealed class MembershipChanger(
     IEpochHost host, IEpochState state, EpochOptions options, MemberJournals journals, InSyncSet inSync,
     MembershipRules rules, QuorumProbe probe, VoterSupport support, LossPlanner losses, EpochProposer proposer,
-    PendingRemoval removal, JointTimeout timeout)
+    PendingRemoval removal, JointTimeout timeout, ExpectedVoters expected)
 {
     private const string Timer = "change-timeout";
 
@@ -251,7 +252,8 @@ internal sealed class MembershipChanger(
             // Only the in-sync set has changed.
             change.Phase = new CatchingUp();
         }
-        else if (!epoch.IsJoint && !change.Before.IsJoint && epoch.Number == change.Before.Number + 1)
+        else if (!epoch.IsJoint && !change.Before.IsJoint
+            && (epoch.Number == change.Before.Number + 1 || epoch.QuorumsNumber == change.Before.QuorumsNumber))
         {
             StartOver(change);
         }
@@ -415,6 +417,12 @@ internal sealed class MembershipChanger(
 
         if (probe.Check(JointEpoch(change), change.Since, out var error))
         {
+            if (change.Voters.Except(state.Current.Voters).ToArray() is [_, ..] added
+                && rules.AreHeardSince(added, change.Since))
+            {
+                expected.Note(added, host.Now);
+            }
+
             return change.Phase is Probing probing && !inSync.LacksIntactCopy(change.Voters)
                 ? Proposal(change, probing.Identity)
                 : null;

@@ -113,7 +113,10 @@ internal sealed class MembershipRules(
 
     /// <summary>Whether all replicas that the joint epoch adds have sent a heartbeat since that time.</summary>
     public bool AreNewVotersHeardSince(TimeSpan since) =>
-        state.Current.Voters.Except(state.Current.Before).All(voter => peers.IsHeardSince(voter, since));
+        AreHeardSince(state.Current.Voters.Except(state.Current.Before), since);
+
+    public bool AreHeardSince(IEnumerable<ReplicaId> replicas, TimeSpan since) =>
+        replicas.All(replica => peers.IsHeardSince(replica, since));
 
     /// <summary>Whether the joint epoch may end. The comment in EpochMessages.cs explains the conditions.</summary>
     public bool CanLeaveJointEpoch()

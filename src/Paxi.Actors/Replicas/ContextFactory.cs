@@ -18,6 +18,7 @@ internal sealed class ContextFactory(
     ReplicaStart start, IActorRef linksActor, TrackedJournal tracked, DiskWatch disk, IScheduler scheduler)
 {
     private readonly RepairFlag _underRepair = new();
+    private readonly ExpectedVoters _expectedVoters = new();
     private readonly LinkSaturation _saturation = new();
 
     /// <summary>The root of the replica's random streams.</summary>
@@ -111,6 +112,7 @@ internal sealed class ContextFactory(
             Random = random.Fork,
             Observer = start.Observer,
             UnderRepair = _underRepair,
+            ExpectedVoters = _expectedVoters,
             HashedLogs = HashedLogs,
             JournalIdentified = tracked.Identify,
         };

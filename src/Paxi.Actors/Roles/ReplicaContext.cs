@@ -161,6 +161,16 @@ public sealed record ReplicaContext
     /// <summary>Shared by the epochs and by all starts of the roles.</summary>
     internal RepairFlag UnderRepair { get; init; } = new();
 
+    /// <summary>Shared by the epochs and by all starts of the roles.</summary>
+    internal ExpectedVoters ExpectedVoters { get; init; } = new();
+
+    /// <summary>The role that writes the snapshots of these roles' ordered log; null if they have none.</summary>
+    internal string? LogLearner
+    {
+        get => Shared<StrongBox<string?>>(nameof(LogLearner)).Value;
+        set => Shared<StrongBox<string?>>(nameof(LogLearner)).Value = value;
+    }
+
     /// <summary>Shared by the links and by all starts of the roles.</summary>
     internal HashedLogs HashedLogs { get; init; } = new();
 
@@ -229,6 +239,13 @@ public sealed record ReplicaContext
     /// <summary>Completes "reclaiming deleted keys waits for" in the error of a full store. Null omits that.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void ReportReclaiming(string? waitsFor) => Usage.ReclaimingWaitsFor = waitsFor;
+
+    /// <summary>
+    /// When this voter last found that the other replica would get a vote as soon as it has caught up. Null unless it
+    /// has driven such a membership change.
+    /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public TimeSpan? VoteExpectedAt(ReplicaId replica) => ExpectedVoters.Find(replica);
 
     /// <summary>
     /// Reports a term or ballot number for the response headers of the etcd API, which show the highest one.

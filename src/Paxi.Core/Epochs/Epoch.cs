@@ -93,6 +93,12 @@ public sealed record Epoch
     /// <summary>All replicas that have a vote. In a joint epoch these are the old and the new voters.</summary>
     public ImmutableArray<ReplicaId> Members => IsJoint ? [.. Voters.Union(Before).Order()] : Voters;
 
+    /// <summary>
+    /// The number without the sweeps. Two epochs of a cluster that have the same one have the same quorums, and so
+    /// have all epochs between them. It is negative in a joint epoch, whose successor may begin a generation too.
+    /// </summary>
+    internal long QuorumsNumber => IsJoint ? -Number : Number - Generation.Number;
+
     /// <summary>The first step of a membership change: the joint epoch of the old and the new voters.</summary>
     /// <exception cref="InvalidOperationException">
     /// This epoch is already joint. Only one change can be in progress.

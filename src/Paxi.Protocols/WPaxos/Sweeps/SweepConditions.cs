@@ -1,3 +1,4 @@
+using Paxi.Actors;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Protocols.WPaxos.Messages;
@@ -27,14 +28,15 @@ internal sealed class SweepConditions(
         !options.Reclaims ? "store.reclaim = on"
         : options.HasRows && !context.Epoch.HasPlacement ? "a restore into a cluster with grid.rows = off"
         : !context.Epoch.HasPlacement && context.Epoch.Level == 0 ? "`paxi upgrade finish`"
-        : context.Epoch.IsJoint || context.Quorums.IndexOf(context.Self) < 0 ? "the end of a membership change"
+        : context.Epoch.IsJoint ? $"the end of the membership change to {string.Join(", ", context.Epoch.Voters)}"
+        : context.Quorums.IndexOf(context.Self) < 0 ? $"a vote for {context.Self}"
         : null;
 
     public VoteSet Reached => VoteSet.All(context.Members.Length).Except(Suspected);
 
     /// <summary>Null if the voter may join a sweep.</summary>
     public SweepObjection? ObjectionAt(TimeSpan now) =>
-        Obstacle is not null || copies.IsWaiting(now) || IsHistoryFull ? SweepObjection.Veto
+        Obstacle is not null || AwaitedCopies(now).Any() || IsHistoryFull ? SweepObjection.Veto
         : Dead.IsCatchingUp || now < CopiesUntil ? SweepObjection.CatchingUp
         : null;
 
@@ -49,14 +51,21 @@ internal sealed class SweepConditions(
         : Trigger.Wanted == DeadKeyAge.None ? FormattableString.Invariant(
             $"more of them: they take {Dead.Bytes} bytes, and a sweep begins at {Trigger.Threshold}")
         : IsHistoryFull ? $"the return or removal of {Show(history.Awaited)}, or a larger store.reclaim-history"
-        : ObjectionAt(now) is not null ? "a new or restarted replica to catch up"
+        : Names(AwaitedCopies(now)) is { } joining ? $"{joining} to copy the keys and get a vote"
+        : ObjectionAt(now) is not null ? $"{context.Self} to catch up"
         : !MayDrive(now) ? $"{Show(Suspected)} (down or unreachable)"
-        : !Blocking.IsEmpty ? $"{Show(Blocking)} (down, unreachable, catching up, copying its keys to a new replica, "
+        : !Blocking.IsEmpty ? $"{Show(Blocking)} (down, unreachable, catching up, "
+            + $"waiting for the copy of {Names(copies.Copying(now)) ?? "a new replica"}, "
             + "at its store.reclaim-history, or with store.reclaim = off)"
         : Suspected.IsEmpty ? "the next sweep, which is due"
         : $"the next sweep, which omits the keys whose quorums need {Show(Suspected)}");
 
     private bool IsHistoryFull => history.Bytes >= options.ReclaimHistoryBytes;
+
+    private static string? Names(IEnumerable<ReplicaId> replicas) =>
+        string.Join(", ", replicas) is { Length: > 0 } names ? names : null;
+
+    private IEnumerable<ReplicaId> AwaitedCopies(TimeSpan now) => copies.Awaited(now, Trigger.IsUrgent);
 
     private string Show(VoteSet voters) => context.Quorums.Show(voters);
 }

@@ -74,11 +74,7 @@ internal sealed class SweeperActor : RoleActor
             : new Following(new SweepVoter(context, Self, seal.Sweep) { HeardAt = Now });
         _copies = context.KeptFromLastEpoch<CopyWait>(nameof(CopyWait)) ?? new CopyWait(
             DriverTimeout * options.ElectionTimeout, context.Settings.GetTimeSpan("epochs.change-timeout"));
-        foreach (var voter in context.Epoch.IsJoint ? [] : context.Epoch.Voters)
-        {
-            _copies.OnVoter(voter);
-        }
-
+        _copies.Begin(context, Now);
         _history = new SweepHistory(context, Self);
         _conditions = new SweepConditions(context, options, _copies, _history);
         _metrics = new SweepMetrics(context.Self);
@@ -209,6 +205,7 @@ internal sealed class SweeperActor : RoleActor
         }
 
         _history.OnTick();
+        _copies.OnTick(Now, isSweepDue: _conditions.Trigger.Wanted != DeadKeyAge.None);
         var isWatching = _options.Reclaims && _conditions.Trigger.Threshold < long.MaxValue;
         if (!isWatching)
         {
@@ -248,7 +245,7 @@ internal sealed class SweeperActor : RoleActor
             Offset = _random.Next(),
         };
         _isAsking = true;
-        _context.Role(WPaxosRoles.Acceptor).Tell(query, Self);
+        _context.Role(WPaxosRoles.Acceptor).Tell(query with { IsUrgent = _conditions.Trigger.IsUrgent }, Self);
     }
 
     private void OnDeadKeys(DeadKeysKnown known)
