@@ -23,6 +23,7 @@ public sealed class RocksDbJournalStore : IJournalStore
     private readonly WriteOptions _synced;
     private readonly JournalWriter _writer;
     private readonly BlobCollection _blobs;
+    private readonly ManualCompaction _compaction;
     private readonly List<Iterator> _readers = [];
     private readonly KeyValuePair<string, object?> _tag;
     private ulong _commits;
@@ -60,6 +61,7 @@ public sealed class RocksDbJournalStore : IJournalStore
         }
 
         _blobs = new BlobCollection(_database);
+        _compaction = new ManualCompaction(_database);
         _writer = new JournalWriter($"journal {identity.Replica}", Write, SyncMark);
         try
         {
@@ -122,6 +124,7 @@ public sealed class RocksDbJournalStore : IJournalStore
 
         _disposed = true;
         _writer.Dispose();
+        _compaction.Dispose();
         foreach (var reader in _readers)
         {
             reader.Dispose();
@@ -131,6 +134,9 @@ public sealed class RocksDbJournalStore : IJournalStore
         _mark.Dispose();
         _directory.Dispose();
     }
+
+    /// <inheritdoc cref="ManualCompaction.Start"/>
+    internal void Compact(Action<string?> done) => _compaction.Start(done);
 
     /// <summary>The bytes of the files that hold records; 0 if they cannot be listed.</summary>
     internal long DiskBytes()

@@ -1,3 +1,4 @@
+using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Replicas;
@@ -15,6 +16,9 @@ internal sealed class LearnerSnapshots : IDisposable
     private readonly IDivergenceRepair _repair;
     private readonly SnapshotDue _due;
     private bool _reportedUnavailable;
+
+    /// <summary>Who waits for a snapshot that covers this slot. A later request replaces an earlier one.</summary>
+    private (IActorRef Sender, long Slot)? _request;
 
     public LearnerSnapshots(
         ReplicaContext context, LogOptions options, IRoleHost host, AppliedState applied, IDivergenceRepair repair)
@@ -83,6 +87,13 @@ internal sealed class LearnerSnapshots : IDisposable
         }
     }
 
+    /// <summary>Answers a <see cref="CheckpointRequest"/> when the current state is durable, or cannot be.</summary>
+    public void OnRequest(IActorRef sender)
+    {
+        _request = (sender, _applied.Slot);
+        ServeRequest();
+    }
+
     /// <summary>Begins to write the current state, and abandons an older snapshot that is being written.</summary>
     /// <param name="isInstall">The state has more than the log, so execution waits until it is durable.</param>
     public void Write(bool isInstall)
@@ -105,6 +116,7 @@ internal sealed class LearnerSnapshots : IDisposable
         {
             _host.Tell(_roles.Keeper, new SnapshotDurable(Store.NeededFrom, Store.NeededFromBallot));
             _repair.OnProgress();
+            ServeRequest();
         }
     }
 
@@ -121,8 +133,32 @@ internal sealed class LearnerSnapshots : IDisposable
 
     public void Dispose() => Store.Dispose();
 
+    private void ServeRequest()
+    {
+        if (_request is not var (_, slot) || Store.IsWriting)
+        {
+            return;
+        }
+
+        if (Store.DurableSlot < slot && MayWrite && !HasLostState)
+        {
+            Write(isInstall: false);
+        }
+        else
+        {
+            AnswerRequest();
+        }
+    }
+
+    private void AnswerRequest()
+    {
+        _request?.Sender.Tell(new CheckpointRequest(), _host.Self);
+        _request = null;
+    }
+
     private void OnFailed(long slot, Exception fault)
     {
+        AnswerRequest();
         _due.Fail(slot);
         _repair.OnSnapshotFailed();
         _host.Log.Error(

@@ -33,8 +33,11 @@ public sealed class LogLearnerActor : UntypedActor, IWithTimers, IDisposable
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    public static Props Props(ReplicaContext context, LogOptions options) =>
-        Akka.Actor.Props.Create(() => new LogLearnerActor(context, options));
+    public static Props Props(ReplicaContext context, LogOptions options)
+    {
+        context.LogLearner = options.Roles.Learner;
+        return Akka.Actor.Props.Create(() => new LogLearnerActor(context, options));
+    }
 
     /// <summary>Abandons the snapshots that are being written or downloaded.</summary>
     public void Dispose()
@@ -80,6 +83,9 @@ public sealed class LogLearnerActor : UntypedActor, IWithTimers, IDisposable
                 _parts.Applied.State.ListKeys(keys);
                 keys.Executed = _parts.Executed;
                 _context.Role(_roles.Keeper).Forward(keys);
+                break;
+            case CheckpointRequest:
+                _parts.Snapshots.OnRequest(Sender);
                 break;
             case CatchUpEntries entries when IsVoter(entries.From):
                 _parts.Executor.OnFetched(entries);

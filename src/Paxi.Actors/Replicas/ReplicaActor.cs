@@ -54,6 +54,9 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
 
     private const string NotRunning = "the replica is not running";
 
+    /// <summary>Most senders have their answer already. One that is forgotten without it times out.</summary>
+    private const int MaxRolesAskers = 64;
+
     private static readonly TimeSpan s_restartWindow = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan s_restartPause = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan s_retryInterval = TimeSpan.FromSeconds(30);
@@ -74,6 +77,12 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
 
     /// <summary>Those children that belong to one epoch: all but the journal and the epochs.</summary>
     private readonly List<IActorRef> _roles = [];
+
+    /// <summary>The last senders of a <see cref="RolesRequest"/> since the roles have started.</summary>
+    private readonly Queue<IActorRef> _rolesAskers = new();
+
+    /// <summary>Null unless the journal is a RocksDB database. It outlasts the other children.</summary>
+    private IActorRef? _compactor;
 
     /// <summary>Changed only by <see cref="Enter"/>.</summary>
     private Phase _phase = new OpeningJournal("");
@@ -135,6 +144,9 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         };
         _contacts = !_start.SendsKeepalives ? null : new PeerContacts(
             _tracked, _contexts.HashedLogs, _start.Settings.GetTimeSpan("election-timeout"), _guard.MaxSilence);
+        _compactor = _start.Store is RocksDbJournalStore store
+            ? Context.ActorOf(JournalCompactor.Props(store, _start.Usage).WithDispatcher(Dispatchers.Roles))
+            : null;
         OpenJournal();
     }
 
@@ -466,6 +478,10 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
 
         _orderlyStop.OnRolesStarted(context);
         _links.Tell(new LinksActor.AttachRoles(context));
+        while (_rolesAskers.TryDequeue(out var asker))
+        {
+            asker.Tell(RolesRestarted.Instance);
+        }
     }
 
     private IActorRef StartRole(ReplicaContext context, Props props, string name)
@@ -710,6 +726,12 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
             case KeysQuery keys:
                 ListKeys(keys);
                 break;
+            case RolesRequest request:
+                OnRolesRequest(request);
+                break;
+            case CompactJournal or JournalCompactor.SaveState or JournalCompactor.Sync:
+                OnCompactionRequest(message);
+                break;
             case HandOver:
                 _orderlyStop.OnHandOver(Sender, roles, isChangingEpoch: _phase is ChangingEpoch);
                 break;
@@ -741,6 +763,43 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         else
         {
             Sender.Tell(answer);
+        }
+    }
+
+    private void OnRolesRequest(RolesRequest request)
+    {
+        _rolesAskers.Enqueue(Sender);
+        if (_rolesAskers.Count > MaxRolesAskers)
+        {
+            _rolesAskers.Dequeue();
+        }
+
+        if (_phase is not ChangingEpoch)
+        {
+            TryHandleRequest(request.Request);
+        }
+    }
+
+    private void OnCompactionRequest(object request)
+    {
+        switch (request)
+        {
+            case CompactJournal when _compactor is not null:
+                _compactor.Forward(request);
+                break;
+            case CompactJournal:
+                Sender.Tell(new JournalCompacted(null));
+                break;
+            case JournalCompactor.SaveState:
+                var checkpoint = new CheckpointRequest();
+                ForwardOrAnswer(checkpoint, _start.Protocol.CheckpointRole ?? RunningRoles?.LogLearner, checkpoint);
+                break;
+            case JournalCompactor.Sync when _phase is WithJournal phase:
+                phase.Journal.Forward(new Persist([], request));
+                break;
+            default:
+                Sender.Tell(new JournalCompacted(NotRunning));
+                break;
         }
     }
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Akka.Actor;
 using Grpc.Core;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
@@ -14,6 +15,8 @@ internal sealed class MaintenanceService(Backend backend) : Maintenance.Maintena
 {
     /// <summary>Of etcd, whose interface this is; clients choose by it what they use.</summary>
     public const string Version = "3.6.0";
+
+    private static readonly TimeSpan s_defragmentTimeout = TimeSpan.FromMinutes(30);
 
     /// <summary>Places of their own: a snapshot may keep one for minutes, and no range is to wait for that.</summary>
     private readonly LargeResponses _snapshots = new();
@@ -112,11 +115,24 @@ internal sealed class MaintenanceService(Backend backend) : Maintenance.Maintena
     public override Task<HashKVResponse> HashKV(HashKVRequest request, ServerCallContext context) =>
         StoreHash.ComputeAsync(backend, Math.Max(0, request.Revision), context.CancellationToken);
 
-    /// <summary>
-    /// What it would give back is given back already: the store is in memory, and the journal is cut at each snapshot.
-    /// </summary>
-    public override async Task<HeaderResponse> Defragment(Nothing request, ServerCallContext context) =>
-        new() { Header = await backend.CurrentHeaderAsync(context) };
+    /// <summary>Compacts the journal of this replica, which keeps serving and needs no quorum for that.</summary>
+    public override async Task<HeaderResponse> Defragment(Nothing request, ServerCallContext context)
+    {
+        var header = await backend.CurrentHeaderAsync(context);
+        try
+        {
+            var result = await backend.Access.Replica
+                .Ask<JournalCompacted>(new CompactJournal(), s_defragmentTimeout, context.CancellationToken)
+                .ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+            return result.Error is null
+                ? new HeaderResponse { Header = header }
+                : throw Errors.Of(StatusCode.Unavailable, $"paxi: the journal was not compacted: {result.Error}");
+        }
+        catch (AskTimeoutException)
+        {
+            throw NoAnswer;
+        }
+    }
 
     public override Task Snapshot(Nothing request, IServerStreamWriter<SnapshotResponse> responseStream, ServerCallContext context) =>
         backend.HoldAsync(context, async cancellation =>

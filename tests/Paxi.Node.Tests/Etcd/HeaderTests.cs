@@ -80,6 +80,16 @@ public sealed class HeaderTests : IDisposable
     }
 
     [Fact]
+    public async Task Defragment_returns_when_the_journal_has_a_snapshot_of_the_present_state()
+    {
+        await using var cluster = NewCluster("paxos", nodes: 1);
+        await StartAsync(cluster);
+        var written = await CallAsync(1, "kv/put", Key);
+        Assert.Equal(RevisionOf(written), RevisionOf(await CallAsync(1, "maintenance/defragment")));
+        Assert.NotEqual("0", (await cluster[1].StatusAsync(CancellationToken.None)).Find("learner", "snapshot"));
+    }
+
+    [Fact]
     public async Task A_lock_reports_the_revision_at_which_it_was_acquired()
     {
         await using var cluster = NewCluster("paxos", nodes: 1);

@@ -26,9 +26,14 @@ internal sealed class Checkpointer(
     /// </summary>
     private const int ManyObjects = 2048;
 
+    private const int MaxRequesters = 16;
+
     private static readonly TimeSpan s_maxDelay = TimeSpan.FromSeconds(2);
 
     private readonly Queue<ObjectKey> _dirty = new();
+
+    /// <summary>Who waits for the running checkpoint. Beyond a limit, the oldest gets no answer.</summary>
+    private readonly Queue<IActorRef> _requesters = new();
 
     /// <summary>By token, the slots that the sync role waits for. There is at most a chunk per old voter.</summary>
     private readonly SortedDictionary<long, Dictionary<ObjectKey, long>> _covering = [];
@@ -42,9 +47,6 @@ internal sealed class Checkpointer(
 
     /// <summary>When a checkpoint is due because many objects have changed, or results have expired.</summary>
     private TimeSpan? _rewriteAt;
-
-    /// <summary>Who waits for the checkpoint that is being written. A later request replaces an earlier one.</summary>
-    private IActorRef? _requester;
 
     public int DirtyCount => _dirty.Count;
 
@@ -82,7 +84,13 @@ internal sealed class Checkpointer(
     /// <summary>Extends the running checkpoint, or begins one, so that it covers all that is executed now.</summary>
     public void OnRequest(IActorRef requester)
     {
-        (_requester, _leftToWrite) = (requester, _dirty.Count);
+        if (_requesters.Count == MaxRequesters)
+        {
+            _requesters.Dequeue();
+        }
+
+        _requesters.Enqueue(requester);
+        _leftToWrite = _dirty.Count;
         if (_writing is null)
         {
             WriteSlice();
@@ -176,10 +184,10 @@ internal sealed class Checkpointer(
         {
             context.Journal.Tell(new Persist(writes, _writing), self);
         }
-        else
+
+        while (_writing is null && _requesters.TryDequeue(out var requester))
         {
-            _requester?.Tell(new CheckpointRequest(), self);
-            _requester = null;
+            requester.Tell(new CheckpointRequest(), self);
         }
     }
 

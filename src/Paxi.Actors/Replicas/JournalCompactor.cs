@@ -1,0 +1,182 @@
+using Akka.Actor;
+using Akka.Event;
+using Paxi.Actors.Journal;
+using Paxi.Actors.Quotas;
+
+namespace Paxi.Actors.Replicas;
+
+/// <summary>Asks a replica to shrink its journal now. It is answered with <see cref="JournalCompacted"/>.</summary>
+internal sealed record CompactJournal : INoSerializationVerificationNeeded;
+
+/// <param name="Error">Null if the journal was compacted, or is in memory.</param>
+internal sealed record JournalCompacted(string? Error) : INoSerializationVerificationNeeded, IDeadLetterSuppression;
+
+/// <summary>
+/// Makes the journal, and with it the memory for a restart, follow a store that has shrunk. Snapshots and RocksDB's own
+/// compactions are paced by writes, so an idle replica would keep deleted data forever. A run begins on request, or
+/// when the store has lost half of its size, and so never writes more than it frees.
+/// <code>
+/// Step         Waits until
+/// Saving       the roles have stored their present state, as a snapshot or as checkpoints
+/// Deleting     each role has answered a status query, and so has deleted the records that this state replaces
+/// Syncing      those deletions are durable
+/// Compacting   RocksDB has rewritten its files
+/// </code>
+/// </summary>
+internal sealed class JournalCompactor(RocksDbJournalStore store, StoreUsage usage) : UntypedActor, IWithTimers
+{
+    /// <summary>Less would not show beside RocksDB's write-ahead logs.</summary>
+    private const long MinFreedBytes = 32 << 20;
+
+    /// <summary>The size before a restart is unknown. A journal normally takes up to this multiple of it.</summary>
+    private const int JournalFactor = 4;
+
+    private const int MaxWaiting = 64;
+
+    private static readonly TimeSpan s_checkInterval = TimeSpan.FromSeconds(1);
+
+    /// <summary>Between two automatic runs, for a store that keeps filling and emptying.</summary>
+    private static readonly TimeSpan s_pause = TimeSpan.FromMinutes(1);
+
+    /// <summary>For the steps of the roles, which may stop without an answer.</summary>
+    private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(10);
+
+    private readonly ILoggingAdapter _log = Context.GetLogger();
+
+    /// <summary>The requests for the next run. The current one may have saved an earlier state.</summary>
+    private List<IActorRef> _waiting = [];
+
+    private List<IActorRef> _served = [];
+    private Step _step;
+    private TimeSpan _beganAt;
+    private TimeSpan _notBefore;
+
+    /// <summary>The largest size of the store since the last run began.</summary>
+    private long _peak = store.DiskBytes() / JournalFactor;
+
+    private long? _lastSize;
+
+    private enum Step
+    {
+        Idle,
+        Saving,
+        Deleting,
+        Syncing,
+        Compacting,
+    }
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    private static TimeSpan Now => Context.System.Scheduler.MonotonicClock;
+
+    public static Props Props(RocksDbJournalStore store, StoreUsage usage) =>
+        Akka.Actor.Props.Create(() => new JournalCompactor(store, usage));
+
+    protected override void PreStart() => ScheduleCheck();
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case CheckDue:
+                Check();
+                ScheduleCheck();
+                break;
+            case CompactJournal when _waiting.Count >= MaxWaiting:
+                Sender.Tell(new JournalCompacted($"{MaxWaiting} requests wait for a compaction already"));
+                break;
+            case CompactJournal:
+                _waiting.Add(Sender);
+                BeginIfRequested();
+                break;
+            case RolesRestarted when _step is Step.Saving or Step.Deleting or Step.Syncing:
+                Save();
+                break;
+            case CheckpointRequest when _step is Step.Saving:
+                _step = Step.Deleting;
+                Context.Parent.Tell(StatusRequest.Instance);
+                break;
+            case ReplicaStatus when _step is Step.Deleting:
+                _step = Step.Syncing;
+                Context.Parent.Tell(new Sync());
+                break;
+            case Persisted when _step is Step.Syncing:
+                _step = Step.Compacting;
+                var self = Self;
+                store.Compact(error => self.Tell(new JournalCompacted(error), ActorRefs.NoSender));
+                break;
+            case JournalCompacted result when _step is Step.Syncing or Step.Compacting:
+                End(result);
+                break;
+        }
+    }
+
+    private void ScheduleCheck() => Timers.StartSingleTimer(nameof(CheckDue), new CheckDue(), s_checkInterval);
+
+    private void Check()
+    {
+        if (_step is not (Step.Idle or Step.Compacting) && Now - _beganAt > s_timeout)
+        {
+            End(new JournalCompacted($"the replica has not saved its state within {s_timeout.TotalMinutes} minutes"));
+        }
+
+        if (!usage.HasStore)
+        {
+            return;
+        }
+
+        // The size still changes quickly while keys are being deleted, or while the replica loads them.
+        var size = usage.Bytes;
+        var isSteady = _lastSize is { } last && Math.Abs(size - last) <= _peak / 64;
+        (_lastSize, _peak) = (size, Math.Max(_peak, size));
+        if (_step is Step.Idle && isSteady && Now >= _notBefore && _peak - size >= Math.Max(size, MinFreedBytes))
+        {
+            _notBefore = Now + s_pause;
+            Begin();
+        }
+    }
+
+    private void BeginIfRequested()
+    {
+        if (_step is Step.Idle && _waiting.Count > 0)
+        {
+            Begin();
+        }
+    }
+
+    private void Begin()
+    {
+        (_served, _waiting, _beganAt, _peak) = (_waiting, [], Now, usage.Bytes);
+        Save();
+    }
+
+    private void Save()
+    {
+        _step = Step.Saving;
+        Context.Parent.Tell(new RolesRequest(new SaveState()));
+    }
+
+    private void End(JournalCompacted result)
+    {
+        if (result.Error is null)
+        {
+            _log.Info("The journal was compacted, and now takes {0} bytes.", store.DiskBytes());
+        }
+        else
+        {
+            _log.Warning("The journal was not compacted, so it may keep deleted data: {0}.", result.Error);
+        }
+
+        _step = Step.Idle;
+        _served.ForEach(asker => asker.Tell(result));
+        BeginIfRequested();
+    }
+
+    /// <summary>To the replica, which answers with a <see cref="CheckpointRequest"/>.</summary>
+    internal sealed record SaveState : INoSerializationVerificationNeeded;
+
+    /// <summary>To the replica, whose journal answers with <see cref="Persisted"/>.</summary>
+    internal sealed record Sync : INoSerializationVerificationNeeded;
+
+    private sealed record CheckDue : INoSerializationVerificationNeeded;
+}

@@ -1,0 +1,16 @@
+using Akka.Actor;
+using Akka.Event;
+
+namespace Paxi.Actors.Replicas;
+
+/// <summary>
+/// Wraps a request to the replica that its roles answer. Roles lose their mailboxes when an epoch ends, which with
+/// sweeps happens every few seconds. So the sender also gets <see cref="RolesRestarted"/> when the next roles run.
+/// </summary>
+internal sealed record RolesRequest(object Request) : INoSerializationVerificationNeeded;
+
+/// <summary>The sender of a <see cref="RolesRequest"/> repeats it, unless it has an answer already.</summary>
+internal sealed record RolesRestarted : INoSerializationVerificationNeeded, IDeadLetterSuppression
+{
+    public static readonly RolesRestarted Instance = new();
+}
