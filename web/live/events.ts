@@ -70,7 +70,11 @@ export class Events {
 
         // Until all have had their say, a leader that is found is no news.
         if (!before.replicas.some(replica => replica.state === "connecting")) this.compareLeaders(before, view);
-        if (view.epoch && before.epoch && view.epoch.number > before.epoch.number) {
+
+        // Each sweep of deleted keys begins an epoch too, with the same members.
+        const members = ({ epoch }: View) => JSON.stringify([epoch?.isJoint, epoch?.voters, epoch?.takePart]);
+        if (view.epoch && before.epoch && view.epoch.number > before.epoch.number
+            && members(view) !== members(before)) {
             const { number, isJoint, voters, takePart } = view.epoch;
             const who = takePart ? `in-sync replicas: ${some(takePart, 9)}` : `voters: ${some(voters, 9)}`;
             this.tell("plain", `Membership epoch ${number}${isJoint ? " (joint)" : ""} has begun; ${who}`);

@@ -40,7 +40,8 @@ internal sealed record KeyNamesRequest(byte[] From, ReplicaId[]? Answered);
 
 /// <param name="Epoch">See <see cref="KeyListing.EpochOf"/>.</param>
 /// <param name="Next">Where the next page begins; null after the last.</param>
-internal sealed record KeyNames(string Epoch, byte[][] Keys, byte[]? Next);
+/// <param name="Quorums">See <see cref="KeyListing.QuorumsOf"/>.</param>
+internal sealed record KeyNames(string Epoch, byte[][] Keys, byte[]? Next, string? Quorums = null);
 
 /// <param name="Cursor">That of the previous chunk of the same range; null to freeze the range.</param>
 internal sealed record FrozenRequest(byte[] Start, byte[] End, long MinRevision, Guid? Cursor);

@@ -15,8 +15,14 @@ internal static class KeyListing
     /// <summary>One page at a time is in the memory of a process.</summary>
     public static readonly SemaphoreSlim Turn = new(1);
 
-    /// <summary>The epoch's number and the cluster. Only lists with the same text count together.</summary>
+    /// <summary>The epoch's number and the cluster. Lists with the same text count together.</summary>
     public static string EpochOf(Epoch epoch) => $"{epoch.Number} {epoch.Identity}".TrimEnd();
+
+    /// <summary>
+    /// Lists with the same text count together too. A sweep does not change it, because it keeps the quorums and
+    /// erases only keys without a value. Releases up to 0.5.0 neither send nor compare it.
+    /// </summary>
+    public static string QuorumsOf(Epoch epoch) => $"{epoch.QuorumsNumber} {epoch.Identity}".TrimEnd();
 
     /// <summary>Null if the lists of these replicas name all keys together.</summary>
     public static string? WhyNotEnough(KeysQuery query, IReadOnlyCollection<ReplicaId> answered, string algorithm) =>

@@ -123,18 +123,19 @@ internal sealed class ReplicaAdmin(ReplicaStart start, IActorRef replica, Addres
 
         try
         {
-            var query = new KeysQuery(wantsKeys: request.Answered is null)
-            {
-                From = new ObjectKey(request.From),
-                MaxBytes = KeyPageBytes,
-            };
-            await AskAsync(query, KeyListing.Timeout).ConfigureAwait(false);
+            var query = await replica.AskRolesAsync(
+                () => new KeysQuery(wantsKeys: request.Answered is null)
+                {
+                    From = new ObjectKey(request.From),
+                    MaxBytes = KeyPageBytes,
+                },
+                KeyListing.Timeout).ConfigureAwait(false);
             var refusal = query.Refusal
                 ?? (request.Answered is { } ids ? KeyListing.WhyNotEnough(query, ids, start.Protocol.Name) : null);
             return refusal is not null ? throw new IOException(refusal) : new KeyNames(
                 KeyListing.EpochOf(query.Epoch!),
                 [.. KeyListing.Sorted(query, start.Protocol.Promises.OneLog).Select(static key => key.Bytes)],
-                query.Next?.Bytes);
+                query.Next?.Bytes, KeyListing.QuorumsOf(query.Epoch!));
         }
         finally
         {

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Microsoft.AspNetCore.Http;
+using Paxi.Actors.Administration;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Revisions;
@@ -71,7 +72,8 @@ internal sealed class JournalEndpoint(
     {
         try
         {
-            await AskAsync<CheckpointRequest>(replica, new CheckpointRequest(), context);
+            await replica.AskRolesAsync(
+                static () => new CheckpointRequest(), KeysEndpoint.Patience, context.RequestAborted);
             while (true)
             {
                 var page = await AskAsync<JournalReaderActor.Page>(reader, new JournalReaderActor.NextPage(), context);

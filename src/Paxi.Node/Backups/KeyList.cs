@@ -13,6 +13,16 @@ using Paxi.Remoting.Security;
 
 namespace Paxi.Node.Backups;
 
+/// <summary>The epoch in which a replica has begun to list its keys.</summary>
+/// <param name="Epoch">See <see cref="KeyListing.EpochOf"/>.</param>
+/// <param name="Quorums">See <see cref="KeyListing.QuorumsOf"/>; null from an earlier release.</param>
+internal sealed record ListEpoch(string Epoch, string? Quorums)
+{
+    /// <summary>Whether the quorums have not changed between the two.</summary>
+    public bool Matches(ListEpoch? other) =>
+        Epoch == other?.Epoch || (Quorums is not null && Quorums == other?.Quorums);
+}
+
 /// <summary>What one replica has answered at <see cref="KeysEndpoint"/>, kept in a temporary file without a name.</summary>
 /// <param name="admin">For a replica without a REST port; null if that cannot be asked.</param>
 internal sealed class KeyList(ReplicaAddress replica, AdminChannel? admin) : IDisposable
@@ -25,7 +35,7 @@ internal sealed class KeyList(ReplicaAddress replica, AdminChannel? admin) : IDi
     public ReplicaAddress Replica => replica;
 
     /// <summary>Null unless the whole answer is there.</summary>
-    public string? Epoch { get; private set; }
+    public ListEpoch? Epoch { get; private set; }
 
     /// <summary>Why it is not.</summary>
     public string Problem { get; private set; } = "no answer in time";
@@ -98,7 +108,9 @@ internal sealed class KeyList(ReplicaAddress replica, AdminChannel? admin) : IDi
             else
             {
                 await SaveAsync(await response.Content.ReadAsStreamAsync(patience.Token), patience);
-                Epoch = Header(response, KeysEndpoint.EpochHeader);
+                Epoch = Header(response, KeysEndpoint.EpochHeader) is { } epoch
+                    ? new ListEpoch(epoch, Header(response, KeysEndpoint.QuorumsHeader))
+                    : null;
             }
         }
         catch (OperationCanceledException)
@@ -121,12 +133,13 @@ internal sealed class KeyList(ReplicaAddress replica, AdminChannel? admin) : IDi
     {
         _file = TemporaryFile.Create(bufferSize: 64 << 10);
         using var writer = new BinaryWriter(_file, Encoding.UTF8, leaveOpen: true);
-        string? epoch = null;
+        ListEpoch? epoch = null;
         for (byte[]? start = []; start is not null;)
         {
             var page = await connection.AskAsync<KeyNames>(
                 AdminOperation.ListKeys, new KeyNamesRequest(start, answered), Patience, cancellation);
-            start = page.Epoch == (epoch ??= page.Epoch) ? page.Next : throw new IOException("its epoch has changed");
+            var ofPage = new ListEpoch(page.Epoch, page.Quorums);
+            start = ofPage.Matches(epoch ??= ofPage) ? page.Next : throw new IOException("its epoch has changed");
             foreach (var key in page.Keys)
             {
                 writer.Write((ushort)key.Length);

@@ -23,8 +23,11 @@ internal sealed class KeysEndpoint(ReplicaAccess access)
     public const string Path = "_paxi/keys";
     public const string ReplicaHeader = "Paxi-Replica";
 
-    /// <summary>The epoch's number and the deployment: only answers with the same one count together.</summary>
+    /// <summary>See <see cref="KeyListing.EpochOf"/>.</summary>
     public const string EpochHeader = "Paxi-Epoch";
+
+    /// <summary>See <see cref="KeyListing.QuorumsOf"/>.</summary>
+    public const string QuorumsHeader = "Paxi-Quorums";
 
     /// <summary>
     /// The query parameter with which a reader says that it supports feature level 4. A program up to release 0.3.0
@@ -102,9 +105,9 @@ internal sealed class KeysEndpoint(ReplicaAccess access)
         await WritePageAsync(context, query);
         while (query.Next is { } next)
         {
-            var epoch = query.Epoch!.Number;
-            query = await AskAsync(new KeysQuery(wantsKeys: true) { From = next, MaxBytes = PageBytes }, context.RequestAborted);
-            if (query.Refusal is not null || query.Epoch?.Number != epoch)
+            var quorums = query.Epoch!.QuorumsNumber;
+            query = await AskAsync(wantsKeys: true, next, context.RequestAborted);
+            if (query.Refusal is not null || query.Epoch?.QuorumsNumber != quorums)
             {
                 // The status is sent. A body that breaks off is no list to its reader, who asks again.
                 context.Abort();
@@ -147,11 +150,12 @@ internal sealed class KeysEndpoint(ReplicaAccess access)
     /// <returns>Null when the request has its answer.</returns>
     private async Task<KeysQuery?> AskAsync(HttpContext context, bool wantsKeys)
     {
-        var query = await AskAsync(new KeysQuery(wantsKeys) { MaxBytes = PageBytes }, context.RequestAborted);
+        var query = await AskAsync(wantsKeys, from: default, context.RequestAborted);
         if (query is { Refusal: null, Epoch: { } epoch })
         {
             context.Response.Headers[ReplicaHeader] = access.Self.ToString();
             context.Response.Headers[EpochHeader] = KeyListing.EpochOf(epoch);
+            context.Response.Headers[QuorumsHeader] = KeyListing.QuorumsOf(epoch);
             return query;
         }
 
@@ -159,14 +163,12 @@ internal sealed class KeysEndpoint(ReplicaAccess access)
         return null;
     }
 
-    private async Task<KeysQuery> AskAsync(KeysQuery query, CancellationToken cancellation)
+    private async Task<KeysQuery> AskAsync(bool wantsKeys, ObjectKey from, CancellationToken cancellation)
     {
         try
         {
-            var answer = await access.Replica.Ask<KeysQuery>(query, Patience, cancellation);
-            // What follows may take long, and must not take the thread of the roles.
-            await Task.Yield();
-            return answer;
+            return await access.Replica.AskRolesAsync(
+                () => new KeysQuery(wantsKeys) { From = from, MaxBytes = PageBytes }, Patience, cancellation);
         }
         catch (AskTimeoutException)
         {

@@ -158,10 +158,10 @@ internal sealed class ListedKeys : IDisposable
                 continue;
             }
 
-            KeyList[] together = [.. _all.Where(list => list.Epoch == epoch)];
+            KeyList[] together = [.. _all.Where(list => epoch.Matches(list.Epoch))];
             using var judge = new KeyList(last.Replica, _admin);
             await judge.FetchAsync(http, [.. together.Select(static list => list.Replica.Id)], cancellation);
-            if (judge.Epoch == epoch)
+            if (epoch.Matches(judge.Epoch))
             {
                 _enough = together;
                 break;

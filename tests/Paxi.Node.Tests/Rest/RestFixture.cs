@@ -212,6 +212,7 @@ internal sealed class FakeReplica : ReceiveActor
             Sender.Tell(new FaultInjected(inject.Fault));
         });
         Receive<EpochRequest>(_ => Sender.Tell(Epoch(3)));
+        Receive<RolesRequest>(request => Self.Forward(request.Request));
         Receive<CheckpointRequest>(request => Sender.Tell(request));
         Receive<KeysQuery>(_ => Sender.Tell(new KeysQuery(wantsKeys: true) { Epoch = Epoch(3).ToEpoch() }));
         Receive<ChangeMembers>(static change => change.Remove is [{ Zone: 8 }], _ => Sender.Tell(

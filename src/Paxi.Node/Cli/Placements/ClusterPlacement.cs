@@ -8,7 +8,7 @@ namespace Paxi.Node.Cli.Placements;
 
 /// <summary>The placement of a running cluster, as its replicas report it.</summary>
 /// <param name="Status">The answer with the newest epoch.</param>
-/// <param name="Drivers">The voters that gave this answer, and so can drive a change.</param>
+/// <param name="Drivers">The voters that report these voters and rules, in the newest epoch first.</param>
 /// <param name="Outdated">The voters that run a release without placement rules.</param>
 internal sealed record ClusterPlacement(PlacementStatus Status, ReplicaId[] Drivers, ReplicaId[] Outdated)
 {
@@ -39,10 +39,11 @@ internal sealed record ClusterPlacement(PlacementStatus Status, ReplicaId[] Driv
             throw new NoAnswerException("the replicas belong to more than one cluster; run `paxi status`");
         }
 
+        // A sweep may end between two answers.
         var voters = newest.Current.Read().Voters;
-        return new ClusterPlacement(
-            newest, [.. voters.Where(voter => reports.GetValueOrDefault(voter)?.Epoch == newest.Epoch)],
-            [.. outdated.Intersect(voters)]);
+        var drivers = voters.Where(voter => reports.GetValueOrDefault(voter)?.Digest() == newest.Digest())
+            .OrderByDescending(voter => reports[voter].Epoch);
+        return new ClusterPlacement(newest, [.. drivers], [.. outdated.Intersect(voters)]);
     }
 
     /// <summary>Why no change can begin now; null if one can be requested.</summary>
