@@ -97,6 +97,7 @@ internal sealed record Plan(Topology Topology, TimeSpan RoundTrip, int SnapshotS
         [
             RoundPlan.Of(new LongOutage(away, fault)),
             RoundPlan.Of(new LostZone(lost, keepsAddress: random.Next(2) == 0)),
+            RoundPlan.Of(new WaitingJoiner("8.1", partner: "9.1")),
         ];
     }
 

@@ -6,8 +6,8 @@ namespace Paxi.Processes.Tests.Robustness;
 internal sealed class RunOptions
 {
     /// <summary>
-    /// One for each protocol. Together they have every kind of event except a kill of one replica, a long outage and a
-    /// lost zone. The last two take several minutes.
+    /// One for each protocol. Together they have every kind of event except a kill of one replica, a long outage, a
+    /// lost zone and a waiting joiner. The last three take several minutes.
     /// </summary>
     public const string DefaultSeeds = "14,519,1624";
 
