@@ -29,6 +29,11 @@ public sealed class WaitingJoinerTests : SweepScenario
         {
             Cluster.Node("3.1").Crash();
         }
+        else
+        {
+            // A copy that ends within one interval reports no progress.
+            IsLost = static (from, to, message) => from != "1.1" && to == "4.1" && message is Holdings;
+        }
 
         Cluster.StartSpares();
         Churn(newcomers, () => BlockedBy("1.1").StartsWith("4.1 to copy", StringComparison.Ordinal));
@@ -41,6 +46,8 @@ public sealed class WaitingJoinerTests : SweepScenario
     public void A_copy_that_is_slower_than_the_sweeps_finishes_once_the_vote_is_possible()
     {
         StartWithKeys($"{Settings}, store.quota = 400k");
+
+        // After the first sweep, the copy needs four seconds without another.
         var (sweeps, steps) = (0L, 0);
         IsLost = (_, to, message) => to == "4.1" && message is Holdings && steps < 80;
         Cluster.StartSpares();
@@ -49,8 +56,7 @@ public sealed class WaitingJoinerTests : SweepScenario
 
         long Step()
         {
-            (sweeps, steps) = (Sweeps, Sweeps == sweeps ? steps + 1 : 0);
-            steps = Sweeps == 0 ? 0 : steps;
+            (sweeps, steps) = (Sweeps, Sweeps == sweeps && sweeps > 0 ? steps + 1 : 0);
             return Sweeps;
         }
     }
@@ -71,6 +77,7 @@ public sealed class WaitingJoinerTests : SweepScenario
     public void A_copy_for_which_no_vote_is_requested_never_fills_the_store()
     {
         StartWithKeys("store.quota = 300k, sessions.result-retention = 1s");
+        IsLost = static (_, to, message) => to == "4.1" && message is Holdings;
         Cluster.StartSpares();
         Pass(1);
         var client = Cluster.ClientAt("1.1");
