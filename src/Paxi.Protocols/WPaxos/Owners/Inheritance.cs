@@ -19,10 +19,17 @@ internal sealed class Inheritance(RouterContext router, OwnerPool owners)
     private int? _nextOrphan;
     private bool _isAskingOrphans;
 
+    /// <summary>Whether the table was searched since the quorums last changed, and nothing is left to do.</summary>
+    public bool IsComplete
+    {
+        get => field && _orphans.Count == 0 && _inheriting.Count == 0;
+        set;
+    }
+
     public void Begin()
     {
         var epoch = router.Replica.Epoch;
-        if (!epoch.IsJoint && epoch.Number > 1 && epoch.Voters.Contains(router.Self))
+        if (!IsComplete && !epoch.IsJoint && epoch.Number > 1 && epoch.Voters.Contains(router.Self))
         {
             _nextOrphan = 0;
             Inherit();
@@ -31,7 +38,7 @@ internal sealed class Inheritance(RouterContext router, OwnerPool owners)
 
     public void OnOrphans(OrphansKnown known)
     {
-        (_isAskingOrphans, _nextOrphan) = (false, known.Next);
+        (_isAskingOrphans, _nextOrphan, IsComplete) = (false, known.Next, known.Next is null);
         foreach (var key in known.Objects)
         {
             if (router.VotersOf(key).FallbackOwner(key) == router.Self)

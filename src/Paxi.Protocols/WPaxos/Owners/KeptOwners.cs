@@ -15,6 +15,9 @@ internal sealed record StoppedOwner(Ballot Ballot, long Decided, bool HasNewSlot
 internal sealed record KeptOwners(
     OwnerTable Table, Neighbours Neighbours, OwnerLeases Leases, long LastRound, Proposal[] Unexecuted)
 {
+    /// <summary>As <see cref="Inheritance.IsComplete"/>.</summary>
+    public bool HasInherited { get; init; }
+
     /// <summary>
     /// A ballot has only one proposal for a slot. So an object is given up unless all its proposals after the executed
     /// slots are known.

@@ -64,6 +64,7 @@ internal sealed class RouterActor : RoleActor
             _router.LastRound = kept.LastRound;
             _neighbours.Resume(kept.Neighbours);
             _leases.Resume(kept.Leases);
+            _inheritance?.IsComplete = kept.HasInherited;
         }
     }
 
@@ -207,8 +208,8 @@ internal sealed class RouterActor : RoleActor
     protected override void PostStop()
     {
         _router.Counts.ShowOwned(0);
-        KeptTables.Keep(
-            _context, new KeptOwners(_owners.Table, _neighbours, _leases, _router.LastRound, _announcer.Unexecuted()));
+        var kept = new KeptOwners(_owners.Table, _neighbours, _leases, _router.LastRound, _announcer.Unexecuted());
+        KeptTables.Keep(_context, kept with { HasInherited = _inheritance is { IsComplete: true } });
     }
 
     private void OnPropose(Propose propose)
