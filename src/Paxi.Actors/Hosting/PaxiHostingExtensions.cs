@@ -56,6 +56,12 @@ public static class PaxiHostingExtensions
             builder.AddSetup(tls.ForAkkasTransport()).AddHocon($"{TransportCheck.Section}.enable-ssl = on", HoconAddMode.Prepend);
         }
 
+        if (options.TokenWarning(Environment.GetEnvironmentVariable(Security.AccessRules.TokenVariable)) is { } warning)
+        {
+            builder.WithActors((system, _) => Akka.Event.Logging.GetLogger(system, typeof(PaxiExtension))
+                .Log(Akka.Event.LogLevel.WarningLevel, null, warning));
+        }
+
         var configured = own.IsEmpty ? builder : builder.AddHocon(own, HoconAddMode.Prepend);
         return configured.AddHocon(Reference.Whole, HoconAddMode.Append);
     }

@@ -20,8 +20,17 @@ public class PaxiClientOptions
     /// <summary>Turns TLS on for the system's whole remoting. Not for an application that has set up Akka's TLS itself: Paxi uses that.</summary>
     public PaxiTlsOptions? Tls { get; init; }
 
-    /// <summary>What this process shows to replicas with rules of access. It needs Paxi's transport, <see cref="Remoting.SocketTransport"/>.</summary>
+    /// <summary>
+    /// The token with which this process authenticates. It needs Paxi's transport,
+    /// <see cref="Remoting.SocketTransport"/>. The variable <c>PAXI_TOKEN</c> overrides it, with a warning.
+    /// </summary>
     public string? Token { get; init; }
+
+    /// <summary>Null unless that value of the variable replaces <see cref="Token"/> with another token.</summary>
+    internal string? TokenWarning(string? variable) =>
+        string.IsNullOrEmpty(Token) || string.IsNullOrWhiteSpace(variable) || variable.Trim() == Token ? null
+            : $"Paxi authenticates with the environment variable {Security.AccessRules.TokenVariable}, which overrides "
+                + $"{GetType().Name}.Token. Unset the variable to use the token of the application.";
 
     /// <summary>The options as HOCON.</summary>
     internal Config ToHocon()

@@ -49,7 +49,9 @@ internal sealed class KeyLockClient
             var status = new GetStoreStatus { Mode = ReadMode.Any, HasPriority = true };
             var reply = await Store.SendAsync(status, cancellation).ConfigureAwait(false);
             IsNeeded = reply.Outcome != Outcome.Done
-                && (reply.Store is StoreRefusal { Fault: StoreFault.NoOrder } ? true : throw StoreClient.Fault(reply));
+                && (reply.Store is StoreRefusal { Fault: StoreFault.NoOrder }
+                    ? true
+                    : throw StoreClient.Fault(reply, isRead: true));
         }
 
         return _isNeeded;

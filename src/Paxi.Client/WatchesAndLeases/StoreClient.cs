@@ -70,8 +70,9 @@ internal sealed class StoreClient
             or FailureKind.NoQuorum or FailureKind.Unavailable,
     };
 
-    public static PaxiException Fault(Reply reply) => reply switch
+    public static PaxiException Fault(Reply reply, bool isRead = false) => reply switch
     {
+        { Outcome: Outcome.Unknown } when isRead => PaxiUnknownOutcomeException.OfRead(reply),
         { Outcome: Outcome.Unknown } => new PaxiUnknownOutcomeException(reply),
         { Store: StoreRefusal } => new StoreRefusedException(reply),
         _ => new PaxiFailedException(reply),
@@ -133,8 +134,8 @@ internal sealed class StoreClient
         var reply = await _send(get, cancellation).ConfigureAwait(false);
         return reply.Outcome == Outcome.Done ? reply.Value
             : throw (cancellation.IsCancellationRequested
-                ? new OperationCanceledException(reply.Error, Fault(reply), cancellation)
-                : (Exception)Fault(reply));
+                ? new OperationCanceledException(reply.Error, Fault(reply, isRead: true), cancellation)
+                : (Exception)Fault(reply, isRead: true));
     }
 
     /// <summary>Sends an idempotent command with priority, and retries until it succeeds or is refused.</summary>
@@ -169,7 +170,7 @@ internal sealed class StoreClient
 
             if (!ended.IsCancellationRequested && (!IsTransient(reply) || KeyCursor.IsRefusedScan(command, reply)))
             {
-                throw Fault(reply);
+                throw Fault(reply, StoreBodies.IsReadOnly(command));
             }
 
             await PauseAsync(failures, ended.Token).ConfigureAwait(false);
@@ -314,6 +315,6 @@ internal sealed class StoreClient
     private static Exception Ending(StoreCommand command, Reply reply, CancellationToken cancellation) =>
         cancellation.IsCancellationRequested
         && (reply.Outcome == Outcome.Failed || !(ChangesKeys(command) || command is Compact))
-            ? new OperationCanceledException(reply.Error, Fault(reply), cancellation)
-            : Fault(reply);
+            ? new OperationCanceledException(reply.Error, Fault(reply, StoreBodies.IsReadOnly(command)), cancellation)
+            : Fault(reply, StoreBodies.IsReadOnly(command));
 }

@@ -483,7 +483,7 @@ internal sealed class Watch
 
             if (!_store.IsTransient(reply))
             {
-                throw StoreClient.Fault(reply);
+                throw StoreClient.Fault(reply, isRead: true);
             }
 
             IsPinned = !IsPinned;

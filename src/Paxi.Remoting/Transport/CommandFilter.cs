@@ -84,10 +84,10 @@ internal sealed class CommandFilter(RemoteAccess access, Caller? caller)
             return IsAdministrative(body) && !_onAllKeys.HasFlag(Rights.Members) ? new Denial(Rights.Members) : null;
         }
 
-        // An empty body opens the session, which reads need too.
+        // An empty body opens the session, which needs only the permission to read.
         if (!_readsAnyKey || body.IsEmpty)
         {
-            return _readsAnyKey ? null : new Denial(Both & ~(caller?.RightsOnAnyKey ?? Rights.None));
+            return _readsAnyKey ? null : new Denial(Rights.Read);
         }
 
         if (!caller!.HasKeyGrants || !access.IsStore || CommandDecoder.TryDecode(body) is not { } command)

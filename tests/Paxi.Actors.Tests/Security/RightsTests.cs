@@ -153,7 +153,7 @@ public sealed class RightsTests(RuledReplica replica) : IClassFixture<RuledRepli
     [InlineData("any", "of-reader", null, "reader lacks the permission write")]
     [InlineData("any", "of-writer", null, null)]
     [InlineData("any", "of-feeder", "feeder lacks the permission read", "feeder lacks the permission read")]
-    [InlineData("any", "", "anonymous lacks the permission read, write", "anonymous lacks the permission read, write")]
+    [InlineData("any", "", "anonymous lacks the permission read;", "anonymous lacks the permission read;")]
     [InlineData("reader", "wrong", "the token matches no user", "the token matches no user")]
     public async Task Each_command_is_done_or_has_failed_by_the_callers_rights(string certificate, string token, string? ofReads, string? ofWrites)
     {
