@@ -4,6 +4,7 @@ using System.CommandLine.Invocation;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Journal;
 using Paxi.Node.Backups;
+using Paxi.Node.Cli.Backups;
 using Paxi.Node.Cli.Placements;
 using Paxi.Node.Cli.Shell;
 using Paxi.Node.Configuration;
@@ -107,7 +108,7 @@ internal static class PaxiCommandLine
     public static RootCommand Create(CliContext context) => Create(
         context,
         [
-            .. RunSubcommands.Create(context), .. StoreSubcommands.Create(context),
+            .. RunSubcommands.Create(context), .. StoreSubcommands.Create(context), ImportSubcommand.Create(context),
             ShellVerb.Create(context, new ShellCommands(Create, RunAsync)), .. StatusSubcommands.Create(context),
             .. HistorySubcommands.Create(context),
             .. MemberSubcommands.Create(context), TransferLeaderSubcommand.Create(context),

@@ -4,6 +4,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Revisions;
+using Paxi.Shared;
 
 namespace Paxi.Actors.Epochs;
 
@@ -43,12 +44,6 @@ internal sealed class LossPlanner(
     IEpochHost host, IEpochState state, Config settings, Func<ImmutableArray<ReplicaId>, QuorumSystem> quorumsOf,
     EpochPeers peers)
 {
-    /// <summary>
-    /// How far the floors are ahead of the time in microseconds, which grows faster than any revision. The margin is
-    /// for clocks that are ahead. A restore allows for it once, because an earlier backup lacks these floors.
-    /// </summary>
-    public const long Margin = TimeSpan.MicrosecondsPerDay;
-
     /// <summary>The epoch in which a removal begins. Any other change is rolled back first.</summary>
     private Epoch Base =>
         state.Current is { IsJoint: true, Generation.PendingLoss: null } ? state.Current.ToAborted() : state.Current;
@@ -71,16 +66,16 @@ internal sealed class LossPlanner(
 
         var groups = epoch.KeyQuorums(quorumsOf).Groups.Select(group => (group.Prefix, MayLose(group, survivors)));
         var loss = new ZoneLoss(zone, epoch.Number + 1, groups);
-        var (revision, fence) = (epoch.Generation.RevisionFloor, epoch.Generation.FenceFloor);
-        var wallTime = (host.WallClock - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
+        var (revision, fence, now) = (epoch.Generation.RevisionFloor, epoch.Generation.FenceFloor, host.WallClock);
+        var configured = settings.GetLong(StoreBodies.RevisionFloorSetting);
         loss = !loss.RestoresAny ? loss : loss with
         {
             ClosedFor = request.LockTimeToLive,
             KeepsHeldLocks = epoch.Level > 0,
             RevisionFloor = revision == 0 && settings.GetString("store.revisions") == "off"
                 ? 0
-                : Math.Max(Math.Max(revision, wallTime), settings.GetLong(StoreBodies.RevisionFloorSetting)) + Margin,
-            FenceFloor = Math.Max(fence, wallTime) + Margin,
+                : Math.Max(revision, ClockFloor.Above(Math.Max(revision, configured), now)),
+            FenceFloor = Math.Max(fence, ClockFloor.Above(fence, now)),
         };
         return epoch.ToJoint(survivors) with
         {
@@ -110,6 +105,11 @@ internal sealed class LossPlanner(
             lines = joint.Generation.PendingLoss is { RestoresAny: true, KeepsHeldLocks: false }
                 ? lines.Append("The upgrade from 0.4.0 is not finished, so the removal also releases the locks that "
                     + "the survivors know. --lock-ttl must cover them too.")
+                : lines;
+            lines = joint.Generation.PendingLoss is { RestoresAny: true } loss
+                && Math.Max(loss.RevisionFloor, loss.FenceFloor) is var floor && floor > ClockFloor.At(host.WallClock)
+                ? lines.Append($"Revisions or fencing tokens are more than a day ahead of the clock of {state.Self}, "
+                    + $"so they continue at {floor}. Check that clock, and take a new backup afterwards.")
                 : lines;
             return new LossReport(string.Join('\n', lines.Prepend(DescribeSilence(query.Zone, joint))));
         }

@@ -15,4 +15,8 @@ internal sealed record PlacementRequest : INoSerializationVerificationNeeded
 }
 
 /// <summary>A complete epoch. Unlike an <see cref="EpochView"/>, it includes the placement.</summary>
-internal sealed record PlacementAnswer(Epoch Epoch) : INoSerializationVerificationNeeded;
+internal sealed record PlacementAnswer(Epoch Epoch) : INoSerializationVerificationNeeded
+{
+    /// <summary>Whether the revision floor also applies to existing keys. Releases up to 0.5.0 omit it.</summary>
+    public bool RaisesExistingKeys { get; init; }
+}

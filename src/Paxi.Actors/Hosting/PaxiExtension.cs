@@ -10,10 +10,12 @@ using Paxi.Actors.Links;
 using Paxi.Actors.Membership;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using Paxi.Client.Members;
 using Paxi.Remoting.Transport;
+using Paxi.Shared;
 
 namespace Paxi.Actors.Hosting;
 
@@ -198,6 +200,12 @@ public sealed partial class PaxiExtension : IExtension
         if (Security.Exposure.Warning(settings, [address with { Rest = null }], _system.Settings.Config) is { } exposed)
         {
             Log.Log(Akka.Event.LogLevel.WarningLevel, null, $"Paxi {exposed}");
+        }
+
+        var floor = settings.Section.GetLong(StoreBodies.RevisionFloorSetting);
+        if (ClockFloor.PrecisionWarning(StoreBodies.RevisionFloorSetting, floor) is { } imprecise)
+        {
+            Log.Log(Akka.Event.LogLevel.WarningLevel, null, $"Paxi: {imprecise}");
         }
 
         var machine = options.StateMachine ?? (() => new KeyValueStore(settings.Section.GetInt("store.max-versions")));

@@ -700,7 +700,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
                 Sender.Tell(EpochView.Of(_epoch));
                 break;
             case PlacementRequest:
-                Sender.Tell(new PlacementAnswer(_epoch));
+                Sender.Tell(new PlacementAnswer(_epoch) { RaisesExistingKeys = true });
                 break;
             case ChangeMembers or FinishUpgrade or ChangePlacement or RemoveLostZone or LossQuery:
                 OnChangeRequest(message);

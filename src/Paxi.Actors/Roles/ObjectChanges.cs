@@ -2,6 +2,7 @@ using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.StoreGates;
 using Paxi.Actors.Wire;
+using Paxi.Shared;
 
 namespace Paxi.Actors.Replicas;
 
@@ -107,11 +108,12 @@ public sealed class ObjectChanges(ReplicaContext context, IStateMachine machine)
 
     /// <summary>
     /// Revision 1, or the floor, is the value that a key had when its count began. A command carries the floor of the
-    /// replica that admitted it. An installed state carries none, so the local setting is considered too.
+    /// replica that admitted it. An installed state carries none, so the local floors are considered too.
     /// </summary>
     private long FirstRevision(KeyFacts facts)
     {
-        return Math.Max(Reached(_store!.LastRevisionFloor), Reached(_floor));
+        var local = Math.Max(Reached(_floor), Reached(ClockFloor.OfExistingKeys(_creationFloor)));
+        return Math.Max(Reached(_store!.LastRevisionFloor), local);
 
         long Reached(long floor) => floor <= facts.Mod ? Math.Max(floor, 1) : 1;
     }

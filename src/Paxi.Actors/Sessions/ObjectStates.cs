@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.ComponentModel;
+using Akka.Actor;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
@@ -157,6 +158,15 @@ public abstract class ObjectStates
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public virtual int? ErasableBytes(ObjectKey key) => null;
+
+    /// <summary>
+    /// An erased fencing token becomes the floor of all new locks, and any writer of a key can choose it. After this
+    /// call, a lock has no <see cref="ErasableBytes"/> if its token is far above both that floor and the time.
+    /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public virtual void LimitErasedFences(KeyGeneration generation, ITimeProvider clock)
+    {
+    }
 
     /// <summary>What must outlast an object that has <see cref="ErasableBytes"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]

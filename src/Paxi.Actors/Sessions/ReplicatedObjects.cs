@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
+using Akka.Actor;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
@@ -10,6 +11,7 @@ using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
 using Paxi.Actors.Versioning;
 using Paxi.Actors.Wire;
+using Paxi.Shared;
 
 namespace Paxi.Actors.StateMachines;
 
@@ -28,8 +30,8 @@ public sealed class ReplicatedObjects : ObjectStates
 {
     private const int ChecksumBytes = sizeof(uint);
 
-    /// <summary>An erased token becomes the floor of all new locks, so it must leave room above it.</summary>
-    private const long MaxFence = 1L << 62;
+    /// <summary>How far one sweep can raise a fence floor that is already ahead of the clock.</summary>
+    private const long MaxFenceStep = 1 << 16;
 
     private readonly IObjectStateMachine _machine;
     private readonly KeyValueStore? _store;
@@ -50,6 +52,8 @@ public sealed class ReplicatedObjects : ObjectStates
     private Session? _session;
     private int _bytesAtOpen;
     private bool _isTrying;
+
+    private (long Floor, ITimeProvider Clock)? _fenceLimit;
 
     /// <param name="machine">Holds the objects; empty.</param>
     /// <param name="limits">The same on every replica.</param>
@@ -269,7 +273,8 @@ public sealed class ReplicatedObjects : ObjectStates
     public override int? ErasableBytes(ObjectKey key)
     {
         var versions = _store is null ? default : _store.VersionsOf(key);
-        if (_store is null || !(versions.IsAbsent || LockOf(key, null) is { IsHeld: false, Fence: < MaxFence }))
+        if (_store is null
+            || !(versions.IsAbsent || (LockOf(key, null) is { IsHeld: false } released && MayErase(released.Fence))))
         {
             return null;
         }
@@ -279,6 +284,12 @@ public sealed class ReplicatedObjects : ObjectStates
         return ((sessions as ObjectSessions)?.Floor ?? PackedSessions.Find(PackedOf(key), 0).Floor) > 0 ? null
             : BytesOf(key, sessions) - ResultBytes(key) + (versions.IsAbsent ? 0 : key.Length + versions.Size)
                 + (_store.RecordOf(key).Facts.Mod > 0 ? KeyRevisions.RecordBytes + key.Length : 0);
+    }
+
+    public override void LimitErasedFences(KeyGeneration generation, ITimeProvider clock)
+    {
+        ArgumentNullException.ThrowIfNull(generation);
+        _fenceLimit = (generation.FenceFloor, clock);
     }
 
     public override ObjectRemains RemainsOf(ObjectKey key)
@@ -410,6 +421,9 @@ public sealed class ReplicatedObjects : ObjectStates
 
         _session = _large!.Use(id, lowest);
     }
+
+    private bool MayErase(long fence) => _fenceLimit is not var (floor, clock)
+        || (ClockFloor.IsAhead(floor, clock.Now) ? fence - floor <= MaxFenceStep : fence <= ClockFloor.At(clock.Now));
 
     private void Write(ReadOnlySpan<ObjectKey> objects, in BatchReader command, ResultBlocks? results,
         ReadOnlySpan<byte> refusal = default)

@@ -1,4 +1,5 @@
 using Paxi.Actors.Commands;
+using Paxi.Shared;
 
 namespace Paxi.Actors.Store;
 
@@ -160,7 +161,9 @@ internal sealed class LockAcquisition(
     {
         RenewedAt = Now;
         var (expected, wallTime) = (view.Record, view.Clock.WallTime);
-        if (expected is { IsFloor: true })
+
+        // Any writer of this key can forge such a record, and the other locks of this client may be another tenant's.
+        if (expected is { IsFloor: true } && expected.Fence <= ClockFloor.At(view.Clock.Wall()))
         {
             view.Clock.FenceFloor = expected.Fence;
         }

@@ -2,6 +2,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Client.KeyLocks;
 using Paxi.Core.Commands;
+using Paxi.Shared;
 
 namespace Paxi.Actors.Store;
 
@@ -21,7 +22,7 @@ internal sealed record LockClock(Func<long> Ticks, Func<DateTimeOffset> Wall)
     }
 
     /// <summary>In microseconds since 1970.</summary>
-    public long WallTime => Math.Max(0, (Wall() - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond);
+    public long WallTime => ClockFloor.Microseconds(Wall());
 }
 
 /// <summary>A record, and when it was first seen, in ticks of the monotonic clock.</summary>

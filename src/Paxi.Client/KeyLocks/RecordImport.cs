@@ -9,7 +9,7 @@ namespace Paxi.Client.KeyLocks;
 /// against its fence floor.
 /// </summary>
 /// <param name="raisedFloor">
-/// The fence floor that a restore has set, or 0. The record is moved above it, so that a held lock stays held.
+/// The record is moved above this fence, so that no token repeats and a held lock stays held; 0 to keep its fence.
 /// </param>
 internal sealed class RecordImport(KeyLock keys, LockRecord saved, long raisedFloor = 0)
 {

@@ -22,7 +22,8 @@ namespace Paxi.Actors.Store;
 // Wall clocks never decide who holds the lock. WRITTEN only tells a caller that does not want to wait whether the
 // holder or a claimant may have died. A fence is at least the wall time, so that it also grows after the key was
 // deleted, or restored from an old backup. If the cluster itself has erased or lost records, the store answers an
-// acquisition whose fence is too low with a released record that has the fence floor (FenceFloor.cs).
+// acquisition whose fence is too low with a released record that has the fence floor (FenceFloor.cs). A record that
+// comes back from a file or a cold copy is rewritten above that floor (ClockFloor.cs).
 
 /// <summary>One value of a lock's key.</summary>
 /// <param name="Holder">The random ID of the acquisition.</param>

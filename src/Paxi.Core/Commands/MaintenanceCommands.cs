@@ -39,7 +39,10 @@ public sealed record RetentionResult(
 /// plain <see cref="StoreResult"/>. It needs the permission <c>members</c>, and fails with
 /// <see cref="StoreFault.NotBegun"/> until every voter supports it.
 /// </summary>
-/// <param name="Revision">The store continues from this revision, or from just above its own. At most 2^58.</param>
+/// <param name="Revision">
+/// The store continues from this revision, or from just above its own. At most 2^58, and below 2^53 if JavaScript reads
+/// revisions or fencing tokens.
+/// </param>
 public sealed record BumpRevision(long Revision) : StoreCommand
 {
     /// <summary>Whether all leases expire, which deletes their keys and so releases all locks.</summary>

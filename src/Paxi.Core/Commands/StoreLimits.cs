@@ -1,3 +1,5 @@
+using Paxi.Shared;
+
 namespace Paxi.Actors.Revisions;
 
 /// <summary>
@@ -14,7 +16,7 @@ internal static class StoreLimits
     public const long MaxOldVersionBytes = 1L << 40;
 
     /// <summary>Leaves room for further revisions and lease IDs below what a snapshot may hold.</summary>
-    public const long MaxBumpedRevision = 1L << 58;
+    public const long MaxBumpedRevision = ClockFloor.Max;
 
     /// <summary>Keys that one command visits to drop their old versions.</summary>
     public const int TrimmedKeys = 25_000;

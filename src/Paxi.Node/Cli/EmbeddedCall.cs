@@ -67,7 +67,7 @@ internal sealed class EmbeddedCall(AdminConnection connection, TimeSpan timeout,
         "/members" => Ok(MembersLine.Format(await ReadEpochAsync())),
         ClusterInfoEndpoint.Path => Ok(connection.Info.ToJson()),
         FloorsEndpoint.ReadPath when KnownProtocols.Named(Settings.Algorithm) is { Promises.PlacementRules: true } =>
-            Ok(FloorsEndpoint.Format(Id, await ReadEpochAsync(), Settings.Section)),
+            Ok(FloorsEndpoint.Format(Id, await AskAsync<PlacementAnswer>(AdminOperation.ReadEpoch), Settings.Section)),
         _ => await ChangeAsync(ChangeOf(path)),
     };
 

@@ -3,19 +3,29 @@ using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Node.Cli;
+using Paxi.Shared;
 
 namespace Paxi.Node.Export;
 
 /// <summary>What the keys of a file need from the cluster that gets them. Keys with a lease are not written.</summary>
 internal sealed class ExportNeeds
 {
+    private const string OffsetKey = "%offset";
+    private const string HighestKey = "/highest";
+    private const int Digits = 19;
+
+    private readonly HashSet<string> _journals = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _unfinished = new(StringComparer.Ordinal);
     private (string First, long Count)? _large;
 
     /// <summary>The size of the keys and values. A store needs more than that.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>The highest fence of a lock, except those that are too high for a floor.</summary>
-    public long Fence { get; private set; }
+    /// <summary>The prefixes of the journals of Paxi.Persistence that have keys in the file.</summary>
+    public IReadOnlySet<string> Journals => _journals;
+
+    /// <summary>Those that were saved while a restore or an import was unfinished.</summary>
+    public IReadOnlySet<string> UnfinishedJournals => _unfinished;
 
     /// <summary>Why a protocol without a total order cannot store the keys; null if it can.</summary>
     public string? WhyTotalOrder => _large is var (first, count)
@@ -38,10 +48,21 @@ internal sealed class ExportNeeds
             _large = _large is var (first, count) ? (first, count + 1) : (entry.Key, 1);
         }
 
-        if (entry.Key.EndsWith(LockWrites.StateSuffix, StringComparison.Ordinal)
-            && LockRecord.Parse(entry.Value) is { Fence: < StoreLimits.MaxBumpedRevision } record)
+        if (entry.Key.EndsWith(RestoreMarker.Name, StringComparison.Ordinal))
         {
-            Fence = Math.Max(Fence, record.Fence);
+            _unfinished.Add(entry.Key[..^RestoreMarker.Name.Length]);
+        }
+        else if (entry.Value.Length == Digits && !entry.Value.AsSpan().ContainsAnyExceptInRange((byte)'0', (byte)'9')
+            && JournalOf(entry.Key) is { } prefix)
+        {
+            _journals.Add(prefix);
         }
     }
+
+    /// <summary>A journal keeps such numbers in <c>%offset</c> and <c>ID/highest</c> below its prefix.</summary>
+    private static string? JournalOf(string key) =>
+        key.EndsWith(OffsetKey, StringComparison.Ordinal) ? key[..^OffsetKey.Length]
+        : key.EndsWith(HighestKey, StringComparison.Ordinal)
+            ? key[..(key.AsSpan()[..^HighestKey.Length].LastIndexOf('/') + 1)]
+        : null;
 }

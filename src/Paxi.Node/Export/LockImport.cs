@@ -12,8 +12,8 @@ namespace Paxi.Node.Export;
 /// held, because its holder may still be running, and the replicas expire it.
 /// </summary>
 /// <param name="send">May repeat a command.</param>
-/// <param name="raisedFloor">See <see cref="RecordImport"/>.</param>
-internal sealed class LockImport(Func<Command, Task<Reply>> send, long raisedFloor = 0)
+/// <param name="floor">Null with a total order, where such a record is ordinary data and keeps its fence.</param>
+internal sealed class LockImport(Func<Command, Task<Reply>> send, LockFloor? floor)
 {
     private static readonly Reply Done = new() { Outcome = Outcome.Done };
 
@@ -70,6 +70,7 @@ internal sealed class LockImport(Func<Command, Task<Reply>> send, long raisedFlo
 
     private async Task<Reply> WriteRecordAsync(string key, LockRecord record)
     {
+        var raisedFloor = floor?.Of(record.Fence, DateTimeOffset.UtcNow) ?? 0;
         var import = new RecordImport(new KeyLock(key[..^LockWrites.StateSuffix.Length]), record, raisedFloor);
         foreach (var step in import.Steps())
         {

@@ -3,8 +3,10 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Revisions;
 using Paxi.Actors.Security;
 using Paxi.Node.Configuration;
+using Paxi.Shared;
 
 namespace Paxi.Node.Hosting;
 
@@ -63,6 +65,12 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
         if (Exposure.Warning(_settings, replicas, _settings.Akka) is { } exposed)
         {
             output.Error($"warning: {exposed}");
+        }
+
+        var floor = _settings.Section.GetLong(StoreBodies.RevisionFloorSetting);
+        if (ClockFloor.PrecisionWarning(StoreBodies.RevisionFloorSetting, floor) is { } imprecise)
+        {
+            output.Error($"warning: {imprecise}");
         }
     }
 

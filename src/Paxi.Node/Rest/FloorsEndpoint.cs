@@ -7,6 +7,7 @@ using Paxi.Actors;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Revisions;
 using Paxi.Remoting.Configuration;
+using Paxi.Shared;
 
 namespace Paxi.Node.Rest;
 
@@ -17,6 +18,9 @@ namespace Paxi.Node.Rest;
 internal sealed record FloorsStatus(
     long Epoch, long Revision, long Fence, long Configured, bool CanRaise, PlacementDocument? Placement)
 {
+    /// <inheritdoc cref="PlacementAnswer.RaisesExistingKeys"/>
+    public bool RaisesExistingKeys { get; init; }
+
     /// <summary>Null for another text, such as the list of voters with which earlier releases answer.</summary>
     public static FloorsStatus? Parse(string? text)
     {
@@ -59,8 +63,9 @@ internal sealed class FloorsEndpoint(ReplicaAccess access, Config settings)
         : (StatusCodes.Status202Accepted, $"requested; {ReadPath} shows the result");
 
     /// <summary>The body of <see cref="ReadPath"/>.</summary>
-    public static string Format(ReplicaId self, Epoch epoch, Config settings) =>
-        JsonSerializer.Serialize(StatusOf(self, epoch, settings), PlacementDocument.Json);
+    public static string Format(ReplicaId self, PlacementAnswer answer, Config settings) => JsonSerializer.Serialize(
+        StatusOf(self, answer.Epoch, settings) with { RaisesExistingKeys = answer.RaisesExistingKeys },
+        PlacementDocument.Json);
 
     public Task HandleAsync(HttpContext context, RestPath path)
     {
@@ -107,7 +112,8 @@ internal sealed class FloorsEndpoint(ReplicaAccess access, Config settings)
         }
 
         var (code, text) = ResponseTo(ended);
-        await Answers.TextAsync(context, code, text);
+        var warning = ClockFloor.PrecisionWarning("the floor", Math.Max(floors.Revision, floors.Fence));
+        await Answers.TextAsync(context, code, warning is null ? text : $"{text}; warning: {warning}");
     }
 
     private async Task ShowAsync(HttpContext context)
@@ -117,7 +123,7 @@ internal sealed class FloorsEndpoint(ReplicaAccess access, Config settings)
             var answer = await access.Replica.Ask<PlacementAnswer>(
                 PlacementRequest.Instance, s_askTimeout, context.RequestAborted);
             context.Response.ContentType = "application/json";
-            await context.Response.WriteAsync(Format(access.Self, answer.Epoch, settings), context.RequestAborted);
+            await context.Response.WriteAsync(Format(access.Self, answer, settings), context.RequestAborted);
         }
         catch (AskTimeoutException)
         {

@@ -1,6 +1,6 @@
 using Paxi.Actors.Clients;
-using Paxi.Node.Cli.Backups;
 using Paxi.Protocols;
+using Paxi.Shared;
 using Paxi.TestKit;
 using Xunit;
 
@@ -21,6 +21,8 @@ public sealed class BackupOriginTests : CommandLineSpec
         "fence":80000000000000000,"placement":{"fz":0,"fn":-1,"rules":[{"prefix":"ca/","zones":[1],"fz":0}]}}}
         """;
 
+    private const long Day = TimeSpan.MicrosecondsPerDay;
+
     [Fact]
     public async Task Verifying_shows_the_rules() => Assert.EndsWith(
         "saved with grid { fz = 0, fn = -1 }, placement = [{ prefix = \"ca/\", zones = [1], fz = 0 }]\n",
@@ -35,20 +37,17 @@ public sealed class BackupOriginTests : CommandLineSpec
         error, await ErrorOfAsync("restore", Write("file", Sample.Replace(right, wrong)), "--verify"));
 
     [Theory]
-    [InlineData(8, null, 5000)]
-    [InlineData(8, 2000L, 5000)]
-    [InlineData(2100, 2000L, 1_000_005_100)]
-    [InlineData(8, 6000L, 1_000_006_000)]
+    [InlineData(8, null, Day + 5000)]
+    [InlineData(8, 2000L, Day + 5000)]
+    [InlineData(Day + 1000, 2000L, Day + 5000)]
+    [InlineData(Day + 2100, 2000L, Day + 1_000_005_100)]
+    [InlineData(8, 2 * Day, (2 * Day) + 1_000_000_000)]
     [InlineData(long.MaxValue, 0L, 1L << 58)]
-    public void A_floor_is_the_time_unless_the_backup_was_ahead(long saved, long? savedAt, long floor) =>
-        Assert.Equal(floor, ClusterFloors.FloorAbove(saved, savedAt, DateTimeOffset.UnixEpoch.AddMicroseconds(5000)));
-
-    [Theory]
-    [InlineData(8)]
-    [InlineData(TimeSpan.MicrosecondsPerDay + 1000)]
-    public void A_restore_allows_for_one_removal_of_a_lost_zone(long saved) => Assert.Equal(
-        TimeSpan.MicrosecondsPerDay + 5000,
-        ClusterFloors.FloorAboveLoss(saved, 2000, DateTimeOffset.UnixEpoch.AddMicroseconds(5000)));
+    public void A_floor_is_the_time_and_a_day_unless_the_backup_was_ahead(long saved, long? savedAt, long floor)
+    {
+        var now = DateTimeOffset.UnixEpoch.AddMicroseconds(5000);
+        Assert.Equal(floor, ClockFloor.Above(ClockFloor.Aged(saved, savedAt, now), now));
+    }
 
     [Theory]
     [InlineData("restore --overwrite", 0, 1)]

@@ -8,6 +8,7 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Store;
 using Paxi.Node.Cli;
 using Paxi.Protocols;
+using Paxi.Shared;
 using Paxi.TestKit;
 using Xunit;
 
@@ -90,7 +91,9 @@ public sealed class CoordinationVerbTests : CommandLineSpec, IClassFixture<Coord
         Assert.InRange(restored, Math.Max(saved + 3, 1_000_000_000), long.MaxValue);
         Assert.NotNull(await Client.GetEntryAsync("leased"));
 
-        var bumped = (await RunAsync($"bump-revision --above {restored + 5_000_000_000_000} --json")).Json;
+        var ahead = await RunAsync($"bump-revision --above {restored + 5_000_000_000_000} --json");
+        Assert.Contains("more than a day ahead", ahead.Error, StringComparison.Ordinal);
+        var bumped = ahead.Json;
         Assert.InRange(bumped.GetProperty("revision").GetInt64(), restored + 5_001_000_000_000, long.MaxValue);
         Assert.Equal("k\n", (await RunAsync("get", "", "--prefix", "--keys-only")).Out);
         var watch = await RunAsync($"watch k --from {restored}");
@@ -102,10 +105,10 @@ public sealed class CoordinationVerbTests : CommandLineSpec, IClassFixture<Coord
     public void A_second_restore_of_one_file_continues_above_the_first()
     {
         var now = new DateTimeOffset(2030, 1, 1, 0, 0, 0, TimeSpan.Zero);
-        var saved = Backups.RevisionBump.Target(7, now) + 100;
-        var first = Backups.RevisionBump.Target(saved, now.AddMinutes(1));
-        Assert.InRange(Backups.RevisionBump.Target(saved, now.AddMinutes(2)), first + 50_000_000, 1L << 53);
-        Assert.Equal(saved + 1_000_000_000, Backups.RevisionBump.Target(saved, now.AddDays(-1)));
+        var saved = ClockFloor.Above(7, now) + 100;
+        var first = ClockFloor.Above(saved, now.AddMinutes(1));
+        Assert.InRange(ClockFloor.Above(saved, now.AddMinutes(2)), first + 50_000_000, 1L << 53);
+        Assert.Equal(saved + 1_000_000_000, ClockFloor.Above(saved, now.AddDays(-1)));
     }
 
     [Fact]

@@ -1,5 +1,6 @@
 using System.Reflection;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
 using Xunit;
 
@@ -51,6 +52,36 @@ public sealed class InterferenceTests
         var run = await RunAsync($"restore {PathOf("file")}");
         Assert.Equal((0, "restored 1 key\n"), (run.Status, run.Out));
         Assert.Contains("run `paxi bump-revision`", run.Error, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("import", "shop/%offset")]
+    [InlineData("restore --overwrite", "shop/cart/highest")]
+    public async Task A_journal_is_marked_until_all_its_keys_are_written(string verb, string key)
+    {
+        const string Marker = "shop/%restoring";
+        await _client.SetAsync(key, "0000000000000000001");
+        await BackUpAsync();
+        var full = new Reply { Outcome = Outcome.Failed, Error = "full", Store = new StoreRefusal(StoreFault.Full, 0) };
+        _interceptor.Answer = command => command is Conditional or Set { Key: "k" } ? Task.FromResult(full) : null;
+        Assert.Equal(1, (await RunAsync($"{verb} {PathOf("file")}")).Status);
+        Assert.NotNull(await _client.GetEntryAsync(Marker));
+
+        _interceptor.Answer = static _ => null;
+        Assert.Equal(0, (await RunAsync($"backup {PathOf("incomplete")}")).Status);
+        Assert.Equal(0, (await RunAsync($"{verb} {PathOf("file")}")).Status);
+        Assert.Null(await _client.GetEntryAsync(Marker));
+
+        Assert.Contains(Marker, (await RunAsync($"{verb} {PathOf("incomplete")}")).Error, StringComparison.Ordinal);
+        Assert.NotNull(await _client.GetEntryAsync(Marker));
+    }
+
+    [Fact]
+    public async Task A_denied_backup_does_not_suggest_that_the_quorum_is_lost()
+    {
+        var denied = new Reply { Outcome = Outcome.Failed, FailureKind = FailureKind.PermissionDenied, Error = "no" };
+        _interceptor.Answer = _ => Task.FromResult(denied);
+        Assert.Equal("paxi backup: failed, without effect: no\n", (await RunAsync($"backup {PathOf("file")}")).Error);
     }
 
     [Fact]

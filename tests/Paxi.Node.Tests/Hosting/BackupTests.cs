@@ -102,7 +102,7 @@ public sealed class BackupTests
         Assert.Matches("\"mod_revision\":7[0-9]{16}[,}]", await RunAsync(cluster, "get", "k", "--prefix", "--json"));
         Assert.Matches(" 008[0-9]{16} held 0{16} ", await RunAsync(cluster, "get", "job/.lock/state"));
 
-        await File.WriteAllTextAsync(rules, restored.Split('\n')[^2]);
+        await File.WriteAllTextAsync(rules, restored.Split('\n').Last(static line => line.Contains("ca/")));
         Assert.StartsWith("0 ", await RunAsync(cluster, "placement", "apply", rules), StringComparison.Ordinal);
         foreach (var options in (string[][])[[], ["--read", "any"]])
         {
@@ -112,7 +112,38 @@ public sealed class BackupTests
                 await RunAsync(cluster, "restore", file, "--verify", "--json"));
         }
 
-        Assert.Equal("0 restored 1 key; skipped 1 of locks\n", await RunAsync(cluster, "restore", file, "--overwrite"));
+        Assert.Matches(
+            "^0 restored 1 key; skipped 1 of locks\nwarning: .* a day ahead.*\nwarning: .* JavaScript.*\n$",
+            await RunAsync(cluster, "restore", file, "--overwrite"));
+    }
+
+    [Fact]
+    [Trait("Category", "processes")]
+    public async Task A_lock_that_is_far_ahead_moves_only_its_own_tokens_in_a_restore_and_in_a_bump()
+    {
+        const long Far = 1L << 55;
+        await using var cluster = new TestCluster(2, "algorithm = wpaxos\nclient.timeout = 30s\njournal = memory");
+        var file = Path.Combine(cluster.Directory, "keys.backup");
+        await using (var stream = File.Create(file))
+        {
+            ExportedKey[] keys = [new("shop/.lock/state", LockRecord.AtFloor(Far).ToBytes(), false)];
+            await ExportFile.WriteAsync(keys.ToAsyncEnumerable(), stream, isSealed: false, CancellationToken.None);
+        }
+
+        await cluster.StartAsync(1, 2);
+        Assert.Equal("0 restored 1 key\n", await RunAsync(cluster, "restore", file));
+        await using var access = new ClusterAccess(cluster.Settings);
+        var client = await access.ConnectAsync(null, CancellationToken.None);
+        await using var held = await client.AcquireLockAsync("bank", new() { TimeToLive = TimeSpan.FromMinutes(9) });
+        Assert.Matches("^0 the keys continue above revision [0-9]{16};.*\n$", await RunAsync(cluster, "bump-revision"));
+
+        var (bank, shop) = (await RecordAsync("bank"), await RecordAsync("shop"));
+        Assert.InRange(bank.Fence, held.Fence + 1, 1L << 53);
+        Assert.True(bank is { IsHeld: true, Holder: 0 });
+        Assert.InRange(shop.Fence, Far + 2_000_000_000, long.MaxValue);
+
+        async Task<LockRecord> RecordAsync(string name) =>
+            LockRecord.Parse((await client.GetEntryAsync($"{name}/.lock/state"))!.Value)!;
     }
 
     [Theory]

@@ -61,6 +61,14 @@ public sealed class CreationFloorTests
     }
 
     [Fact]
+    public void A_forged_floor_does_not_move_the_other_locks_of_a_client()
+    {
+        var clock = ClockAt(9000);
+        Execute(new Set("shop/.lock/state", LockRecord.AtFloor(1L << 61).ToBytes()));
+        Assert.Equal(((1L << 61) + 1, 9000), (Acquire("shop", clock), Acquire("bank", clock)));
+    }
+
+    [Fact]
     public void A_try_succeeds_although_the_client_remembers_the_erased_record() => Assert.Equal(
         5001, Acquire("job", ClockAt(10), new(LockRecord.AtFloor(5000) with { Holder = 7, Version = 1 }, 0)));
 

@@ -11,6 +11,7 @@ using Paxi.Actors.Wire;
 using Paxi.Protocols.Tests.Planted;
 using Paxi.Protocols.Tests.StoreGates;
 using Paxi.Protocols.WPaxos;
+using Paxi.Shared;
 using Paxi.TestKit.Simulation;
 using Paxi.Tests;
 using Xunit;
@@ -65,7 +66,8 @@ public sealed class AcceptLossTests
 
         Assert.Empty(answers);
         Assert.Null(zones.Remove());
-        Assert.Equal(revisions[2] + 1, zones.Put(1, keys[2], "served"));
+        Assert.Equal(revisions[2], zones.Read(1, keys[2])!.ModRevision);
+        Assert.Equal(ClockFloor.OfExistingKeys(zones.Generation.RevisionFloor) + 1, zones.Put(1, keys[2], "served"));
         zones.AssertSound();
     }
 

@@ -51,6 +51,39 @@ public sealed class SweepTests : SweepScenario
         Assert.True(Do("3.1", new Actors.Store.Put("gone", Value())).Store!.Revision > revision);
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1L << 52)]
+    public void A_token_far_above_the_clock_and_the_floor_is_not_erased(long floor)
+    {
+        Start();
+        Cluster.World.Adopt();
+        Cluster.Tell(Cluster.Replicas[0], new Actors.Epochs.RaiseFloors(0, floor), static _ => { });
+        Pass(1);
+        Do("2.1", new Set("shop/.lock/state", LockRecord.AtFloor(1L << 53).ToBytes()));
+        Do("2.1", new Set("bank/.lock/state", LockRecord.AtFloor(floor + 7000).ToBytes()));
+        Pass(8);
+
+        Assert.Equal(floor + 7000, Cluster.Epochs.Newest.Generation.FenceFloor);
+        Assert.NotNull(Do("2.1", new Get("shop/.lock/state")).Value);
+    }
+
+    [Fact]
+    public void An_existing_key_follows_a_floor_from_the_clock_but_not_the_sweeps()
+    {
+        const long Floor = 1L << 50;
+        Start();
+        Put();
+        Cluster.World.Adopt();
+        Cluster.Tell(Cluster.Replicas[0], new Actors.Epochs.RaiseFloors(Floor, 0), static _ => { });
+        Pass(1);
+        Assert.Equal(Floor + 1, Put());
+        BuryAndSweep("gone");
+        Assert.Equal(Floor + 2, Put());
+
+        long Put() => Do("2.1", new Actors.Store.Put("kept", Value())).Store!.Revision;
+    }
+
     [Fact]
     public void An_idle_key_keeps_its_owner_and_so_outlasts_the_failure_of_another_zone()
     {

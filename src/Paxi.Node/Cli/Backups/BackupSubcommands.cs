@@ -158,9 +158,11 @@ internal static class BackupSubcommands
 
         var source = input.OpenExport();
         var summary = source.Check();
+        var placement = SavedPlacement.Of(summary);
         var preparation = new RestorePreparation(context, cluster, summary, source.Needs);
-        return async call =>
-            await RestoreAsync(call, source, summary, await preparation.RunAsync(call, cancellation), cancellation);
+        return async call => await RestoreAsync(
+            context, call, source, summary, await preparation.BeforeRestoreAsync(call, placement, cancellation),
+            cancellation);
     }
 
     private static UsageException Refusal(string path, Exception problem) => ExportSubcommands.Refusal(
@@ -233,7 +235,8 @@ internal static class BackupSubcommands
                 json.WriteNumber("revision", summary.Revision);
             });
         }
-        catch (PaxiException fault) when (!cancellation.IsCancellationRequested && !hasQuorum)
+        catch (PaxiException fault) when (!cancellation.IsCancellationRequested && !hasQuorum
+            && fault.Reply.FailureKind is not (FailureKind.PermissionDenied or FailureKind.ClusterReplaced))
         {
             const string Advice = "if the quorum is lost, use --read any (servers only), "
                 + "or stop a replica and use --data DIR";
@@ -300,9 +303,16 @@ internal static class BackupSubcommands
 
     /// <summary>Uses basic writes, which every protocol supports.</summary>
     private static async Task<int> RestoreAsync(
-        StoreCall call, ExportSource source, ExportSummary summary, long fenceFloor, CancellationToken cancellation)
+        CliContext context, StoreCall call, ExportSource source, ExportSummary summary, LockFloor? lockFloor,
+        CancellationToken cancellation)
     {
-        var (written, locks) = (0L, new LockImport(SendAsync, fenceFloor));
+        var (written, locks) = (0L, new LockImport(SendAsync, lockFloor));
+        var markers = new JournalMarkers(context, call, cancellation);
+        if (lockFloor is null && await markers.SetAsync(source.Needs) is { } unmarked)
+        {
+            return Stopped(unmarked.Outcome, unmarked.Error);
+        }
+
         try
         {
             var entries = source.Entries().Where(static entry => !entry.IsLeased);
@@ -323,6 +333,11 @@ internal static class BackupSubcommands
         catch (Exception problem) when (problem is InvalidDataException or IOException)
         {
             return Stopped(Outcome.Failed, $"the file was verified, but cannot be read again: {problem.Message}");
+        }
+
+        if (await markers.RemoveAsync() is { } marked)
+        {
+            return Stopped(marked.Outcome, marked.Error);
         }
 
         var leased = summary.Leased == 0 ? "" : $"; skipped {summary.Leased} with a lease";

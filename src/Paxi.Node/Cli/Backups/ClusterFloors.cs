@@ -1,12 +1,12 @@
 using System.Diagnostics;
 using Paxi.Actors;
+using Paxi.Actors.Clients;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Revisions;
-using Paxi.Node.Backups;
 using Paxi.Node.Configuration;
 using Paxi.Node.Export;
 using Paxi.Node.Rest;
+using Paxi.Shared;
 
 namespace Paxi.Node.Cli.Backups;
 
@@ -14,6 +14,7 @@ namespace Paxi.Node.Cli.Backups;
 /// <param name="reports">Empty if the protocol or the release reports none.</param>
 internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId, FloorsStatus> reports)
 {
+    private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan s_pollInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>After this time, another voter is asked, because the last may be cut off from the others.</summary>
@@ -21,16 +22,19 @@ internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId
 
     public FloorsStatus? Newest => reports.Values.MaxBy(static status => status.Epoch);
 
-    /// <summary>Why a voter last refused to raise the floors; null if none has.</summary>
-    public string? Refusal { get; private set; }
-
     public bool CanRaise => Voters.Any();
+
+    /// <summary>The replicas of releases up to 0.5.0, which apply the revision floor only to new keys.</summary>
+    public IEnumerable<ReplicaId> Outdated =>
+        reports.Where(static report => !report.Value.RaisesExistingKeys).Select(static report => report.Key);
 
     /// <summary>Whether any replica has responded, even without a report.</summary>
     public bool HasAnswer { get; private init; }
 
     private IEnumerable<KeyValuePair<ReplicaId, FloorsStatus>> Voters =>
         reports.Where(static report => report.Value.CanRaise);
+
+    private long Revision => reports.Values.Max(static status => Math.Max(status.Revision, status.Configured));
 
     public static async Task<ClusterFloors> ReadAsync(IClusterAccess cluster, CancellationToken cancellation)
     {
@@ -55,56 +59,79 @@ internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId
 
         var placement = epoch.IsJoint ? epoch.PlacementBefore : epoch.Placement;
         return new BackupOrigin(
-            RevisionBump.Microseconds(DateTimeOffset.UtcNow),
+            ClockFloor.Microseconds(DateTimeOffset.UtcNow),
             Math.Max(replay.HighestKeyRevision, epoch.Generation.RevisionFloor), epoch.Generation.FenceFloor,
             SavedPlacement.Encode(placement is null ? null : PlacementDocument.Of(placement)));
     }
 
-    /// <summary>
-    /// A floor above all that the old cluster has used, also after the backup. A number that was ahead of the clock
-    /// keeps its lead, because the clock that made it has run on, and the same file may have been restored before.
-    /// </summary>
-    /// <param name="savedAt">The time of the backup in microseconds; null if it is not known.</param>
-    public static long FloorAbove(long saved, long? savedAt, DateTimeOffset now)
-    {
-        var age = Math.Max(0, RevisionBump.Microseconds(now) - savedAt ?? 0);
-        var seen = Math.Min(Math.Max(saved, savedAt ?? 0), StoreLimits.MaxBumpedRevision) + (saved > savedAt ? age : 0);
-        return Math.Min(RevisionBump.Target(seen, now), StoreLimits.MaxBumpedRevision);
-    }
-
-    /// <summary>
-    /// As <see cref="FloorAbove"/>, even if the old cluster has removed a lost zone after the backup. Repeated restores
-    /// do not add up that margin.
-    /// </summary>
-    public static long FloorAboveLoss(long saved, long? savedAt, DateTimeOffset now) => Math.Min(
-        FloorAbove(saved - LossPlanner.Margin, savedAt, now) + LossPlanner.Margin, StoreLimits.MaxBumpedRevision);
-
     /// <param name="revision">The highest revision of a saved key.</param>
     public BackupOrigin? ToOrigin(long revision) => Newest is not { } newest ? null : new(
-        RevisionBump.Microseconds(DateTimeOffset.UtcNow),
-        Math.Max(revision, reports.Values.Max(static status => Math.Max(status.Revision, status.Configured))),
+        ClockFloor.Microseconds(DateTimeOffset.UtcNow), Math.Max(revision, Revision),
         newest.Fence, SavedPlacement.Encode(newest.Placement));
 
-    /// <summary>Waits for every voter that answers, because a write gets the floors of its proposer's epoch.</summary>
-    /// <returns>The fence floor afterwards; null if the time has run out.</returns>
+    /// <summary>Raises the floors to the <see cref="ClockFloor"/>, or above the numbers that are known.</summary>
     /// <exception cref="DeniedException">The caller lacks the permission.</exception>
-    public async Task<long?> RaiseAsync(RaiseFloors wanted, TimeSpan timeout, CancellationToken cancellation)
+    /// <exception cref="PaxiUnknownOutcomeException">The time has run out.</exception>
+    public async Task<FloorsStatus> RaiseAsync(
+        CliContext context, long knownRevision, long knownFence, TimeSpan? timeout, CancellationToken cancellation)
+    {
+        var now = DateTimeOffset.UtcNow;
+        var (revision, fence) = (Math.Max(knownRevision, Revision), Math.Max(knownFence, Newest!.Fence));
+        var wanted = new RaiseFloors(ClockFloor.RoundUp(ClockFloor.Above(revision, now)), ClockFloor.Above(fence, now));
+        var raised = await ConfirmAsync(wanted, timeout ?? s_timeout, cancellation);
+        WarnIfAhead(context, Math.Max(revision, fence), now);
+
+        // The floor was rounded up, and no revision may be issued before the clock has reached it.
+        while (!ClockFloor.IsAhead(revision, now)
+            && wanted.Revision - ClockFloor.At(DateTimeOffset.UtcNow) is >= 0 and <= ClockFloor.Step)
+        {
+            await Task.Delay(s_pollInterval, cancellation);
+        }
+
+        return raised;
+    }
+
+    /// <summary>Warns if the numbers continue above a known one, because a later restore may not know it.</summary>
+    public static void WarnIfAhead(CliContext context, long known, DateTimeOffset now)
+    {
+        var floor = ClockFloor.Above(known, now);
+        if (ClockFloor.IsAhead(known, now))
+        {
+            context.Error.WriteLine($"warning: The revision or fencing token {known} is more than a day ahead of this "
+                + $"machine's clock, so the numbers continue at {floor}. Check the clock, and take a new backup. "
+                + "After you put back older data, run `paxi bump-revision --above R` with the highest number in use.");
+        }
+
+        if (ClockFloor.PrecisionWarning("The floor", floor) is { } imprecise)
+        {
+            context.Error.WriteLine($"warning: {imprecise}.");
+        }
+    }
+
+    /// <summary>Waits for every voter that answers, because a write gets the floors of its proposer's epoch.</summary>
+    private async Task<FloorsStatus> ConfirmAsync(RaiseFloors wanted, TimeSpan timeout, CancellationToken cancellation)
     {
         ReplicaId[] drivers = [.. Voters.Select(static voter => voter.Key)];
+        string? refusal = null;
         for (var clock = Stopwatch.StartNew(); clock.Elapsed < timeout;)
         {
             var driver = cluster.Settings.Find(drivers[(int)(clock.Elapsed / s_turn) % drivers.Length]);
             var answer = await cluster.Rest.GetAsync(driver, FloorsEndpoint.PathOf(wanted), cancellation);
-            Refusal = answer.UnlessDenied().IsConflict ? answer.Problem : Refusal;
+            refusal = answer.UnlessDenied().IsConflict ? answer.Problem : refusal;
             await Task.Delay(s_pollInterval, cancellation);
             var after = await ReadAsync(cluster, cancellation);
             if (after.CanRaise && after.Voters.All(
                 voter => voter.Value.Revision >= wanted.Revision && voter.Value.Fence >= wanted.Fence))
             {
-                return after.Newest!.Fence;
+                return after.Newest!;
             }
         }
 
-        return null;
+        throw new PaxiUnknownOutcomeException(new Reply
+        {
+            Outcome = Outcome.Unknown,
+            Error = "the voters did not confirm the new floors of revisions and fencing tokens in time; "
+                + (refusal ?? "check `paxi status`, and run the command again"),
+        });
     }
 }

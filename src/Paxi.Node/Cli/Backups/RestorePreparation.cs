@@ -1,32 +1,34 @@
 using Paxi.Actors.Clients;
-using Paxi.Actors.Epochs;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Quotas;
+using Paxi.Actors.Store;
 using Paxi.Node.Backups;
 using Paxi.Node.Cli.Coordination;
 using Paxi.Node.Configuration;
 using Paxi.Node.Diagnosis;
 using Paxi.Node.Export;
+using Paxi.Shared;
 
 namespace Paxi.Node.Cli.Backups;
 
 /// <summary>
-/// What a restore does before it writes the first key: it checks the file against the cluster, and moves the revisions
-/// and fencing tokens above those of the old one.
+/// What a restore or an import does before it writes the first key: it checks the file against the cluster, and moves
+/// the revisions and fencing tokens above those of the old one.
 /// </summary>
 internal sealed class RestorePreparation(
     CliContext context, IClusterAccess cluster, ExportSummary summary, ExportNeeds needs)
 {
-    private static readonly TimeSpan s_raiseTimeout = TimeSpan.FromSeconds(30);
+    private long? SavedAt => summary.Origin?.Time;
 
-    private readonly SavedPlacement? _placement = SavedPlacement.Of(summary);
+    private long Revision => Aged(Math.Max(summary.Revision, summary.Origin?.Revision ?? 0));
 
-    private long Revision => Math.Max(summary.Revision, summary.Origin?.Revision ?? 0);
+    /// <summary>With a total order, a fencing token is a revision. The saved locks count only for themselves.</summary>
+    private long Fence => Aged(Math.Max(summary.Revision, summary.Origin?.Fence ?? 0));
 
-    private long Fence => Math.Max(Math.Max(summary.Revision, needs.Fence), summary.Origin?.Fence ?? 0);
-
-    /// <returns>The fence floor that was set, or 0.</returns>
+    /// <returns>Null with a total order.</returns>
     /// <exception cref="PaxiFailedException">No key must be written.</exception>
-    public async Task<long> RunAsync(StoreCall call, CancellationToken cancellation)
+    public async Task<LockFloor?> BeforeRestoreAsync(
+        StoreCall call, SavedPlacement? placement, CancellationToken cancellation)
     {
         if (needs.WhyTotalOrder is { } excess && await ExportSubcommands.HasNoOrderAsync(call, cancellation))
         {
@@ -35,10 +37,10 @@ internal sealed class RestorePreparation(
 
         await CheckQuotaAsync(cancellation);
         var floors = await ClusterFloors.ReadAsync(cluster, cancellation);
-        _placement?.ReportDifferences(context.Error, floors.Newest?.Placement?.ToPlacement());
+        placement?.ReportDifferences(context.Error, floors.Newest?.Placement?.ToPlacement());
         if (floors.CanRaise)
         {
-            return await RaiseAsync(floors, call.Timeout ?? s_raiseTimeout, cancellation);
+            return await RaiseAsync(call, floors, cancellation);
         }
 
         if (!floors.HasAnswer && KnownProtocols.Named(cluster.Settings.Algorithm) is { Promises.PlacementRules: true })
@@ -47,11 +49,62 @@ internal sealed class RestorePreparation(
         }
 
         RevisionBump.WarnWithoutFloor(context, cluster.Settings);
+        return await BumpAsync(call, cancellation) ? null : WithoutFloors();
+    }
 
-        // With a total order, the fencing token of a lock is a revision.
-        await RevisionBump.BeforeRestoreAsync(
-            context, call, summary.Origin is null ? summary.Revision : Math.Max(Revision, Fence), cancellation);
-        return 0;
+    /// <summary>
+    /// An import is a restore only for an empty cluster. Any other one continues its own revisions, because raising
+    /// them would disturb the watches of other applications.
+    /// </summary>
+    /// <returns>Null with a total order.</returns>
+    /// <exception cref="PaxiException">No key must be written.</exception>
+    public async Task<LockFloor?> BeforeImportAsync(StoreCall call, bool hasNoOrder, CancellationToken cancellation)
+    {
+        if (hasNoOrder)
+        {
+            if (!await IsEmptyAsync(call))
+            {
+                return WithoutFloors();
+            }
+
+            if (await ClusterFloors.ReadAsync(cluster, cancellation) is { CanRaise: true } floors)
+            {
+                return await RaiseAsync(call, floors, cancellation);
+            }
+
+            RevisionBump.WarnWithoutFloor(context, cluster.Settings);
+            return WithoutFloors();
+        }
+
+        // A store that has reached the file's revision may be the one that the file came from.
+        var status = await call.DoAsync<StoreStatus>(new GetStoreStatus());
+        if (status.Keys == 0 && (status.Revision <= 1 || status.Revision < summary.Revision))
+        {
+            await BumpAsync(call, cancellation);
+        }
+        else if (status.Revision < summary.Revision)
+        {
+            context.Error.WriteLine($"warning: The file is at revision {summary.Revision}, and this cluster only at "
+                + $"{status.Revision}. If clients keep revisions or fencing tokens of the file's cluster, run "
+                + "`paxi bump-revision` before you start them.");
+        }
+
+        return null;
+    }
+
+    /// <summary>False for a user who may read only some keys, and for a protocol without scans.</summary>
+    private static async Task<bool> IsEmptyAsync(StoreCall call)
+    {
+        try
+        {
+            var first = new Scan(KeyRange.All) { Limit = 1, KeysOnly = true, Mode = ReadMode.Any };
+            return (await call.ScanAsync(first)).Entries.Count == 0;
+        }
+        catch (PaxiException fault) when (fault.Reply is { Store: StoreRefusal }
+            or { FailureKind: FailureKind.PermissionDenied or FailureKind.Unsupported or FailureKind.Invalid })
+        {
+            return false;
+        }
     }
 
     private static PaxiFailedException Failed(string error) =>
@@ -75,23 +128,31 @@ internal sealed class RestorePreparation(
         }
     }
 
-    private async Task<long> RaiseAsync(ClusterFloors floors, TimeSpan timeout, CancellationToken cancellation)
+    private long Aged(long saved) => ClockFloor.Aged(saved, SavedAt, DateTimeOffset.UtcNow);
+
+    private LockFloor WithoutFloors() => new(ClockFloor.At(DateTimeOffset.UtcNow), SavedAt);
+
+    /// <returns>False if the protocol has no total order.</returns>
+    private Task<bool> BumpAsync(StoreCall call, CancellationToken cancellation) =>
+        RevisionBump.BeforeRestoreAsync(context, call, Math.Max(Revision, Fence), cancellation);
+
+    private async Task<LockFloor> RaiseAsync(StoreCall call, ClusterFloors floors, CancellationToken cancellation)
     {
-        var (savedAt, now) = (summary.Origin?.Time, DateTimeOffset.UtcNow);
-        var wanted = new RaiseFloors(
-            ClusterFloors.FloorAboveLoss(Revision, savedAt, now), ClusterFloors.FloorAboveLoss(Fence, savedAt, now));
         try
         {
-            return await floors.RaiseAsync(wanted, timeout, cancellation) ?? throw Failed(
-                "the voters did not confirm the new floors of revisions and fencing tokens in time; "
-                + (floors.Refusal ?? "check `paxi status`, and run the command again"));
+            return new((await floors.RaiseAsync(context, Revision, Fence, call.Timeout, cancellation)).Fence, SavedAt);
+        }
+        catch (PaxiUnknownOutcomeException unconfirmed)
+        {
+            // Whether or not the floors have risen, no key was written.
+            throw Failed(unconfirmed.Reply.Error!);
         }
         catch (DeniedException denied)
         {
             context.Error.WriteLine("warning: Revisions and fences may repeat those of the old cluster, because the "
-                + $"floors were not raised: {denied.Message}. To prevent that, restore into a new cluster with that "
-                + "permission.");
-            return 0;
+                + $"floors were not raised: {denied.Message}. Run `paxi bump-revision` with that permission before "
+                + "you start the clients.");
+            return WithoutFloors();
         }
     }
 

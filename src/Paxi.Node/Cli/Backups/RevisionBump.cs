@@ -3,21 +3,17 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
 using Paxi.Node.Cli;
+using Paxi.Node.Cli.Backups;
 using Paxi.Node.Cli.Coordination;
+using Paxi.Shared;
 
 namespace Paxi.Node.Backups;
 
-// The new revision is the time in microseconds since 1970. It exceeds every revision of the old cluster, even of one
-// that was itself restored, if the clocks are correct and that cluster created fewer than a million revisions a second.
-// If the clock is behind the revision of the file or the store, the command adds a billion to that revision instead.
-
 /// <summary>
-/// Moves the revision past all that clients may have seen: <c>bump-revision</c>, and the first step of <c>restore</c>.
+/// Moves the revision to the <see cref="ClockFloor"/>: <c>bump-revision</c>, and the first step of <c>restore</c>.
 /// </summary>
 internal static class RevisionBump
 {
-    private const long Margin = 1_000_000_000;
-
     public static Verb Create(CliContext context)
     {
         var above =
@@ -32,6 +28,8 @@ internal static class RevisionBump
             [
                 "Revisions, fencing tokens and lease IDs continue above all earlier ones. Every watch fails, "
                 + "and every lease expires with its keys and locks. Other keys do not change.",
+                "With wpaxos, each key gets a higher revision at its next write, and every holder loses its lock. "
+                + "Watches continue, and keys keep their time to live.",
                 "This command needs the members permission. The first time it is used in an upgraded cluster, "
                 + "every voter must be running. It is safe to repeat while clients are stopped.",
                 StoreSubcommands.Outcomes,
@@ -42,7 +40,18 @@ internal static class RevisionBump
             context, common, parsed, cluster,
             async call =>
             {
-                var revision = await BumpAsync(call, parsed.GetValue(above) ?? 0, expiresLeases: true);
+                var known = parsed.GetValue(above) ?? 0;
+                if (known >= ClockFloor.Max)
+                {
+                    return call.NotDone(Outcome.Failed, "failed, without effect", "--above must be less than 2^58");
+                }
+
+                if (await ExportSubcommands.HasNoOrderAsync(call, cancellation))
+                {
+                    return await new FloorBump(context, call, cluster, cancellation).RunAsync(known);
+                }
+
+                var revision = await BumpAsync(context, call, known, expiresLeases: true);
                 return call.Done(
                     $"the store continues at revision {revision}; all leases have expired",
                     json => json.WriteNumber("revision", revision));
@@ -59,8 +68,9 @@ internal static class RevisionBump
             && settings.Section.GetLong(StoreBodies.RevisionFloorSetting) == 0)
         {
             context.Error.WriteLine("warning: The revisions of the keys start again. If clients remember revisions "
-                + $"of the old cluster, set {StoreBodies.RevisionFloorSetting} = {Target(0, DateTimeOffset.UtcNow)} "
-                + "on every replica, restart them, and restore again with --overwrite before you start the clients.");
+                + $"of the old cluster, set {StoreBodies.RevisionFloorSetting} = "
+                + $"{ClockFloor.At(DateTimeOffset.UtcNow)} on every replica, restart them, and restore again with "
+                + "--overwrite before you start the clients.");
         }
     }
 
@@ -68,25 +78,29 @@ internal static class RevisionBump
     /// A cluster that cannot bump its revision, such as one of release 0.2.0, can still be restored into.
     /// </summary>
     /// <param name="saved">The revision of the backup; 0 if it has none.</param>
+    /// <returns>False if the protocol has no total order.</returns>
     /// <exception cref="PaxiException">The call was cancelled.</exception>
-    public static async Task BeforeRestoreAsync(
+    public static async Task<bool> BeforeRestoreAsync(
         CliContext context, StoreCall call, long saved, CancellationToken cancellation)
     {
         var reply = await RepeatedWrite.SendAsync(TryAsync, cancellation);
+        var hasOrder = reply.Store is not StoreRefusal { Fault: StoreFault.NoOrder };
 
         // Nothing can repeat if the new cluster has no revisions, or if the old one had none.
-        if (reply.Outcome != Outcome.Done && saved > 0 && reply.Store is not StoreRefusal { Fault: StoreFault.NoOrder })
+        if (reply.Outcome != Outcome.Done && saved > 0 && hasOrder)
         {
             context.Error.WriteLine("warning: Revisions and fences may repeat those of the old cluster, because "
                 + $"the bump of the revision was not confirmed: {ValueText.Escape(reply.Error ?? "")}. "
                 + "Correct that and run `paxi bump-revision` before you start the clients.");
         }
 
+        return hasOrder;
+
         async Task<Reply> TryAsync()
         {
             try
             {
-                await BumpAsync(call, saved, expiresLeases: false);
+                await BumpAsync(context, call, saved, expiresLeases: false);
                 return new Reply { Outcome = Outcome.Done };
             }
             catch (PaxiException fault) when (!cancellation.IsCancellationRequested)
@@ -96,24 +110,13 @@ internal static class RevisionBump
         }
     }
 
-    /// <summary>
-    /// The old cluster ran on after the backup, and may itself have been restored from the same file, so no fixed
-    /// margin is enough. Microseconds pass faster than a store makes revisions, and their count is exact in a JSON
-    /// number.
-    /// </summary>
-    /// <param name="seen">The highest revision that is known to have been used.</param>
-    internal static long Target(long seen, DateTimeOffset now) =>
-        Microseconds(now) is var clock && clock > seen
-            ? clock
-            : Math.Min(seen, long.MaxValue - Margin) + Margin;
-
-    internal static long Microseconds(DateTimeOffset time) =>
-        (time - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
-
-    private static async Task<long> BumpAsync(StoreCall call, long seen, bool expiresLeases)
+    private static async Task<long> BumpAsync(CliContext context, StoreCall call, long seen, bool expiresLeases)
     {
         var status = await call.DoAsync<StoreStatus>(new GetStoreStatus());
-        var target = Target(Math.Max(seen, status.Revision), DateTimeOffset.UtcNow);
-        return (await call.DoAsync<StoreResult>(new BumpRevision(target) { ExpiresLeases = expiresLeases })).Revision;
+        var (known, now) = (Math.Max(seen, status.Revision), DateTimeOffset.UtcNow);
+        var bump = new BumpRevision(ClockFloor.Above(known, now)) { ExpiresLeases = expiresLeases };
+        var revision = (await call.DoAsync<StoreResult>(bump)).Revision;
+        ClusterFloors.WarnIfAhead(context, known, now);
+        return revision;
     }
 }

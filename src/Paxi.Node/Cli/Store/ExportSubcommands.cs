@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
@@ -6,10 +5,10 @@ using Paxi.Node.Export;
 
 namespace Paxi.Node.Cli.Coordination;
 
-/// <summary><c>export</c> and <c>import</c>.</summary>
+/// <summary><c>export</c>, and what the subcommands that read its files share.</summary>
 internal static class ExportSubcommands
 {
-    private const int KeysOfBatch = 128;
+    public const int KeysOfBatch = 128;
     private const int BytesOfBatch = 512 << 10;
 
     public static Verb Export(CliContext context)
@@ -58,45 +57,6 @@ internal static class ExportSubcommands
         return verb;
     }
 
-    public static Verb Import(CliContext context)
-    {
-        var file = Inputs.Text("FILE",
-            "a file from paxi export, or a snapshot of a Paxi cluster from etcdctl snapshot save; "
-            + "it may be gzipped; - reads standard input");
-        var common = new CommonOptions();
-        var verb = new Verb("import", VerbGroup.Store, "Import the keys of an export file", "paxi import keys.jsonl")
-        {
-            Notes =
-            [
-                "The whole file is verified before anything is written. Its keys overwrite existing keys with the same "
-                + "names. Other keys are kept.",
-                "Keys that had a lease are skipped, because no client would renew it. A lock that is held or has been "
-                + "used since is not changed. The import is not atomic; after a failure, run it again.",
-                "Exit status: 0 success, 1 failed, 2 the file is truncated or damaged, 3 unknown whether the last keys "
-                + "were written.",
-            ],
-        };
-        verb.Add(file);
-        common.AddTo(verb);
-        verb.RunsOnCluster(context, common.Config, async (parsed, cluster, cancellation) =>
-        {
-            var path = parsed.GetRequiredValue(file);
-            try
-            {
-                using var source = await Files.LoadAsync(() => ExportSource.Open(path, context.Input), cancellation);
-                var summary = await Files.LoadAsync(source.Check, cancellation);
-                return await StoreCall.RunAsync(
-                    context, common, parsed, cluster, call => ImportAsync(call, source, summary, cancellation),
-                    cancellation);
-            }
-            catch (Exception problem) when (problem is InvalidDataException || Files.IsOfThePath(problem))
-            {
-                throw Refusal(path, problem);
-            }
-        });
-        return verb;
-    }
-
     /// <summary>Asks the cluster, because the configuration of the command may name another protocol.</summary>
     public static async Task<bool> HasNoOrderAsync(StoreCall call, CancellationToken cancellation) =>
         (await call.Client.SendAsync(new GetStoreStatus { Mode = ReadMode.Any, Timeout = call.Timeout }, cancellation))
@@ -138,74 +98,6 @@ internal static class ExportSubcommands
         catch (Exception problem) when (Files.IsOfThePath(problem))
         {
             return call.NotDone(Outcome.Failed, "not written", $"{path ?? "standard output"}: {Files.Reason(problem)}");
-        }
-    }
-
-    private static async Task<int> ImportAsync(
-        StoreCall call, ExportSource source, ExportSummary summary, CancellationToken cancellation)
-    {
-        var written = 0L;
-        var locks = new LockImport(
-            command => call.Client.SendAsync(command with { Timeout = call.Timeout }, cancellation));
-        try
-        {
-            var hasNoOrder = await HasNoOrderAsync(call, cancellation);
-            if (hasNoOrder && source.Needs.WhyTotalOrder is { } excess)
-            {
-                return call.NotDone(Outcome.Failed, "failed, without effect", excess);
-            }
-
-            // Without a total order, a transaction takes four rounds, and cannot span placement rules.
-            var keysInCommand = hasNoOrder ? 1 : KeysOfBatch;
-            foreach (var batch in Batches(source.Entries().Where(static entry => !entry.IsLeased)))
-            {
-                var skipped = locks.Skipped;
-                Task[] writes =
-                [
-                    .. batch.Where(static entry => !LockImport.Takes(entry))
-                        .Select(static entry => new Put(entry.Key, entry.Value)).Chunk(keysInCommand)
-                        .Select(puts => call.DoAsync<ConditionalResult>(new Conditional([], puts, []))),
-                    .. batch.Where(LockImport.Takes).Select(WriteLockAsync),
-                ];
-                var all = Task.WhenAll(writes);
-                await all.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-
-                // An unknown outcome is reported before a failure.
-                await (writes.FirstOrDefault(static write =>
-                    write.Exception?.InnerException is PaxiUnknownOutcomeException) ?? all);
-                written += batch.Length - (locks.Skipped - skipped);
-            }
-        }
-        catch (PaxiException fault)
-        {
-            return Stopped(fault.Reply.Outcome, fault.Reply.Store is StoreRefusal { Fault: StoreFault.NoOrder }
-                ? $"{fault.Reply.Error}; paxi restore writes such a file into any protocol"
-                : fault.Reply.Error);
-        }
-        catch (Exception problem) when (problem is InvalidDataException or IOException)
-        {
-            return Stopped(Outcome.Failed, $"the file was verified, but cannot be read again: {problem.Message}");
-        }
-
-        var leased = summary.Leased == 0 ? "" : $"; skipped {summary.Leased} with a lease";
-        return call.Done($"imported {written}{leased}{locks.Summary}", Write);
-
-        async Task WriteLockAsync(ExportedKey entry)
-        {
-            if (await locks.WriteAsync(entry) is { Outcome: not Outcome.Done } reply)
-            {
-                throw StoreClient.Fault(reply);
-            }
-        }
-
-        int Stopped(Outcome outcome, string? error) =>
-            call.Stopped(outcome, written, $"{summary.Keys - summary.Leased} keys", error, Write);
-
-        void Write(Utf8JsonWriter json)
-        {
-            json.WriteNumber("imported", written);
-            json.WriteNumber("leased", summary.Leased);
-            json.WriteNumber("locks", locks.Skipped);
         }
     }
 

@@ -73,6 +73,7 @@ internal sealed class LearnerActor : RoleActor
         var kept = KeptTables.Find<KeptLearner>(context);
         _table = kept?.Table ?? new LearnerTable();
         _states = kept?.States ?? context.ObjectStates((IObjectStateMachine)context.OwnStateMachine, options.Sessions);
+        _states.LimitErasedFences(context.Epoch.Generation, Context.System.Scheduler);
         _changes = new ObjectChanges(context, context.OwnStateMachine);
         _fetch = new StateFetch(context, options.RetransmitInterval);
         _bulk = new BulkFetch(context, options, _table, _fetch);

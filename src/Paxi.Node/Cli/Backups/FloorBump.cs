@@ -1,0 +1,117 @@
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Revisions;
+using Paxi.Actors.Store;
+using Paxi.Node.Backups;
+using Paxi.Node.Cli.Coordination;
+using Paxi.Node.Export;
+using Paxi.Shared;
+
+namespace Paxi.Node.Cli.Backups;
+
+/// <summary>
+/// <c>bump-revision</c> without a total order. The store applies its fence floor only to absent locks, and replicas of
+/// all releases must execute a write alike, so this command itself rewrites the records that exist.
+/// </summary>
+internal sealed class FloorBump(
+    CliContext context, StoreCall call, IClusterAccess cluster, CancellationToken cancellation)
+{
+    private const int LocksAtOnce = 128;
+
+    /// <summary>A lock that changes more often is in use.</summary>
+    private const int MaxWrites = 10;
+
+    /// <param name="known">The highest revision or fencing token that clients saw, or 0.</param>
+    public async Task<int> RunAsync(long known)
+    {
+        await cluster.FollowVotersAsync(cancellation);
+        var floors = await ClusterFloors.ReadAsync(cluster, cancellation);
+        if (FindObstacle(floors, known) is { } obstacle)
+        {
+            return call.NotDone(Outcome.Failed, "failed, without effect", obstacle);
+        }
+
+        var isRaised = false;
+        try
+        {
+            var raised = await floors.RaiseAsync(context, known, known, call.Timeout, cancellation);
+            isRaised = true;
+            await RaiseLocksAsync(new LockFloor(raised.Fence));
+            return call.Done(
+                $"the keys continue above revision {raised.Revision}; every holder has lost its lock",
+                json => json.WriteNumber("revision", raised.Revision));
+        }
+        catch (PaxiException fault)
+        {
+            return isRaised
+                ? call.NotDone(fault.Reply.Outcome, "raised the revisions, but not all fencing tokens",
+                    $"{fault.Reply.Error}; run it again before you start the clients")
+                : call.NotDone(fault.Reply.Outcome, "unknown whether it took effect", fault.Reply.Error);
+        }
+    }
+
+    private string? FindObstacle(ClusterFloors floors, long known)
+    {
+        var setting = $"set {StoreBodies.RevisionFloorSetting} = {ClockFloor.Above(known, DateTimeOffset.UtcNow)} on "
+            + "every replica and restart them, which protects revisions but not fencing tokens";
+        return !floors.CanRaise
+            ? "the protocol has no total order, and no replica can raise its floors. That needs wpaxos with a finished "
+                + $"upgrade, the replicas' own addresses, and the permission to read their members. Otherwise {setting}"
+            : floors.Outdated.Any()
+            ? $"release 0.5.0 or earlier runs on {string.Join(", ", floors.Outdated)}, and cannot raise the revisions "
+                + $"of existing keys; upgrade it, or {setting}"
+            : null;
+    }
+
+    private async Task RaiseLocksAsync(LockFloor floor)
+    {
+        for (var scan = new Scan(KeyRange.All) { KeysOnly = true }; ;)
+        {
+            var page = await call.ScanAsync(scan);
+            var locks = page.Entries
+                .Where(static entry => entry.Key.EndsWith(LockWrites.StateSuffix, StringComparison.Ordinal))
+                .Select(static entry => new KeyLock(entry.Key[..^LockWrites.StateSuffix.Length]));
+            foreach (var some in locks.Chunk(LocksAtOnce))
+            {
+                await Task.WhenAll(some.Select(keys => RaiseAsync(keys, floor)));
+            }
+
+            if (!page.HasMore)
+            {
+                return;
+            }
+
+            scan = scan with { Range = scan.Range.After(page.Entries[^1].Key) };
+        }
+    }
+
+    /// <summary>A held lock stays held for its time to live, under a token that nobody has.</summary>
+    private async Task RaiseAsync(KeyLock keys, LockFloor floor)
+    {
+        var record = await SendAsync(keys.ReadState(ReadMode.Log));
+        var least = floor.Of(record?.Fence ?? 0, DateTimeOffset.UtcNow);
+        for (var writes = 0; record?.Fence <= least; writes++)
+        {
+            if (writes == MaxWrites)
+            {
+                throw new PaxiFailedException(new Reply
+                {
+                    Outcome = Outcome.Failed,
+                    Error = $"the lock {keys.Name} keeps changing, so a client is still running",
+                });
+            }
+
+            record = await SendAsync(keys.Replace(record, record.Above(least)));
+        }
+    }
+
+    /// <returns>The record that the command has found; null if it has written, or there is none.</returns>
+    private async Task<LockRecord?> SendAsync(Conditional command)
+    {
+        var reply = await RepeatedWrite.SendAsync(
+            () => call.Client.SendAsync(command with { Timeout = call.Timeout }, cancellation), cancellation);
+        return reply.Outcome != Outcome.Done ? throw StoreClient.Fault(reply)
+            : KeyLock.Found((ConditionalResult)reply.Store!) is { } bytes ? LockRecord.Parse(bytes)
+            : null;
+    }
+}

@@ -1,0 +1,68 @@
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Node.Backups;
+using Paxi.Node.Cli.Coordination;
+using Paxi.Node.Export;
+using Paxi.Shared;
+
+namespace Paxi.Node.Cli.Backups;
+
+/// <summary>
+/// Keeps a <see cref="RestoreMarker"/> in each journal of a file until all keys are written. A query would otherwise
+/// take the events that have not arrived yet for deleted ones.
+/// </summary>
+internal sealed class JournalMarkers(CliContext context, StoreCall call, CancellationToken cancellation)
+{
+    private const string Text = "paxi restore or paxi import has not finished";
+
+    private readonly List<string> _removable = [];
+
+    /// <returns>The reply that stops the command; null if it may write the keys.</returns>
+    public async Task<Reply?> SetAsync(ExportNeeds needs)
+    {
+        foreach (var prefix in needs.Journals)
+        {
+            var key = prefix + RestoreMarker.Name;
+            var reply = await SendAsync(new Set(key, Text));
+            if (reply is { Outcome: Outcome.Failed, FailureKind: FailureKind.PermissionDenied })
+            {
+                context.Error.WriteLine($"warning: The key {ValueText.Escape(key)} cannot be written, so keep "
+                    + $"persistent actors and queries stopped until this command has succeeded: {Reason(reply)}.");
+            }
+            else if (reply.Outcome != Outcome.Done)
+            {
+                return reply;
+            }
+            else if (needs.UnfinishedJournals.Contains(prefix))
+            {
+                context.Error.WriteLine("warning: The file was saved during a restore or an import, so it may lack "
+                    + $"events. Paxi.Persistence refuses them until you delete the key {ValueText.Escape(key)}.");
+            }
+            else
+            {
+                _removable.Add(key);
+            }
+        }
+
+        return null;
+    }
+
+    /// <returns>The reply that stops the command; null if it has finished.</returns>
+    public async Task<Reply?> RemoveAsync()
+    {
+        foreach (var key in _removable)
+        {
+            if (await SendAsync(new Delete(key)) is { Outcome: not Outcome.Done } reply)
+            {
+                return reply with { Error = $"the key {key} may still exist: {reply.Error}" };
+            }
+        }
+
+        return null;
+    }
+
+    private static string Reason(Reply reply) => ValueText.Escape(reply.Error ?? "");
+
+    private Task<Reply> SendAsync(KeyCommand command) =>
+        RepeatedWrite.SendAsync(() => call.SendAsync(command), cancellation);
+}
