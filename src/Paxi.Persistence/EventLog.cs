@@ -18,7 +18,8 @@ namespace Paxi.Persistence;
 /// An append compares and advances <c>highest</c> in its transaction. That refuses a second writer, and also a delayed
 /// write whose actor has restarted and written since. No record is overwritten, because old versions hold quota.
 /// </remarks>
-internal sealed class EventLog(IPaxiClient client, string root, string persistenceId)
+/// <param name="marker">The key of the <see cref="RestoreMarker"/>; null to ignore it.</param>
+internal sealed class EventLog(IPaxiClient client, string root, string persistenceId, string? marker = null)
 {
     public const string HighestKey = "highest";
     public const string IdKey = "id";
@@ -41,7 +42,7 @@ internal sealed class EventLog(IPaxiClient client, string root, string persisten
 
     /// <returns>The highest sequence number or 0, and the revision at which it was read.</returns>
     public Task<(long Highest, long Revision)> ReadHighestAsync(CancellationToken cancellation) =>
-        client.ReadNumberAsync(Highest, cancellation);
+        client.ReadNumberAsync(Highest, marker, cancellation);
 
     /// <summary>Appends consecutive writes, in one transaction unless they exceed its size.</summary>
     public async Task AppendAsync(Write[] writes, TagSequencer sequencer, CancellationToken cancellation)
@@ -59,7 +60,10 @@ internal sealed class EventLog(IPaxiClient client, string root, string persisten
             var result = await CommitAsync(writes[start..next], sequencer, cancellation).ConfigureAwait(false);
             if (!result.Succeeded)
             {
-                throw Conflict(writes[start].First, NumberIn((ScanResult)result.Results[0]));
+                var (first, highest) = (writes[start].First, NumberIn((ScanResult)result.Results[0]));
+                throw marker is not null && highest == first - 1
+                    ? StoreReads.Unfinished(marker)
+                    : Conflict(first, highest);
             }
         }
     }
@@ -127,14 +131,17 @@ internal sealed class EventLog(IPaxiClient client, string root, string persisten
     {
         var (first, last, highest) = (writes[0].First, writes[^1].Last, Highest);
         var follows = first == 1 ? Condition.Absent(highest) : Condition.Holds(highest, Sortable(first - 1));
+
+        // An unfinished restore could overwrite the events.
+        Condition[] conditions = marker is null ? [follows] : [follows, Condition.Absent(marker)];
         List<StoreOperation> puts =
         [
             .. writes.Where(static one => !one.Record.IsEmpty).Select(one => new Put(KeyOf(one.Last), one.Record)),
             new Put(highest, Encoding.UTF8.GetBytes(Sortable(last))),
         ];
 
-        // The transaction, its condition and its scan count too.
-        var (parts, bytes) = (puts.Count + 3, 0L);
+        // The transaction, its conditions and its scan count too.
+        var (parts, bytes) = (puts.Count + conditions.Length + 2, 0L);
         if (SafeName.IsHash(_prefix.AsSpan(root.Length)))
         {
             var id = new Put(_prefix + IdKey, Encoding.UTF8.GetBytes(SafeName.Escape(persistenceId)));
@@ -144,13 +151,13 @@ internal sealed class EventLog(IPaxiClient client, string root, string persisten
 
         if (Array.TrueForAll(writes, static write => write.Index is null))
         {
-            return client.TransactIfAsync([follows], puts, [new Scan(follows.Range)], cancellation);
+            return client.TransactIfAsync(conditions, puts, [new Scan(follows.Range)], cancellation);
         }
 
         bytes += writes.Sum(static write => write.Bytes) + (parts * (follows.Range.Start.Length + BytesPerPart));
         parts += writes.Sum(static write => write.Index?.Keys ?? 0);
         var append = new TagSequencer.Append(last - first + 1, parts, bytes, offset => new Conditional(
-            [follows],
+            conditions,
             [.. puts, .. writes.SelectMany(write => write.Index?.At(offset + (write.Last - first)) ?? [])],
             [new Scan(follows.Range)]));
         return sequencer.CommitAsync(client, append, cancellation);

@@ -1,3 +1,5 @@
+using Paxi.Shared;
+
 namespace Paxi.Persistence;
 
 /// <summary>Proposes offsets that are likely to exceed those of all other processes.</summary>
@@ -6,8 +8,8 @@ namespace Paxi.Persistence;
 /// from the leader would never succeed. So each process adds the elapsed microseconds, and a write loses only if a
 /// later one overtakes it. All times are monotonic and local. They affect the number of attempts, but not the order.
 /// <para>
-/// Revisions cannot be the offsets, because a backup does not keep them. But a restore raises the revision to the
-/// microseconds since 1970, so a floor that follows the revision keeps new offsets above those that the restore lost.
+/// The stored offset goes back with a restore, an import or a cold copy, while read models keep theirs. So offsets also
+/// stay above the <see cref="ClockFloor"/>, and above the revision, which an operator can raise if a clock was wrong.
 /// </para>
 /// </remarks>
 internal sealed class OffsetClock
@@ -15,18 +17,37 @@ internal sealed class OffsetClock
     /// <summary>N competing processes use at most N offsets per microsecond, which the floor must outrun.</summary>
     private const long OffsetsPerRevision = 1000;
 
-    /// <summary>The floor rises seldom, because each step costs the other processes an attempt.</summary>
-    private const long RevisionsPerStep = 1 << 20;
-
     /// <summary>Keeps the floor from overflowing. The time reaches it in the year 2255.</summary>
     private const long MaxRevision = 9_000_000_000_000_000;
 
     private long _atTimeZero = long.MinValue;
+    private long _nextClockStep;
 
     /// <summary>The revision from which the floor is outdated, or 0 before the first observation.</summary>
     public long NextStep { get; private set; }
 
-    public long Propose(TimeSpan now) => _atTimeZero + Microseconds(now);
+    /// <summary>What the next offset of a new process exceeds, even if the store has lost all offsets.</summary>
+    public static long Floor(long revision, DateTimeOffset wallTime) =>
+        Scaled(Math.Max(StepOf(revision), ClockFloor.At(wallTime)));
+
+    /// <summary>A revision whose floor is not below the offset.</summary>
+    public static long RevisionOf(long offset) => (offset / OffsetsPerRevision) + 1;
+
+    public long Propose(TimeSpan now, DateTimeOffset wallTime)
+    {
+        var floor = ClockFloor.At(wallTime);
+        if (floor >= _nextClockStep)
+        {
+            // A process that has been running needs only the start of the step. It counts from there as the others do,
+            // so that it costs them no attempt.
+            var step = StepOf(floor);
+            var least = _nextClockStep == 0 ? Scaled(floor) : Scaled(step) + (floor - step);
+            _atTimeZero = Math.Max(_atTimeZero, least + 1 - Microseconds(now));
+            _nextClockStep = step + ClockFloor.Step;
+        }
+
+        return _atTimeZero + Microseconds(now);
+    }
 
     /// <param name="highest">The highest offset in the store at <paramref name="revision"/>.</param>
     /// <param name="since">
@@ -35,11 +56,15 @@ internal sealed class OffsetClock
     /// </param>
     public void Observe(long highest, long revision, TimeSpan since)
     {
-        var step = revision - (revision % RevisionsPerStep);
-        var floor = Math.Min(step, MaxRevision) * OffsetsPerRevision;
-        NextStep = step + RevisionsPerStep;
-        _atTimeZero = Math.Max(_atTimeZero, Math.Max(highest, floor) + 1 - Microseconds(since));
+        var step = StepOf(revision);
+        NextStep = step + ClockFloor.Step;
+        _atTimeZero = Math.Max(_atTimeZero, Math.Max(highest, Scaled(step)) + 1 - Microseconds(since));
     }
+
+    /// <summary>A floor rises seldom, because each step can cost the other processes an attempt.</summary>
+    private static long StepOf(long revision) => revision - (revision % ClockFloor.Step);
+
+    private static long Scaled(long revision) => Math.Min(revision, MaxRevision) * OffsetsPerRevision;
 
     private static long Microseconds(TimeSpan time) => time.Ticks / TimeSpan.TicksPerMicrosecond;
 }

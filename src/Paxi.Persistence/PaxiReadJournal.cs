@@ -12,7 +12,8 @@ namespace Paxi.Persistence;
 /// The queries of events and persistence IDs. Get them with <c>ReadJournalFor&lt;PaxiReadJournal&gt;</c> and
 /// <see cref="Identifier"/>. In a query by persistence ID, both bounds are inclusive, and the offset of an event is its
 /// sequence number. In a query by tag, offsets rise in the order of commits, but are not consecutive.
-/// A stream fails if the store does not answer a read within the client's timeout.
+/// A stream fails if the store does not answer a read within the client's timeout, while a restore or an import is
+/// unfinished, and if the store cannot have issued its offset.
 /// </summary>
 public sealed class PaxiReadJournal :
     IEventsByPersistenceIdQuery, ICurrentEventsByPersistenceIdQuery, IEventsByTagQuery, ICurrentEventsByTagQuery,
@@ -127,6 +128,14 @@ public sealed class PaxiReadJournal :
         while (true)
         {
             var (highest, revision) = await index.ReadHighestAsync(cancellation).ConfigureAwait(false);
+            if (after > Math.Max(highest, OffsetClock.Floor(revision, _system.Scheduler.Now)))
+            {
+                throw new InvalidOperationException($"The offset {after} of the query for the tag '{tag}' is ahead of "
+                    + $"both this journal, which ends at {highest}, and the clock, so new events would be skipped. "
+                    + "Check the saved offset and the clocks. If the offset is from before a restore, stop the "
+                    + $"writers and run `paxi bump-revision --above {OffsetClock.RevisionOf(after)}`.");
+            }
+
             highest = Math.Max(highest, after);
             var matches = index.ReadAsync(tag, after, highest, cancellation);
             await foreach (var (persistenceId, offset, record, tags) in matches.ConfigureAwait(false))

@@ -12,10 +12,11 @@ namespace Paxi.Persistence;
 /// the ID. A separate list would lack the entities that release 0.4.0 writes. The create revision of a marker shows
 /// whether a query has reported it, so the query does not have to remember the IDs.
 /// </remarks>
-internal sealed class PersistenceIdList(IPaxiClient client, string root)
+/// <param name="restoreMarker">The key of the <see cref="RestoreMarker"/>; null to ignore it.</param>
+internal sealed class PersistenceIdList(IPaxiClient client, string root, string? restoreMarker = null)
 {
-    private const int KeysPerId = 32;
-    private const int MaxKeysPerPage = 1024;
+    /// <summary>Reading the keys of several entities is cheaper than a round trip to skip each.</summary>
+    private const int KeysPerPage = 1024;
 
     public async IAsyncEnumerable<string> ReadAsync(
         bool isLive, [EnumeratorCancellation] CancellationToken cancellation)
@@ -51,7 +52,8 @@ internal sealed class PersistenceIdList(IPaxiClient client, string root)
     {
         for (var reported = 0L; ;)
         {
-            var (_, now) = await client.ReadNumberAsync(TagIndex.OffsetKey(root), cancellation).ConfigureAwait(false);
+            var (_, now) = await client.ReadNumberAsync(TagIndex.OffsetKey(root), restoreMarker, cancellation)
+                .ConfigureAwait(false);
             await foreach (var marker in ScanAsync(cancellation).ConfigureAwait(false))
             {
                 if (marker.CreateRevision > reported && marker.CreateRevision <= now)
@@ -89,14 +91,12 @@ internal sealed class PersistenceIdList(IPaxiClient client, string root)
     /// <summary>Skips the rest of the entity in which a page ends, so each entity costs at most two pages.</summary>
     private async IAsyncEnumerable<StoreEntry> ScanAsync([EnumeratorCancellation] CancellationToken cancellation)
     {
-        for (var (range, found) = (KeyRange.Prefix(root), 0); ;)
+        for (var range = KeyRange.Prefix(root); ;)
         {
-            var scan = new Scan(range) { KeysOnly = true, Limit = Math.Min((found + 1) * KeysPerId, MaxKeysPerPage) };
+            var scan = new Scan(range) { KeysOnly = true, Limit = KeysPerPage };
             var page = await client.ScanPageAsync(scan, cancellation).ConfigureAwait(false);
-            found = 0;
             foreach (var marker in page.Entries.Where(entry => IsMarker(entry.Key)))
             {
-                found++;
                 yield return marker;
             }
 

@@ -10,6 +10,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Hosting;
 using Paxi.Actors.Store;
+using Paxi.Shared;
 
 namespace Paxi.Persistence;
 
@@ -21,6 +22,9 @@ internal sealed class StoreConnection : IExtension
     private readonly PaxiConnectionOptions? _connection;
     private readonly Task<IPaxiClient> _client;
     private volatile bool _isChecked;
+
+    /// <summary>The key of the restore marker; null if the user may read only some persistence IDs.</summary>
+    private volatile string? _marker;
 
     private StoreConnection(ActorSystem system)
     {
@@ -41,16 +45,16 @@ internal sealed class StoreConnection : IExtension
     public static StoreConnection Of(ActorSystem system) => system.WithExtension<StoreConnection, Provider>();
 
     public async ValueTask<EventLog> EventsAsync(string persistenceId, CancellationToken cancellation) =>
-        new(await ClientAsync(cancellation).ConfigureAwait(false), Prefix, persistenceId);
+        new(await ClientAsync(cancellation).ConfigureAwait(false), Prefix, persistenceId, _marker);
 
     public async ValueTask<SnapshotSet> SnapshotsAsync(string persistenceId, CancellationToken cancellation) =>
         new(await ClientAsync(cancellation).ConfigureAwait(false), PrefixOf(persistenceId), persistenceId);
 
     public async ValueTask<TagIndex> TagsAsync(CancellationToken cancellation) =>
-        new(await ClientAsync(cancellation).ConfigureAwait(false), Prefix);
+        new(await ClientAsync(cancellation).ConfigureAwait(false), Prefix, _marker);
 
     public async ValueTask<PersistenceIdList> IdsAsync(CancellationToken cancellation) =>
-        new(await ClientAsync(cancellation).ConfigureAwait(false), Prefix);
+        new(await ClientAsync(cancellation).ConfigureAwait(false), Prefix, _marker);
 
     /// <summary>An unavailable cluster is no error, because the first embedded replica starts alone.</summary>
     public async Task CheckAtStartupAsync()
@@ -108,11 +112,18 @@ internal sealed class StoreConnection : IExtension
 
         if (reply.Outcome != Outcome.Done)
         {
-            throw new IOException($"Persistent actors cannot use Paxi yet: {reply.Error}");
+            throw Unavailable(reply);
         }
 
+        var marker = new Get(Prefix + RestoreMarker.Name) { Mode = ReadMode.Any, Timeout = timeout };
+        reply = await client.SendAsync(marker, cancellation).ConfigureAwait(false);
+        _marker = reply.Outcome == Outcome.Done ? marker.Key
+            : reply.FailureKind == FailureKind.PermissionDenied ? null
+            : throw Unavailable(reply);
         _isChecked = true;
         return client;
+
+        static IOException Unavailable(Reply reply) => new($"Persistent actors cannot use Paxi yet: {reply.Error}");
     }
 
     private async Task<IPaxiClient> ConnectAsync()

@@ -19,7 +19,8 @@ namespace Paxi.Persistence;
 /// persistence ID starts with <c>%o</c> or <c>%t</c>. All keys are written together with their record, but are deleted
 /// after it, and never by release 0.4.0. Readers therefore skip a pointer whose record is gone.
 /// </remarks>
-internal sealed class TagIndex(IPaxiClient client, string root)
+/// <param name="marker">The key of the <see cref="RestoreMarker"/>; null to ignore it.</param>
+internal sealed class TagIndex(IPaxiClient client, string root, string? marker = null)
 {
     /// <summary>A read takes four of a transaction's 1,024 conditions and operations for each record.</summary>
     private const int RecordsPerPage = 250;
@@ -31,7 +32,7 @@ internal sealed class TagIndex(IPaxiClient client, string root)
 
     /// <returns>The highest offset or 0, and the revision at which it was read.</returns>
     public Task<(long Highest, long Revision)> ReadHighestAsync(CancellationToken cancellation) =>
-        client.ReadNumberAsync(OffsetKey(root), cancellation);
+        client.ReadNumberAsync(OffsetKey(root), marker, cancellation);
 
     /// <summary>Reads the records that have the tag, and whose offset is above one bound and up to the other.</summary>
     public async IAsyncEnumerable<Match> ReadAsync(

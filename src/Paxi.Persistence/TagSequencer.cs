@@ -92,7 +92,7 @@ internal sealed class TagSequencer(string root, ITimeProvider time)
             if (known == 0)
             {
                 var (stored, revision) =
-                    await client.ReadNumberAsync(_key, CancellationToken.None).ConfigureAwait(false);
+                    await client.ReadNumberAsync(_key, marker: null, CancellationToken.None).ConfigureAwait(false);
                 _clock.Observe(stored, revision, start);
                 _revision = revision;
             }
@@ -134,7 +134,7 @@ internal sealed class TagSequencer(string root, ITimeProvider time)
     private async Task<(ConditionalResult Result, long Highest)> AttemptAsync(
         IPaxiClient client, List<Waiting> group, long known)
     {
-        var first = _clock.Propose(time.HighResMonotonicClock);
+        var first = _clock.Propose(time.HighResMonotonicClock, time.Now);
         var (next, operations) = (first, new List<StoreOperation>(group.Count + 1));
         foreach (var (append, _, _) in group)
         {

@@ -199,7 +199,7 @@ public sealed class JournalTests(PluginFixture fixture) : IDisposable
     {
         var old = await App.RecoverAsync(_id);
         await old.PersistAsync("a", "b");
-        fixture.Before(static command => command is Conditional, async () =>
+        fixture.Before(static command => command is Conditional { Then.Count: 1 }, async () =>
         {
             await old.Do(actor => actor.SaveSnapshot("ab")).ExpectAsync<SaveSnapshotSuccess>();
             await old.DeleteAsync(deleted);
@@ -225,7 +225,7 @@ public sealed class JournalTests(PluginFixture fixture) : IDisposable
     public async Task ACancelledLiveQueryCancelsItsWatch()
     {
         var watching = new TaskCompletionSource<CancellationToken>(TaskCreationOptions.RunContinuationsAsynchronously);
-        fixture.Line.OnSend = (command, cancellation) => _ = command is Scan && watching.TrySetResult(cancellation);
+        fixture.Line.OnSend = (sent, cancellation) => _ = sent is Conditional && watching.TrySetResult(cancellation);
         var query = App.Queries.EventsByPersistenceId(_id, 0, long.MaxValue).Select(static one => one.Event)
             .RunWith(Sink.First<object>(), App.System);
         var token = await watching.Task.WaitAsync(Eventually.Patience);
@@ -239,7 +239,7 @@ public sealed class JournalTests(PluginFixture fixture) : IDisposable
     {
         var entity = await App.RecoverAsync(_id);
         await entity.PersistAsync("a", "b");
-        fixture.Before(static command => command is Conditional, async () =>
+        fixture.Before(static command => command is Conditional { Then.Count: 1 }, async () =>
         {
             await entity.PersistAsync("c");
             await fixture.CompactAsync();

@@ -13,7 +13,7 @@ public sealed class OffsetClockTests
     [InlineData(3, 50)]
     [InlineData(30, 1)]
     [InlineData(30, 50)]
-    public void NoProcessStarvesAndOffsetsStayFarBelowTheFloorOfARestore(int processes, int slowness)
+    public void NoProcessStarvesAndOffsetsStayBelowTheFloorOfARestore(int processes, int slowness)
     {
         var (random, steps) = (new Random(1), new PriorityQueue<Action, TimeSpan>());
         var (now, highest, mostAttempts) = (TimeSpan.Zero, 0L, 0);
@@ -30,12 +30,13 @@ public sealed class OffsetClockTests
         }
 
         Assert.InRange(mostAttempts, 2, processes + 6);
-        Assert.InRange(highest, 1, processes * now.TotalMicroseconds);
+        Assert.InRange(highest, 1, OffsetClock.Floor(0, DateTimeOffset.UnixEpoch + now));
 
         void Send(OffsetClock clock, int distance, TimeSpan start, int attempt)
         {
             mostAttempts = Math.Max(mostAttempts, attempt);
-            var (first, delay) = (clock.Propose(now), TimeSpan.FromMilliseconds(distance * (1 + random.NextDouble())));
+            var first = clock.Propose(now, DateTimeOffset.UnixEpoch + now);
+            var delay = TimeSpan.FromMilliseconds(distance * (1 + random.NextDouble()));
             steps.Enqueue(() =>
             {
                 var wins = first > highest;
@@ -47,5 +48,14 @@ public sealed class OffsetClockTests
                 }, now + delay);
             }, now + delay);
         }
+    }
+
+    [Fact]
+    public void AnIdleProcessContinuesAboveTheLostOffsetsOfALaterOne()
+    {
+        var (idle, later, start) = (new OffsetClock(), new OffsetClock(), DateTimeOffset.UnixEpoch.AddYears(60));
+        idle.Propose(TimeSpan.Zero, start);
+        var lost = later.Propose(TimeSpan.Zero, start.AddHours(1));
+        Assert.True(idle.Propose(TimeSpan.FromSeconds(3602), start.AddSeconds(3602)) > lost);
     }
 }

@@ -27,12 +27,27 @@ public sealed class PersistenceIdQueryTests(PluginFixture fixture) : IAsyncLifet
         await (await _app.RecoverAsync("a")).PersistEach([.. Enumerable.Repeat(new Tagged("e", ["highest"]), 1000)])
             .ExpectStoredAsync(1000);
         await (await _app.RecoverAsync("none")).Do(actor => actor.SaveSnapshot(0)).ExpectAsync<SaveSnapshotSuccess>();
+        foreach (var numbers in Enumerable.Range(2000, 5000).Chunk(1000))
+        {
+            await PutAsync(numbers.Select(static number => $"a/events/{number:D19}"));
+        }
+
         await fixture.Store.SetAsync($"{_root}another-application/a/highest", "0000000000000000001");
 
         _line.Replies.Clear();
         var listed = await _app.RunAsync(_app.Queries.CurrentPersistenceIds());
         Assert.Equal(ids.Order(StringComparer.Ordinal), listed.Order(StringComparer.Ordinal));
-        Assert.InRange(_line.Replies.Sum(static reply => (reply.Store as ScanResult)?.Entries.Count ?? 0), 1, 999);
+        Assert.InRange(_line.Replies.Sum(static reply => (reply.Store as ScanResult)?.Entries.Count ?? 0), 1, 4999);
+    }
+
+    [Fact]
+    public async Task OneRoundTripListsManyIds()
+    {
+        string[] keys = [.. Enumerable.Range(1, 70).Select(static number => $"events/{number:D19}"), "highest"];
+        await Task.WhenAll(Enumerable.Range(0, 50).Select(id => PutAsync(keys.Select(key => $"{id}/{key}"))));
+        _line.Replies.Clear();
+        Assert.Equal(50, (await _app.RunAsync(_app.Queries.CurrentPersistenceIds())).Count);
+        Assert.InRange(_line.Replies.Count, 1, 7);
     }
 
     [Fact]
@@ -61,6 +76,9 @@ public sealed class PersistenceIdQueryTests(PluginFixture fixture) : IAsyncLifet
         await _app.CompletesAfterOneAsync(_app.Queries.CurrentEventsByPersistenceId("a", 0, long.MaxValue));
         await _app.CompletesAfterOneAsync(_app.Queries.EventsByPersistenceId("a", 0, 1));
     }
+
+    private Task<ConditionalResult> PutAsync(IEnumerable<string> keys) =>
+        fixture.Store.TransactIfAsync([], [.. keys.Select(key => new Put(_root + key, default))], []);
 
     private async Task PersistAsync(string id) => await (await _app.RecoverAsync(id)).PersistAsync("e");
 }

@@ -65,6 +65,18 @@ public sealed class StartupTests(PluginFixture fixture)
     }
 
     [Fact]
+    public async Task AUserOfOnePersistenceIdNeedNotReadTheRestoreMarker()
+    {
+        await using var replica = await PluginFixture.StartReplicaAsync("paxos", """
+            access.users.shop { token = t, keys = [{ prefix = "akka/persistence/own/", may = [read, write] }] }
+            """);
+        var text = $"{replica.Address.Split('@')[1]},timeout=60s,token=t";
+        await using var app = await Application.StartAsync(akka => akka.WithPaxiPersistence(text));
+        await (await app.RecoverAsync("own")).PersistAsync("a");
+        Assert.Equal("1:a highest:1", await app.ReplayAsync("own"));
+    }
+
+    [Fact]
     public async Task AHostWithoutAConnectionDoesNotStart()
     {
         var fault = await Assert.ThrowsAsync<ConfigurationException>(

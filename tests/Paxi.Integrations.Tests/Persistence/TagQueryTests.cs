@@ -39,7 +39,9 @@ public sealed class TagQueryTests(PluginFixture fixture) : IDisposable
         }
 
         AssertSame(all, await App.TaggedAsync(_tag, Offset.Sequence(long.MinValue)));
-        Assert.Empty(await App.TaggedAsync(_tag, Offset.Sequence(long.MaxValue)));
+        var ahead = await Assert.ThrowsAsync<InvalidOperationException>(
+            () => App.TaggedAsync(_tag, Offset.Sequence(8_000_000_000_000_000_000)));
+        Assert.Contains("bump-revision --above 8000000000000001", ahead.Message, StringComparison.Ordinal);
         Assert.Throws<ArgumentException>(() => App.Queries.EventsByTag(_tag, Offset.TimeBasedUuid(Guid.NewGuid())));
         var byId = await App.RunAsync(App.Queries.CurrentEventsByPersistenceId($"{_id}/other", 0, 9));
         Assert.Equal([1, 0, 1], byId.Select(static envelope => envelope.Tags.Length));
@@ -192,15 +194,51 @@ public sealed class TagQueryTests(PluginFixture fixture) : IDisposable
         await entity.PersistAsync(Tag("a"));
         var saved = await replica.Client.GetStringAsync("akka/persistence/%offset");
 
-        await replica.Client.SendAsync(new BumpRevision(1_800_000_000_000_000));
+        await replica.Client.SendAsync(new BumpRevision(8_000_000_000_000_000));
         if (!isColdCopy)
         {
             await replica.Client.SetAsync("akka/persistence/%offset", saved!);
         }
 
         await entity.PersistAsync(Tag("b"));
-        var lostByAnotherWriter = Offset.Sequence(1_000_000_000_000_000);
+        var lostByAnotherWriter = Offset.Sequence(7_000_000_000_000_000_000);
         Assert.Equal("2:b", Text(await app.TaggedAsync(_tag, lostByAnotherWriter)));
+    }
+
+    [Fact]
+    public async Task AnUnfinishedRestoreIsRefusedUntilItsMarkerIsGone()
+    {
+        const string Marker = "akka/persistence/%restoring";
+        var (plain, tagged) = (await App.RecoverAsync($"{_id}-plain"), await App.RecoverAsync(_id));
+        await tagged.PersistAsync(Tag("a"));
+        await fixture.Store.SetAsync(Marker, "");
+        try
+        {
+            Exception[] faults =
+            [
+                (await plain.Persist("b").ExpectAsync<Entity.Failed>()).Cause,
+                (await tagged.Persist(Tag("b")).ExpectAsync<Entity.Failed>()).Cause,
+                (await new Entity(App.System, _id).ExpectAsync<Entity.Failed>()).Cause,
+                await Assert.ThrowsAsync<IOException>(() => App.TaggedAsync(_tag)),
+                await Assert.ThrowsAsync<IOException>(() => App.RunAsync(App.Queries.CurrentPersistenceIds())),
+            ];
+            Assert.All(faults, static fault => Assert.Contains(Marker, fault.Message, StringComparison.Ordinal));
+            Assert.Equal(PersistenceHealthStatus.Unhealthy, (await App.Plugins.CheckJournalHealthAsync("")).Status);
+        }
+        finally
+        {
+            await fixture.Store.DeleteAsync(Marker);
+        }
+
+        Assert.Equal(("1:a", "1:a highest:1"), (Text(await App.TaggedAsync(_tag)), await App.ReplayAsync(_id)));
+    }
+
+    [Fact]
+    public async Task AnUnansweredQueryDoesNotClaimToHaveAnEffect()
+    {
+        _ = fixture.WithholdAsync(static command => command is Conditional);
+        var fault = await Assert.ThrowsAsync<PaxiUnknownOutcomeException>(() => App.TaggedAsync(_tag));
+        Assert.StartsWith("the read was not answered", fault.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -248,7 +286,7 @@ public sealed class TagQueryTests(PluginFixture fixture) : IDisposable
         AssertSame(all.Skip(1), await App.TaggedAsync(_tag));
 
         // This leaves the same keys as a deletion by release 0.4.0.
-        _ = fixture.WithholdAsync(static command => command is Conditional);
+        _ = fixture.WithholdAsync(static command => command is Conditional { Then: [DeleteRange, ..] });
         await entity.Do(actor => actor.DeleteMessages(3)).ExpectAsync<DeleteMessagesFailure>();
         Assert.Equal((2, 1), await CountKeysAsync());
         Assert.Empty(await App.TaggedAsync(_tag));
