@@ -61,6 +61,8 @@ builder.Services.AddAkka("shop", akka =>
     }
 
     var sharding = new ShardOptions { StateStoreMode = StateStoreMode.DData };
+    sharding.RememberEntities = builder.Configuration.GetValue<bool>("remember");
+    sharding.RememberEntitiesStore = RememberEntitiesStore.Eventsourced;
     akka.WithPaxiPersistence()
         .WithShardRegion<Cart>("carts", id => Props.Create(() => new Cart(id)), byCart, sharding);
 });
@@ -74,6 +76,8 @@ app.MapPut("/carts/{cart}/{item}", (string cart, string item, IRequiredActor<Car
     carts.ActorRef.Ask<ItemAdded>(new AddItem(cart, item), timeout));
 app.MapGet("/carts/{cart}", (string cart, IRequiredActor<Cart> carts) =>
     carts.ActorRef.Ask<CartItems>(new GetItems(cart), timeout));
+app.MapGet("/running", async (IRequiredActor<Cart> carts) =>
+    (await carts.ActorRef.Ask<ShardRegionStats>(GetShardRegionStats.Instance, timeout)).Stats.Values.Sum());
 
 app.MapGet("/events/{cart}", async (string cart, ActorSystem system) =>
 {
