@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Akka.Actor;
-using Paxi.Actors.Replicas;
+using Paxi.Actors.Roles;
 using static Paxi.Actors.Epochs.ChangePhase;
 
 namespace Paxi.Actors.Epochs;

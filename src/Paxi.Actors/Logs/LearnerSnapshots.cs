@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Roles;
 
 namespace Paxi.Actors.Logs;
 
@@ -87,7 +88,7 @@ internal sealed class LearnerSnapshots : IDisposable
         }
     }
 
-    /// <summary>Answers a <see cref="CheckpointRequest"/> when the current state is durable, or cannot be.</summary>
+    /// <summary>Answers a <see cref="CheckpointRequest"/> when the current state is durable.</summary>
     public void OnRequest(IActorRef sender)
     {
         _request = (sender, _applied.Slot);
@@ -140,25 +141,29 @@ internal sealed class LearnerSnapshots : IDisposable
             return;
         }
 
-        if (Store.DurableSlot < slot && MayWrite && !HasLostState)
+        if (Store.DurableSlot >= slot)
+        {
+            AnswerRequest(new CheckpointRequest());
+        }
+        else if (MayWrite && !HasLostState)
         {
             Write(isInstall: false);
         }
         else
         {
-            AnswerRequest();
+            AnswerRequest(new CheckpointFailed("the replica is repairing its state"));
         }
     }
 
-    private void AnswerRequest()
+    private void AnswerRequest(object answer)
     {
-        _request?.Sender.Tell(new CheckpointRequest(), _host.Self);
+        _request?.Sender.Tell(answer, _host.Self);
         _request = null;
     }
 
     private void OnFailed(long slot, Exception fault)
     {
-        AnswerRequest();
+        AnswerRequest(new CheckpointFailed("the snapshot has failed; see the log of the replica"));
         _due.Fail(slot);
         _repair.OnSnapshotFailed();
         _host.Log.Error(

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Quotas;
+using Paxi.Actors.Roles;
 
 namespace Paxi.Actors.Replicas;
 
@@ -54,6 +55,8 @@ internal sealed class JournalCompactor(RocksDbJournalStore store, StoreUsage usa
     /// <summary>The largest size of the store since the last run began.</summary>
     private long _peak = store.DiskBytes() / JournalFactor;
 
+    /// <summary>The peak before the current run, which counts again if that run fails.</summary>
+    private long _earlierPeak;
     private long? _lastSize;
 
     private enum Step
@@ -105,7 +108,10 @@ internal sealed class JournalCompactor(RocksDbJournalStore store, StoreUsage usa
                 var self = Self;
                 store.Compact(error => self.Tell(new JournalCompacted(error), ActorRefs.NoSender));
                 break;
-            case JournalCompacted result when _step is Step.Syncing or Step.Compacting:
+            case CheckpointFailed failed when _step is Step.Saving:
+                End(new JournalCompacted(failed.Reason));
+                break;
+            case JournalCompacted result when _step is not Step.Idle:
                 End(result);
                 break;
         }
@@ -146,7 +152,7 @@ internal sealed class JournalCompactor(RocksDbJournalStore store, StoreUsage usa
 
     private void Begin()
     {
-        (_served, _waiting, _beganAt, _peak) = (_waiting, [], Now, usage.Bytes);
+        (_served, _waiting, _beganAt, _earlierPeak, _peak) = (_waiting, [], Now, _peak, usage.Bytes);
         Save();
     }
 
@@ -165,6 +171,7 @@ internal sealed class JournalCompactor(RocksDbJournalStore store, StoreUsage usa
         else
         {
             _log.Warning("The journal was not compacted, so it may keep deleted data: {0}.", result.Error);
+            _peak = Math.Max(_peak, _earlierPeak);
         }
 
         _step = Step.Idle;

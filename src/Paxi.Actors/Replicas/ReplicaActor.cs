@@ -7,6 +7,7 @@ using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
 using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Quotas;
+using Paxi.Actors.Roles;
 using Paxi.Actors.Scheduling;
 using Paxi.Actors.Stamps;
 using Paxi.Actors.StateMachines;
@@ -79,7 +80,8 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
     private readonly List<IActorRef> _roles = [];
 
     /// <summary>The last senders of a <see cref="RolesRequest"/> since the roles have started.</summary>
-    private readonly Queue<IActorRef> _rolesAskers = new();
+    /// <remarks>The sender of a completed ask holds its answer, which may be a large page of keys.</remarks>
+    private readonly Queue<WeakReference<IActorRef>> _rolesAskers = new();
 
     /// <summary>Null unless the journal is a RocksDB database. It outlasts the other children.</summary>
     private IActorRef? _compactor;
@@ -478,9 +480,12 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
 
         _orderlyStop.OnRolesStarted(context);
         _links.Tell(new LinksActor.AttachRoles(context));
-        while (_rolesAskers.TryDequeue(out var asker))
+        while (_rolesAskers.TryDequeue(out var sender))
         {
-            asker.Tell(RolesRestarted.Instance);
+            if (sender.TryGetTarget(out var asker))
+            {
+                asker.Tell(RolesRestarted.Instance);
+            }
         }
     }
 
@@ -768,7 +773,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
 
     private void OnRolesRequest(RolesRequest request)
     {
-        _rolesAskers.Enqueue(Sender);
+        _rolesAskers.Enqueue(new(Sender));
         if (_rolesAskers.Count > MaxRolesAskers)
         {
             _rolesAskers.Dequeue();
@@ -790,9 +795,9 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
             case CompactJournal:
                 Sender.Tell(new JournalCompacted(null));
                 break;
-            case JournalCompactor.SaveState:
+            case JournalCompactor.SaveState when RunningRoles is not null:
                 var checkpoint = new CheckpointRequest();
-                ForwardOrAnswer(checkpoint, _start.Protocol.CheckpointRole ?? RunningRoles?.LogLearner, checkpoint);
+                ForwardOrAnswer(checkpoint, _start.Protocol.CheckpointRole ?? RunningRoles.LogLearner, checkpoint);
                 break;
             case JournalCompactor.Sync when _phase is WithJournal phase:
                 phase.Journal.Forward(new Persist([], request));

@@ -1,4 +1,4 @@
-namespace Paxi.Actors.Replicas;
+namespace Paxi.Actors.Roles;
 
 /// <summary>
 /// The replicas whose membership change, which this replica drives, lacked nothing but their copy of the state when it

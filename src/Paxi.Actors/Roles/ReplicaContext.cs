@@ -10,6 +10,7 @@ using Paxi.Actors.Links;
 using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Quotas;
+using Paxi.Actors.Roles;
 using Paxi.Actors.Stamps;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.StoreGates;

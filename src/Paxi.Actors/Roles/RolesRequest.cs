@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 
-namespace Paxi.Actors.Replicas;
+namespace Paxi.Actors.Roles;
 
 /// <summary>
 /// Wraps a request to the replica that its roles answer. Roles lose their mailboxes when an epoch ends, which with
@@ -14,3 +14,6 @@ internal sealed record RolesRestarted : INoSerializationVerificationNeeded, IDea
 {
     public static readonly RolesRestarted Instance = new();
 }
+
+/// <summary>The answer to a checkpoint request if the present state cannot be stored now.</summary>
+internal sealed record CheckpointFailed(string Reason) : INoSerializationVerificationNeeded, IDeadLetterSuppression;

@@ -7,9 +7,7 @@ namespace Paxi.Node.Export;
 /// <param name="SavedAt">When the records were saved, in microseconds; null if it is not known.</param>
 internal sealed record LockFloor(long Floor, long? SavedAt = null)
 {
-    /// <summary>A token that is ahead of the clock is a tenant's value, so it moves only its own lock.</summary>
+    /// <summary>A token above the floor may be a tenant's value, so it moves only its own lock.</summary>
     public long Of(long fence, DateTimeOffset now) =>
-        ClockFloor.Aged(fence, SavedAt, now) is var known && known > Floor && ClockFloor.IsAhead(known, now)
-            ? ClockFloor.Above(known, now)
-            : Floor;
+        ClockFloor.Aged(fence, SavedAt, now) is var known && known > Floor ? ClockFloor.Above(known, now) : Floor;
 }

@@ -422,7 +422,9 @@ internal sealed class ReplicaNode : IAsyncDisposable
                 _lostVote.TrySetResult();
             }
 
-            _hadVote |= VotesBeforeChange(epoch);
+            // The journal of a voter that was removed while it was down begins before the epoch that --join reported.
+            var isBeforeJoin = _first is { } first && epoch.Number < first.Number && !first.Members.Contains(_self.Id);
+            _hadVote |= !isBeforeJoin && VotesBeforeChange(epoch);
         }
     }
 

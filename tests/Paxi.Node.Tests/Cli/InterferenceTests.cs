@@ -72,6 +72,11 @@ public sealed class InterferenceTests
         Assert.Equal(0, (await RunAsync($"{verb} {PathOf("file")}")).Status);
         Assert.Null(await _client.GetEntryAsync(Marker));
 
+        await _client.SetAsync(Marker, "another file");
+        Assert.Contains("another file", (await RunAsync($"{verb} {PathOf("file")}")).Error, StringComparison.Ordinal);
+        Assert.NotNull(await _client.GetEntryAsync(Marker));
+        await _client.DeleteAsync(Marker);
+
         Assert.Contains(Marker, (await RunAsync($"{verb} {PathOf("incomplete")}")).Error, StringComparison.Ordinal);
         Assert.NotNull(await _client.GetEntryAsync(Marker));
     }

@@ -14,6 +14,7 @@ using Paxi.Actors.Membership;
 using Paxi.Actors.Quotas;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Revisions;
+using Paxi.Actors.Roles;
 using Paxi.Actors.Security;
 using Paxi.Actors.Store;
 using Paxi.Node.Backups;

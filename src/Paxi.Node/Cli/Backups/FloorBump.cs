@@ -50,7 +50,7 @@ internal sealed class FloorBump(
         }
     }
 
-    private string? FindObstacle(ClusterFloors floors, long known)
+    private static string? FindObstacle(ClusterFloors floors, long known)
     {
         var setting = $"set {StoreBodies.RevisionFloorSetting} = {ClockFloor.Above(known, DateTimeOffset.UtcNow)} on "
             + "every replica and restart them, which protects revisions but not fencing tokens";

@@ -13,17 +13,23 @@ namespace Paxi.Node.Cli.Backups;
 /// </summary>
 internal sealed class JournalMarkers(CliContext context, StoreCall call, CancellationToken cancellation)
 {
-    private const string Text = "paxi restore or paxi import has not finished";
-
     private readonly List<string> _removable = [];
 
     /// <returns>The reply that stops the command; null if it may write the keys.</returns>
     public async Task<Reply?> SetAsync(ExportNeeds needs)
     {
+        var text = FormattableString.Invariant($"a restore or import of {needs.Bytes} bytes has not finished");
         foreach (var prefix in needs.Journals)
         {
             var key = prefix + RestoreMarker.Name;
-            var reply = await SendAsync(new Set(key, Text));
+            if (await SendAsync(new Get(key)) is { Outcome: Outcome.Done, Text: { } other } && other != text)
+            {
+                context.Error.WriteLine("warning: The restore or import of another file has not finished. "
+                    + $"Paxi.Persistence refuses the journal until it has, or you delete {ValueText.Escape(key)}.");
+                continue;
+            }
+
+            var reply = await SendAsync(new Set(key, text));
             if (reply is { Outcome: Outcome.Failed, FailureKind: FailureKind.PermissionDenied })
             {
                 context.Error.WriteLine($"warning: The key {ValueText.Escape(key)} cannot be written, so keep "

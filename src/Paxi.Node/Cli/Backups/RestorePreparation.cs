@@ -130,7 +130,11 @@ internal sealed class RestorePreparation(
 
     private long Aged(long saved) => ClockFloor.Aged(saved, SavedAt, DateTimeOffset.UtcNow);
 
-    private LockFloor WithoutFloors() => new(ClockFloor.At(DateTimeOffset.UtcNow), SavedAt);
+    /// <summary>
+    /// Without a floor in the cluster, tokens follow the holders' clocks. A lock that was moved a day ahead would lose
+    /// that protection, and go back when its key is deleted.
+    /// </summary>
+    private LockFloor WithoutFloors() => new(ClockFloor.Microseconds(DateTimeOffset.UtcNow), SavedAt);
 
     /// <returns>False if the protocol has no total order.</returns>
     private Task<bool> BumpAsync(StoreCall call, CancellationToken cancellation) =>

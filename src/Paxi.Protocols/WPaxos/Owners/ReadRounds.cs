@@ -9,7 +9,7 @@ namespace Paxi.Protocols.WPaxos;
 /// Reads without a slot: a quorum of phase 2, or a lease, confirms that this replica still owns their objects. It also
 /// passes the reads that need no owner to the learner.
 /// </summary>
-/// <param name="reroute">Takes a read that was not confirmed, and whether this replica has just lost its object.</param>
+/// <param name="reroute">Takes an unconfirmed read, and whether this replica has just lost its object.</param>
 internal sealed class ReadRounds(
     RouterContext router, OwnerPool owners, OwnerLeases leases, Action<ObjectKey, OwnedRequest, bool> reroute)
 {
