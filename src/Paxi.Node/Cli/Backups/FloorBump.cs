@@ -38,7 +38,8 @@ internal sealed class FloorBump(
             isRaised = true;
             await RaiseLocksAsync(new LockFloor(raised.Fence));
             return call.Done(
-                $"the keys continue above revision {raised.Revision}; every holder has lost its lock",
+                $"the keys continue above revision {raised.Revision}; every holder has lost its lock, which is free "
+                    + "after its TTL",
                 json => json.WriteNumber("revision", raised.Revision));
         }
         catch (PaxiException fault)
