@@ -91,7 +91,7 @@ public sealed class AgreedSettings
     /// <summary>Identifies the owner of the journal in a directory.</summary>
     public JournalIdentity Identity(ReplicaId self, string algorithm) => new(self, algorithm, Show(Durable));
 
-    /// <summary>The settings that the epoch's placement replaces, with its values; none if it has none.</summary>
+    /// <summary>The grid settings that the epoch's placement overrides; empty without a placement.</summary>
     internal static KeyValuePair<string, string>[] ReplacedIn(Epoch epoch) =>
         epoch is { HasPlacement: true, Placement: { } placement }
             ? [
@@ -100,7 +100,7 @@ public sealed class AgreedSettings
             ]
             : [];
 
-    /// <summary>The settings as they apply in the epoch, whatever grid the configuration has.</summary>
+    /// <summary>Returns these settings with the epoch's grid in place of the configured one.</summary>
     internal AgreedSettings WithGridOf(Epoch epoch)
     {
         var replaced = ReplacedIn(epoch);

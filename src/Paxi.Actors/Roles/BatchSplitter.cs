@@ -59,9 +59,9 @@ public abstract class BatchSplitter(ReplicaContext context, IObjectStateMachine 
         || LockExpiry.IsOne(StoreBodies.Unwrapped(body));
 
     /// <summary>
-    /// Whether the key is the record of a lock, or has a lease as far as this replica knows. Its holder must be able to
-    /// renew it while the zone of a reader is down, so a read must not move it. The key for a lock's claims has no
-    /// holder. An uncontended acquisition only reads it, so reads must be able to bring it to the acquirer's zone.
+    /// Whether the key is the record of a lock, or has a lease as far as this replica knows. A read must not move such
+    /// a key, because its holder must be able to renew it while the reader's zone is down. The key that stores a lock's
+    /// claims has no holder: an uncontended acquisition only reads it, so a read may move it to that zone.
     /// </summary>
     protected bool HasHolder(ObjectKey key) => context.StoreMonitor is { IsStore: true } monitor
         && (LockWrites.IsStateKey(key.Span) || monitor.DeadlinesOf(context).Contains(key));
@@ -70,7 +70,7 @@ public abstract class BatchSplitter(ReplicaContext context, IObjectStateMachine 
     /// Keeps a command for <see cref="GiveParts"/>, or returns its outcome if no other role is needed.
     /// </summary>
     /// <param name="objects">
-    /// The objects that it reads or writes, ascending; empty if it names none. Valid only during the call.
+    /// The objects that the command accesses, in ascending order; may be empty. The list is valid only during the call.
     /// </param>
     protected abstract (CommandStatus Status, byte[] Result)? Place(
         long sequence, ReadOnlyMemory<byte> body, IReadOnlyList<ObjectKey> objects);

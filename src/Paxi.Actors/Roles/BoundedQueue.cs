@@ -21,7 +21,7 @@ internal class BoundedQueue<T>(long maxBytes, int maxCommands = int.MaxValue, Ti
     /// <summary>How long the oldest item may still wait. It is negative if that item is overdue.</summary>
     public TimeSpan TimeLeft(TimeSpan now) => maxAge - (now - _items.Peek().AddedAt);
 
-    /// <summary>Does not check the limits.</summary>
+    /// <summary>Adds an item without checking the limits.</summary>
     public void Add(T item, long bytes, int commands = 0, TimeSpan now = default)
     {
         _items.Enqueue((item, bytes, commands, now));

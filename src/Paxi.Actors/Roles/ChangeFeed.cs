@@ -3,7 +3,7 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.Actors.StoreGates;
 
-/// <summary>To the gateway, for the watches that it holds.</summary>
+/// <summary>Tells the gateway that keys have changed, or that the timer of its watches has fired.</summary>
 internal sealed record WatchSignal(string Name) : INoSerializationVerificationNeeded
 {
     public static readonly WatchSignal Changed = new(nameof(Changed));
@@ -11,12 +11,12 @@ internal sealed record WatchSignal(string Name) : INoSerializationVerificationNe
 }
 
 /// <summary>A key that a replica has changed.</summary>
-/// <param name="Position">The revision of the store, or where it has none, the number of the change.</param>
-/// <param name="Key">In UTF-8.</param>
-/// <param name="Change">The encoded change, where the store has no history to read it from.</param>
+/// <param name="Position">The store's revision, or a sequence number if the store has no global revision.</param>
+/// <param name="Key">The key in UTF-8.</param>
+/// <param name="Change">The encoded change, if the store has no history to read it from.</param>
 internal readonly record struct ChangedKey(long Position, byte[] Key, byte[]? Change = null)
 {
-    /// <summary>Approximately the memory that it takes.</summary>
+    /// <summary>The approximate size in memory.</summary>
     public int Bytes => 64 + Key.Length + (Change?.Length ?? 0);
 }
 
@@ -35,7 +35,7 @@ internal enum FeedProgress
 /// </summary>
 internal sealed class ChangeFeed
 {
-    /// <summary>If the gateway falls further behind, the keys are dropped, and it finds them missing.</summary>
+    /// <summary>Above this size the queued keys are dropped, and the gateway sees a gap in the positions.</summary>
     private const int MaxBytes = 8 << 20;
 
     private readonly Lock _gate = new();
@@ -65,13 +65,13 @@ internal sealed class ChangeFeed
         }
     }
 
-    /// <summary>The gateway of the next epoch continues the feed. It must call <see cref="Take"/> next.</summary>
+    /// <summary>Passes the feed to the next epoch's gateway, which must then call <see cref="Take"/>.</summary>
     public void PassTo(IActorRef gateway) => _gateway = gateway;
 
-    /// <summary>Collects the changes without a signal, until <see cref="PassTo"/>.</summary>
+    /// <summary>Keeps collecting changes, but signals no gateway until <see cref="PassTo"/>.</summary>
     public void Pause() => _gateway = ActorRefs.Nobody;
 
-    /// <summary>Does nothing if the gateway of a later epoch has opened it since.</summary>
+    /// <summary>Closes the feed, unless the gateway of a later epoch has taken it over.</summary>
     public void Close(IActorRef gateway)
     {
         lock (_gate)
@@ -83,7 +83,7 @@ internal sealed class ChangeFeed
         }
     }
 
-    /// <summary>Adds what the store has changed since the last call. For the thread that executes.</summary>
+    /// <summary>Adds the keys that have changed since the last call. Call it on the executing thread.</summary>
     public void Follow(KeyValueStore store, long revision)
     {
         lock (_gate)
@@ -99,7 +99,7 @@ internal sealed class ChangeFeed
         Signal();
     }
 
-    /// <summary>Adds one change where each key has its own log. For the thread that executes.</summary>
+    /// <summary>Adds one change of a key that has its own log. Call it on the executing thread.</summary>
     public void Add(ReadOnlySpan<byte> key, byte[] change)
     {
         lock (_gate)
@@ -113,7 +113,7 @@ internal sealed class ChangeFeed
         Signal();
     }
 
-    /// <summary>Changes are missing at this point, so every watch loses its position.</summary>
+    /// <summary>Records a gap in the changes, so every watch loses its position.</summary>
     public void Skip()
     {
         lock (_gate)
@@ -124,7 +124,7 @@ internal sealed class ChangeFeed
         Signal();
     }
 
-    /// <summary>All keys that have changed from position <c>Start</c> up to, but not including, <c>End</c>.</summary>
+    /// <summary>Removes and returns the changed keys from position <c>Start</c> to <c>End</c> (exclusive).</summary>
     public (long Start, long End, List<ChangedKey> Keys) Take()
     {
         lock (_gate)
@@ -143,7 +143,7 @@ internal sealed class ChangeFeed
         return (_bytes += changed.Bytes) <= MaxBytes;
     }
 
-    /// <summary>Outside the lock, because the gateway may run on this thread.</summary>
+    /// <summary>Call this outside the lock, because the gateway may run on the calling thread.</summary>
     private void Signal()
     {
         if (!Interlocked.Exchange(ref _isSignalled, true))

@@ -1,8 +1,8 @@
 namespace Paxi.Actors.Roles;
 
 /// <summary>
-/// The replicas whose membership change, which this replica drives, lacked nothing but their copy of the state when it
-/// was last checked. The epochs write it, and the roles read it.
+/// The replicas that will become voters as soon as they have caught up, according to the last check of a membership
+/// change that this replica coordinates. The epochs actor writes this list, and the roles read it.
 /// </summary>
 internal sealed class ExpectedVoters
 {

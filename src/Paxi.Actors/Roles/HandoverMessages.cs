@@ -17,7 +17,7 @@ namespace Paxi.Actors.Replicas;
 public sealed record TransferLeadership(ReplicaId? Target) : INoSerializationVerificationNeeded;
 
 /// <summary>How a leadership transfer ended.</summary>
-/// <param name="Outcome">What happened.</param>
+/// <param name="Outcome">Whether the transfer succeeded, or why it did not.</param>
 /// <param name="Leader">The leader that the replica knew at that time; null if it knew none.</param>
 public sealed record TransferResult(TransferOutcome Outcome, ReplicaId? Leader) : INoSerializationVerificationNeeded;
 
@@ -65,7 +65,7 @@ public sealed record HandOver : INoSerializationVerificationNeeded
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
 }
 
-/// <summary>The replica has handed over what it could, and may stop.</summary>
+/// <summary>The replica has handed over as much as it could, and may stop.</summary>
 public sealed record HandedOver : INoSerializationVerificationNeeded
 {
     /// <summary>The only instance.</summary>

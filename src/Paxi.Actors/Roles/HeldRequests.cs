@@ -4,9 +4,11 @@ using Paxi.Actors.Replicas;
 
 namespace Paxi.Actors.Clients;
 
-/// <summary>Requests that wait until a replica is known to serve them; bounded in commands, bytes and time.</summary>
-/// <typeparam name="T">A batch, with what must be known of it later.</typeparam>
-/// <param name="role">The actor that holds them. It calls <see cref="TakeExpired"/> on <see cref="HeldDue"/>.</param>
+/// <summary>
+/// Queues requests until it is known which replica serves them: at most 16,384 commands and 64 MiB, for up to 2 s.
+/// </summary>
+/// <typeparam name="T">A batch, with the data that the role needs to handle it later.</typeparam>
+/// <param name="role">The owning actor. It must call <see cref="TakeExpired"/> on <see cref="HeldDue"/>.</param>
 /// <param name="clock">The clock of that actor.</param>
 public sealed class HeldRequests<T>(IWithTimers role, ITimeProvider clock)
 {
@@ -63,7 +65,7 @@ public sealed class HeldRequests<T>(IWithTimers role, ITimeProvider clock)
     }
 }
 
-/// <summary>To the role itself: it is time for <see cref="HeldRequests{T}.TakeExpired"/>.</summary>
+/// <summary>The timer message that tells a role to call <see cref="HeldRequests{T}.TakeExpired"/>.</summary>
 public sealed record HeldDue : INoSerializationVerificationNeeded
 {
     public static readonly HeldDue Instance = new();

@@ -1,4 +1,4 @@
 namespace Paxi.Actors.Replicas;
 
-/// <summary>A message to the gateway that is for its <see cref="AdmissionFilter"/>.</summary>
+/// <summary>A message that the gateway passes to its <see cref="AdmissionFilter"/>.</summary>
 internal interface IAdmissionMessage;

@@ -3,8 +3,8 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Links;
 
 /// <summary>
-/// How a role reaches the other replicas. Messages may be lost, delayed, duplicated and reordered. A message to the own
-/// replica goes straight to the role that its type is registered for. Sending never blocks and never fails.
+/// The network as a role sees it. Messages may be lost, delayed, duplicated and reordered. A message to the local
+/// replica goes directly to the role that its type is registered for. Sending never blocks and never fails.
 /// </summary>
 public interface ILinks
 {

@@ -16,19 +16,19 @@ namespace Paxi.Actors.Replicas;
 /// </summary>
 public interface IProtocol
 {
-    /// <summary>As in <c>--algorithm</c>: lower case.</summary>
+    /// <summary>The name for <c>--algorithm</c>, in lower case.</summary>
     string Name { get; }
 
-    /// <summary>What clients may rely on.</summary>
+    /// <summary>The guarantees that clients may rely on.</summary>
     ProtocolPromises Promises { get; }
 
     /// <summary>The settings that belong to this protocol alone; none by default.</summary>
     ProtocolSettings Settings => new(Name, "");
 
-    /// <summary>What the simulator checks in the states that the roles report. There are none by default.</summary>
+    /// <summary>The invariants that the simulator checks on the roles' reported states; none by default.</summary>
     IReadOnlyList<ReplicaInvariant> Invariants => [];
 
-    /// <summary>The voters' quorums, from the options of the section <c>paxi</c>.</summary>
+    /// <summary>Creates the quorum system of these voters from the settings in the section <c>paxi</c>.</summary>
     /// <exception cref="ArgumentException">
     /// A size is out of range, or the quorums do not intersect. The message is one line for the user.
     /// </exception>
@@ -46,7 +46,7 @@ public interface IProtocol
         CreateQuorums(members, settings).HasBothQuorums(available);
 
     /// <summary>
-    /// Registers every message type once, with its role and its binary form. Same order on every node.
+    /// Registers every message type once, with its receiving role and its codec, in the same order on every node.
     /// </summary>
     void RegisterMessages(WireRegistry registry);
 
@@ -79,23 +79,23 @@ public interface IProtocol
     /// <param name="settings">The section <c>paxi</c>, with defaults.</param>
     bool KeepsClients(Config settings) => ProposesAnywhere;
 
-    /// <summary>The role that takes <see cref="ReadRequests"/>.</summary>
+    /// <summary>The name of the role that receives <see cref="ReadRequests"/>.</summary>
     string ReaderRole { get; }
 
     /// <summary>
-    /// The role that takes a <see cref="KeysQuery"/> first; null: a backup needs a store that can be scanned.
+    /// The first role to receive a <see cref="KeysQuery"/>. If null, a backup needs a store that supports scans.
     /// </summary>
     string? KeysRole => null;
 
     /// <summary>
-    /// The role that takes a <see cref="CheckpointRequest"/>; null if the journal has all that a replica has executed.
+    /// The role that receives a <see cref="CheckpointRequest"/>; null if the journal always has all executed state.
     /// </summary>
     string? CheckpointRole => null;
 
     /// <summary>
-    /// Brings the journal to the epoch's <see cref="Epoch.Generation"/>. Before each start of the roles, the replica
-    /// commits the returned writes and calls this again, until it returns none. The replica may crash after any
-    /// commit, so each batch must record its own progress.
+    /// Migrates the journal to the epoch's <see cref="Epoch.Generation"/>. Before each start of the roles, the replica
+    /// commits the returned writes and calls this again, until it returns none. The replica may crash after any commit,
+    /// so each batch must record its own progress.
     /// </summary>
     /// <param name="context">Creates a context without roles, for the settings and an empty state machine.</param>
     /// <exception cref="JournalException">The journal is damaged.</exception>

@@ -22,16 +22,16 @@ public interface IReplicaObserver
     /// <summary>False if the observer ignores the names of logs, so that a role need not build them.</summary>
     bool NamesLogs => true;
 
-    /// <summary>What to call the log of that object.</summary>
+    /// <summary>Returns the name of the object's log, for the <c>log</c> parameters.</summary>
     string LogOf(ObjectKey key) => NamesLogs ? key.ToString() : UnnamedLog;
 
-    /// <summary>The roles of the replica start, in this epoch.</summary>
+    /// <summary>The replica's roles are starting in this epoch.</summary>
     void Began(ReplicaId replica, Epoch epoch, QuorumSystem quorums) { }
 
     /// <summary>The replica has removed an unresponsive voter, and the epoch without it has taken effect.</summary>
     void Removed(ReplicaId replica, ReplicaId voter) { }
 
-    /// <summary>The log is decided by other quorums than the epoch's. Called before its roles start.</summary>
+    /// <summary>The log uses these quorums instead of the epoch's. Called before its roles start.</summary>
     void Placed(ReplicaId replica, string log, QuorumSystem quorums) { }
 
     /// <summary>The replica has found a state hash mismatch with the peer after the same commands.</summary>
@@ -47,7 +47,7 @@ public interface IReplicaObserver
     /// <summary>The replica has dropped this many bytes of results from the sessions of its objects.</summary>
     void ResultsExpired(ReplicaId replica, long bytes) { }
 
-    /// <summary>The replica proposes that this epoch erases the logs of these objects.</summary>
+    /// <summary>The replica proposes a sweep, in which this epoch erases the logs of these objects.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     void Sweeps(ReplicaId replica, long epoch, IReadOnlyList<ObjectKey> objects) { }
 
@@ -65,8 +65,8 @@ public interface IReplicaObserver
     void Accepted(ReplicaId replica, string log, long slot, Ballot ballot, Batch batch);
 
     /// <summary>
-    /// A batch is durable at an acceptor that does not know its slot yet. This is for a protocol whose phase 1 can
-    /// derive the slot. There it counts as a vote of this ballot, in a slot above <paramref name="after"/>.
+    /// A batch is durable at an acceptor that does not know its slot yet, in a protocol whose phase 1 can derive the
+    /// slot. The batch counts as a vote of this ballot in a slot above <paramref name="after"/>.
     /// </summary>
     void Witnessed(ReplicaId replica, string log, long after, Ballot ballot, Batch batch) { }
 
@@ -90,7 +90,7 @@ public interface IReplicaObserver
     /// </summary>
     void Restored(ReplicaId replica, string log, long slot);
 
-    // For a slot that holds a share of a transaction over several logs. Its batch alone may be a no-op.
+    // These overloads report a slot that holds a record of a transaction over several logs. Its batch may be a no-op.
 
     /// <inheritdoc cref="Accepted(ReplicaId, string, long, Ballot, Batch)"/>
     void Accepted(ReplicaId replica, string log, long slot, Ballot ballot, Batch batch, SlotShare? share) =>
@@ -104,7 +104,7 @@ public interface IReplicaObserver
     void Executed(ReplicaId replica, string log, long slot, Batch batch, SlotShare? share) =>
         Executed(replica, log, slot, batch);
 
-    // For a protocol without a log (CommandOrder.None).
+    // The following methods are for a protocol without a log (CommandOrder.None).
 
     /// <summary>
     /// This version of the register is durable at the replica. Called before this is announced, and at startup for each
@@ -116,8 +116,8 @@ public interface IReplicaObserver
     void Serves(ReplicaId replica, string register, RegisterVersion version) { }
 
     /// <summary>
-    /// The replica has forgotten a register whose last version, this one, was a deletion; that is durable. All voters
-    /// must have had the version, or a later one.
+    /// The replica has durably removed a register whose last version, the given one, was a tombstone. All voters must
+    /// have stored that version or a later one.
     /// </summary>
     void Forgets(ReplicaId replica, string register, RegisterVersion version) { }
 
@@ -127,14 +127,14 @@ public interface IReplicaObserver
     /// </summary>
     void Holds(ReplicaId replica, string register, IReadOnlyCollection<RegisterVersion> siblings) { }
 
-    // For a protocol with siblings, which reports each acknowledged write with Serves.
+    // The following methods are for a protocol with siblings, which reports each acknowledged write with Serves.
 
-    /// <summary>Only some voters own each register in the replica's epoch. Called first at each start.</summary>
+    /// <summary>Reports which voters store each register in this epoch. Called first at each start.</summary>
     void Spreads(ReplicaId replica, Spread spread) { }
 
     /// <summary>
-    /// A client's command gets its version. It replaces the siblings that were read with that context, or all lower
-    /// versions if there is no context.
+    /// A client's write is assigned this version. It replaces the siblings that were read with the causal context, or
+    /// all lower versions if there is no context.
     /// </summary>
     void Writes(
         ReplicaId replica, string register, RegisterVersion version, string? context, ReadOnlyMemory<byte> command)
@@ -143,9 +143,9 @@ public interface IReplicaObserver
     /// <summary>The replica is about to answer a read with these siblings and this context.</summary>
     void Shows(ReplicaId replica, string register, IReadOnlyCollection<RegisterVersion> siblings, string context) { }
 
-    // For a protocol that orders instances (CommandOrder.Instances).
+    // The following methods are for a protocol that orders instances (CommandOrder.Instances).
 
-    /// <summary>A replica's vote is durable: for that batch, with at least these dependencies.</summary>
+    /// <summary>A replica's vote for the batch, with at least these dependencies, is durable.</summary>
     void Accepted(ReplicaId replica, Instance instance, Ballot ballot, Batch batch,
         IReadOnlyCollection<InstanceRange> dependencies)
     { }
@@ -162,28 +162,28 @@ public interface IReplicaObserver
     void Restored(ReplicaId replica, IReadOnlyCollection<InstanceRange> executed) { }
 }
 
-/// <summary>What a transaction over several logs does in a slot of one of them.</summary>
+/// <summary>The kinds of record that a transaction over several logs writes to each of those logs.</summary>
 public enum SlotShareKind : byte
 {
-    /// <summary>Nothing happens in this log until it is known how the transaction ended.</summary>
+    /// <summary>A prepare record. It blocks this log until the outcome of the transaction is known.</summary>
     Hold = 1,
 
     /// <summary>This slot commits the transaction.</summary>
     Commit,
 
-    /// <summary>After a hold: the transaction takes effect in this log.</summary>
+    /// <summary>Follows a hold if the transaction has committed, and applies it in this log.</summary>
     Release,
 
-    /// <summary>After a hold: the transaction will never take effect.</summary>
+    /// <summary>Follows a hold if the transaction has aborted.</summary>
     Abandon,
 
-    /// <summary>Without a hold: the transaction ends here and has no effect.</summary>
+    /// <summary>Ends the transaction without any effect. No hold precedes this record.</summary>
     Refusal,
 }
 
-/// <summary>The share of a transaction in a slot, as reported to an observer.</summary>
-/// <param name="Kind">What it does there.</param>
-/// <param name="Attempt">The same in all shares of one attempt at a transaction, and in no others.</param>
+/// <summary>A transaction record ("share") in a slot, as reported to an observer.</summary>
+/// <param name="Kind">The kind of record.</param>
+/// <param name="Attempt">The unique ID of one attempt at the transaction, which all its records carry.</param>
 /// <param name="Bytes">The approximate wire size of the slot, including its batch.</param>
 public readonly record struct SlotShare(SlotShareKind Kind, UInt128 Attempt, int Bytes);
 

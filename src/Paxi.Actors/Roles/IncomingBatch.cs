@@ -4,7 +4,7 @@ using Paxi.Actors.Commands;
 namespace Paxi.Actors.Replicas;
 
 /// <summary>
-/// Who waits for the answer to a block: a client of this replica, or the gateway that passed the block on.
+/// The destination of the reply to a block: a client of this replica, or the gateway that forwarded the block.
 /// </summary>
 internal readonly record struct Origin(IActorRef? Client, ReplicaId Gateway)
 {
@@ -13,7 +13,7 @@ internal readonly record struct Origin(IActorRef? Client, ReplicaId Gateway)
     public static Origin Of(ReplicaId gateway) => new(null, gateway);
 }
 
-/// <summary>A client's block with what the gateway must know to refuse it or pass it on.</summary>
+/// <summary>A client's block, with the data that the gateway needs to refuse or forward it.</summary>
 internal sealed class IncomingBatch(Batch block, ulong session, long request, ReadMode mode, Origin origin, byte hops)
     : Batch(block.Count, block.Payload)
 {

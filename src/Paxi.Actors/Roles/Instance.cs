@@ -1,8 +1,8 @@
 namespace Paxi.Actors.Replicas;
 
-/// <summary>Names a batch where replicas order by dependencies (<see cref="CommandOrder.Instances"/>).</summary>
+/// <summary>A batch's ID in a protocol that orders by dependencies (<see cref="CommandOrder.Instances"/>).</summary>
 /// <param name="Owner">The replica that proposed it first.</param>
-/// <param name="Index">Its number there, from 1.</param>
+/// <param name="Index">Its sequence number at the owner, starting at 1.</param>
 public readonly record struct Instance(ReplicaId Owner, long Index) : IComparable<Instance>
 {
     public static bool operator <(Instance left, Instance right) => left.CompareTo(right) < 0;

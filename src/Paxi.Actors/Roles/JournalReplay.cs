@@ -34,7 +34,7 @@ public sealed class JournalReplay
     /// <summary>The journal to read.</summary>
     public IJournalStore Journal { get; }
 
-    /// <summary>The replica and the protocol that wrote it.</summary>
+    /// <summary>The replica and the protocol that wrote the journal.</summary>
     public JournalIdentity Identity { get; }
 
     /// <summary>The section <c>paxi</c>: the settings that the journal was written with, and defaults.</summary>
@@ -52,7 +52,7 @@ public sealed class JournalReplay
     /// <summary>Whether a log was executed only up to an entry that cannot be read.</summary>
     public bool HasDamagedEntry { get; internal set; }
 
-    /// <summary>What else a single replica of this protocol may lack, in full sentences; null for nothing.</summary>
+    /// <summary>A warning, in full sentences, about other data that a single replica may lack; or null.</summary>
     public string? Limitation { get; set; }
 
     /// <summary>The number of keys that have a value.</summary>
@@ -64,12 +64,12 @@ public sealed class JournalReplay
     /// <summary>The newest epoch in the journal; null if it has none.</summary>
     internal Epoch? Epoch { get; }
 
-    /// <summary>The highest revision of a key with a value, where each key has its own revisions.</summary>
+    /// <summary>The highest revision of any existing key, for a store with per-key revisions.</summary>
     internal long HighestKeyRevision => _stores
         .SelectMany(static store => store.Keys().Select(key => store.RevisionOf(key).Mod)).DefaultIfEmpty().Max();
 
-    /// <summary>Replays a journal that nobody writes to meanwhile.</summary>
-    /// <exception cref="JournalException">It is damaged, or holds another state machine than the store.</exception>
+    /// <summary>Replays a journal. Nothing may write to it during the call.</summary>
+    /// <exception cref="JournalException">The journal is damaged, or holds a custom state machine.</exception>
     /// <exception cref="NotSupportedException">The protocol cannot replay its journal.</exception>
     public static JournalReplay Run(IProtocol protocol, IJournalStore journal, JournalIdentity identity)
     {

@@ -7,14 +7,14 @@ using Paxi.Client.KeyLocks;
 
 namespace Paxi.Actors.StoreGates;
 
-// Why a key never expires early. A replica starts to count when it has executed or restored the decided state, which
-// is after the write or renewal was sent. It counts the time to live plus the allowed drift on its monotonic clock. Its
-// ExpireKey names the revision and the number of renewals that it has seen, so it is void after a later one of either.
-// The expiry of a lock names the record instead, so it needs no revisions.
+// A key never expires early. A replica starts the countdown when it has executed or restored the decided state, which
+// is after the write or renewal was sent. It waits for the time to live plus the allowed drift, on its monotonic clock.
+// Its ExpireKey command carries the revision and the renewal count that it has seen, and has no effect after a later
+// write or renewal. The expiry of a lock identifies the lock's record instead, so it needs no revisions.
 
 /// <summary>The state of a key that expires unless it changes.</summary>
 /// <param name="Revision">0 if the key has none.</param>
-/// <param name="Lock">The held record, without its value; null for a key with a lease.</param>
+/// <param name="Lock">The record of the held lock, without its value; null for a key with a lease.</param>
 internal readonly record struct ExpiringKey(ObjectKey Key, long Revision, long Renewals, LockRecord? Lock)
 {
     public StoreCommand Expiry => Lock is null ? new ExpireKey(Key, Revision, Renewals) : LockExpiry.Of(Key.Span, Lock);
@@ -22,20 +22,20 @@ internal readonly record struct ExpiringKey(ObjectKey Key, long Revision, long R
 
 /// <summary>Keys expire in separate queues, so that those without a quorum do not delay the others.</summary>
 /// <param name="Group">The <see cref="KeyGroup.Index"/> of the keys.</param>
-/// <param name="IsOwned">True for the first attempts of an owner. The others may wait for zones that are down.</param>
+/// <param name="IsOwned">True for an owner's first attempts. Other attempts may wait for zones that are down.</param>
 internal readonly record struct ExpiryQueue(int Group, bool IsOwned);
 
 /// <summary>
-/// When this replica proposes the expiry of each key with a lease, and of each held lock. The roles that execute write
-/// it, and the gateway reads it. It lasts through epochs.
+/// The deadlines at which this replica proposes the expiry of leased keys and held locks. The executing roles write
+/// them, and the gateway reads them. They survive epoch changes.
 /// </summary>
 /// <param name="maxDrift">How much faster than true time the clock may run, as a fraction.</param>
 internal sealed class KeyDeadlines(double maxDrift)
 {
-    /// <summary>About what a key takes in these tables, in addition to its name.</summary>
+    /// <summary>The approximate memory that a key uses in these tables, in addition to its name.</summary>
     private const int EntryBytes = 192;
 
-    /// <summary>About what the record of a lock adds.</summary>
+    /// <summary>The approximate additional memory for the record of a lock.</summary>
     private const int LockBytes = 96;
 
     private readonly Lock _gate = new();
@@ -45,7 +45,7 @@ internal sealed class KeyDeadlines(double maxDrift)
     private IActorRef? _gateway;
     private long _numbers;
 
-    /// <summary>About what the tables take in memory.</summary>
+    /// <summary>The approximate memory that the tables use.</summary>
     public long Bytes { get; private set; }
 
     /// <summary>Takes the lock, because <see cref="Note"/> removes a renewed key before it adds it again.</summary>
@@ -69,7 +69,7 @@ internal sealed class KeyDeadlines(double maxDrift)
     }
 
     /// <param name="gateway">Gets <see cref="StoreSignal.ExpiryDue"/> when the first key is added.</param>
-    /// <param name="groups">Those of the gateway's epoch.</param>
+    /// <param name="groups">The key groups of the gateway's epoch.</param>
     public void Attach(IActorRef gateway, KeyQuorums groups)
     {
         lock (_gate)
@@ -86,11 +86,11 @@ internal sealed class KeyDeadlines(double maxDrift)
     }
 
     /// <summary>
-    /// The key has this decided state. The same state or a lower revision changes nothing. Without revisions, an old
+    /// Records a key's decided state, unless it is known already or has a lower revision. Without revisions, an old
     /// state may replace a newer one. Its expiry then has no effect, except that the newer state is reported again.
     /// </summary>
     /// <param name="lockRecord">Null unless the key holds the record of a lock.</param>
-    /// <param name="delay">How long this replica leaves the expiry to others; zero at the owner.</param>
+    /// <param name="delay">How long this replica waits for others to expire the key first; zero at the owner.</param>
     public void Note(ObjectKey key, in KeyRecord record, LockRecord? lockRecord, TimeSpan delay, TimeSpan now)
     {
         var held = record.Facts.Lease == 0 && lockRecord is { IsHeld: true }
@@ -128,7 +128,7 @@ internal sealed class KeyDeadlines(double maxDrift)
         gateway?.Tell(StoreSignal.ExpiryDue, ActorRefs.NoSender);
     }
 
-    /// <summary>Takes keys that are due. Each is due again after <paramref name="retry"/>, among the others.</summary>
+    /// <summary>Returns due keys, and requeues them as not owned, due after <paramref name="retry"/>.</summary>
     public List<ExpiringKey> TakeDue(ExpiryQueue from, int count, TimeSpan now, TimeSpan retry)
     {
         var due = new List<ExpiringKey>();
@@ -147,7 +147,7 @@ internal sealed class KeyDeadlines(double maxDrift)
         return due;
     }
 
-    /// <summary>The expiry was executed, so the key no longer has that state.</summary>
+    /// <summary>Removes the deadline after its expiry was executed, unless the key has a newer state.</summary>
     public void Forget(ExpiringKey done)
     {
         lock (_gate)
@@ -159,7 +159,7 @@ internal sealed class KeyDeadlines(double maxDrift)
         }
     }
 
-    /// <summary>The key was erased. An expiry would create it again, as a dead key.</summary>
+    /// <summary>Removes an erased key's deadline, because an expiry would recreate it as a deleted key.</summary>
     public void OnErased(ObjectKey key)
     {
         lock (_gate)
@@ -171,7 +171,7 @@ internal sealed class KeyDeadlines(double maxDrift)
         }
     }
 
-    /// <summary>The states were read from the journal again, and the absent keys were erased meanwhile.</summary>
+    /// <summary>Removes the deadlines of erased keys, after the states were reloaded from the journal.</summary>
     public void OnLoaded(Func<ObjectKey, bool> isAbsent)
     {
         lock (_gate)

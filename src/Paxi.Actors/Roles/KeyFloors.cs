@@ -7,9 +7,9 @@ using Paxi.Shared;
 namespace Paxi.Actors.Replicas;
 
 /// <summary>
-/// Adds the floors of the epoch's generation to the writes of the key-value store, so that a key that was erased, lost
-/// or put back continues above its earlier revisions and fencing tokens. Gateways forward commands across epochs, so
-/// the role that proposes a command must do this.
+/// Adds the epoch's lower bounds ("floors") for revisions and fencing tokens to the writes of the key-value store, so
+/// that a key that was erased, lost or restored continues above its earlier numbers. Gateways forward commands across
+/// epochs, so the role that proposes a command must do this.
 /// </summary>
 /// <param name="context">The context of the replica.</param>
 /// <param name="machine">The state machine that holds the objects.</param>

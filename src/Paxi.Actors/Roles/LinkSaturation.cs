@@ -10,13 +10,13 @@ namespace Paxi.Actors.Links;
 /// </summary>
 public sealed class LinkSaturation
 {
-    /// <summary>From this size on, the links discard a message while an equal one may still be in transit.</summary>
+    /// <summary>The links drop a message of at least this size while an identical one may be in transit.</summary>
     public const int LargeBytes = ProgressNotice.LargeBytes;
 
-    /// <summary>Other traffic can saturate a link forever, and must not hide a lost message for that long.</summary>
+    /// <summary>Limits how long other traffic, which may saturate a link forever, can hide a lost message.</summary>
     internal static readonly TimeSpan MaxPostponement = TimeSpan.FromSeconds(30);
 
-    /// <summary>A link without a report for this long has drained. It covers a retransmission of TCP.</summary>
+    /// <summary>A link counts as drained after this time without a report. It covers a TCP retransmission.</summary>
     internal static readonly TimeSpan DrainTime = TimeSpan.FromMilliseconds(500);
 
     private readonly ConcurrentDictionary<ReplicaId, long> _ticks = new();

@@ -9,7 +9,7 @@ namespace Paxi.Actors.Replicas;
 /// <summary>
 /// Reports the changes of keys to watchers, for a protocol that promises <see cref="ProtocolPromises.WatchesKeys"/>.
 /// The role that executes calls <see cref="Before"/> and <see cref="After"/> around each decided slot and each state
-/// that it installs, and never for a command that it only tries. Both do nothing while nobody watches.
+/// that it installs, but not around speculative execution. Both do nothing while there are no watchers.
 /// </summary>
 /// <param name="context">The context of the replica.</param>
 /// <param name="machine">The state machine that holds the objects.</param>
@@ -20,7 +20,7 @@ public sealed class ObjectChanges(ReplicaContext context, IStateMachine machine)
     private readonly long _floor = context.Settings.GetLong(StoreBodies.RevisionFloorSetting);
     private readonly long _creationFloor = context.Epoch.Generation.RevisionFloor;
 
-    /// <summary>The value is kept for a key that has no revision yet, because only it can show a change.</summary>
+    /// <summary>For a key without a revision, the value is kept too, because nothing else reveals a change.</summary>
     private readonly Dictionary<ObjectKey, (KeyFacts Facts, byte[]? Uncounted)> _before = [];
 
     /// <summary>Whether the replica has watchers now.</summary>
@@ -28,7 +28,7 @@ public sealed class ObjectChanges(ReplicaContext context, IStateMachine machine)
 
     /// <summary>
     /// Whether the replica has caught up since it started. After this is set to false, the replica redirects its
-    /// watchers until it is set to true. If it is never set, the replica always serves them. It outlasts an epoch.
+    /// watchers until it is set to true. If it is never set, the replica always serves them. It spans epochs.
     /// </summary>
     public bool HasCaughtUp
     {
@@ -36,7 +36,7 @@ public sealed class ObjectChanges(ReplicaContext context, IStateMachine machine)
         set => _feed?.Progress = value ? FeedProgress.CaughtUp : FeedProgress.Behind;
     }
 
-    /// <summary>Many objects were replaced at once, as by a snapshot. Watches report a gap and scan again.</summary>
+    /// <summary>Makes watches report a gap and rescan. Call it when many objects change, as by a snapshot.</summary>
     public void ReportGap()
     {
         if (IsWatched)
@@ -45,7 +45,7 @@ public sealed class ObjectChanges(ReplicaContext context, IStateMachine machine)
         }
     }
 
-    /// <summary>The object may be about to change.</summary>
+    /// <summary>Records the object's state before a possible change.</summary>
     public void Before(ObjectKey key)
     {
         if (IsWatched)
@@ -59,7 +59,7 @@ public sealed class ObjectChanges(ReplicaContext context, IStateMachine machine)
         }
     }
 
-    /// <summary>An object that was passed to <see cref="Before"/> has its new state.</summary>
+    /// <summary>Reports how the object has changed since <see cref="Before"/>.</summary>
     public void After(ObjectKey key)
     {
         if (_before.Count == 0 || !_before.Remove(key, out var known))
@@ -82,7 +82,7 @@ public sealed class ObjectChanges(ReplicaContext context, IStateMachine machine)
         var first = FirstRevision(after);
         if (before == default)
         {
-            // The key was created just above the floor of this generation, of an earlier one, or of none.
+            // The key's first revision is just above this generation's floor, an earlier floor, or zero.
             first = Math.Max(first, Math.Min(_creationFloor, after.Create - 1));
         }
 
@@ -107,8 +107,8 @@ public sealed class ObjectChanges(ReplicaContext context, IStateMachine machine)
     }
 
     /// <summary>
-    /// Revision 1, or the floor, is the value that a key had when its count began. A command carries the floor of the
-    /// replica that admitted it. An installed state carries none, so the local floors are considered too.
+    /// The revision of the value that a key had when its revisions were enabled: 1 or the floor. A command carries the
+    /// floor of the replica that admitted it. An installed state carries none, so the local floors are considered too.
     /// </summary>
     private long FirstRevision(KeyFacts facts)
     {
@@ -118,9 +118,7 @@ public sealed class ObjectChanges(ReplicaContext context, IStateMachine machine)
         long Reached(long floor) => floor <= facts.Mod ? Math.Max(floor, 1) : 1;
     }
 
-    /// <summary>
-    /// A slot may write a key several times. The earlier values are reported as far as they are kept.
-    /// </summary>
+    /// <summary>Reports the retained earlier values of a key, because a slot may write it several times.</summary>
     private void AddEarlier(ObjectKey key, KeyFacts newest, Versions versions, long missed)
     {
         if (missed > newest.Version)

@@ -13,7 +13,7 @@ namespace Paxi.Actors.Replicas;
 public sealed record ProtocolPromises(
     bool Linearizable, IReadOnlyList<ReadMode> ReadModes, bool Transactions, bool Owners = false)
 {
-    /// <summary>What the replicas agree on.</summary>
+    /// <summary>How the protocol orders commands.</summary>
     public CommandOrder Order { get; init; } = CommandOrder.Slots;
 
     /// <summary>
@@ -66,9 +66,7 @@ public sealed record ProtocolPromises(
     /// <summary>Whether a lock is a record in a single key, which the replicas expire.</summary>
     internal bool HasKeyLocks => Transactions && !OneLog;
 
-    /// <summary>
-    /// For a protocol with slots: whether they are decided without any leader or owner, so that none is expected.
-    /// </summary>
+    /// <summary>Whether the protocol decides slots without a leader or owner, so that none is expected.</summary>
     public bool Leaderless { get; init; }
 
     /// <summary>Whether it supports conditional commands, whose effect depends on the current state.</summary>
@@ -81,13 +79,13 @@ public sealed record ProtocolPromises(
     public bool Converges { get; init; }
 
     /// <summary>
-    /// For a protocol that <see cref="Converges"/>: whether it takes <see cref="Clients.SiblingCommand"/>s, and loses
-    /// no version that a later one has not replaced (<see cref="IReplicaObserver.Writes"/> and the calls around it).
+    /// For a protocol that <see cref="Converges"/>: whether it accepts <see cref="Clients.SiblingCommand"/>s, and keeps
+    /// every version until a later one replaces it (see <see cref="IReplicaObserver.Writes"/>).
     /// </summary>
     public bool Siblings { get; init; }
 
     /// <summary>
-    /// For a protocol that is not <see cref="Linearizable"/>: what a client may rely on, whichever replicas it asks.
+    /// The session guarantees of a protocol that is not <see cref="Linearizable"/>. They hold across replicas.
     /// </summary>
     public SessionGuarantees Guarantees { get; init; }
 
@@ -107,7 +105,7 @@ public sealed record ProtocolPromises(
 }
 
 /// <summary>
-/// What a client sees of each object. Both guarantees assume that all replicas order any two versions the same way.
+/// A client's session guarantees for each object. Both assume that all replicas order any two versions the same way.
 /// (Terry et al., Session Guarantees for Weakly Consistent Replicated Data, 1994, section 2.)
 /// </summary>
 [Flags]
@@ -115,43 +113,41 @@ public enum SessionGuarantees
 {
     None = 0,
 
-    /// <summary>After its own write it reads that one or a later one.</summary>
+    /// <summary>After a write, the client reads that version or a later one.</summary>
     ReadYourWrites = 1,
 
-    /// <summary>After a read it reads the same version or a later one.</summary>
+    /// <summary>After a read, the client reads the same version or a later one.</summary>
     MonotonicReads = 2,
 }
 
 /// <summary>
-/// What the replicas of a protocol agree on, and therefore what its roles report to the <see cref="IReplicaObserver"/>.
+/// How a protocol orders commands, which determines what its roles report to the <see cref="IReplicaObserver"/>.
 /// </summary>
 public enum CommandOrder
 {
     /// <summary>
-    /// The command in each slot of a log, or of the log of each object:
-    /// <see cref="IReplicaObserver.Decided(ReplicaId, string, long, Batch)"/> and the calls around it.
+    /// The replicas agree on the commands in each slot of one log, or of each object's log. The roles call
+    /// <see cref="IReplicaObserver.Decided(ReplicaId, string, long, Batch)"/> and the related methods.
     /// </summary>
     Slots,
 
     /// <summary>
-    /// Nothing: each object is a register, and of two versions the later one counts
-    /// (<see cref="IReplicaObserver.Holds(ReplicaId, string, RegisterVersion)"/>,
-    /// <see cref="IReplicaObserver.Serves"/>).
+    /// The replicas agree on no order. Each object is a register, in which the later version wins. The roles call
+    /// <see cref="IReplicaObserver.Holds(ReplicaId, string, RegisterVersion)"/> and
+    /// <see cref="IReplicaObserver.Serves"/>.
     /// </summary>
     None,
 
     /// <summary>
-    /// A batch and its dependencies for each <see cref="Instance"/>, which determine the execution order:
-    /// <see cref="IReplicaObserver.Committed"/> and the related calls.
+    /// The replicas agree on the batch and the dependencies of each <see cref="Instance"/>, which determine the
+    /// execution order. The roles call <see cref="IReplicaObserver.Committed"/> and the related methods.
     /// </summary>
     Instances,
 }
 
 /// <summary>A version of a register. A greater version is a later one.</summary>
-/// <param name="Number">
-/// Higher than that of every version that its writer found; 0 for a register that was never written.
-/// </param>
-/// <param name="Writer">Tells versions of the same number apart.</param>
+/// <param name="Number">A counter above all that the writer has seen; 0 for a register that was never written.</param>
+/// <param name="Writer">The writer's ID, which breaks ties between equal numbers.</param>
 public readonly record struct RegisterVersion(long Number, UInt128 Writer) : IComparable<RegisterVersion>
 {
     public static bool operator <(RegisterVersion left, RegisterVersion right) => left.CompareTo(right) < 0;

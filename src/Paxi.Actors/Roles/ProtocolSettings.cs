@@ -53,7 +53,7 @@ public sealed class ProtocolSettings
     }
 
     /// <summary>
-    /// The section <c>paxi</c> with these defaults as fallback, for readers that name the full path in an error.
+    /// Returns the whole section <c>paxi</c> with these defaults, so that errors can name the full path of a key.
     /// </summary>
     public Config WithDefaults(Config paxi)
     {
@@ -93,8 +93,8 @@ public sealed class ProtocolSettings
     }
 
     /// <summary>
-    /// The keys whose values differ from the defaults. Omitting defaults keeps journals and fingerprints from before a
-    /// key existed valid.
+    /// The keys whose values differ from the defaults. Defaults are omitted so that adding a key does not invalidate
+    /// existing journals and fingerprints.
     /// </summary>
     internal IEnumerable<KeyValuePair<string, string>> Changed(IEnumerable<string> keys, Config paxi)
     {

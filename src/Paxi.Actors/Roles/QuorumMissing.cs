@@ -4,11 +4,11 @@ using Paxi.Actors.Commands;
 
 namespace Paxi.Actors.Replicas;
 
-/// <summary>Proposer → gateway: the keys of these commands, which a client sent here, lack a quorum.</summary>
+/// <summary>Proposer → gateway: no quorum is reachable for the keys of a local client's commands.</summary>
 /// <param name="batch">Commands of one request.</param>
 /// <param name="reason">One line for the user.</param>
 /// <param name="isRefused">
-/// Whether they were discarded without being proposed or forwarded. The client may then send them under new numbers.
+/// Whether the commands were discarded before being proposed or forwarded, so they may get new sequence numbers.
 /// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class QuorumMissing(Batch batch, string reason, bool isRefused) : INoSerializationVerificationNeeded

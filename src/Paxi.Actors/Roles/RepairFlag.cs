@@ -1,8 +1,8 @@
 namespace Paxi.Actors.Replicas;
 
 /// <summary>
-/// Whether the journal lacks decided state until a repair ends. The learner sets it and the epochs read it. It is not a
-/// message, because it must hold before another role reports that it is synced, and across restarts of the roles.
+/// Set while the journal lacks decided state and is being repaired. The learner sets it and the epochs actor reads it.
+/// It is not a message, because it must be visible before any role reports Synced, and survive restarts of the roles.
 /// </summary>
 internal sealed class RepairFlag
 {

@@ -19,7 +19,7 @@ using Paxi.Actors.Versioning;
 namespace Paxi.Actors.Replicas;
 
 /// <summary>
-/// Everything outside itself that a role may use. The replica actor creates one for each start of the roles. A protocol
+/// The services and settings that a role may use. The replica actor creates one for each start of the roles. A protocol
 /// may give a role a modified copy (<c>context with { Links = ... }</c>); the copies share the roles.
 /// </summary>
 public sealed record ReplicaContext
@@ -30,7 +30,7 @@ public sealed record ReplicaContext
 
     private StrongBox<IStateMachine?> OwnMachine { get; init; } = new();
 
-    /// <summary>What the roles of this start leave to those of the next epoch.</summary>
+    /// <summary>The objects that the current roles pass to the roles of the next epoch.</summary>
     private ConcurrentDictionary<string, object> Kept { get; init; } = new(StringComparer.Ordinal);
 
     private ConcurrentDictionary<string, object>? KeptBefore { get; init; }
@@ -95,13 +95,13 @@ public sealed record ReplicaContext
     /// </summary>
     public required IJournalStore Store { get; init; }
 
-    /// <summary>Takes <see cref="Persist"/>, answers <see cref="Persisted"/>.</summary>
+    /// <summary>The journal actor, which answers <see cref="Persist"/> with <see cref="Persisted"/>.</summary>
     public required IActorRef Journal { get; init; }
 
     /// <summary>The section <c>paxi</c> of the configuration, with defaults.</summary>
     public required Config Settings { get; init; }
 
-    /// <summary>Makes the empty state machine.</summary>
+    /// <summary>Creates an empty state machine.</summary>
     public required Func<IStateMachine> StateMachine { get; init; }
 
     /// <summary>
@@ -134,7 +134,7 @@ public sealed record ReplicaContext
     /// </summary>
     public string LogName { get; init; } = "";
 
-    // Only the replica uses the following members. The public ones were released, so they are hidden instead.
+    // Only the replica uses the following members. The public ones are hidden, and stay public for compatibility.
 
     /// <summary>How a replica without an epoch starts; null if the epoch has taken effect here.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
@@ -144,11 +144,11 @@ public sealed record ReplicaContext
     [EditorBrowsable(EditorBrowsableState.Never)]
     public ImmutableArray<ReplicaId> Configured { get; init; } = [];
 
-    /// <summary>Whether the protocol's roles wait until the configured peers were asked for their cluster ID.</summary>
+    /// <summary>Whether the roles start only after the configured peers were asked for their cluster ID.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool HoldsBack { get; init; }
 
-    /// <summary>Whether a replica without a vote asks for the vote that it had with another journal.</summary>
+    /// <summary>Whether the replica asks the voters to restore the vote that it had with a previous journal.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool AsksForVote { get; init; }
 
@@ -159,10 +159,10 @@ public sealed record ReplicaContext
     /// <summary>Whether the roles continue with the state machine of the last epoch.</summary>
     internal bool HasKeptStateMachine => KeptBefore?.ContainsKey(nameof(OwnStateMachine)) == true;
 
-    /// <summary>Shared by the epochs and by all starts of the roles.</summary>
+    /// <summary>Shared with the epochs actor. It survives restarts of the roles.</summary>
     internal RepairFlag UnderRepair { get; init; } = new();
 
-    /// <summary>Shared by the epochs and by all starts of the roles.</summary>
+    /// <summary>Shared with the epochs actor. It survives restarts of the roles.</summary>
     internal ExpectedVoters ExpectedVoters { get; init; } = new();
 
     /// <summary>The role that writes the snapshots of these roles' ordered log; null if they have none.</summary>
@@ -172,16 +172,16 @@ public sealed record ReplicaContext
         set => Shared<StrongBox<string?>>(nameof(LogLearner)).Value = value;
     }
 
-    /// <summary>Shared by the links and by all starts of the roles.</summary>
+    /// <summary>Shared with the links actor. It survives restarts of the roles.</summary>
     internal HashedLogs HashedLogs { get; init; } = new();
 
-    /// <summary>Called by the epochs with the journal ID, once that is durable.</summary>
+    /// <summary>Called by the epochs actor with the journal ID, once that is durable.</summary>
     internal Action<ulong>? JournalIdentified { get; init; }
 
-    /// <summary>What this replica offers to a cluster that it bootstraps.</summary>
+    /// <summary>The features that this replica offers when it bootstraps a cluster.</summary>
     internal BootstrapFeatures Supported { get; init; }
 
-    /// <summary>What the cluster was bootstrapped with.</summary>
+    /// <summary>The features that the cluster was bootstrapped with.</summary>
     internal BootstrapFeatures Bootstrapped => BootstrapFeatures.Of(Epoch.Identity?.Id);
 
     /// <summary>Null with the key-value store.</summary>
@@ -190,10 +190,10 @@ public sealed record ReplicaContext
     /// <summary>Null with a custom state machine.</summary>
     internal StoreMonitor? StoreMonitor { get; init; }
 
-    /// <summary>Shared by all starts of the roles.</summary>
+    /// <summary>Survives restarts of the roles.</summary>
     internal StoreUsage Usage { get; init; } = new();
 
-    /// <summary>Shared by all starts of the roles.</summary>
+    /// <summary>Survives restarts of the roles.</summary>
     internal ReplicaPosition Position { get; init; } = new();
 
     /// <summary>Null if the journal's commits are not measured.</summary>
@@ -202,14 +202,14 @@ public sealed record ReplicaContext
     /// <summary>Null if the journal's commits are not measured.</summary>
     internal DiskWatch? Disk { get; init; }
 
-    /// <summary>In bytes, while no operator has set a quota; null where the replica has none.</summary>
+    /// <summary>The quota in bytes until an operator sets one; null if the replica has no default.</summary>
     internal long? DefaultQuota { get; init; }
 
     /// <summary>Wraps a state machine with sessions. Replace it for semantics other than exactly-once.</summary>
     public Func<IStateMachine, SessionLimits, ReplicatedState> ReplicatedState { get; init; } =
         static (machine, limits) => new ReplicatedState(machine, limits);
 
-    /// <summary>The same for a protocol that orders each object by itself.</summary>
+    /// <summary>Wraps a state machine with sessions, for a protocol that orders each object separately.</summary>
     public Func<IObjectStateMachine, SessionLimits, ObjectStates> ObjectStates { get; init; } =
         static (machine, limits) => new ReplicatedObjects(machine, limits);
 
@@ -218,14 +218,14 @@ public sealed record ReplicaContext
     /// </summary>
     public required Func<string, Random> Random { get; init; }
 
-    /// <summary>Sees what the roles do; for the checks of a simulation and for metrics.</summary>
+    /// <summary>Receives the roles' events, for the checks of a simulation and for metrics.</summary>
     public IReplicaObserver Observer { get; init; } = NullObserver.Instance;
 
     /// <summary>
     /// Counts a table of the protocol towards the quota until the roles stop. The key-value stores are counted already.
     /// </summary>
     /// <param name="bytes">
-    /// The memory that the table takes. The gateway calls it for every request, so it should only read a counter.
+    /// Returns the table's size in memory. The gateway calls it for every request, so it should only read a counter.
     /// </param>
     public void CountTowardsQuota(Func<long> bytes) => Usage.Attach(bytes);
 
@@ -237,13 +237,13 @@ public sealed record ReplicaContext
     [EditorBrowsable(EditorBrowsableState.Never)]
     public (long Used, long? Quota) QuotaUsage => (Usage.Bytes, Usage.QuotaBytes > 0 ? Usage.QuotaBytes : DefaultQuota);
 
-    /// <summary>Completes "reclaiming deleted keys waits for" in the error of a full store. Null omits that.</summary>
+    /// <summary>Sets the text after "reclaiming deleted keys waits for" in a quota error; null omits both.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void ReportReclaiming(string? waitsFor) => Usage.ReclaimingWaitsFor = waitsFor;
 
     /// <summary>
-    /// When this voter last found that the other replica would get a vote as soon as it has caught up. Null unless it
-    /// has driven such a membership change.
+    /// The last time at which the given replica only had to catch up to become a voter. Null unless the local replica
+    /// has coordinated that membership change.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public TimeSpan? VoteExpectedAt(ReplicaId replica) => ExpectedVoters.Find(replica);
@@ -281,8 +281,8 @@ public sealed record ReplicaContext
     /// match the journal, including all writes submitted before the role stopped. It is discarded unless the next start
     /// is caused by an epoch change.
     /// </summary>
-    /// <param name="name">The name to keep it under, usually that of the role.</param>
-    /// <param name="what">May change until the role has stopped.</param>
+    /// <param name="name">The key for the object, usually the role's name.</param>
+    /// <param name="what">The object. The role may change it until the role has stopped.</param>
     /// <param name="hasStateMachine">
     /// Whether it contains <see cref="OwnStateMachine"/>. If so, the next epoch uses the same instance.
     /// </param>
@@ -299,7 +299,7 @@ public sealed record ReplicaContext
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void KeepStateMachineIf(Func<Epoch, bool> condition) => Kept[nameof(KeepStateMachineIf)] = condition;
 
-    /// <summary>What was kept under that name when the epoch before ended; null when there is none.</summary>
+    /// <summary>Returns the object that the previous epoch kept under this name, or null.</summary>
     public T? KeptFromLastEpoch<T>(string name)
         where T : class => KeptBefore?.GetValueOrDefault(name) as T;
 
@@ -307,7 +307,7 @@ public sealed record ReplicaContext
     internal T Shared<T>(string name)
         where T : class, new() => (T)Kept.GetOrAdd(name, static _ => new T());
 
-    /// <summary>The context of the next epoch: it has what the roles of this one kept.</summary>
+    /// <summary>Returns the next epoch's context with the objects that the current roles kept for it.</summary>
     internal ReplicaContext WithKept(ReplicaContext next)
     {
         KeptBefore?.Clear();

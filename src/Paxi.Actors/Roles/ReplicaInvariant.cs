@@ -13,7 +13,7 @@ public sealed class ReplicaInvariant
         (Name, StateType, Start) = (name, stateType, start);
     }
 
-    /// <summary>Returns what is wrong after a replica has reported a state, or null if the invariant holds.</summary>
+    /// <summary>Checks a newly reported state. Returns the violation, or null if the invariant holds.</summary>
     /// <param name="running">The last states of the running replicas, including the new one.</param>
     internal delegate string? Evaluator(ReplicaId replica, object state, IEnumerable<object> running);
 
@@ -35,8 +35,8 @@ public sealed class ReplicaInvariant
 
     /// <summary>A condition that holds after every change, and that depends on earlier states.</summary>
     /// <param name="holds">
-    /// Gets the last state of each running replica, in the order of their IDs, and a memory that it may change. Each
-    /// run has one memory, which survives crashes.
+    /// Receives the last state of each running replica, in the order of their IDs, and a history object that it may
+    /// change. Each run has one such object, which survives crashes.
     /// </param>
     public static ReplicaInvariant Always<TState, TMemory>(
         string name, Func<IReadOnlyList<TState>, TMemory, bool> holds)
@@ -53,8 +53,8 @@ public sealed class ReplicaInvariant
 
     /// <summary>No two replicas ever claim the same value, not even at different times.</summary>
     /// <param name="claim">
-    /// What a replica claims in this state, such as the term that it leads, or null for nothing. Values are compared
-    /// by <see cref="object.Equals(object)"/>.
+    /// Returns the value that a replica claims in this state, such as the term that it leads, or null. Values are
+    /// compared by <see cref="object.Equals(object)"/>.
     /// </param>
     public static ReplicaInvariant Exclusive<TState>(string name, Func<TState, object?> claim)
     {

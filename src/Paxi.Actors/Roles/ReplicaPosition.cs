@@ -16,7 +16,7 @@ internal sealed class ReplicaPosition
     /// <summary>The revision that the replica has executed; 0 until its store is loaded and has revisions.</summary>
     public long Revision => _store?.Revision ?? 0;
 
-    /// <summary>How often a leader was reported after another one or after none.</summary>
+    /// <summary>The number of times that a leader was reported after a different leader or no leader.</summary>
     public long LeaderChanges => Volatile.Read(ref _leaderChanges);
 
     public void ReportLeader(ReplicaId? leader)

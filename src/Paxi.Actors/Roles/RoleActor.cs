@@ -17,7 +17,7 @@ public abstract class RoleActor : UntypedActor, IWithTimers
     /// </summary>
     protected static TimeSpan Now => Context.System.Scheduler.MonotonicClock;
 
-    /// <summary>What <c>paxi status</c> and a transcript's <c>state</c> show of the role.</summary>
+    /// <summary>Returns the role's status, for <c>paxi status</c> and a transcript's <c>state</c>.</summary>
     protected abstract RoleStatus Status();
 
     /// <summary>Creates a status with these values, formatted in the invariant culture.</summary>
@@ -39,7 +39,7 @@ public abstract class RoleActor : UntypedActor, IWithTimers
         }
     }
 
-    /// <summary>For the role's periodic timer, which it starts itself.</summary>
+    /// <summary>A message for a periodic timer. The role must start the timer itself.</summary>
     protected sealed record Tick : INoSerializationVerificationNeeded
     {
         /// <summary>Both the key and the message of the timer.</summary>

@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace Paxi.Actors.Replicas;
 
-/// <summary>A counter of one role: for its status, and for the metrics.</summary>
+/// <summary>A counter that appears both in a role's status and in the metrics.</summary>
 public sealed class RoleCounter(Counter<long> metric, ReplicaId replica)
 {
     private readonly KeyValuePair<string, object?> _tag = new("replica", replica.ToString());

@@ -3,7 +3,7 @@ using Akka.Event;
 
 namespace Paxi.Actors.Replicas;
 
-/// <summary>What the components of a role need from its actor. Timer messages arrive in the actor's mailbox.</summary>
+/// <summary>The actor services that a role's components use. Timer messages arrive in the actor's mailbox.</summary>
 internal interface IRoleHost
 {
     /// <summary>The monotonic clock.</summary>

@@ -7,9 +7,9 @@ namespace Paxi.Actors.Replicas;
 // Messages between the gateway and the roles of one replica. They never leave the process.
 
 /// <summary>
-/// Replica → each role of the protocol, in their order: all roles exist, so <see cref="ReplicaContext.Role"/> finds
-/// them. The first message that a role gets from the replica; nothing arrives from peers or clients before all roles
-/// have it in their mailbox.
+/// Replica → each role, in start order: all roles exist, so <see cref="ReplicaContext.Role"/> finds them. This is the
+/// first message that a role gets from the replica. Nothing arrives from peers or clients before all roles have it in
+/// their mailbox.
 /// </summary>
 public sealed record RolesStarted : INoSerializationVerificationNeeded
 {
@@ -23,10 +23,10 @@ public sealed record RolesStarted : INoSerializationVerificationNeeded
 /// </remarks>
 public sealed record Propose(Batch Batch) : INoSerializationVerificationNeeded
 {
-    /// <summary>The gateway that the client asked: this replica's, or the one that passed the batch on.</summary>
+    /// <summary>The replica that the client contacted: this one, or the one that forwarded the batch.</summary>
     public ReplicaId Asked { get; init; }
 
-    /// <summary>How often the batch was passed on; up to <see cref="GatewayActor.MaxHops"/>.</summary>
+    /// <summary>The number of times that the batch was forwarded, up to <see cref="GatewayActor.MaxHops"/>.</summary>
     public byte Hops { get; init; }
 
     /// <summary>The read mode. It is always the default without <see cref="ProtocolPromises.OwnerLeases"/>.</summary>
@@ -48,13 +48,13 @@ public sealed record PassOn(ReplicaId To, ReplicaId Asked, byte Hops, Batch Batc
 }
 
 /// <summary>
-/// Proposer → gateway: this batch was not proposed and will not be by this role; it had no effect. The gateway passes
-/// it to <paramref name="Leader"/> if that is another replica, else refuses it to the client.
+/// Proposer → gateway: this role has not proposed the batch and never will, so it had no effect. The gateway forwards
+/// it to <paramref name="Leader"/> if that is another replica, and otherwise sends the client a refusal.
 /// </summary>
 public sealed record ProposalRefused(Batch Batch, Clients.RefusalReason Reason, ReplicaId? Leader)
     : INoSerializationVerificationNeeded;
 
-/// <summary>Proposer → gateway: who leads now, as far as this replica knows; null while nobody does.</summary>
+/// <summary>Proposer → gateway: the current leader as far as this replica knows; null if there is none.</summary>
 public sealed record LeaderChanged(ReplicaId? Leader, Ballot Ballot) : INoSerializationVerificationNeeded;
 
 /// <summary>
@@ -68,7 +68,7 @@ public sealed record ReadsRefused(Batch Batch, Clients.RefusalReason Reason, Rep
     : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// Learner or reader → gateway: results to hand to whoever waits. Only the replica that proposed the batch sends it.
+/// Learner or reader → gateway: results for the waiting clients. Only the replica that proposed the batch sends it.
 /// </summary>
 /// <param name="Blocks">
 /// The results of the batch's blocks, in order. Adjacent blocks of one session are merged, and long ones are split.
@@ -78,12 +78,12 @@ public sealed record Executed(long Slot, Ballot Ballot, long ExecutedTo, IReadOn
     : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// To the replica, and on to the gateway or, where every replica proposes, to the proposer: who proposes for this
-/// object? Answered to the sender with <see cref="OwnerAnswer"/>.
+/// Asks a replica for the owner of an object; the reply is an <see cref="OwnerAnswer"/>. The replica forwards the query
+/// to its proposer if every replica proposes, and otherwise to its gateway.
 /// </summary>
 public sealed record OwnerQuery(ObjectKey Object) : INoSerializationVerificationNeeded;
 
 /// <summary>The owner as far as this replica knows. In a protocol with a single leader, that is the leader.</summary>
-/// <param name="Owner">Null while nobody is known to propose.</param>
+/// <param name="Owner">Null if no owner is known.</param>
 /// <param name="Ballot">The ballot in which it became the owner; zero if ownership does not depend on a ballot.</param>
 public sealed record OwnerAnswer(ReplicaId? Owner, Ballot Ballot) : INoSerializationVerificationNeeded;

@@ -9,7 +9,7 @@ namespace Paxi.Actors.Roles;
 /// </summary>
 internal sealed record RolesRequest(object Request) : INoSerializationVerificationNeeded;
 
-/// <summary>The sender of a <see cref="RolesRequest"/> repeats it, unless it has an answer already.</summary>
+/// <summary>Tells the sender of a <see cref="RolesRequest"/> to repeat it, unless it has the reply already.</summary>
 internal sealed record RolesRestarted : INoSerializationVerificationNeeded, IDeadLetterSuppression
 {
     public static readonly RolesRestarted Instance = new();

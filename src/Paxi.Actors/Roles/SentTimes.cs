@@ -2,15 +2,15 @@ namespace Paxi.Actors.Detector;
 
 /// <summary>The send times of the latest requests by number, so that a reply gives the round-trip time.</summary>
 /// <param name="first">
-/// The number before the first one. If replies to an earlier start may arrive, it must differ at each start.
+/// Numbering starts after this value. It must differ at each restart if replies to earlier requests may still arrive.
 /// </param>
-/// <param name="remembered">How many requests it keeps.</param>
+/// <param name="remembered">The number of send times to keep.</param>
 internal sealed class SentTimes(long first = 0, int remembered = 64)
 {
     private readonly long _first = first;
     private readonly TimeSpan[] _times = new TimeSpan[remembered];
 
-    /// <summary>The number of the last one.</summary>
+    /// <summary>The number of the latest request.</summary>
     public long Last { get; private set; } = first;
 
     /// <summary>Records the send time of the next request, and returns its number.</summary>
@@ -21,7 +21,7 @@ internal sealed class SentTimes(long first = 0, int remembered = 64)
         return Last;
     }
 
-    /// <summary>False for one that was never sent, or so long ago that it is forgotten.</summary>
+    /// <summary>Returns false if the request was never sent, or if its send time is no longer kept.</summary>
     public bool TryFind(long number, out TimeSpan time)
     {
         var isKnown = number > _first && number <= Last && number > Last - _times.Length;

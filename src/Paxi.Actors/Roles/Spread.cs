@@ -5,5 +5,5 @@ namespace Paxi.Actors.Replicas;
 /// </summary>
 /// <param name="Copies">N: the number of owners of each register, if there are that many voters.</param>
 /// <param name="Acknowledging">W: the number of replicas that have a write on disk before it is acknowledged.</param>
-/// <param name="OwnersOf">The owners of a register, by its name; to be called on the role's thread only.</param>
+/// <param name="OwnersOf">Returns the owners of the named register. Call it only on the role's thread.</param>
 public sealed record Spread(int Copies, int Acknowledging, Func<string, IReadOnlyCollection<ReplicaId>> OwnersOf);

@@ -7,7 +7,7 @@ using Paxi.Actors.Store;
 
 namespace Paxi.Actors.StoreGates;
 
-/// <summary>To the gateway, for <see cref="StoreAdmission"/> and its maintenance commands.</summary>
+/// <summary>A signal to the gateway's <see cref="StoreAdmission"/>, which proposes the maintenance commands.</summary>
 internal sealed record StoreSignal(string Name) : IAdmissionMessage, INoSerializationVerificationNeeded
 {
     public static readonly StoreSignal Ticked = new(nameof(Ticked));
@@ -20,12 +20,12 @@ internal sealed record StoreSignal(string Name) : IAdmissionMessage, INoSerializ
 }
 
 /// <summary>
-/// What a replica knows about its key-value store. The executing role writes it, and the gateway reads it. It survives
-/// epoch changes, and is recreated when the roles start from the journal.
+/// A thread-safe view of the key-value store's state. The executing role writes it, and the gateway reads it. It
+/// survives epoch changes, and is recreated when the roles start from the journal.
 /// </summary>
 internal sealed class StoreMonitor
 {
-    /// <summary>The first replica after a key's owner waits this long before it expires the key.</summary>
+    /// <summary>How long the first fallback replica waits for a key's owner before it expires the key.</summary>
     private static readonly TimeSpan FirstDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>Each further replica waits this much longer.</summary>
@@ -42,10 +42,10 @@ internal sealed class StoreMonitor
     private volatile bool _isTrimming;
     private volatile FeatureLevel _level;
 
-    /// <summary>Whether the state machine is the key-value store; null until one was made.</summary>
+    /// <summary>Whether the state machine is the key-value store; null until one is created.</summary>
     public bool? IsStore { get; private set; }
 
-    /// <summary>The replicas that take turns to expire a key. The followed states may outlast their epoch.</summary>
+    /// <summary>The replicas that take turns to expire a key. Settable, as attached states outlive an epoch.</summary>
     public ImmutableArray<ReplicaId> Members { get; set; } = [];
 
     public ChangeFeed Feed { get; } = new();
@@ -55,12 +55,12 @@ internal sealed class StoreMonitor
 
     public bool HasBegun => Revision > 0;
 
-    /// <summary>The highest level on which this replica knows that the voters have agreed.</summary>
+    /// <summary>The highest feature level that the voters are known to have agreed on.</summary>
     public FeatureLevel Level => _level == FeatureLevel.Plain && HasBegun ? FeatureLevel.Revisions : _level;
 
     public long OldVersionBytes => Volatile.Read(ref _oldVersionBytes);
 
-    /// <summary>The store's own bound.</summary>
+    /// <summary>The store's size limit, which is independent of the quota.</summary>
     public long MaxContentBytes => Volatile.Read(ref _maxContentBytes);
 
     /// <summary>
@@ -68,7 +68,7 @@ internal sealed class StoreMonitor
     /// </summary>
     public bool IsTrimming => _isTrimming;
 
-    /// <summary>Raises <see cref="Level"/> to at least that.</summary>
+    /// <summary>Raises <see cref="Level"/> to the given level if that is higher.</summary>
     public void Raise(FeatureLevel level)
     {
         if (level > _level)
@@ -88,7 +88,7 @@ internal sealed class StoreMonitor
         }
     }
 
-    /// <summary>Follows the decided states of keys, for their leases and locks.</summary>
+    /// <summary>Subscribes to the decided states of keys, to track when their leases and locks expire.</summary>
     /// <returns>The same states.</returns>
     public ObjectStates Attach(ObjectStates states, ReplicaContext context)
     {
@@ -111,7 +111,7 @@ internal sealed class StoreMonitor
     }
 
     /// <summary>
-    /// Follows the locks of a store whose keys have no owners. Every replica that has a lock proposes its expiry.
+    /// Tracks lock deadlines in a store whose keys have no owners. Each replica that stores a lock proposes its expiry.
     /// </summary>
     /// <returns>The same machine.</returns>
     public IStateMachine FollowLocks(IStateMachine machine, ReplicaContext context, ITimeProvider clock)
@@ -122,7 +122,7 @@ internal sealed class StoreMonitor
         return machine;
     }
 
-    /// <returns>The same one.</returns>
+    /// <summary>Subscribes to the state machine if it is the key-value store, and returns it.</summary>
     public IStateMachine Attach(IStateMachine machine)
     {
         var store = IWrappedMachine.StoreWithin(machine);
@@ -132,8 +132,8 @@ internal sealed class StoreMonitor
         return machine;
     }
 
-    /// <summary>The last state of the store that <see cref="StoreNotification.Reschedules"/> the next tick.</summary>
-    /// <param name="gateway">Is told <see cref="StoreSignal.Ticked"/>, once, when that has changed.</param>
+    /// <summary>Returns the last notification for which <see cref="StoreNotification.Reschedules"/> was true.</summary>
+    /// <param name="gateway">Receives one <see cref="StoreSignal.Ticked"/> when there is a newer one.</param>
     public StoreNotification Read(IActorRef gateway)
     {
         lock (_gate)

@@ -4,12 +4,12 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Actors.Quotas;
 
 /// <summary>
-/// The memory that the data of a replica takes: its key-value stores (one, or one for each group), and the tables of
-/// its protocol. They are read without a lock, so a figure may be a command behind.
+/// The memory usage of a replica's data: its key-value stores (one, or one for each group) and its protocol's tables.
+/// The sizes are read without a lock, so they may lag by one command.
 /// </summary>
 internal sealed class StoreUsage
 {
-    /// <summary>What a key takes in the indexes of a store, in addition to its name and its versions.</summary>
+    /// <summary>The memory that a key uses in a store's indexes, in addition to its name and versions.</summary>
     private const int KeyOverheadBytes = 96;
 
     private readonly Lock _lock = new();
@@ -20,10 +20,10 @@ internal sealed class StoreUsage
     /// <summary>The stores of the replica's current roles. Only the thread of the roles may read their keys.</summary>
     public IEnumerable<KeyValueStore> Stores => _stores;
 
-    /// <summary>The quota in force; 0 if the replica has none.</summary>
+    /// <summary>The effective quota; 0 if the replica has none.</summary>
     internal long QuotaBytes { get; set; }
 
-    /// <summary>What must happen before deleted keys stop counting; null if none count.</summary>
+    /// <summary>Describes why deleted keys still count towards the quota; null if none do.</summary>
     internal string? ReclaimingWaitsFor { get; set; }
 
     internal bool HasStore => !_stores.IsEmpty;
@@ -35,7 +35,7 @@ internal sealed class StoreUsage
     internal long LockBytes => _stores.Sum(static store => store.LockBytes);
 
     /// <summary>
-    /// The room for data below the stores' own size limit, which no quota raises. The last 1/64 is left to locks.
+    /// The free bytes below the stores' size limit, which no quota can raise. The last 1/64 is reserved for locks.
     /// </summary>
     internal long RoomBelowLimit
     {
@@ -51,7 +51,7 @@ internal sealed class StoreUsage
         }
     }
 
-    /// <summary>What counts towards the quota.</summary>
+    /// <summary>The bytes that count towards the quota.</summary>
     internal long Bytes
     {
         get
@@ -71,7 +71,7 @@ internal sealed class StoreUsage
         }
     }
 
-    /// <summary>Roles start. They take over the store of the previous epoch, or create all of theirs again.</summary>
+    /// <summary>Called when roles start. They reuse the previous epoch's store, or recreate all stores.</summary>
     internal void RolesStart()
     {
         lock (_lock)
@@ -80,7 +80,7 @@ internal sealed class StoreUsage
         }
     }
 
-    /// <returns>The same state machine.</returns>
+    /// <summary>Counts the state machine if it is a key-value store, and returns it.</summary>
     internal IStateMachine Attach(IStateMachine machine)
     {
         if (IWrappedMachine.StoreWithin(machine) is { } store)

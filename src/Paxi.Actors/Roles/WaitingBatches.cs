@@ -19,10 +19,10 @@ public sealed class WaitingBatches(int maxWaiting, TimeSpan maxWait, int maxComm
     /// <summary>The number of commands that wait.</summary>
     public int Commands => _queue.Commands;
 
-    /// <summary>Whether nothing waits.</summary>
+    /// <summary>Whether the queue is empty.</summary>
     public bool IsEmpty => _queue.Count == 0;
 
-    /// <summary>Whether enough waits to fill a slot.</summary>
+    /// <summary>Whether enough commands or bytes are queued to fill a slot.</summary>
     public bool IsFullBatch => Commands >= maxCommands || _queue.Bytes >= maxBytes;
 
     /// <summary>Whether the batches average 16 commands or more, so their clients have batched them already.</summary>

@@ -31,7 +31,7 @@ internal sealed class Handlers
         }
     }
 
-    /// <summary>The types that travel between replicas, ordered by name.</summary>
+    /// <summary>The handled types that are sent between replicas, ordered by name.</summary>
     public IEnumerable<Type> Messages => _byMessage.Keys
         .Where(static type => type.IsAssignableTo(typeof(Message)))
         .OrderBy(static type => type.FullName, StringComparer.Ordinal);

@@ -11,8 +11,8 @@ namespace Paxi.Actors.Simple;
 /// <see cref="Apply"/>, replicate the new value, and call <see cref="Reply"/>.
 /// </summary>
 /// <remarks>
-/// Clients get reads, writes and compare-and-set on single keys. Records are never removed. They use memory, disk space
-/// and quota also for deleted keys, and for absent keys if the protocol stores a record when they are read.
+/// Clients can read, write and compare-and-set single keys. Records are never removed, so deleted keys still use
+/// memory, disk space and quota. So do absent keys, if the protocol stores a record when they are read.
 /// </remarks>
 /// <typeparam name="TState">
 /// A sealed record of what must survive a crash for one key. It may have the same field types as a
@@ -53,7 +53,7 @@ public abstract class KeyReplica<TState> : SimpleReplica
     /// which commands it contains, so a retry on a value that has them already does not execute them again.
     /// </summary>
     /// <param name="key">A key with a request in progress.</param>
-    /// <param name="value">What an earlier call returned on any replica, or no bytes for a new key.</param>
+    /// <param name="value">The result of an earlier call on any replica, or an empty array for a new key.</param>
     /// <returns>The new value, which is opaque to the protocol.</returns>
     /// <exception cref="InvalidOperationException">The key has no request in progress.</exception>
     protected byte[] Apply(ObjectKey key, byte[] value)

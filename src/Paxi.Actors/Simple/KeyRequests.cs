@@ -33,7 +33,7 @@ internal sealed class KeyRequests : BatchSplitter
         _absent = ValueOf(new ObjectKey(""));
     }
 
-    /// <summary>The commands that are not answered yet.</summary>
+    /// <summary>The number of unanswered commands.</summary>
     public int Commands { get; private set; }
 
     public void Add(Batch batch)

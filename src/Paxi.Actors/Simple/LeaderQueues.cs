@@ -25,7 +25,7 @@ internal sealed class LeaderQueues(ReplicaContext context, SimpleOptions options
 
     private ReplicaId? LeaderId => Leader.IsZero ? null : Leader.Owner;
 
-    /// <summary>Tells the gateway about a new leader or term, and hands back everything that waits.</summary>
+    /// <summary>Tells the gateway about a new leader or term, and returns all queued requests to it.</summary>
     public void ChangeLeader(Ballot leader)
     {
         Leader = leader;
@@ -53,7 +53,7 @@ internal sealed class LeaderQueues(ReplicaContext context, SimpleOptions options
         }
     }
 
-    /// <summary>Reads that arrive after this call wait for the next round.</summary>
+    /// <summary>Starts a confirmation round for the queued reads. Later reads wait for the next round.</summary>
     public void TakeReads()
     {
         while (!_reads.IsEmpty)

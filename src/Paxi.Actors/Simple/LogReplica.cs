@@ -33,7 +33,7 @@ public abstract class LogReplica<TState> : SimpleReplica, ILogReplica
     /// <param name="initial">The <see cref="State"/> of a replica with an empty disk.</param>
     protected LogReplica(TState initial) => _state = initial;
 
-    /// <summary>The durable state. Assigning it writes it: <c>State = State with { Term = 5 };</c></summary>
+    /// <summary>The durable state. An assignment persists it: <c>State = State with { Term = 5 };</c></summary>
     public TState State
     {
         get => _state;
@@ -177,7 +177,7 @@ public abstract class LogReplica<TState> : SimpleReplica, ILogReplica
             }
         }
 
-        // Requests that are in the mailbox already get there first, and share a batch.
+        // ServeClients queues behind the requests that are already in the mailbox, so they share one batch.
         if (!_isServeQueued && (_queues.CanBeginReads || (CanPropose && IsTimeToPropose())))
         {
             _isServeQueued = true;

@@ -12,7 +12,7 @@ internal sealed class Outbox(IActorRef journal, IActorRef self)
     private const int MaxItems = 16_384;
     private const long MaxBytes = 64 << 20;
 
-    /// <summary>What the running handler has written and sent.</summary>
+    /// <summary>The writes and effects of the running handler.</summary>
     private Pending _current = new();
 
     /// <summary>The newest commit that is not durable yet. The journal answers in order.</summary>
@@ -21,7 +21,7 @@ internal sealed class Outbox(IActorRef journal, IActorRef self)
     private int _items;
     private long _bytes;
 
-    /// <summary>Whether so much waits for the disk that the replica must not take on more work.</summary>
+    /// <summary>Whether the backlog for the disk is so large that the replica must accept no more work.</summary>
     public bool IsFull => _items >= MaxItems || _bytes >= MaxBytes;
 
     public void Write(JournalWrite write)
@@ -31,7 +31,7 @@ internal sealed class Outbox(IActorRef journal, IActorRef self)
         Count(write.Key.Length + write.Value.Length);
     }
 
-    /// <summary>Makes later effects wait for what other code has already sent to the journal.</summary>
+    /// <summary>Makes later effects wait for writes that other code has already sent to the journal.</summary>
     public void AwaitJournal() => _needsCommit = true;
 
     /// <param name="bytes">The memory that the effect holds while it waits.</param>
@@ -41,7 +41,7 @@ internal sealed class Outbox(IActorRef journal, IActorRef self)
         Count(bytes);
     }
 
-    /// <summary>Ends the running handler.</summary>
+    /// <summary>Submits the writes and effects of the handler that has just ended.</summary>
     public void Flush()
     {
         if (_current.Items == 0 && !_needsCommit)

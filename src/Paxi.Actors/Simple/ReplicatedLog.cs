@@ -159,7 +159,7 @@ public sealed class ReplicatedLog
     /// <param name="source">The replica to ask first.</param>
     public void CatchUp(long slot, ReplicaId source) => Learner.Tell(new CommitSeen(slot, source));
 
-    /// <summary>Handles what the learner, the journal and other replicas' learners send to the log.</summary>
+    /// <summary>Handles a message from the journal, the local learner or another replica's learner.</summary>
     /// <param name="wasChanged">Whether entries were added or replaced by committed ones from another replica.</param>
     internal bool Handle(object message, out bool wasChanged)
     {

@@ -12,8 +12,8 @@ namespace Paxi.Actors.Simple;
 /// <summary>Declares a protocol that consists of one <see cref="SimpleReplica"/> class.</summary>
 /// <example><code>public sealed class MyProtocol() : SimpleProtocol&lt;MyReplica&gt;("mine");</code></example>
 /// <remarks>
-/// The message types are those that the replica has handlers for. Give each a <see cref="MessageTagAttribute"/>.
-/// Replicas ignore each other if a tag has different message names at the two.
+/// The message types are those that the replica has handlers for. Give each a <see cref="MessageTagAttribute"/>. Two
+/// replicas ignore each other if they use the same tag for different message names.
 /// </remarks>
 /// <typeparam name="TReplica">A <see cref="LogReplica{TState}"/> or a <see cref="KeyReplica{TState}"/>.</typeparam>
 public abstract class SimpleProtocol<TReplica> : IProtocol
@@ -55,8 +55,8 @@ public abstract class SimpleProtocol<TReplica> : IProtocol
     public virtual bool ChangesMembers => false;
 
     /// <summary>
-    /// What clients may rely on, and so what the simulator checks. By default that is linearizability: of all
-    /// commands with a log, and of commands on single keys without one.
+    /// The guarantees to clients, which the simulator checks. The default is linearizability: of all commands if the
+    /// protocol has a log, and otherwise of commands on single keys.
     /// </summary>
     public virtual ProtocolPromises Promises { get; } = s_hasLog
         ? new(Linearizable: true, [ReadMode.Log, ReadMode.Leader, ReadMode.Any], Transactions: true)

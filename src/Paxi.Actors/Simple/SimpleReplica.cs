@@ -60,7 +60,7 @@ public abstract class SimpleReplica : RoleActor
     /// <summary>The protocol's own settings, which <see cref="SimpleProtocol{TReplica}.Settings"/> declares.</summary>
     protected Config Settings { get; private set; } = null!;
 
-    /// <summary>The low-level API, for example for separate phase-1 and phase-2 quorums.</summary>
+    /// <summary>The low-level API of the shared runtime ("kernel"), such as the quorums of each phase.</summary>
     protected ReplicaContext Kernel { get; private set; } = null!;
 
     private protected SimpleOptions Options { get; private set; } = null!;
@@ -176,7 +176,7 @@ public abstract class SimpleReplica : RoleActor
         Load();
     }
 
-    /// <summary>Dispatches a message. One that is not a <see cref="Message"/> may have a handler, too.</summary>
+    /// <summary>Dispatches a message to its handler, even if it is not a <see cref="Message"/>.</summary>
     protected sealed override void OnReceive(object message)
     {
         switch (message)
