@@ -7,15 +7,15 @@ using Paxi.Node.Cli;
 
 namespace Paxi.Bench.Cli;
 
-/// <summary>The program <c>paxi-bench</c>: its commands, and one line for whatever is wrong.</summary>
+/// <summary>Parses and runs the commands of <c>paxi-bench</c>, and reports each error in one line.</summary>
 internal static class BenchCommandLine
 {
     private const string Program = "paxi-bench";
 
-    /// <summary>After Ctrl-C or SIGTERM the processes that were started are ended first.</summary>
+    /// <summary>The time allowed for stopping child processes after Ctrl-C or SIGTERM.</summary>
     private static readonly TimeSpan Termination = TimeSpan.FromSeconds(20);
 
-    /// <summary>An @ is ours, see <see cref="Runs.Candidate.Forms"/>.</summary>
+    /// <summary>Disables response files, because @FILE names a saved candidate here.</summary>
     private static readonly ParserConfiguration Parser = new() { ResponseFileTokenReplacer = null };
 
     public static RootCommand Create() => new("Benchmarks replication protocols and compares them with other systems.")
@@ -39,12 +39,12 @@ internal static class BenchCommandLine
         RestCommand.CreateServer(),
     };
 
-    /// <summary>Not so for a hidden command, which talks to its parent by standard output.</summary>
+    /// <summary>False for a hidden command, which uses standard output to talk to its parent process.</summary>
     public static bool PrintsJsonAlone(RootCommand root, IReadOnlyList<string> arguments) =>
         JsonLine.IsAskedFor(arguments) && !root.Subcommands.Any(command => command.Hidden && command.Name == arguments[0]);
 
     /// <summary>Runs one command line.</summary>
-    /// <param name="output">Takes help, and the object of <c>--json</c>; null for the console's.</param>
+    /// <param name="output">Receives the help and the output of <c>--json</c>; null for the console.</param>
     /// <returns>The exit status.</returns>
     public static async Task<int> RunAsync(RootCommand root, IReadOnlyList<string> arguments, TextWriter error, TextWriter? output = null)
     {

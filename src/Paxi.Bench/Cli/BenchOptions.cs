@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace Paxi.Bench.Cli;
 
-/// <summary>Makes options that say in one line what they may be, as help and as error.</summary>
+/// <summary>Creates options that describe their valid values in one line of help or error text.</summary>
 internal static class BenchOptions
 {
     public static Option<bool> Flag(string name, string help) => new(name) { Description = help, Arity = ArgumentArity.Zero };
@@ -11,7 +11,7 @@ internal static class BenchOptions
     public static Option<bool> Json() =>
         Flag("--json", "print one JSON object; the text report goes to standard error");
 
-    /// <summary>Where the object goes; null when none is asked for.</summary>
+    /// <summary>The writer for the JSON report; null without <c>--json</c>.</summary>
     public static TextWriter? JsonOutput(this ParseResult parsed, Option<bool> json) =>
         parsed.GetValue(json) ? parsed.InvocationConfiguration.Output : null;
 
@@ -45,7 +45,7 @@ internal static class BenchOptions
         Number(name, help, preset, $"a number from {least} to {most}", (string text, out double value) =>
             double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out value) && value >= least && value <= most, showsPreset);
 
-    /// <summary>A whole number, or two of them as in <c>10..1000</c>.</summary>
+    /// <summary>Creates an option that takes an integer or a range such as <c>10..1000</c>.</summary>
     public static Option<(int Least, int Most)> Range(string name, string help, int preset, int least, int most) => new(name)
     {
         Description = $"{help} (default: {preset})",

@@ -5,16 +5,16 @@ using Paxi.Node.Cli;
 
 namespace Paxi.Bench.Cli;
 
-/// <summary>The section <c>benchmark</c> of a HOCON file, turned into the options that say the same, so that both are checked in one way.</summary>
+/// <summary>Converts a HOCON file's <c>benchmark</c> section to arguments, so both are validated alike.</summary>
 internal static class BenchmarkSection
 {
     private const string Section = "benchmark";
     private const string Rate = "Throttle";
 
-    /// <param name="source">The file, for messages.</param>
-    /// <param name="text">What is in it.</param>
-    /// <param name="options">By the names of the fields.</param>
-    /// <exception cref="UsageException">It is no HOCON, has no such section, or a field is unknown.</exception>
+    /// <param name="source">The file's name, for error messages.</param>
+    /// <param name="text">The file's contents.</param>
+    /// <param name="options">The command-line option for each field name.</param>
+    /// <exception cref="UsageException">The HOCON is invalid, lacks the section or has an unknown field.</exception>
     public static IReadOnlyList<string> Arguments(string source, string text, IReadOnlyDictionary<string, Option> options)
     {
         var arguments = new List<string>();
@@ -68,7 +68,7 @@ internal static class BenchmarkSection
             }
         }
 
-        // Paxi's way to say that there is no throttle.
+        // In the original Paxi, Throttle = 0 means no rate limit.
         if (name != Rate || value != "0")
         {
             arguments.Add(option.Name);

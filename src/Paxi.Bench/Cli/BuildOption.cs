@@ -4,7 +4,7 @@ using Paxi.Node.Cli;
 
 namespace Paxi.Bench.Cli;
 
-/// <summary><c>--paxi</c>, which every command has that starts <c>paxi server</c>.</summary>
+/// <summary>The option <c>--paxi</c> of every command that starts <c>paxi server</c>.</summary>
 internal sealed class BuildOption : Option<string?>
 {
     public BuildOption(bool takesSeveral = false)

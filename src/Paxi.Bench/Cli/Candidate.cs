@@ -3,15 +3,15 @@ using Paxi.Node.Cli;
 
 namespace Paxi.Bench.Runs;
 
-/// <summary>One of those that are compared.</summary>
+/// <summary>A protocol and its options, as one side of a comparison.</summary>
 internal sealed record Candidate(string Name, LocalSpec Spec)
 {
-    /// <summary>How it may be written; also for help.</summary>
+    /// <summary>The syntax of a candidate, for help and error messages.</summary>
     public const string Forms = "ALGORITHM, ALGORITHM:OPTIONS (for example \"paxos:--journal disk\"), "
         + "NAME=ALGORITHM:OPTIONS, or @FILE to read one of these from a file";
 
-    /// <param name="common">What holds for all of them.</param>
-    /// <exception cref="UsageException">The algorithm or an option does not exist or does not fit.</exception>
+    /// <param name="common">The options that apply to all candidates.</param>
+    /// <exception cref="UsageException">The algorithm or an option is unknown or invalid.</exception>
     public static Candidate Parse(string text, LocalSpec common, LocalOptions options)
     {
         var written = CandidateText.Parse(text, command => options.AddTo(command, hasAlgorithm: false));

@@ -15,7 +15,7 @@ internal sealed record CandidateText(string Text, string? Name, string Algorithm
     /// <exception cref="UsageException">An option is invalid, or the file cannot be read.</exception>
     public static CandidateText Parse(string text, Action<Command> addOptions)
     {
-        // The parser takes a misspelled option for a candidate.
+        // The command-line parser treats a misspelled option as a candidate.
         if (text.StartsWith('-'))
         {
             throw new UsageException($"unknown option or argument '{text}'");
@@ -30,7 +30,7 @@ internal sealed record CandidateText(string Text, string? Name, string Algorithm
         var (name, algorithm) = head.Contains('=', StringComparison.Ordinal) ? Cut(head, '=') : ((string?)null, head);
         var command = new Command("candidate");
         addOptions(command);
-        // Only double quotes hold words together; within those of the shell single ones are at hand.
+        // The parser groups words only by double quotes, but single quotes are easier inside the shell's double ones.
         var quoted = rest.Contains('"', StringComparison.Ordinal) ? rest : rest.Replace('\'', '"');
         var parsed = command.Parse([.. CommandLineParser.SplitCommandLine(quoted)]);
         if (parsed.Errors.Count > 0)
@@ -41,7 +41,7 @@ internal sealed record CandidateText(string Text, string? Name, string Algorithm
         return new CandidateText(text, name, algorithm.Trim(), parsed);
     }
 
-    /// <summary>Call it after loading the file of the candidate's own <c>--protocol</c>.</summary>
+    /// <summary>Returns the validated algorithm. Load the candidate's own <c>--protocol</c> file first.</summary>
     /// <exception cref="UsageException">There is no such algorithm.</exception>
     public string KnownAlgorithm()
     {

@@ -8,10 +8,10 @@ using Paxi.Node.Cli;
 
 namespace Paxi.Bench.Cli;
 
-/// <summary><c>chaos</c>: as <c>local</c>, with faults during the load; the dip and the time to recover are measured.</summary>
+/// <summary><c>chaos</c>: runs <c>local</c> with faults, and measures the throughput drop and recovery time.</summary>
 internal static class ChaosCommand
 {
-    /// <summary>When the default script kills and restarts, as parts of the load: after each there is time to recover.</summary>
+    /// <summary>The default fault times, as fractions of the run. Each leaves time to recover.</summary>
     private const double KillAt = 0.3;
     private const double RestartAt = 0.6;
 
@@ -47,7 +47,7 @@ internal static class ChaosCommand
         return command;
     }
 
-    /// <summary>One line for a fault and what came of it.</summary>
+    /// <summary>Describes a fault and its effect in one line.</summary>
     internal static string Describe(FaultMark mark) =>
         $"{mark.From,6:0.0} s  {mark.Text,-24} " +
         (mark.Lowest is { } lowest ? $"throughput fell to {lowest:P0}, no responses for {mark.Silence:0.0} s, " : "") +

@@ -10,7 +10,8 @@ using Paxi.Node.Cli;
 namespace Paxi.Bench.Cli;
 
 /// <summary>
-/// <c>compare</c>: runs of several candidates in turns, A B A B, so that what changes on the machine meanwhile meets all of them; ratios are taken within a turn.
+/// <c>compare</c>: runs several candidates in turns (A B A B), so that changes in the machine's speed affect them all.
+/// Ratios are computed within each turn.
 /// </summary>
 internal static class CompareCommand
 {
@@ -50,7 +51,7 @@ internal static class CompareCommand
             }
             finally
             {
-                // Also of turns that are cut short, as far as they came.
+                // After a failure or an interruption, the report has the turns that completed.
                 if (results.Count > 0)
                 {
                     folder.Write(Page(candidates, results, CommandWords.Of(parsed)));
@@ -62,9 +63,7 @@ internal static class CompareCommand
         return command;
     }
 
-    /// <param name="candidates">In the order of a turn.</param>
-    /// <param name="turns">How many.</param>
-    /// <param name="all">Gets what is done, by turn, then by candidate.</param>
+    /// <param name="all">Receives the results of each completed turn, in the order of the candidates.</param>
     private static async Task RunAsync(
         Candidate[] candidates, int turns, List<RunResult[]> all, IReadOnlyList<string> arguments, RunFolder folder, RunProgress progress, CancellationToken cancellation)
     {
@@ -102,7 +101,7 @@ internal static class CompareCommand
         Host = HostFacts.Gather(),
     };
 
-    /// <summary>A line for each run.</summary>
+    /// <summary>Formats one CSV row for each run.</summary>
     internal static string Csv(IReadOnlyList<Candidate> candidates, IReadOnlyList<RunResult[]> results)
     {
         var text = new StringBuilder("turn,candidate,operations_per_second,ratio,p50_ms,p99_ms,errors,unknown,"
@@ -124,7 +123,7 @@ internal static class CompareCommand
         return text.ToString();
     }
 
-    /// <summary>Of the throughputs within a turn, to the first candidate's; 0 when that did nothing.</summary>
+    /// <summary>A candidate's throughput divided by the first one's in that turn; 0 if the latter is 0.</summary>
     internal static double Ratio(RunResult[] turn, int index) =>
         turn[0].Report.OperationsPerSecond > 0 ? turn[index].Report.OperationsPerSecond / turn[0].Report.OperationsPerSecond : 0;
 

@@ -7,12 +7,12 @@ using Paxi.Bench.Workloads;
 
 namespace Paxi.Bench.Cli;
 
-/// <summary><c>echo</c>: bare Akka.Remote request and reply between two processes, the yardstick.</summary>
+/// <summary><c>echo</c>: measures plain Akka.Remote round trips between two processes, as a baseline.</summary>
 internal static class EchoCommand
 {
     private const string ServerName = "echo-server";
 
-    /// <summary>A yardstick stays what it is when the replicas' own dispatcher and transport change: these are Akka's.</summary>
+    /// <summary>Uses Akka's dispatcher and transport, so that the baseline does not change with Paxi's.</summary>
     private const string BareRemoting =
         "akka.remote { default-remote-dispatcher.type = Dispatcher, dot-netty.tcp.transport-class = \"Akka.Remote.Transport.DotNetty.TcpTransport, Akka.Remote\" }";
 
@@ -32,7 +32,7 @@ internal static class EchoCommand
         return command;
     }
 
-    /// <summary>The other process; people need not know of it.</summary>
+    /// <summary>Creates the hidden command that runs the server process.</summary>
     public static Command CreateServer()
     {
         var config = BenchOptions.Text(

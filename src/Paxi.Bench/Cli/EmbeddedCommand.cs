@@ -11,7 +11,10 @@ using Paxi.Node.Cli;
 
 namespace Paxi.Bench.Cli;
 
-/// <summary><c>embedded</c>: the clients are in the leader's process. Ours with its journal in memory, or DotNext's Raft with its log on a RAM disk.</summary>
+/// <summary>
+/// <c>embedded</c>: runs the clients in the leader's process. It measures Paxi with an in-memory journal, or DotNext's
+/// Raft with its log on a RAM disk.
+/// </summary>
 internal static class EmbeddedCommand
 {
     private const string NodeName = "embedded-node";
@@ -81,7 +84,7 @@ internal static class EmbeddedCommand
         return command;
     }
 
-    /// <summary>One of the processes; people need not know of it.</summary>
+    /// <summary>Creates the hidden command that runs one member process.</summary>
     public static Command CreateNode()
     {
         var load = new LoadOptions();
@@ -167,7 +170,7 @@ internal static class EmbeddedCommand
         }
     }
 
-    /// <summary>Until the one that loads has ended. It leaves what it has measured also when it is asked to end early.</summary>
+    /// <summary>Waits for the process that runs the load. It saves its results even if it is stopped early.</summary>
     private static async Task WaitAsync(ChildProcess loaded, ChildProcess[] others, LoadPlan plan, RunFolder folder, CancellationToken cancellation)
     {
         var started = Stopwatch.GetTimestamp();
@@ -200,7 +203,10 @@ internal static class EmbeddedCommand
         }
     }
 
-    /// <summary>Says when it leads; then loads when it is told to, which comes with the names and process ids of the others.</summary>
+    /// <summary>
+    /// Tells the parent process when this node becomes the leader, and runs the load on request. The request lists the
+    /// names and process IDs of the other members.
+    /// </summary>
     private static async Task<int> ServeAsync(
         IEmbeddedNode node, ParseResult parsed, LoadOptions load, string config, string name, OutputOptions output, CancellationToken cancellation)
     {
@@ -223,7 +229,7 @@ internal static class EmbeddedCommand
             var record = new RunRecord(
                 $"{name}: {plan.Clients} clients inside the leader's process, {Members} processes", CommandWords.Of(parsed),
                 await File.ReadAllTextAsync(config, cancellation), output.CreateFolder(parsed));
-            // Whoever started this process looks after the others.
+            // The parent process monitors the other members.
             return await Reporting.MeasureAsync(
                 target, load.Workload(parsed), plan, record, new TaskCompletionSource<BenchException>().Task, output.Json(parsed), cancellation);
         }
@@ -238,7 +244,7 @@ internal static class EmbeddedCommand
         await Console.Out.FlushAsync();
     }
 
-    /// <summary>What the processes are told themselves.</summary>
+    /// <summary>Removes the options that the parent handles or sets for each child process.</summary>
     private static List<string> WithoutPlaces(string[] arguments)
     {
         var kept = new List<string>();

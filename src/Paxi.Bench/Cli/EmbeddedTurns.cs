@@ -44,7 +44,7 @@ internal static class EmbeddedTurns
         return ExitStatus.Good;
     }
 
-    /// <summary>A system that broke during a run would otherwise count as a slow one.</summary>
+    /// <summary>Rejects a run with unsuccessful operations, so that a broken system is not rated as slow.</summary>
     private static double RateOf(string system, JsonElement report, RunFolder place)
     {
         var unsuccessful = report.GetProperty("errors").GetInt64() + report.GetProperty("unknown").GetInt64();

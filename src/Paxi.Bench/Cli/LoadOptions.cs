@@ -9,8 +9,8 @@ using Paxi.Node.Cli;
 namespace Paxi.Bench.Cli;
 
 /// <summary>
-/// How long, by how many clients, and what they ask for; the workload's options have Paxi's field names. The same fields may stand in a file, in the section
-/// <c>benchmark</c>; what the command line says goes before the file, and the file before a preset.
+/// The options for a load's duration, clients and workload, with the field names of the original Paxi. The section
+/// <c>benchmark</c> of a file can set them too. The command line overrides the file, and the file overrides a preset.
 /// </summary>
 internal sealed class LoadOptions
 {
@@ -26,7 +26,7 @@ internal sealed class LoadOptions
         "a HOCON file with workload settings: benchmark { T N K W Throttle Concurrency Distribution … }");
     private readonly int _defaultClients;
 
-    /// <param name="clients">How many clients when nobody says.</param>
+    /// <param name="clients">The default number of clients.</param>
     public LoadOptions(int clients = 64)
     {
         _defaultClients = clients;
@@ -35,7 +35,7 @@ internal sealed class LoadOptions
         AddMore();
     }
 
-    /// <summary>Time and clients only: for what has no keys.</summary>
+    /// <summary>Adds only the options for duration and clients, for a benchmark without keys.</summary>
     public void AddPlanTo(Command command)
     {
         foreach (var field in _plan)
@@ -44,7 +44,7 @@ internal sealed class LoadOptions
         }
     }
 
-    /// <param name="canCheck">Whether the command can judge a history.</param>
+    /// <param name="canCheck">Whether the command can check a history for linearizability.</param>
     public void AddTo(Command command, bool canCheck = false)
     {
         foreach (var field in _fields.Where(field => canCheck || field.Name != Check))
@@ -58,14 +58,14 @@ internal sealed class LoadOptions
 
     public int Clients(ParseResult parsed) => Read(parsed).ClientCount;
 
-    /// <summary>With fewer options the rest is as it is when nobody says.</summary>
+    /// <summary>Reads the load plan. Options that the command does not offer keep their defaults.</summary>
     public LoadPlan Plan(ParseResult parsed) => Read(parsed).Plan();
 
     /// <exception cref="UsageException">A field is out of range.</exception>
     public Workload Workload(ParseResult parsed, string keyPrefix = "") => Read(parsed).Create(1, keyPrefix);
 
-    /// <param name="basis">What holds where the command line says nothing; null for the defaults.</param>
-    /// <exception cref="UsageException">The file does not fit.</exception>
+    /// <param name="basis">The values for omitted options; null for the defaults.</param>
+    /// <exception cref="UsageException">The workload file is unreadable or invalid.</exception>
     public LoadSpec Read(ParseResult parsed, LoadSpec? basis = null)
     {
         var spec = basis ?? new LoadSpec { DefaultClients = _defaultClients };
@@ -82,8 +82,8 @@ internal sealed class LoadOptions
         return Apply(parsed, spec);
     }
 
-    /// <summary>The fields of a file's section <c>benchmark</c>.</summary>
-    /// <exception cref="UsageException">It cannot be read, or a field is unknown or out of range.</exception>
+    /// <summary>Applies the fields of a file's section <c>benchmark</c>.</summary>
+    /// <exception cref="UsageException">The file is unreadable, or a field is unknown or out of range.</exception>
     internal LoadSpec ReadFile(string path, LoadSpec basis)
     {
         string text;
@@ -220,6 +220,6 @@ internal sealed class LoadOptions
     private void Add<T>(string name, Option<T> option, Func<LoadSpec, T, LoadSpec> apply) =>
         _fields.Add(new Field(name, option, (parsed, spec) => apply(spec, parsed.GetValue(option)!)));
 
-    /// <param name="Name">In a file.</param>
+    /// <param name="Name">The field's name in a workload file.</param>
     private sealed record Field(string Name, Option Option, Func<ParseResult, LoadSpec, LoadSpec> Apply);
 }

@@ -3,7 +3,7 @@ using Paxi.Bench.Runs;
 
 namespace Paxi.Bench.Cli;
 
-/// <summary><c>local</c>: starts the replicas as processes, loads them, stops them.</summary>
+/// <summary><c>local</c>: starts the replicas as processes, benchmarks them and stops them.</summary>
 internal static class LocalCommand
 {
     public static Command Create()
@@ -24,7 +24,7 @@ internal static class LocalCommand
     }
 }
 
-/// <summary>The command line again, for the record of a run.</summary>
+/// <summary>Reconstructs the command line, which is saved with the results of a run.</summary>
 internal static class CommandWords
 {
     public static IReadOnlyList<string> Of(ParseResult parsed) => [.. parsed.Tokens.Select(static token => token.Value)];

@@ -5,7 +5,7 @@ using Paxi.Protocols;
 
 namespace Paxi.Bench.Cli;
 
-/// <summary>How the replicas are reached.</summary>
+/// <summary>The options for how clients connect to the replicas.</summary>
 internal sealed class AccessOptions
 {
     private const string Http = "http";
@@ -20,7 +20,7 @@ internal sealed class AccessOptions
     private readonly Option<string?> _set = BenchOptions.Text(
         "--set", "HOCON", "settings for the replicas and the clients, for example 'paxi.batch.pipeline = 16'");
 
-    /// <param name="hasSettings">False when the replicas have theirs already.</param>
+    /// <param name="hasSettings">False omits <c>--set</c>, for replicas that are already running.</param>
     public void AddTo(Command command, bool hasSettings = true)
     {
         foreach (var option in (IEnumerable<Option>)[_transport, _actors, _spread])
@@ -34,7 +34,7 @@ internal sealed class AccessOptions
         }
     }
 
-    /// <param name="basis">What holds where the command line says nothing.</param>
+    /// <param name="basis">The values for omitted options.</param>
     public AccessSpec Read(ParseResult parsed, AccessSpec basis) => basis with
     {
         IsHttp = parsed.GetValue(_transport) is { } transport ? transport == Http : basis.IsHttp,
@@ -44,7 +44,7 @@ internal sealed class AccessOptions
     };
 }
 
-/// <summary>A cluster of processes, how it is reached, and the load: what <c>local</c>, <c>sweep</c>, <c>compare</c> and <c>chaos</c> have in common.</summary>
+/// <summary>The options that <c>local</c>, <c>sweep</c>, <c>compare</c> and <c>chaos</c> share.</summary>
 internal sealed class LocalOptions
 {
     private const int MaxZones = 16;
@@ -64,7 +64,7 @@ internal sealed class LocalOptions
     private readonly LoadOptions _load = new();
     private readonly LocalSpec _defaults;
 
-    /// <param name="isDurable">Whether journals are on disk when nobody says.</param>
+    /// <param name="isDurable">Whether journals are on disk by default.</param>
     public LocalOptions(bool isDurable = false)
     {
         _defaults = new LocalSpec { IsDurable = isDurable };
@@ -89,7 +89,7 @@ internal sealed class LocalOptions
         _load.AddTo(command, canCheck: true);
     }
 
-    /// <param name="basis">What holds where the command line says nothing; null for the defaults.</param>
+    /// <param name="basis">The values for omitted options; null for the defaults.</param>
     /// <exception cref="UsageException">A field is out of range.</exception>
     public LocalSpec Read(ParseResult parsed, LocalSpec? basis = null)
     {
@@ -110,7 +110,7 @@ internal sealed class LocalOptions
     }
 }
 
-/// <summary>Where a run is left and what is printed of it.</summary>
+/// <summary>The options for the results folder and the output format.</summary>
 internal sealed class OutputOptions
 {
     private readonly Option<string?> _out = BenchOptions.Text(
@@ -123,9 +123,9 @@ internal sealed class OutputOptions
         command.Add(_json);
     }
 
-    /// <summary>Where the object goes; null when none is asked for.</summary>
+    /// <summary>The writer for the JSON report; null without <c>--json</c>.</summary>
     public TextWriter? Json(ParseResult parsed) => parsed.JsonOutput(_json);
 
-    /// <exception cref="UsageException">It is not writable.</exception>
+    /// <exception cref="UsageException">The folder is not writable.</exception>
     public RunFolder CreateFolder(ParseResult parsed) => RunFolder.Create(parsed.GetValue(_out), parsed.CommandResult.Command.Name);
 }

@@ -11,7 +11,7 @@ using Paxi.Node.Cli;
 
 namespace Paxi.Bench.Cli;
 
-/// <summary><c>micro</c>: the small parts, by BenchmarkDotNet in this process.</summary>
+/// <summary><c>micro</c>: runs the microbenchmarks with BenchmarkDotNet, in this process.</summary>
 internal static class MicroCommand
 {
     public static Command Create()
@@ -47,7 +47,7 @@ internal static class MicroCommand
 
         if (types.Contains(typeof(JournalBenchmark)))
         {
-            // BenchmarkDotNet would bury a failure in its report.
+            // Load the library first, because a failure would be easy to miss in BenchmarkDotNet's report.
             RocksDbLibrary.Load();
         }
 
@@ -62,7 +62,7 @@ internal static class MicroCommand
 
     private static string Json(IEnumerable<JsonNode> rows) => new JsonObject { ["benchmarks"] = new JsonArray([.. rows]) }.ToJsonString();
 
-    /// <summary>One that has failed has no mean.</summary>
+    /// <summary>Converts a result to JSON. The mean is null if the benchmark failed.</summary>
     private static JsonObject Row(BenchmarkReport report) => new()
     {
         ["name"] = MicroCatalog.All.First(entry => entry.Type == report.BenchmarkCase.Descriptor.Type).Name,

@@ -56,7 +56,7 @@ internal static class PaperCommand
             WriteLines(PaperSummary.Notes(findings.Rows));
             Console.Out.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{section.Name}: {results[^1].Seconds:0.0} s"));
 
-            // After each section: what is there stays when a later one fails.
+            // Save after each section, so that a later failure does not lose these results.
             folder.WriteText("paper.csv", PaperPage.Csv(results));
             folder.WriteText("curves.csv", PaperPage.CurvesCsv(results));
             RunFolder.Draw(() => PaperPage.Write(folder.Path, results, scale, arguments));

@@ -7,19 +7,14 @@ using Paxi.Node.Cli;
 
 namespace Paxi.Bench.Cli;
 
-/// <summary>Runs a load on what Paxi is compared with, and prints reports.</summary>
+/// <summary>Benchmarks the systems that Paxi is compared with, and prints reports.</summary>
 internal static class Reporting
 {
-    /// <summary>Runs a load, leaves it in a folder, prints it and returns the exit status.</summary>
-    /// <param name="target">Whom it meets.</param>
-    /// <param name="workload">What it asks for.</param>
-    /// <param name="plan">How long, and by how many.</param>
-    /// <param name="record">What the folder keeps beside the figures.</param>
-    /// <param name="death">Completes when a process dies without which the run does not count.</param>
-    /// <param name="json">Takes the JSON object; null for none.</param>
-    /// <param name="cancellation">Ends the load early.</param>
-    /// <exception cref="BenchException">A process died; what was measured until then is left.</exception>
-    /// <exception cref="InterruptedException">It was cancelled; what was measured until then is left.</exception>
+    /// <summary>Runs a load, saves and prints its results, and returns the exit status.</summary>
+    /// <param name="death">Completes when a process exits unexpectedly, which invalidates the run.</param>
+    /// <param name="json">Receives the JSON report; may be null.</param>
+    /// <exception cref="BenchException">A process died. The partial results are saved.</exception>
+    /// <exception cref="InterruptedException">The run was cancelled. The partial results are saved.</exception>
     public static async Task<int> MeasureAsync(
         LoadTarget target, Workload workload, LoadPlan plan, RunRecord record, Task<BenchException> death, TextWriter? json, CancellationToken cancellation)
     {
@@ -48,8 +43,8 @@ internal static class Reporting
         return Finish(Leave(null).Report, record.Title, json, record.Folder);
     }
 
-    /// <summary>Prints it and returns the exit status.</summary>
-    /// <param name="folder">Where the run was left; null for nowhere.</param>
+    /// <summary>Prints the report and returns the exit status.</summary>
+    /// <param name="folder">The results folder; null if the results were not saved.</param>
     public static int Finish(LoadReport report, string title, TextWriter? json, RunFolder? folder = null)
     {
         Console.Out.WriteLine(ReportWriter.Text(report, title));
@@ -73,9 +68,8 @@ internal static class Reporting
     }
 }
 
-/// <summary>What a folder keeps of a run beside its figures.</summary>
-/// <param name="Title">In one line.</param>
+/// <summary>The description that is saved with a run's measurements.</summary>
+/// <param name="Title">A one-line title.</param>
 /// <param name="Arguments">The command line.</param>
-/// <param name="Configuration">In HOCON; empty when there is none.</param>
-/// <param name="Folder">Where it is left.</param>
+/// <param name="Configuration">The HOCON configuration; empty if there is none.</param>
 internal sealed record RunRecord(string Title, IReadOnlyList<string> Arguments, string Configuration, RunFolder Folder);

@@ -12,7 +12,7 @@ using Paxi.TestKit;
 
 namespace Paxi.Bench.Cli;
 
-/// <summary><c>rest</c>: three replicas over REST against a bare Kestrel endpoint, both under <c>wrk</c>, in turns.</summary>
+/// <summary><c>rest</c>: runs <c>wrk</c> alternately against three replicas and a plain Kestrel endpoint.</summary>
 internal static class RestCommand
 {
     private const string ServerName = "kestrel-server";
@@ -54,7 +54,7 @@ internal static class RestCommand
                 directory.Path, target, (int)parsed.GetValue(connections), TimeSpan.FromSeconds(time), (int)parsed.GetValue(keys), parsed.GetValue(writes), stop);
             var results = await cluster.WhileAliveAsync(async stop =>
             {
-                // Both are warm before the first turn.
+                // Warm up both servers before the first turn.
                 await Turn(bare.Address, 2, stop);
                 await Turn(leader, 3, stop);
                 var all = new List<(WrkRun.Result Bare, WrkRun.Result Paxi)>();
@@ -70,7 +70,7 @@ internal static class RestCommand
         return command;
     }
 
-    /// <summary>The bare endpoint's process; people need not know of it.</summary>
+    /// <summary>Creates the hidden command that runs the plain Kestrel endpoint.</summary>
     public static Command CreateServer()
     {
         var port = BenchOptions.Whole("--port", "the port to listen on", 0, 0, ushort.MaxValue);
@@ -127,7 +127,7 @@ internal static class RestCommand
         throw new BenchException($"the plain Kestrel endpoint did not start: {string.Join("\n  ", process.LastLines)}");
     }
 
-    /// <summary>Waits until commands are answered, then asks who leads.</summary>
+    /// <summary>Waits until the cluster answers commands, and returns the leader's REST address.</summary>
     private static async Task<Uri> FindLeaderAsync(PaxiSettings settings, CancellationToken cancellation)
     {
         await using var driver = PaxiDriver.Connect(settings, 1);

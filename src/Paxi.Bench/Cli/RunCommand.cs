@@ -9,7 +9,7 @@ using Paxi.Node.Configuration;
 
 namespace Paxi.Bench.Cli;
 
-/// <summary><c>run</c>: a load on a cluster that is running.</summary>
+/// <summary><c>run</c>: benchmarks a cluster that is already running.</summary>
 internal static class RunCommand
 {
     public static Command Create()
@@ -31,7 +31,7 @@ internal static class RunCommand
             Deployment.CheckForClient(settings);
             if (reach.IsHttp)
             {
-                // There must be somebody to ask.
+                // The constructor fails early if the replicas have no HTTP addresses.
                 await using var _ = new RestDriver(settings, 1, reach.IsSpread);
             }
 
@@ -42,7 +42,7 @@ internal static class RunCommand
                 $"{spec.Describe()}, keys {spec.Fields(zones).Describe()}";
             var run = new ClusterRun(settings, reach, spec)
             {
-                // What the cluster holds already is not in the history, so the keys of a history are new ones.
+                // A checked run uses new keys, because the history lacks the writes of the existing data.
                 KeyPrefix = spec.Check ? $"bench-{Guid.NewGuid():N}-" : "",
             };
             var result = await RunProgress.ShowAsync(1, spec.Length, async progress =>
@@ -80,11 +80,14 @@ internal static class RunCommand
         }
     }
 
-    /// <summary>For the report, which people pass on: where the file may hold a secret, the shared settings alone.</summary>
+    /// <summary>
+    /// The configuration for the report, which users may share. If the file may contain a secret, only the shared
+    /// settings are returned.
+    /// </summary>
     internal static string ConfigurationText(PaxiSettings settings)
     {
         var text = File.Exists(settings.Source) ? File.ReadAllText(settings.Source) : null;
-        // UTF-16 without a mark is not recognised here, and neither would a secret in it be.
+        // UTF-16 without a byte order mark is decoded wrongly, so the search below would miss its secrets.
         text = text?.Contains('\0', StringComparison.Ordinal) == true ? null : text;
         return text is not null && !text.Contains("token", StringComparison.Ordinal) && !text.Contains("password", StringComparison.Ordinal)
             ? text

@@ -9,7 +9,7 @@ using Paxi.Node.Cli;
 
 namespace Paxi.Bench.Cli;
 
-/// <summary><c>sweep</c>: as <c>local</c>, once for each value of something, each time on replicas of their own.</summary>
+/// <summary><c>sweep</c>: runs <c>local</c> once for each value of a parameter, each time with new replicas.</summary>
 internal static class SweepCommand
 {
     private const string Header =
@@ -28,7 +28,7 @@ internal static class SweepCommand
         {
             var (axis, values) = SweepAxis.Parse(parsed.GetValue(over)!);
             var basis = local.Read(parsed);
-            // All of them are checked before the first one is started.
+            // All runs are validated before the first one starts.
             var specs = values.Select(value => axis.Apply(basis, value).Checked()).ToArray();
             var folder = output.CreateFolder(parsed);
             var results = new List<RunResult>();
@@ -48,7 +48,7 @@ internal static class SweepCommand
             }
             finally
             {
-                // Also of one that is cut short, as far as it came.
+                // After a failure or an interruption, the report has the runs that completed.
                 if (results.Count > 0)
                 {
                     folder.Write(Page(basis, axis, values, results, CommandWords.Of(parsed)));
@@ -79,7 +79,7 @@ internal static class SweepCommand
             Host = HostFacts.Gather(),
         };
 
-    /// <summary>What the Paxi paper's model says of the protocol, if it has it.</summary>
+    /// <summary>The latency curve that the Paxi paper's model predicts, if it covers the protocol.</summary>
     private static LatencyCurve[] Models(LocalSpec basis) => basis.Algorithm switch
     {
         "paxos" => [LatencyCurve.MultiPaxos(basis.Zones * basis.Nodes)],
@@ -87,7 +87,7 @@ internal static class SweepCommand
         _ => [],
     };
 
-    /// <summary>A line for each point, as far as they were measured.</summary>
+    /// <summary>Formats one CSV row for each point measured so far.</summary>
     internal static string Csv(string axis, IReadOnlyList<double> values, IReadOnlyList<RunResult> results)
     {
         var text = new StringBuilder($"{axis},{Header}\n");
@@ -106,7 +106,7 @@ internal static class SweepCommand
         return text.ToString();
     }
 
-    /// <summary>How many, with a space behind; empty where that is what changes.</summary>
+    /// <summary>The number of replicas, followed by a space; empty if the sweep varies that number.</summary>
     private static string Replicas(LocalSpec spec, string axis) => axis is "zones" or "nodes" ? "" : $"{spec.Zones * spec.Nodes} ";
 
     private static string Word(bool? value) => value switch { true => "true", false => "false", null => "" };
@@ -138,7 +138,7 @@ internal static class SweepCommand
         return results.Select(static result => Reporting.Status(result.Report)).Aggregate(ExitStatus.Good, Worse);
     }
 
-    /// <summary>A failure counts more than what is undecided.</summary>
+    /// <summary>Returns the worse of two exit statuses. A failure is worse than an undecided check.</summary>
     internal static int Worse(int one, int other) =>
         one == ExitStatus.Failed || other == ExitStatus.Failed ? ExitStatus.Failed : Math.Max(one, other);
 }

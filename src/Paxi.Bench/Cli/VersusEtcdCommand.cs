@@ -8,7 +8,7 @@ using Paxi.Node.Cli;
 
 namespace Paxi.Bench.Cli;
 
-/// <summary><c>versus-etcd</c>: Paxi and etcd side by side, by the same client over gRPC. Each part has fresh members.</summary>
+/// <summary><c>versus-etcd</c>: compares Paxi and etcd with one gRPC client. Each part starts new clusters.</summary>
 internal static class VersusEtcdCommand
 {
     private const int MostClients = 4096;

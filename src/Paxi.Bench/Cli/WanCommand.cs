@@ -5,7 +5,7 @@ using Paxi.TestKit.World;
 
 namespace Paxi.Bench.Cli;
 
-/// <summary><c>wan</c>: regions far apart, in virtual time. It makes one run, or compares several.</summary>
+/// <summary><c>wan</c>: simulates distant regions in virtual time, for one run or a comparison of several.</summary>
 internal static class WanCommand
 {
     public static Command Create()

@@ -11,7 +11,7 @@ using Paxi.TestKit.World;
 
 namespace Paxi.Bench.Cli;
 
-/// <param name="Label">Its name, its protocol and its own options.</param>
+/// <param name="Label">The candidate's name, protocol and own options.</param>
 /// <param name="Options">Its own options, or null for the protocol that <c>--algorithm</c> selects.</param>
 internal sealed record WanCandidate(string Label, string Algorithm, ParseResult? Options);
 
@@ -101,7 +101,7 @@ internal sealed class WanOptions
         from word in result.Tokens.Select(static token => token.Value.ReplaceLineEndings(", ")).Prepend(option.Name)
         select word.Contains(' ', StringComparison.Ordinal) ? $"'{word}'" : word);
 
-    /// <summary>Without any text, the only candidate is the protocol that the options select.</summary>
+    /// <summary>Parses the candidates. If none is given, the options select the only one.</summary>
     /// <exception cref="UsageException">A candidate is invalid, or appears twice.</exception>
     public WanCandidate[] ReadCandidates(ParseResult parsed, string[] texts, string? axis)
     {

@@ -4,7 +4,7 @@ using Spectre.Console;
 
 namespace Paxi.Bench.Cli;
 
-/// <summary>How far an experiment in virtual time is, on standard error: a bar with the time left on a terminal, else a line now and then.</summary>
+/// <summary>Shows a simulation's progress on standard error: a bar on a terminal, otherwise periodic lines.</summary>
 internal static class WanProgress
 {
     /// <summary>Shows the progress of <paramref name="run"/> while it runs.</summary>
@@ -24,13 +24,13 @@ internal static class WanProgress
             });
     }
 
-    /// <summary>On the thread that runs the world, not on another one later.</summary>
+    /// <summary>Updates the bar synchronously, on the simulation's thread.</summary>
     private sealed class Bar(ProgressTask bar) : IProgress<double>
     {
         public void Report(double value) => bar.Value = value;
     }
 
-    /// <param name="pause">Between two lines, at least.</param>
+    /// <param name="pause">The minimum time between two lines.</param>
     internal sealed class Lines(TextWriter error, TimeSpan pause) : IProgress<double>
     {
         private readonly long _started = Stopwatch.GetTimestamp();

@@ -8,11 +8,12 @@ using Microsoft.Extensions.Logging;
 namespace Paxi.Bench.Comparisons;
 
 /// <summary>
-/// The ceiling for REST: Kestrel with one handler, which reads the body and answers with ten bytes. No routing, no key, no store, no consensus.
+/// The upper bound for REST throughput: Kestrel with one handler, which reads the body and returns ten bytes. It has no
+/// routing, keys, store or consensus.
 /// </summary>
 internal static class BareKestrel
 {
-    /// <summary>What it prints when it listens.</summary>
+    /// <summary>The line that the server prints once it is listening.</summary>
     public const string Ready = "kestrel listens";
 
     private static readonly byte[] Value = "0123456789"u8.ToArray();

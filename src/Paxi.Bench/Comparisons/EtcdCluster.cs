@@ -4,27 +4,27 @@ using Paxi.TestKit;
 
 namespace Paxi.Bench.Comparisons;
 
-/// <summary>A cluster of etcd members as processes, with fresh data in a directory of ours and the settings that etcd comes with.</summary>
+/// <summary>A cluster of local etcd processes, with new data directories and etcd's default settings.</summary>
 internal sealed class EtcdCluster : IAsyncDisposable
 {
     private static readonly TimeSpan VersionTimeout = TimeSpan.FromSeconds(60);
 
     private EtcdCluster(IReadOnlyList<Uri> clients, ProcessGroup group) => (Clients, Group) = (clients, group);
 
-    /// <summary>Where each member takes requests.</summary>
+    /// <summary>The client URL of each member.</summary>
     public IReadOnlyList<Uri> Clients { get; }
 
     public ProcessGroup Group { get; }
 
     public IReadOnlyList<(string Name, int Id)> Processes => Group.Processes;
 
-    /// <summary>Completes when a member ends; says which, with its last lines.</summary>
+    /// <summary>Completes when a member exits, with an error that has its name and last lines of output.</summary>
     public Task<BenchException> Death => Group.Death;
 
     /// <param name="listenPort">
-    /// For members behind a proxy: where a member (from 0) listens for a port that it advertises. Null without a proxy.
+    /// Maps a zero-based member index and an advertised port to the listening port behind a proxy. Null without one.
     /// </param>
-    /// <exception cref="UsageException">There is no etcd.</exception>
+    /// <exception cref="UsageException">The etcd executable was not found.</exception>
     public static EtcdCluster Start(
         string program, int members, string directory, Func<int, int, int>? listenPort = null)
     {
@@ -46,8 +46,8 @@ internal sealed class EtcdCluster : IAsyncDisposable
         }));
     }
 
-    /// <param name="otherwise">How to do without etcd, for the error.</param>
-    /// <exception cref="UsageException">There is no etcd.</exception>
+    /// <param name="otherwise">Advice on running without etcd, for the error message.</param>
+    /// <exception cref="UsageException">The program is missing or is not etcd.</exception>
     public static async Task<string> VersionAsync(string program, string otherwise, CancellationToken cancellation)
     {
         const string Label = "etcd Version: ";

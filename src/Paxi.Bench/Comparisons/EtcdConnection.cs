@@ -72,7 +72,7 @@ internal sealed class EtcdConnection : IDisposable
     }
 
     /// <summary>Makes this server, which must be etcd's leader, hand over to another member.</summary>
-    /// <exception cref="RpcException">It did not.</exception>
+    /// <exception cref="RpcException">The transfer failed or timed out.</exception>
     public async Task MoveLeaderAsync(EtcdConnection successor, CallOptions options)
     {
         var status = await new Maintenance.MaintenanceClient(successor._channel).StatusAsync(new Nothing(), options);

@@ -2,12 +2,12 @@ using Paxi.Bench.Loads;
 
 namespace Paxi.Bench.Comparisons;
 
-/// <summary>A replica inside this process, with a client beside it.</summary>
+/// <summary>A replica and its client, both inside this process.</summary>
 internal interface IEmbeddedNode : IAsyncDisposable
 {
     /// <summary>Completes when this replica leads.</summary>
     Task Leads { get; }
 
-    /// <summary>A driver for the client in this process; the node keeps running when it is disposed of.</summary>
+    /// <summary>Creates a driver for the in-process client. Disposing the driver does not stop the node.</summary>
     IDriver CreateDriver();
 }

@@ -16,7 +16,7 @@ using Paxi.Protocols;
 
 namespace Paxi.Bench.Comparisons;
 
-/// <summary>A replica of ours with its journal in memory, on Akka.Remote without a cluster: the replicas know each other from the configuration.</summary>
+/// <summary>A Paxi replica with an in-memory journal. It uses configured addresses instead of Akka.Cluster.</summary>
 internal sealed class PaxiNode : IEmbeddedNode
 {
     private readonly ActorSystem _system;

@@ -13,7 +13,10 @@ using Paxi.Bench.Workloads;
 
 namespace Paxi.Bench.Comparisons;
 
-/// <summary>A node of DotNext's Raft over TCP with a key-value store behind it; its log is in a directory, which belongs on a RAM disk to be compared with a journal in memory.</summary>
+/// <summary>
+/// A node of DotNext's Raft over TCP, with a key-value store. For a fair comparison with an in-memory journal, its log
+/// must be on a RAM disk.
+/// </summary>
 internal sealed class RaftNode : IEmbeddedNode
 {
     private readonly RaftCluster _cluster;
@@ -26,8 +29,7 @@ internal sealed class RaftNode : IEmbeddedNode
     public Task Leads => _leads.Task;
 
     /// <param name="settings">The addresses of its replicas serve as the members' addresses.</param>
-    /// <param name="self">Which of them is this one.</param>
-    /// <param name="directory">For the log.</param>
+    /// <param name="directory">The directory for the log.</param>
     public static async Task<RaftNode> StartAsync(PaxiSettings settings, ReplicaId self, string directory)
     {
         var storage = new Members();
@@ -73,7 +75,7 @@ internal sealed class RaftNode : IEmbeddedNode
 
     private static IPEndPoint EndPoint(ReplicaAddress replica) => new(IPAddress.Loopback, replica.Remote.Port!.Value);
 
-    /// <summary>An entry is the length of the key in four bytes, the key, the value.</summary>
+    /// <summary>Encodes each write as a log entry: the key's length in four bytes, the key and the value.</summary>
     private sealed class Driver(RaftCluster cluster) : IDriver
     {
         public async ValueTask<LoadResult> SendAsync(int client, LoadOperation operation)
@@ -94,7 +96,7 @@ internal sealed class RaftNode : IEmbeddedNode
             }
             catch (Exception fault)
             {
-                // Whatever its log throws: whether the entry is in it, nobody can say.
+                // After any exception, the entry may or may not be in the log.
                 return LoadResult.Unknown(fault.Message);
             }
         }
@@ -139,7 +141,7 @@ internal sealed class RaftNode : IEmbeddedNode
                 _values[Encoding.UTF8.GetString(bytes, sizeof(int), length)] = bytes[(sizeof(int) + length)..];
             }
 
-            // Never a snapshot: a run is short, and to leave snapshots out is in its favour.
+            // Never request a snapshot. Runs are short, and omitting snapshots favors DotNext.
             return new ValueTask<bool>(false);
         }
 

@@ -4,7 +4,7 @@ using Paxi.Bench.Processes;
 
 namespace Paxi.Bench.Comparisons;
 
-/// <summary>One run of <c>wrk</c>: reads and writes of keys, as Paxi's REST has them.</summary>
+/// <summary>Runs <c>wrk</c> with reads and writes of keys in the format of Paxi's REST API.</summary>
 internal static partial class WrkRun
 {
     private const string Script = """
@@ -19,11 +19,10 @@ internal static partial class WrkRun
         end
         """;
 
-    /// <param name="OperationsPerSecond">Answers of any status.</param>
-    /// <param name="Failed">Answers that are no 2xx or 3xx, and socket errors.</param>
+    /// <param name="OperationsPerSecond">The rate of responses with any status.</param>
+    /// <param name="Failed">The number of socket errors and of responses other than 2xx or 3xx.</param>
     public sealed record Result(double OperationsPerSecond, long Failed);
 
-    /// <summary>Runs it to its end.</summary>
     /// <exception cref="BenchException">There is no <c>wrk</c>, or it failed.</exception>
     public static async Task<Result> RunAsync(
         string directory, Uri target, int connections, TimeSpan time, int keys, double writes, CancellationToken cancellation)
@@ -50,8 +49,8 @@ internal static partial class WrkRun
         return Parse(string.Join('\n', lines));
     }
 
-    /// <summary>Reads what wrk prints.</summary>
-    /// <exception cref="BenchException">There is no rate in it.</exception>
+    /// <summary>Parses the output of wrk.</summary>
+    /// <exception cref="BenchException">The output has no request rate.</exception>
     public static Result Parse(string output)
     {
         var rate = Rate().Match(output);

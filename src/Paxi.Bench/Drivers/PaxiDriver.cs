@@ -7,7 +7,7 @@ using Paxi.Bench.Workloads;
 
 namespace Paxi.Bench.Drivers;
 
-/// <summary>The actor client, as a process would use it: all logical clients go through one client actor, or a few.</summary>
+/// <summary>Drives the actor client as an application would: all logical clients share one or a few actors.</summary>
 internal sealed class PaxiDriver : IDriver
 {
     private readonly ActorSystem? _system;
@@ -16,15 +16,14 @@ internal sealed class PaxiDriver : IDriver
     /// <param name="zones">The client actors of each zone.</param>
     private PaxiDriver(ActorSystem? system, PaxiClient[][] zones) => (_system, _zones) = (system, zones);
 
-    /// <summary>Over Akka.Remote, from an actor system of its own.</summary>
-    /// <param name="settings">Where the replicas are.</param>
-    /// <param name="actors">How many client actors, each with a session of its own; for each zone when the clients are spread.</param>
-    /// <param name="isSpread">Client c belongs to zone c modulo their number, and asks the replicas of its zone before all others, as long as one of them answers.</param>
-    /// <exception cref="ArgumentException">An option of the client is out of range; one line that names the key.</exception>
+    /// <summary>Connects over Akka.Remote from a new actor system.</summary>
+    /// <param name="actors">The number of client actors, each with its own session; per zone if spread.</param>
+    /// <param name="isSpread">Whether client c is in zone c % zones, and prefers that zone's replicas.</param>
+    /// <exception cref="ArgumentException">A client setting is out of range. The message names it.</exception>
     public static PaxiDriver Connect(PaxiSettings settings, int actors, bool isSpread = false)
     {
         var zones = ZoneReplicas.Of(settings, isSpread);
-        // Checked before there is a system to end.
+        // Validate the settings first, so that a failure leaves no actor system running.
         var client = ClientSettings.Create(settings.Section, settings.Ids);
         var system = ActorSystem.Create("paxi-bench", QuietConfiguration.Client(settings));
         var transport = new AkkaTransport(system, settings);
@@ -35,7 +34,7 @@ internal sealed class PaxiDriver : IDriver
         ]);
     }
 
-    /// <summary>In an actor system that is there already, and stays.</summary>
+    /// <summary>Creates the clients in an existing actor system, which the driver does not terminate.</summary>
     public static PaxiDriver Inside(ActorSystem system, IClientTransport transport, ClientSettings settings, int actors) =>
         new(null, [Clients(system, transport, _ => settings, actors, "client")]);
 
@@ -61,7 +60,6 @@ internal sealed class PaxiDriver : IDriver
         }
     }
 
-    /// <summary>What a client actor is told.</summary>
     internal static Command CommandOf(LoadOperation operation) => operation.Parts is { } parts
         ? new Transact(Array.ConvertAll(parts, static part => (KeyCommand)CommandOf(part)))
         : operation.Value is { } value ? new Set(operation.Key, value) : new Get(operation.Key);

@@ -4,7 +4,7 @@ using Paxi.Node.Configuration;
 
 namespace Paxi.Bench.Drivers;
 
-/// <summary>For a client's actor system here: a replica that is not up yet, or no longer, is an outcome of commands, not news.</summary>
+/// <summary>Disables a client's logging, because unreachable replicas already show in the commands' outcomes.</summary>
 internal static class QuietConfiguration
 {
     public static Config Client(PaxiSettings settings) => ConfigurationFactory

@@ -11,19 +11,20 @@ using Paxi.Node.Configuration;
 
 namespace Paxi.Bench.Drivers;
 
-/// <summary>REST as Paxi's own client speaks it, <c>GET</c> and <c>PUT /{key}</c>: a connection for each client. Each client asks one replica, any or one of its zone; while that refuses connections, the next ones in the order of its zone.</summary>
+/// <summary>
+/// Sends <c>GET</c> and <c>PUT /{key}</c> like the original Paxi's client, with one connection per client. Each client
+/// uses one replica, and tries the next ones in its zone's failover order while that replica refuses connections.
+/// </summary>
 internal sealed class RestDriver : IDriver
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
 
     private readonly HttpClient _http;
 
-    /// <summary>For each zone, and there for each of its replicas that a client may ask first.</summary>
+    /// <summary>The failover orders, indexed by zone and then by the replica that a client tries first.</summary>
     private readonly Uri[][][] _zones;
 
-    /// <param name="settings">Where the replicas are.</param>
-    /// <param name="clients">How many there are.</param>
-    /// <param name="isSpread">Client c belongs to zone c modulo their number, and asks a replica of its zone before all others.</param>
+    /// <param name="isSpread">Whether client c is in zone c % zones, and prefers that zone's replicas.</param>
     /// <exception cref="ConfigurationException">No replica serves REST.</exception>
     public RestDriver(PaxiSettings settings, int clients, bool isSpread = false)
     {
@@ -67,7 +68,7 @@ internal sealed class RestDriver : IDriver
         return default;
     }
 
-    /// <returns>False and why when there was no connection, so that another one may be asked.</returns>
+    /// <returns><c>IsAnswer</c> is false if no connection was made, so it is safe to try another replica.</returns>
     private async ValueTask<(bool IsAnswer, LoadResult Result)> AskAsync(Uri replica, LoadOperation operation)
     {
         var uri = new Uri(replica, Uri.EscapeDataString(operation.Key));
@@ -95,24 +96,27 @@ internal sealed class RestDriver : IDriver
         }
         catch (Exception fault) when (fault is HttpRequestException or SocketException)
         {
-            // A replica that dies just when HttpClient has connected shows as the bare SocketException.
+            // HttpClient throws an unwrapped SocketException if the replica dies just after it has connected.
             return (true, LoadResult.Unknown(fault.Message));
         }
     }
 
-    /// <summary>Whom the clients of a zone ask one after another: for each of its replicas that serves REST, the order that begins with it.</summary>
+    /// <summary>For each replica of the zone that serves REST, the failover order that begins with it.</summary>
     private static Uri[][] Orders(PaxiSettings settings, ImmutableArray<ReplicaId> zone) =>
     [
         .. zone.Select((id, index) => (id, index)).Where(first => settings.Find(first.id).Rest is not null).Select(first =>
             ZoneReplicas.Order(settings, [.. zone[first.index..], .. zone[..first.index]], 0).Select(id => settings.Find(id).Rest).OfType<Uri>().ToArray()),
     ];
 
-    /// <summary>Paxi's REST cannot tell absent from empty, so an empty body of a read is no value; what a write found is left alone for the same reason.</summary>
+    /// <summary>
+    /// Converts a response to a result. The REST API cannot distinguish an absent value from an empty one, so an empty
+    /// read counts as absent, and the previous value that a write returns is ignored.
+    /// </summary>
     private static LoadResult Judge(HttpStatusCode status, byte[] body, LoadOperation operation)
     {
         if (status == HttpStatusCode.OK)
         {
-            // A mere null beside an array or a memory would become a memory that is empty.
+            // A plain null would be converted implicitly to an empty ReadOnlyMemory.
             return LoadResult.Done(operation.IsRead && body.Length > 0 ? body : default(ReadOnlyMemory<byte>?));
         }
 

@@ -6,31 +6,32 @@ using Paxi.Node;
 
 namespace Paxi.Bench.Drivers;
 
-/// <summary>Which replicas the clients of a zone ask.</summary>
+/// <summary>Selects the replicas that each zone's clients contact.</summary>
 internal static class ZoneReplicas
 {
     /// <summary>How many zones the clients are spread over.</summary>
     public static int Count(PaxiSettings settings) => settings.Ids.Select(static id => id.Zone).Distinct().Count();
 
-    /// <summary>The replicas of each zone, the zones in the order of their numbers; one list of all when the clients are not spread.</summary>
+    /// <summary>Groups the replicas by ascending zone, or into one group if the clients are not spread.</summary>
     public static IReadOnlyList<ImmutableArray<ReplicaId>> Of(PaxiSettings settings, bool isSpread) => isSpread
         ? [.. settings.Ids.GroupBy(static id => id.Zone).OrderBy(static zone => zone.Key).Select(static zone => zone.ToImmutableArray())]
         : [settings.Ids];
 
     /// <summary>
-    /// For client actor number <paramref name="index"/> of the zone: another one of its replicas first, then the other zones', the zone after it first.
+    /// The failover order for a zone's client actor: the zone's replicas, rotated by <paramref name="index"/>, and then
+    /// the other zones, starting with the next one.
     /// </summary>
     public static ImmutableArray<ReplicaId> Order(PaxiSettings settings, ImmutableArray<ReplicaId> own, int index)
     {
-        // Whoever is not spread asks first whom the configuration has first.
+        // Clients that are not spread all start with the first configured replica.
         var first = own.Length == settings.Ids.Length ? 0 : index % own.Length;
         var others = settings.Ids.Where(id => !own.Contains(id)).OrderBy(id => id.Zone < own[0].Zone).ThenBy(static id => id);
         return [.. own[first..], .. own[..first], .. others];
     }
 
     /// <summary>
-    /// How many of that order are a client's own, see <see cref="ClientSettings.Own"/>. Where objects have owners those of its zone are: it would leave the zone with the
-    /// first object that another one owns. Where one replica leads, whoever does is asked directly.
+    /// The value for <see cref="ClientSettings.Own"/>. If objects have owners, a client stays with its zone's replicas,
+    /// because the first remote object would otherwise move it away. With a single leader, it contacts the leader.
     /// </summary>
     public static int? Own(PaxiSettings settings, ImmutableArray<ReplicaId> own) =>
         KnownProtocols.Named(settings.Algorithm) is { Promises.Owners: true } && own.Length < settings.Ids.Length

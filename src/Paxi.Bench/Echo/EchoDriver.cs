@@ -11,7 +11,7 @@ using Paxi.Bench.Workloads;
 
 namespace Paxi.Bench.Echo;
 
-/// <summary>One remote message for each request and one for each reply, with the size of a command and its result.</summary>
+/// <summary>Exchanges one remote request and one reply per operation, sized like a command and its result.</summary>
 internal sealed class EchoDriver : IDriver
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
@@ -23,8 +23,7 @@ internal sealed class EchoDriver : IDriver
     private readonly Waiting[] _waiting;
     private readonly Timer _timer;
 
-    /// <param name="settings">Its first replica is where the other half listens.</param>
-    /// <param name="clients">How many clients there are.</param>
+    /// <param name="settings">The echo server listens on the first replica's address.</param>
     public EchoDriver(PaxiSettings settings, int clients)
     {
         _waiting = new Waiting[clients];

@@ -7,12 +7,13 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Bench.Echo;
 
 /// <summary>
-/// The yardstick's other half: answers each <see cref="ClientRequests"/> with a <see cref="ClientReplies"/> at once, where a replica's links actor would sit. The messages, the
-/// serializer and the settings of the remoting are Paxi's but for the dispatcher and the transport, which are Akka's own; there is no consensus, no store, no coalescing.
+/// The server of the echo baseline. In place of a replica's links actor, it answers each <see cref="ClientRequests"/>
+/// at once with a <see cref="ClientReplies"/>. It uses Paxi's messages, serializer and remoting settings, but Akka's
+/// dispatcher and transport. It has no consensus, store or coalescing.
 /// </summary>
 internal static class EchoServer
 {
-    /// <summary>What it prints when it listens.</summary>
+    /// <summary>The line that the server prints once it is listening.</summary>
     public const string Ready = "echo listens";
 
     /// <summary>Serves at the address of the first replica until standard input ends.</summary>

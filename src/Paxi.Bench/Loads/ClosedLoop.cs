@@ -5,15 +5,15 @@ using Paxi.Bench.Workloads;
 namespace Paxi.Bench.Loads;
 
 /// <summary>
-/// A closed loop: every client sends its next operation when it has the answer to the last one. So the load waits while the system stalls, and what a client
-/// in the real world would have seen meanwhile is not in the latencies; that is what <see cref="OpenLoop"/> is for.
+/// A closed loop: each client sends its next operation when the previous one is answered. The load pauses while the
+/// system stalls, so the latencies understate stalls (coordinated omission). <see cref="OpenLoop"/> avoids that.
 /// </summary>
 internal static class ClosedLoop
 {
-    /// <summary>After an error, so that a system that refuses at once is not asked a million times a second.</summary>
+    /// <summary>Keeps clients from spinning on a system that refuses requests immediately.</summary>
     private static readonly TimeSpan PauseAfterError = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>Ends when it is told to and the last answers are there.</summary>
+    /// <summary>Runs until it is stopped and all outstanding operations have ended.</summary>
     public static Task RunAsync(IDriver driver, ClientWorkload[] clients, LoadMeter meter, CancellationToken stop)
     {
         var started = Stopwatch.GetTimestamp();

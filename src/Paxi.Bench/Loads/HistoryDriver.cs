@@ -4,7 +4,7 @@ using Paxi.TestKit.Histories;
 
 namespace Paxi.Bench.Loads;
 
-/// <summary>Records what goes through to another driver and how it ended.</summary>
+/// <summary>Wraps a driver, and records each operation and its outcome for the linearizability check.</summary>
 internal sealed class HistoryDriver(IDriver driver) : IDriver
 {
     private readonly HistoryRecorder _recorder = new();

@@ -2,10 +2,10 @@ using Paxi.Bench.Workloads;
 
 namespace Paxi.Bench.Loads;
 
-/// <summary>A system under load, as its clients reach it.</summary>
+/// <summary>The client interface of a benchmarked system.</summary>
 public interface IDriver : IAsyncDisposable
 {
-    /// <summary>Does one operation; each client has at most one under way. Never throws for an outcome.</summary>
-    /// <param name="client">Which of the clients, from 0.</param>
+    /// <summary>Performs an operation, one at a time per client. Failures are returned, not thrown.</summary>
+    /// <param name="client">The zero-based index of the client.</param>
     ValueTask<LoadResult> SendAsync(int client, LoadOperation operation);
 }

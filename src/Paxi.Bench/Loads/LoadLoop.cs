@@ -6,19 +6,18 @@ using Paxi.Bench.Workloads;
 
 namespace Paxi.Bench.Loads;
 
-/// <summary>A load from beginning to end: the keys are written if they are to be, then the clients run through the warm-up and the window.</summary>
+/// <summary>Runs the phases of a load: the optional preload, the warm-up and the measurement window.</summary>
 internal static class LoadLoop
 {
-    /// <summary>In ticks.</summary>
+    /// <summary>The phase's name in progress reports.</summary>
     public const string WarmUpPhase = "warm-up";
     public const string LoadPhase = "load";
 
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Runs the load to its end.</summary>
-    /// <param name="meter">Counts it; its window is opened after the warm-up and closed at the end.</param>
+    /// <param name="meter">Its window is opened after the warm-up, and closed at the end.</param>
     /// <param name="cancellation">Ends the run early, with an exception.</param>
-    /// <exception cref="BenchException">A key could not be written, or the last answers did not come.</exception>
+    /// <exception cref="BenchException">The preload failed, or the last operations did not end in time.</exception>
     public static async Task RunAsync(
         IDriver driver, Workload workload, LoadPlan plan, LoadMeter meter, LoadHooks hooks, CancellationToken cancellation)
     {
@@ -45,7 +44,7 @@ internal static class LoadLoop
         {
             if (meter is { From: not long.MaxValue, To: long.MaxValue })
             {
-                // Cut short: what is measured ends here.
+                // The run was aborted while the window was open.
                 meter.Close();
             }
 
@@ -90,7 +89,7 @@ internal static class LoadLoop
         }
     }
 
-    /// <summary>Waits for the time, or until it is enough; a load that ended by an exception ends the wait with it.</summary>
+    /// <summary>Waits until the time has passed or the condition holds. Rethrows a failure of the load.</summary>
     private static async Task WaitAsync(
         string phase, Task load, TimeSpan time, LoadMeter meter, Func<bool> isEnough, LoadHooks hooks, CancellationToken cancellation)
     {

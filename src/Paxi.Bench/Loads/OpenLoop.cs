@@ -6,9 +6,9 @@ using Paxi.Bench.Workloads;
 namespace Paxi.Bench.Loads;
 
 /// <summary>
-/// An open loop: operations arrive by a Poisson process at a given rate, whether or not those before them are answered, and a latency counts from when its
-/// operation should have started. So a stall is in the figures as a client in the real world would see it. Each operation under way has a client of its own; an
-/// arrival that finds no client of its zone free is missed, which is counted.
+/// An open loop: operations arrive as a Poisson process, whether or not earlier ones were answered. Latency counts from
+/// the scheduled start, so it shows stalls as real clients would see them. Each operation in flight occupies a client.
+/// An arrival that finds no free client in its zone is counted as missed.
 /// </summary>
 internal sealed class OpenLoop
 {
@@ -41,13 +41,13 @@ internal sealed class OpenLoop
     /// <summary>Operations that are not answered yet.</summary>
     public long Outstanding => Interlocked.Read(ref _outstanding);
 
-    /// <summary>The arrivals of two runs at the same rate are the same.</summary>
+    /// <summary>A fixed seed gives all runs at the same rate the same arrival times.</summary>
     private static int Seed => 20190630;
 
-    /// <summary>Ends when it is told to and the last answers are there.</summary>
+    /// <summary>Runs until it is stopped and all outstanding operations have ended.</summary>
     public async Task RunAsync(CancellationToken stop)
     {
-        // A thread of its own: one of the pool's might be waited for.
+        // A dedicated thread keeps the arrivals on time when the thread pool is busy.
         var arrivals = Task.Factory.StartNew(() => Arrive(stop), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
         if (await Task.WhenAny(arrivals, _fault.Task) == _fault.Task)
         {
@@ -66,9 +66,9 @@ internal sealed class OpenLoop
         }
     }
 
-    /// <summary>An arrival: starts an operation if a client of its zone is free.</summary>
-    /// <param name="intended">When it is to start, a <see cref="Stopwatch"/> timestamp.</param>
-    /// <returns>Whether it was started; else it is counted as missed.</returns>
+    /// <summary>Handles an arrival: starts an operation if a client of its zone is free.</summary>
+    /// <param name="intended">The scheduled start, as a <see cref="Stopwatch"/> timestamp.</param>
+    /// <returns>False if the arrival was missed.</returns>
     public bool Offer(long intended)
     {
         if (!_free[_random.Next(_free.Length)].TryDequeue(out var slot))
@@ -110,7 +110,7 @@ internal sealed class OpenLoop
         }
         catch (Exception fault)
         {
-            // A driver does not throw for an outcome; whatever this is, it ends the run.
+            // Drivers return failed operations as results, so any exception is fatal to the run.
             _fault.TrySetException(fault);
         }
 

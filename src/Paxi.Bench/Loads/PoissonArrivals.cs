@@ -7,6 +7,6 @@ internal sealed class PoissonArrivals(double rate, Random random)
 {
     private double _at;
 
-    /// <summary>Seconds since the beginning until the next arrival; each call goes on to one more.</summary>
+    /// <summary>Advances to the next arrival, and returns its time in seconds since the start.</summary>
     public double Next() => _at += -Math.Log(1 - random.NextDouble()) / rate;
 }

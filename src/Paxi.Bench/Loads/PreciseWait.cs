@@ -4,16 +4,16 @@ using System.Runtime.InteropServices;
 
 namespace Paxi.Bench.Loads;
 
-/// <summary>Waits on a thread of its own, without the millisecond that a sleep of .NET is coarse, and without keeping a processor busy.</summary>
+/// <summary>Blocks a dedicated thread more precisely than .NET's 1 ms sleeps, without keeping a core busy.</summary>
 internal static class PreciseWait
 {
     private static readonly TimeSpan Longest = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Shorter than this is not worth a call to the system.</summary>
+    /// <summary>Shorter waits spin, because they are not worth a system call.</summary>
     private static readonly TimeSpan Shortest = TimeSpan.FromMicroseconds(5);
 
-    /// <param name="time">A <see cref="Stopwatch"/> timestamp; one that has passed is not waited for.</param>
-    /// <returns>False when it was stopped first.</returns>
+    /// <param name="time">A <see cref="Stopwatch"/> timestamp. If it has passed, the call returns at once.</param>
+    /// <returns>False if the wait was cancelled.</returns>
     public static bool Until(long time, CancellationToken stop)
     {
         while (!stop.IsCancellationRequested)
@@ -58,7 +58,7 @@ internal static class PreciseWait
         }
         else if (OperatingSystem.IsLinux())
         {
-            // Early when a signal comes; the caller looks at the clock again.
+            // A signal ends the sleep early, but the caller checks the clock again.
             _ = NanoSleep(ToTimeSpec(time), IntPtr.Zero);
         }
         else

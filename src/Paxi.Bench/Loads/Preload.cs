@@ -4,10 +4,10 @@ using Paxi.Bench.Workloads;
 
 namespace Paxi.Bench.Loads;
 
-/// <summary>Writes every key once, each client its share, before anything is measured.</summary>
+/// <summary>Writes every key once before the measurement. The keys are divided among the clients.</summary>
 internal static class Preload
 {
-    /// <summary>A key that was not written after so many attempts ends the run.</summary>
+    /// <summary>The run fails if a key is still unwritten after this many attempts.</summary>
     private const int MaxAttempts = 20;
 
     private const int KeysPerTick = 100;
@@ -44,7 +44,7 @@ internal static class Preload
         for (var attempt = 1; ; attempt++)
         {
             cancellation.ThrowIfCancellationRequested();
-            // Another value each time: of the one before nobody may know whether it was written.
+            // Each attempt writes a new value, because the previous attempt may have taken effect.
             var result = await driver.SendAsync(client, workload.Write(key)).AsTask().WaitAsync(cancellation);
             if (result.Outcome == LoadOutcome.Done)
             {

@@ -2,22 +2,22 @@ using System.Globalization;
 
 namespace Paxi.Bench.Measurement;
 
-/// <summary>Whether a run measured the system or its load generator.</summary>
+/// <summary>Detects runs that were limited by the load generator instead of the system under test.</summary>
 public static class Bottleneck
 {
-    /// <summary>A thread that is on a processor for more than this part of the time has no room left.</summary>
+    /// <summary>A thread is saturated if it runs for more than this fraction of the time.</summary>
     public const double ThreadLimit = 0.9;
 
-    /// <summary>A machine that is busy for more than this part has no room left.</summary>
+    /// <summary>The machine is saturated if it is busy for more than this fraction of the time.</summary>
     public const double MachineLimit = 0.9;
 
-    /// <summary>A generator whose own delays are more than this part of the median latency is measured, too.</summary>
+    /// <summary>The generator's delays distort the results above this fraction of the median latency.</summary>
     public const double LatenessLimit = 0.5;
 
-    /// <summary>Delays below this do not matter, in milliseconds.</summary>
+    /// <summary>Delays below this many milliseconds are ignored.</summary>
     public const double LatenessFloor = 0.25;
 
-    /// <summary>A line for each thing that whoever reads the figures must know about the load generator and the machine.</summary>
+    /// <summary>Returns one-line warnings about the load generator and the machine.</summary>
     public static IEnumerable<string> Notes(LoadReport report) => new[] { FindMissed(report), Find(report), FindOthers(report) }.OfType<string>();
 
     /// <summary>What limited a run, in a few words for a table; empty if nothing did.</summary>
@@ -27,14 +27,14 @@ public static class Bottleneck
         Find(report) is null ? null : "the load generator is the bottleneck",
     }.OfType<string>());
 
-    /// <summary>One line when arrivals of an open loop were not started; null when all were.</summary>
+    /// <summary>Returns a warning if an open loop missed any arrivals, and otherwise null.</summary>
     public static string? FindMissed(LoadReport report) => report.Missed > 0
         ? string.Create(CultureInfo.InvariantCulture,
             $"{report.Missed:N0} arrivals were missed and are not in the results, "
             + $"because the limit of {report.Clients} operations in flight (--clients) was reached")
         : null;
 
-    /// <summary>One line that says why the load generator limits the figures; null when it does not.</summary>
+    /// <summary>Explains in one line why the load generator is the bottleneck; null if it is not.</summary>
     public static string? Find(LoadReport report)
     {
         if (report.Lateness is { } late && late.P99 > LatenessFloor && late.P99 > LatenessLimit * report.Latency.P50)
@@ -57,7 +57,7 @@ public static class Bottleneck
                 $"the load generator is the bottleneck: one of its threads was busy {busiest:P0} of the time");
         }
 
-        // Of all that the machine did: replicas of a cluster that was there before may be on other machines.
+        // Compare with the whole machine's CPU time, because an existing cluster's replicas may run elsewhere.
         var all = (report.MachineBusy ?? 0) * report.Seconds * Environment.ProcessorCount;
         var share = all > 0 ? generator.Processor.TotalSeconds / all : 0;
         return report.MachineBusy > MachineLimit && share > 0.5
@@ -67,7 +67,7 @@ public static class Bottleneck
             : null;
     }
 
-    /// <summary>One line when something that is not part of the run took a noticeable part of the machine; null when nothing did.</summary>
+    /// <summary>Returns a warning if unrelated processes used over 10 % of the CPU, and otherwise null.</summary>
     public static string? FindOthers(LoadReport report)
     {
         if (report.MachineBusy is not { } busy || report.Seconds <= 0)

@@ -4,7 +4,7 @@ using System.Numerics;
 namespace Paxi.Bench.Measurement;
 
 /// <summary>Linux's CPU counters at one moment. Those that cannot be read are 0.</summary>
-/// <param name="BusyTicks">Of the cores that this process and its children may use.</param>
+/// <param name="BusyTicks">The busy time of the cores that this process and its children may use.</param>
 /// <param name="Periods">The periods in which the CPU quota of this process's cgroup was enforced.</param>
 internal readonly record struct CpuSample(long BusyTicks, long Ticks, long ThrottledPeriods, long Periods)
 {

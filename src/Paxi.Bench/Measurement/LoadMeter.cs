@@ -6,16 +6,17 @@ using Paxi.Bench.Runs;
 namespace Paxi.Bench.Measurement;
 
 /// <summary>
-/// Counts a load as it runs; any thread. What counts is a window of time, <see cref="Open()"/> to <see cref="Close()"/>: operations that end inside it make the
-/// throughput, and the latencies are those of operations that start inside it, also of those that end after it, so that a stall at the end is not left out.
+/// Measures a load in the window from <see cref="Open()"/> to <see cref="Close()"/>. Thread-safe. Throughput counts the
+/// operations that end in the window. Latency covers those that start in it, even if they end later, so that a stall at
+/// the end is included.
 /// </summary>
-/// <remarks>Striped by zone and client, so that two threads seldom want the same counter and the latencies of a zone are those of its stripes.</remarks>
+/// <remarks>The counters are striped by zone and client, to reduce contention and give per-zone latencies.</remarks>
 public sealed class LoadMeter
 {
-    /// <summary>Per-second counts are kept for so many seconds at most.</summary>
+    /// <summary>The maximum number of seconds for which per-second counts are kept.</summary>
     public const int MaxSeconds = 86_400;
 
-    /// <summary>The length of a tick, the finest time in which operations are counted.</summary>
+    /// <summary>The length of a tick, the shortest interval for which operations are counted.</summary>
     public static readonly TimeSpan TickLength = TimeSpan.FromMilliseconds(100);
 
     private const int Stripes = 16;
@@ -33,7 +34,7 @@ public sealed class LoadMeter
     private long _missed;
     private volatile string? _error;
 
-    /// <param name="zones">Over which the clients are spread, client c in zone c modulo this; 1 when zones do not matter.</param>
+    /// <param name="zones">The number of client zones. Client c is in zone c % zones.</param>
     public LoadMeter(int zones = 1)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(zones, 1);
@@ -45,16 +46,16 @@ public sealed class LoadMeter
     /// <summary>When the window was opened, a <see cref="Stopwatch"/> timestamp.</summary>
     public long From => Volatile.Read(ref _from);
 
-    /// <summary>When it was closed; <see cref="long.MaxValue"/> while it is open.</summary>
+    /// <summary>When the window was closed; <see cref="long.MaxValue"/> until then.</summary>
     public long To => Volatile.Read(ref _to);
 
-    /// <summary>How long the window was.</summary>
+    /// <summary>The duration of the window.</summary>
     public TimeSpan Length => Stopwatch.GetElapsedTime(From, To);
 
-    /// <summary>The first error of the window in words; null when there is none.</summary>
+    /// <summary>The message of the first error in the window; null if there is none.</summary>
     public string? FirstError => _error;
 
-    /// <summary>Arrivals of an open loop in the window that could not be started, since as many operations were outstanding as there may be.</summary>
+    /// <summary>The open-loop arrivals in the window that were dropped because all clients were busy.</summary>
     public long Missed => Interlocked.Read(ref _missed);
 
     public void Open() => Open(Stopwatch.GetTimestamp());
@@ -67,8 +68,8 @@ public sealed class LoadMeter
     /// <param name="now">A <see cref="Stopwatch"/> timestamp.</param>
     public void Close(long now) => Volatile.Write(ref _to, now);
 
-    /// <summary>An arrival that was not started.</summary>
-    /// <param name="intended">When it should have been.</param>
+    /// <summary>Counts an arrival that was not started.</summary>
+    /// <param name="intended">The timestamp of its scheduled start.</param>
     public void Miss(long intended)
     {
         if (IsInside(intended))
@@ -77,7 +78,7 @@ public sealed class LoadMeter
         }
     }
 
-    /// <summary>How late the load generator itself started an operation of an open loop.</summary>
+    /// <summary>Records how late the load generator started an operation of an open loop.</summary>
     public void Late(long intended, long actual)
     {
         if (IsInside(intended))
@@ -89,10 +90,9 @@ public sealed class LoadMeter
         }
     }
 
-    /// <param name="client">From 0.</param>
-    /// <param name="start">Before it was sent, a <see cref="Stopwatch"/> timestamp; in an open loop when it should have been sent.</param>
-    /// <param name="end">After it was answered.</param>
-    /// <param name="result">How it ended.</param>
+    /// <param name="client">The zero-based index of the client.</param>
+    /// <param name="start">The <see cref="Stopwatch"/> time of sending, or an open loop's scheduled time.</param>
+    /// <param name="end">The timestamp after the reply.</param>
     public void Record(int client, long start, long end, in LoadResult result)
     {
         var (startsInside, endsInside) = (IsInside(start), IsInside(end));
@@ -121,10 +121,10 @@ public sealed class LoadMeter
 
     public long Unknown => Sum(static stripe => stripe.Unknown);
 
-    /// <summary>Operations done in each second of the window, the last one perhaps a part of one.</summary>
+    /// <summary>The operations completed in each second of the window. The last second may be partial.</summary>
     public IReadOnlyList<long> PerSecond() => [.. PerTick().Chunk(TicksPerSecond).Select(static ticks => ticks.Sum())];
 
-    /// <summary>Operations done in each tick of the window, see <see cref="TickLength"/>; those at the end in which nothing was done are left out.</summary>
+    /// <summary>The operations completed in each <see cref="TickLength"/>, without trailing empty ticks.</summary>
     public IReadOnlyList<long> PerTick()
     {
         var ticks = new List<long>();
@@ -147,7 +147,7 @@ public sealed class LoadMeter
         return ticks;
     }
 
-    /// <summary>What ended in each second of the window, with the percentiles of its latencies.</summary>
+    /// <summary>The counts and latency percentiles of the operations that ended in each second.</summary>
     public IReadOnlyList<SecondSample> Samples()
     {
         foreach (var stripe in _stripes)
@@ -164,12 +164,12 @@ public sealed class LoadMeter
     /// <summary>The latencies of all clients, in nanoseconds.</summary>
     public LongHistogram Latencies() => Merge(_stripes);
 
-    /// <summary>The latencies of the clients of each zone, in nanoseconds; empty when zones do not matter.</summary>
+    /// <summary>The latencies of each zone's clients, in nanoseconds; empty with a single zone.</summary>
     public IReadOnlyList<LongHistogram> ZoneLatencies() => _zones == 1
         ? []
         : [.. Enumerable.Range(0, _zones).Select(zone => Merge(_stripes.AsSpan(zone * _stripesPerZone, _stripesPerZone)))];
 
-    /// <summary>See <see cref="Late"/>, in nanoseconds; empty but for an open loop.</summary>
+    /// <summary>The delays recorded by <see cref="Late"/>, in nanoseconds; empty for a closed loop.</summary>
     public LongHistogram Lateness()
     {
         lock (_lateness)
@@ -213,7 +213,7 @@ public sealed class LoadMeter
         return sum;
     }
 
-    /// <summary>Collects the second under way for itself and hands it on when another one begins.</summary>
+    /// <summary>Counts the current second locally, and adds it to the shared series when the second changes.</summary>
     private sealed class Stripe(SecondSeries seconds)
     {
         private readonly SecondCount _current = new();
@@ -229,10 +229,8 @@ public sealed class LoadMeter
 
         public long Unknown { get; private set; }
 
-        /// <param name="outcome">How it ended.</param>
-        /// <param name="nanoseconds">How long it took.</param>
-        /// <param name="startsInside">Whether its latency counts.</param>
-        /// <param name="tick">Of the window, in which it ended, or -1 when it ended outside.</param>
+        /// <param name="startsInside">Whether the operation started in the window, so that its latency counts.</param>
+        /// <param name="tick">The tick in which it ended, or -1 if it ended outside the window.</param>
         public void Record(LoadOutcome outcome, long nanoseconds, bool startsInside, int tick)
         {
             if (tick >= 0 && tick / TicksPerSecond != _second)

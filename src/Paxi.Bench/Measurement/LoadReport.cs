@@ -10,7 +10,7 @@ public sealed record LatencySummary(double Mean, double P50, double P95, double 
 {
     private const double PerMillisecond = 1e6;
 
-    /// <param name="nanoseconds">Without a value, everything is 0.</param>
+    /// <param name="nanoseconds">The latencies. An empty histogram gives all zeros.</param>
     public static LatencySummary Of(LongHistogram nanoseconds)
     {
         if (nanoseconds.TotalCount == 0)
@@ -24,22 +24,22 @@ public sealed record LatencySummary(double Mean, double P50, double P95, double 
     }
 }
 
-/// <summary>What a replica sent to another one.</summary>
-/// <param name="Messages">Several of them may share an envelope, which is what Akka.Remote carries.</param>
-/// <param name="Bytes">Of the envelopes, serialized, before Akka.Remote and TCP put their frames around them.</param>
+/// <summary>The traffic from one replica to another.</summary>
+/// <param name="Messages">The number of messages. Several may share one Akka.Remote envelope.</param>
+/// <param name="Bytes">The serialized size of the envelopes, without Akka.Remote and TCP framing.</param>
 public readonly record struct LinkUse(string From, string To, long Messages, long Bytes);
 
-/// <summary>What a run measured.</summary>
+/// <summary>The measurements of one run.</summary>
 public sealed record LoadReport
 {
-    /// <summary>The protocol, or the system that stands beside it: <c>echo</c>, <c>etcd</c>.</summary>
+    /// <summary>The protocol, or a system for comparison such as <c>echo</c> or <c>etcd</c>.</summary>
     public required string Algorithm { get; init; }
 
     public required int Replicas { get; init; }
 
     public required int Clients { get; init; }
 
-    /// <summary>The length of the window.</summary>
+    /// <summary>The length of the measurement window.</summary>
     public required double Seconds { get; init; }
 
     /// <summary>Operations done in the window.</summary>
@@ -48,7 +48,7 @@ public sealed record LoadReport
     /// <summary>Operations that certainly had no effect.</summary>
     public required long Errors { get; init; }
 
-    /// <summary>Operations of which nobody knows.</summary>
+    /// <summary>Operations whose outcome is unknown.</summary>
     public required long Unknown { get; init; }
 
     public required LatencySummary Latency { get; init; }
@@ -56,32 +56,32 @@ public sealed record LoadReport
     /// <summary>Arrivals per second of an open loop; 0 for a closed one.</summary>
     public double Rate { get; init; }
 
-    /// <summary>Arrivals of an open loop that were not started, since as many operations were outstanding as there are clients.</summary>
+    /// <summary>The open-loop arrivals that were dropped because all clients were busy.</summary>
     public long Missed { get; init; }
 
-    /// <summary>How late the load generator started the operations of an open loop; null for a closed one. It is a part of the latencies.</summary>
+    /// <summary>How late an open loop started its operations, which the latencies include; otherwise null.</summary>
     public LatencySummary? Lateness { get; init; }
 
-    /// <summary>Null: not checked, or a limit of the checker was reached.</summary>
+    /// <summary>Null if the history was not checked, or if the checker reached a limit.</summary>
     public bool? Linearizable { get; init; }
 
-    /// <summary>What the checker said, in one line; null when it was not asked.</summary>
+    /// <summary>The checker's verdict in one line; null if the history was not checked.</summary>
     public string? Check { get; init; }
 
-    /// <summary>What is not linearizable, where the protocol does not promise to be: no failure. Else null.</summary>
+    /// <summary>A linearizability violation that the protocol permits, and so is no failure; or null.</summary>
     public CheckReport? Anomaly { get; init; }
 
-    /// <summary>False for a protocol whose promises leave linearizability out.</summary>
+    /// <summary>False for a protocol that does not guarantee linearizability.</summary>
     internal bool OwesLinearizability =>
         !KnownProtocols.All.Any(protocol => protocol.Name == Algorithm && !protocol.Promises.Linearizable);
 
     /// <summary>Operations done in each second.</summary>
     public IReadOnlyList<long> PerSecond { get; init; } = [];
 
-    /// <summary>The load generator first, then the replicas.</summary>
+    /// <summary>The resource usage of the load generator, followed by that of the replicas.</summary>
     public IReadOnlyList<ProcessUse> Processes { get; init; } = [];
 
-    /// <summary>The share of the usable cores that was busy, 0 to 1; null when it cannot be told.</summary>
+    /// <summary>The busy fraction of the usable cores, from 0 to 1; null if unknown.</summary>
     public double? MachineBusy { get; init; }
 
     internal CpuUse? Cpu { get; init; }
@@ -92,36 +92,36 @@ public sealed record LoadReport
     /// <summary>The build that ran the replicas; null if the benchmark did not start <c>paxi server</c>.</summary>
     internal string? Server { get; init; }
 
-    /// <summary>What the replicas counted together, by <c>role.name</c>; empty when they could not be asked.</summary>
+    /// <summary>The sums of the replicas' counters, by <c>role.name</c>; empty if unavailable.</summary>
     public IReadOnlyDictionary<string, long> Counters { get; init; } = ReplicaCounters.None;
 
-    /// <summary>What went over each link between replicas; empty when they could not be asked.</summary>
+    /// <summary>The traffic on each link between replicas; empty if unavailable.</summary>
     public IReadOnlyList<LinkUse> Links { get; init; } = [];
 
-    /// <summary>The first error in words.</summary>
+    /// <summary>The message of the first error.</summary>
     public string? FirstError { get; init; }
 
     public double OperationsPerSecond => Seconds > 0 ? Operations / Seconds : 0;
 
-    /// <summary>The most microseconds of processor time per operation of any replica; 0 if none was measured.</summary>
+    /// <summary>The CPU time per operation of the busiest replica; 0 if none was measured.</summary>
     internal double BusiestReplicaMicroseconds =>
         Processes.Skip(1).Select(MicrosecondsPerOperation).DefaultIfEmpty().Max();
 
     /// <summary>Microseconds of processor time that this process used for each operation.</summary>
     public double MicrosecondsPerOperation(ProcessUse use) => Operations > 0 ? use.Processor.TotalMicroseconds / Operations : 0;
 
-    /// <summary>How many of what that counter counts there were for each of what the other one counts; null when there were none of the latter.</summary>
+    /// <summary>Divides one counter by another; null if either is missing or the divisor is 0.</summary>
     public double? Ratio(string counter, string per) =>
         Counters.TryGetValue(counter, out var count) && Counters.TryGetValue(per, out var each) && each > 0 ? (double)count / each : null;
 
-    /// <summary>How many of what that counter counts there were for each operation; null when the replicas could not be asked.</summary>
+    /// <summary>Divides a counter by the operations; null if it is missing or there were no operations.</summary>
     public double? PerOperation(string counter) => Operations > 0 && Counters.TryGetValue(counter, out var count) ? (double)count / Operations : null;
 
     /// <summary>The cores that this process kept busy.</summary>
     public double Cores(ProcessUse use) => Seconds > 0 ? use.Processor.TotalSeconds / Seconds : 0;
 
-    /// <summary>The same with the checker's verdict.</summary>
-    /// <param name="history">Of all clients, warm-up included.</param>
+    /// <summary>Checks the history for linearizability, and returns a copy with the verdict.</summary>
+    /// <param name="history">The operations of all clients, including the warm-up.</param>
     public LoadReport Judged(History history)
     {
         // Even a history without conflicts takes about 10 s for each million operations.

@@ -3,19 +3,19 @@ namespace Paxi.Bench.Loads;
 /// <summary>How an operation ended, as the client saw it.</summary>
 public enum LoadOutcome : byte
 {
-    /// <summary>Answered; its latency counts.</summary>
+    /// <summary>The operation succeeded, and its latency is recorded.</summary>
     Done,
 
-    /// <summary>It certainly had no effect: an error, not a latency.</summary>
+    /// <summary>The operation certainly had no effect. It counts as an error, without a latency.</summary>
     Failed,
 
-    /// <summary>Nobody knows, for example after a time-out: counted apart, not a latency.</summary>
+    /// <summary>The outcome is unknown, as after a timeout. It is counted separately, without a latency.</summary>
     Unknown,
 }
 
-/// <param name="Value">What a read returned, or what a write found before it wrote if the system says so; null: absent, or not said.</param>
-/// <param name="Error">Why it is not done, in one line.</param>
-/// <param name="Parts">What the parts of a transaction returned; null when it is none.</param>
+/// <param name="Value">The value read, or the value that a write replaced; null if absent or not reported.</param>
+/// <param name="Error">Why the operation did not succeed, in one line.</param>
+/// <param name="Parts">The result of each part of a transaction; null for other operations.</param>
 public readonly record struct LoadResult(LoadOutcome Outcome, ReadOnlyMemory<byte>? Value, string? Error, ReadOnlyMemory<byte>?[]? Parts = null)
 {
     public static LoadResult DoneTransaction(ReadOnlyMemory<byte>?[] parts) => new(LoadOutcome.Done, null, null, parts);

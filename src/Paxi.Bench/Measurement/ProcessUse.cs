@@ -2,11 +2,11 @@ using System.Diagnostics;
 
 namespace Paxi.Bench.Measurement;
 
-/// <summary>What a process used of the machine between two moments.</summary>
-/// <param name="Name">Who it is: <c>load</c> for the load generator, else a replica.</param>
+/// <summary>The resource usage of a process during an interval.</summary>
+/// <param name="Name">The replica's name, or <c>load</c> for the load generator.</param>
 /// <param name="Processor">User and system time.</param>
-/// <param name="Busiest">The largest processor time of one of its threads; one that is near the wall time is a bottleneck by itself.</param>
-/// <param name="ResidentBytes">At the end.</param>
+/// <param name="Busiest">The CPU time of the busiest thread, which is a bottleneck if near the wall time.</param>
+/// <param name="ResidentBytes">The resident memory at the end of the interval.</param>
 public sealed record ProcessUse(string Name, TimeSpan Processor, TimeSpan Busiest, long ResidentBytes);
 
 /// <summary>Processor times of processes and of the machine at one moment, from <c>/proc</c>.</summary>
@@ -27,10 +27,10 @@ public sealed class ProcessSample
 
     internal CpuSample Cpu { get; } = CpuSample.Take();
 
-    /// <param name="processes">Names and process ids; one that is gone counts as nothing.</param>
+    /// <param name="processes">Names and process IDs. A process that has exited counts as zero.</param>
     public static ProcessSample Take(IReadOnlyList<(string Name, int Id)> processes) => new(processes);
 
-    /// <summary>What each process used since <paramref name="earlier"/>, in the order in which they were named.</summary>
+    /// <summary>The usage of each process since <paramref name="earlier"/>, in the order given.</summary>
     public IReadOnlyList<ProcessUse> Since(ProcessSample earlier)
     {
         var uses = new List<ProcessUse>();
@@ -86,7 +86,7 @@ public sealed class ProcessSample
         }
         catch (Exception gone) when (gone is ArgumentException or InvalidOperationException)
         {
-            // It ended; whoever runs it says so.
+            // The process has exited. The code that started it reports that.
         }
     }
 

@@ -1,29 +1,29 @@
 namespace Paxi.Bench.Measurement;
 
-/// <summary>What a fault did to the throughput.</summary>
-/// <param name="Seconds">From the fault until the throughput was back; null when it never was.</param>
-/// <param name="Lowest">The lowest throughput of a tick meanwhile, as a part of that before; null when there was none before.</param>
-/// <param name="Silence">The longest time meanwhile, in seconds, in which nothing was answered.</param>
+/// <summary>The effect of a fault on the throughput.</summary>
+/// <param name="Seconds">The time from the fault until the throughput recovered; null if it never did.</param>
+/// <param name="Lowest">The lowest throughput of a tick, as a fraction of the baseline; null if that was 0.</param>
+/// <param name="Silence">The longest time without a completed operation, in seconds.</param>
 public readonly record struct Recovery(double? Seconds, double? Lowest, double Silence)
 {
-    /// <summary>Back is this part of the median throughput before the fault.</summary>
+    /// <summary>The fraction of the baseline throughput that counts as recovered.</summary>
     public const double Back = 0.9;
 
     private const double SecondsBefore = 3;
     private const double SecondsSteady = 1;
 
     /// <summary>
-    /// The throughput before is the median of the ticks of up to three seconds before the fault. It is back at the first tick after which the mean of one second is
-    /// 90 % of that; a fault that does no such harm has a recovery of 0.
+    /// Measures the recovery. The baseline is the median tick of up to three seconds before the fault. The throughput
+    /// has recovered at the first tick that starts a second with 90 % of the baseline. A harmless fault gives 0 s.
     /// </summary>
     /// <param name="ticks">Operations done in each tick of the window.</param>
-    /// <param name="tick">Its length in seconds.</param>
+    /// <param name="tick">The length of a tick in seconds.</param>
     /// <param name="from">When the fault began, in seconds since the window was opened.</param>
-    /// <param name="until">When the next fault began, or the end of the window: until then it is looked for.</param>
+    /// <param name="until">The end of the search: the start of the next fault, or the end of the window.</param>
     public static Recovery Of(IReadOnlyList<long> ticks, double tick, double from, double until)
     {
         var first = (int)(from / tick);
-        // Where nothing was done at the end there are no ticks.
+        // The list omits trailing ticks without operations.
         var end = (int)Math.Max(first, Math.Floor(until / tick));
         long At(int index) => index < ticks.Count ? ticks[index] : 0;
 
@@ -50,7 +50,7 @@ public readonly record struct Recovery(double? Seconds, double? Lowest, double S
     {
         for (var index = first; index + steady <= end; index++)
         {
-            // The first tick of it must do, too, so that the end of a silence is not counted in.
+            // The first tick must reach the threshold too, so that the end of an outage does not count as recovered.
             if (at(index) >= enough && Enumerable.Range(index, steady).Average(at) >= enough)
             {
                 return index;

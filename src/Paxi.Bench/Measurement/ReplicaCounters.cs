@@ -7,13 +7,13 @@ using Paxi.Node.Configuration;
 
 namespace Paxi.Bench.Measurement;
 
-/// <summary>What one replica counted up to a moment, by <c>role.name</c>: the whole numbers of its roles.</summary>
+/// <summary>A snapshot of the integer values in one replica's status, by <c>role.name</c>.</summary>
 internal sealed record ReplicaCount(ReplicaId Replica, IReadOnlyDictionary<string, long> Counters);
 
-/// <summary>What the replicas count, by their REST <c>/status</c>, and what their processes use, by <c>/metrics</c>.</summary>
+/// <summary>Reads the replicas' counters from <c>/status</c>, and their resource usage from <c>/metrics</c>.</summary>
 internal sealed class ReplicaCounters : IDisposable
 {
-    /// <summary>When nobody can be asked.</summary>
+    /// <summary>The empty result, for when no counters are available.</summary>
     public static readonly IReadOnlyDictionary<string, long> None = new SortedDictionary<string, long>(StringComparer.Ordinal);
 
     private const string SentTo = "links.sent.";
@@ -31,7 +31,7 @@ internal sealed class ReplicaCounters : IDisposable
         _replicas = [.. settings.Replicas.Where(static replica => replica.Rest is not null).Select(static replica => (replica.Id, replica.Rest!))];
     }
 
-    /// <summary>A count for each replica that answers.</summary>
+    /// <summary>Reads the counters of each replica that answers.</summary>
     public async Task<IReadOnlyList<ReplicaCount>> ReadAsync(CancellationToken cancellation)
     {
         var counts = await Task.WhenAll(_replicas.Select(replica => AskAsync(
@@ -39,7 +39,7 @@ internal sealed class ReplicaCounters : IDisposable
         return [.. counts.OfType<ReplicaCount>()];
     }
 
-    /// <summary>What the process of each replica that answers has used.</summary>
+    /// <summary>Reads the resource usage of each replica that answers.</summary>
     public async Task<IReadOnlyList<ReplicaProcess>> ReadProcessesAsync(CancellationToken cancellation)
     {
         var processes = await Task.WhenAll(_replicas.Select(replica => AskAsync(
@@ -47,7 +47,7 @@ internal sealed class ReplicaCounters : IDisposable
         return [.. processes.OfType<ReplicaProcess>()];
     }
 
-    /// <summary>What was counted between the two, summed over the replicas that answered both times.</summary>
+    /// <summary>The increase of each counter, summed over the replicas that answered both times.</summary>
     public static IReadOnlyDictionary<string, long> Difference(IReadOnlyList<ReplicaCount> before, IReadOnlyList<ReplicaCount> after)
     {
         var sums = new SortedDictionary<string, long>(StringComparer.Ordinal);
@@ -62,7 +62,7 @@ internal sealed class ReplicaCounters : IDisposable
         return sums;
     }
 
-    /// <summary>What went over each link between the two.</summary>
+    /// <summary>The traffic on each link between the two snapshots.</summary>
     public static IReadOnlyList<LinkUse> Links(IReadOnlyList<ReplicaCount> before, IReadOnlyList<ReplicaCount> after)
     {
         var counts = Differences(before, after).ToDictionary(static each => (each.From, each.Name), static each => each.Count);
@@ -92,7 +92,7 @@ internal sealed class ReplicaCounters : IDisposable
             {
                 if (early.Counters.TryGetValue(name, out var earlier))
                 {
-                    // Whoever was restarted meanwhile counts from nothing again.
+                    // A replica that has restarted counts from zero again.
                     yield return (late.Replica, name, count >= earlier ? count - earlier : count);
                 }
             }

@@ -3,13 +3,12 @@ using Paxi.Actors;
 
 namespace Paxi.Bench.Measurement;
 
-/// <summary>What the process of a replica has used up to a moment, as it says itself in <c>/metrics</c>: for a cluster that was there before.</summary>
-/// <param name="Identity">Its host and start, by which the replicas of one process are known.</param>
+/// <summary>A replica's resource usage from its <c>/metrics</c>, for a cluster that was already running.</summary>
+/// <param name="Identity">The host and the start time, which replicas in the same process share.</param>
 internal sealed record ReplicaProcess(ReplicaId Replica, string Identity, TimeSpan Processor, long ResidentBytes)
 {
-    /// <param name="host">On which the replica is.</param>
     /// <param name="metrics">In the text format of Prometheus.</param>
-    /// <returns>Null when it does not say.</returns>
+    /// <returns>Null if the process metrics are missing.</returns>
     public static ReplicaProcess? Parse(ReplicaId replica, string host, string metrics)
     {
         var lines = metrics.Split('\n');
@@ -22,7 +21,7 @@ internal sealed record ReplicaProcess(ReplicaId Replica, string Identity, TimeSp
             : null;
     }
 
-    /// <summary>What each process used between the two; one with several replicas comes once, as <c>1.1..3.3</c>.</summary>
+    /// <summary>Each process's usage in the interval. One with several replicas is named like "1.1..3.3".</summary>
     public static IReadOnlyList<ProcessUse> Difference(IReadOnlyList<ReplicaProcess> before, IReadOnlyList<ReplicaProcess> after)
     {
         var uses = new List<ProcessUse>();

@@ -4,11 +4,11 @@ using Paxi.TestKit.Linearizability;
 
 namespace Paxi.Bench.Measurement;
 
-/// <summary>A report as people read it, and as the JSON object that scripts depend on.</summary>
+/// <summary>Formats a report as text, or as the JSON object that scripts depend on.</summary>
 public static class ReportWriter
 {
-    /// <summary>A few lines of plain text; numbers are as in the invariant culture, which the program is built for.</summary>
-    /// <param name="title">What was run, in one line.</param>
+    /// <summary>Formats the report as plain text. The program always uses the invariant culture.</summary>
+    /// <param name="title">A one-line description of the run.</param>
     public static string Text(LoadReport report, string title)
     {
         var text = new StringBuilder();
@@ -72,7 +72,7 @@ public static class ReportWriter
         return text.ToString().TrimEnd();
     }
 
-    /// <summary>One object on one line: the agreed properties first, then <c>details</c>.</summary>
+    /// <summary>Formats the report as one line of JSON: the stable properties, then <c>details</c>.</summary>
     public static string Json(LoadReport report)
     {
         using var buffer = new MemoryStream();
@@ -123,7 +123,7 @@ public static class ReportWriter
         }
     }
 
-    /// <summary>The object of latencies, in milliseconds.</summary>
+    /// <summary>Writes the latencies as a JSON object, in milliseconds.</summary>
     internal static void WriteLatency(Utf8JsonWriter json, LatencySummary latency)
     {
         json.WriteStartObject();

@@ -1,6 +1,6 @@
 namespace Paxi.Bench.Runs;
 
-/// <summary>What ended in one second.</summary>
-/// <param name="P50">Milliseconds; 0 when nothing was done.</param>
-/// <param name="P99">Milliseconds; 0 when nothing was done.</param>
+/// <summary>The statistics of the operations that ended in one second.</summary>
+/// <param name="P50">The median latency in milliseconds; 0 if no operation succeeded.</param>
+/// <param name="P99">The 99th percentile in milliseconds; 0 if no operation succeeded.</param>
 public readonly record struct SecondSample(int Second, long Operations, long Errors, long Unknown, double P50, double P99);

@@ -3,14 +3,14 @@ using Paxi.Bench.Runs;
 
 namespace Paxi.Bench.Measurement;
 
-/// <summary>What ended in one second, or in a part of it.</summary>
+/// <summary>Accumulates the operations that ended in one second, or a subset of them.</summary>
 internal sealed class SecondCount
 {
     private const double PerMillisecond = 1e6;
     private const long Lowest = 1000;
     private const long Highest = 3_600_000_000_000;
 
-    /// <summary>Two digits: a second needs no more, and there may be many of them.</summary>
+    /// <summary>Two significant digits are enough for one second, and keep the many histograms small.</summary>
     private readonly IntHistogram _latencies = new(Lowest, Highest, 2);
 
     public long Operations { get; private set; }
@@ -47,19 +47,19 @@ internal sealed class SecondCount
 }
 
 /// <summary>
-/// The seconds of a run, from many threads. The latest ones are open and keep their latencies; of older ones the percentiles are left, so that memory is
-/// bounded however long the run is. What comes later still to such a second is counted, but moves its percentiles no more.
+/// The per-second statistics of a run. Thread-safe. To bound memory, only the latest seconds keep their histograms, and
+/// older ones keep their percentiles. A late addition to an older second changes only its counts.
 /// </summary>
 internal sealed class SecondSeries(int maxSeconds)
 {
-    /// <summary>More than the time that any thread may be behind.</summary>
+    /// <summary>How many seconds keep their histograms. No thread should lag that far behind.</summary>
     private const int KeptOpen = 60;
 
     private readonly Lock _lock = new();
     private readonly List<SecondSample> _closed = [];
     private readonly List<SecondCount> _open = [];
 
-    /// <param name="second">From 0; one that is past the bound is left out.</param>
+    /// <param name="second">The zero-based second. Seconds beyond the limit are ignored.</param>
     public void Add(int second, SecondCount count)
     {
         if (second >= maxSeconds)

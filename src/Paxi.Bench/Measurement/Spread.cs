@@ -1,7 +1,7 @@
 namespace Paxi.Bench.Measurement;
 
-/// <summary>A few figures of the same thing.</summary>
-/// <param name="Median">The middle one; of an even number the mean of the two.</param>
+/// <summary>The median, minimum and maximum of repeated measurements.</summary>
+/// <param name="Median">With an even number of values, the mean of the two middle ones.</param>
 internal readonly record struct Spread(double Median, double Least, double Most)
 {
     /// <param name="values">At least one.</param>

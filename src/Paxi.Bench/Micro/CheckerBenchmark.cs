@@ -5,8 +5,8 @@ using Paxi.TestKit.Linearizability;
 namespace Paxi.Bench.Micro;
 
 /// <summary>
-/// The linearizability check of a history that is linearizable by its making: each operation takes effect at a moment inside it, drawn from a seed. Clients that overlap make
-/// the search.
+/// Measures the checker on a history that is linearizable by construction: each operation takes effect at a seeded
+/// random time between its start and end. Overlapping clients force the checker to search.
 /// </summary>
 [MemoryDiagnoser]
 public class CheckerBenchmark
@@ -17,7 +17,7 @@ public class CheckerBenchmark
 
     private History _history = null!;
 
-    /// <summary>So many operations are in progress at any time.</summary>
+    /// <summary>The number of concurrent operations.</summary>
     [Params(4, 16)]
     public int Clients { get; set; }
 
@@ -32,7 +32,7 @@ public class CheckerBenchmark
             $"the history is linearizable, but the checker reports {report.Verdict}: {report.Reason}");
     }
 
-    /// <summary>Reads and writes by halves, on keys drawn at random.</summary>
+    /// <summary>Generates a history of half reads and half writes, on random keys.</summary>
     public static History MakeHistory(int clients, int operations, int keys, int seed)
     {
         const long Longest = 1_000;

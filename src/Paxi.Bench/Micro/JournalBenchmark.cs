@@ -7,8 +7,8 @@ using Paxi.Bench.Processes;
 namespace Paxi.Bench.Micro;
 
 /// <summary>
-/// A commit until it is durable: what an acceptor waits for before it votes. Keys go round, so that the journal in memory does not grow without end. The one on disk lies
-/// in the system's place for temporary files; where that is memory, its sync costs nothing.
+/// Measures a durable commit, which an acceptor waits for before it votes. Keys are reused, to bound the in-memory
+/// journal. The disk journal is in the temporary directory, so its syncs cost nothing if that is a RAM disk.
 /// </summary>
 [MemoryDiagnoser]
 public class JournalBenchmark : IDisposable
@@ -25,7 +25,7 @@ public class JournalBenchmark : IDisposable
     private RocksDbJournalStore? _disk;
     private int _next;
 
-    /// <summary>Records a commit.</summary>
+    /// <summary>The number of records in each commit.</summary>
     [Params(1, 100)]
     public int Records { get; set; }
 

@@ -1,6 +1,6 @@
 namespace Paxi.Bench.Micro;
 
-/// <summary>The benchmarks of small parts, by the names that <c>paxi-bench micro</c> takes.</summary>
+/// <summary>The microbenchmarks, by the names that <c>paxi-bench micro</c> accepts.</summary>
 public static class MicroCatalog
 {
     public static IReadOnlyList<(string Name, Type Type, string What)> All { get; } =
@@ -13,8 +13,8 @@ public static class MicroCatalog
         ("simulator", typeof(SimulatorBenchmark), "a whole simulated run, with and without faults"),
     ];
 
-    /// <summary>The benchmarks of these names, each once, in the order of the list; without names all.</summary>
-    /// <exception cref="ArgumentException">A name is unknown; one line that lists those there are.</exception>
+    /// <summary>Returns each named benchmark once, in catalog order, or all if no name is given.</summary>
+    /// <exception cref="ArgumentException">A name is unknown. The message lists the valid ones.</exception>
     public static Type[] Find(IReadOnlyCollection<string> names)
     {
         var unknown = names.FirstOrDefault(static name => All.All(entry => entry.Name != name));

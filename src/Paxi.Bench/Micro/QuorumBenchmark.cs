@@ -4,7 +4,7 @@ using Paxi.Actors.Quorums;
 
 namespace Paxi.Bench.Micro;
 
-/// <summary>The check that a leader makes for each vote. Every set of votes of nine replicas is asked about, and a time is that of one check, their mean.</summary>
+/// <summary>Measures a leader's quorum check for one vote, averaged over all vote sets of nine replicas.</summary>
 [MemoryDiagnoser]
 public class QuorumBenchmark
 {
@@ -36,7 +36,7 @@ public class QuorumBenchmark
         return quorums;
     }
 
-    /// <summary>Three nodes of each of three zones, the first of which is given.</summary>
+    /// <summary>Three nodes in each of three consecutive zones, starting with the given zone.</summary>
     private static IEnumerable<ReplicaId> Members(int first) =>
         from zone in Enumerable.Range(first, Zones) from node in Enumerable.Range(1, Nodes) select new ReplicaId((ushort)zone, (ushort)node);
 }

@@ -11,8 +11,8 @@ using Envelope = Paxi.Actors.Links.Envelope;
 namespace Paxi.Bench.Micro;
 
 /// <summary>
-/// A hot message in its binary form beside the same message as a cold one through Hyperion: an envelope with a block of ten commands on its way to the leader,
-/// through the serializers of an actor system, as Akka.Remote calls them.
+/// Compares the binary codec ("hot") with Hyperion ("cold") on an envelope that forwards ten commands to the leader. It
+/// calls the actor system's serializers as Akka.Remote does.
 /// </summary>
 [MemoryDiagnoser]
 public class SerializerBenchmark : IDisposable
@@ -67,5 +67,5 @@ public class SerializerBenchmark : IDisposable
     public object ReadHyperion() => _system!.Serialization.Deserialize(_coldBytes, _serializer.Identifier, _manifest);
 }
 
-/// <summary>What <see cref="Forward"/> holds, as plain data.</summary>
+/// <summary>The fields of <see cref="Forward"/> as plain data, for Hyperion.</summary>
 internal sealed record ColdForward(ReplicaId From, byte Hops, ulong Session, long Request, ReadMode Mode, int Count, byte[] Payload) : IWireMessage;

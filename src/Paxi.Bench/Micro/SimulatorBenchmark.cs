@@ -4,11 +4,11 @@ using Paxi.TestKit.Simulation;
 
 namespace Paxi.Bench.Micro;
 
-/// <summary>A whole run of the simulated world, its check included: three replicas, a hundred operations; calm, or with the faults that a seed draws.</summary>
+/// <summary>Measures a simulation and its checks: three replicas, 100 operations, with or without faults.</summary>
 [MemoryDiagnoser]
 public class SimulatorBenchmark
 {
-    /// <summary>Of <c>paxi simulate --faults</c>.</summary>
+    /// <summary>A value of <c>paxi simulate --faults</c>.</summary>
     [Params("none", "swarm")]
     public string Faults { get; set; } = "none";
 
@@ -18,7 +18,7 @@ public class SimulatorBenchmark
     [Benchmark]
     public long WPaxos() => Run("wpaxos", zones: 3);
 
-    /// <returns>The messages of the run, so that it is not left out.</returns>
+    /// <returns>The number of messages, so that the run is not optimized away.</returns>
     private long Run(string algorithm, int zones)
     {
         var report = SimulationRun.Run(ProtocolList.Find(algorithm), new RunOptions

@@ -1,11 +1,11 @@
 namespace Paxi.Bench.Model;
 
-/// <summary>What a message costs a node. Times are milliseconds.</summary>
-/// <remarks>The two instances are the parameters of the model's published scripts (the authors' <c>ppm</c> repository): a 980 Mb/s link, messages of 100 bytes.</remarks>
+/// <summary>The cost of a message at a node, in the Paxi paper's model. Times are in milliseconds.</summary>
+/// <remarks>The presets are from the authors' <c>ppm</c> scripts: a 980 Mb/s link and 100-byte messages.</remarks>
 /// <param name="Outgoing">t_o: processor time to serialize a message, once for a broadcast.</param>
-/// <param name="Incoming">t_i: processor time to take a message in.</param>
-/// <param name="MessageBytes">s_m.</param>
-/// <param name="LinkBitsPerSecond">b.</param>
+/// <param name="Incoming">t_i: processor time to receive a message.</param>
+/// <param name="MessageBytes">s_m: the size of a message.</param>
+/// <param name="LinkBitsPerSecond">b: the bandwidth.</param>
 public sealed record Machine(double Outgoing, double Incoming, double MessageBytes, double LinkBitsPerSecond)
 {
     /// <summary>A small virtual machine.</summary>
@@ -17,6 +17,6 @@ public sealed record Machine(double Outgoing, double Incoming, double MessageByt
     /// <summary>s_m / b: how long a message holds the link.</summary>
     public double Transmission => MessageBytes * 8 / LinkBitsPerSecond * 1000;
 
-    /// <summary>The same machine for EPaxos: twice the processor time a message, for the work on dependencies, and messages a tenth longer.</summary>
+    /// <summary>Adjusts for the dependencies of EPaxos: twice the CPU time, and 10 % larger messages.</summary>
     public Machine WithDependencies() => this with { Outgoing = 2 * Outgoing, Incoming = 2 * Incoming, MessageBytes = 1.1 * MessageBytes };
 }

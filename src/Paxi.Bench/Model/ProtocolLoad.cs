@@ -1,12 +1,12 @@
 namespace Paxi.Bench.Model;
 
 /// <summary>
-/// Load, capacity and latency of a protocol in closed form: no machine, only how many lead, how large the quorums are, how often
-/// commands conflict, and how many are local.
+/// Closed-form load, capacity and latency of a protocol. They depend only on the number of leaders, the quorum size,
+/// the conflict rate and the locality, and not on the machine.
 /// </summary>
-/// <param name="Leaders">L.</param>
-/// <param name="Quorum">Q, in nodes, the leader included.</param>
-/// <param name="Conflict">c: part of the commands that need a second round, 0 to 1.</param>
+/// <param name="Leaders">L: the number of leaders.</param>
+/// <param name="Quorum">Q: the quorum size, including the leader.</param>
+/// <param name="Conflict">c: the fraction of commands that need a second round, from 0 to 1.</param>
 public sealed record ProtocolLoad(int Leaders, int Quorum, double Conflict = 0)
 {
     /// <summary>L(S): operations that the busiest node does for each command: (1 + c) (Q + L − 2) / L.</summary>
@@ -16,9 +16,11 @@ public sealed record ProtocolLoad(int Leaders, int Quorum, double Conflict = 0)
     public double Capacity => 1 / Load;
 
     /// <summary>Latency(S) = (1 + c) ((1 − l) (D_L + D_Q) + l D_Q), in the units of the delays.</summary>
-    /// <param name="locality">l: part of the commands whose leader is near, 0 to 1; 0 for a single far leader, 1 where every replica leads.</param>
+    /// <param name="locality">
+    /// l: the fraction of commands with a nearby leader: 0 with one remote leader, and 1 if every replica leads.
+    /// </param>
     /// <param name="toLeader">D_L: round trip to a far leader.</param>
-    /// <param name="quorumDelay">D_Q.</param>
+    /// <param name="quorumDelay">D_Q: the time that the leader waits for its quorum.</param>
     public double Latency(double locality, double toLeader, double quorumDelay)
     {
         ModelArguments.Part(locality);

@@ -1,26 +1,27 @@
 namespace Paxi.Bench.Model;
 
 /// <summary>
-/// W_q: how long a request waits at a single server before it is served, in milliseconds. Infinite when requests come faster than they are served
-/// (ρ ≥ 1), and 0 when none come.
+/// The mean queueing delay W_q at a single server, for arrival rate λ, service time t_s and utilization ρ = λ t_s. It
+/// is infinite if ρ ≥ 1, and 0 without arrivals.
 /// </summary>
-/// <remarks>Rates are requests a second, times milliseconds.</remarks>
+/// <remarks>Rates are in requests per second, and times in milliseconds.</remarks>
 public static class Queueing
 {
-    /// <summary>Random arrivals, random (exponential) service: ρ² / (λ (1 − ρ)).</summary>
+    /// <summary>Poisson arrivals and exponential service times: ρ² / (λ (1 − ρ)).</summary>
     public static double MM1(double rate, double serviceTime) => Wait(rate, serviceTime, 2);
 
-    /// <summary>Random arrivals, always the same service: ρ² / (2 λ (1 − ρ)).</summary>
+    /// <summary>Poisson arrivals and a constant service time: ρ² / (2 λ (1 − ρ)).</summary>
     public static double MD1(double rate, double serviceTime) => Wait(rate, serviceTime, 1);
 
     /// <summary>
-    /// The standard error of the mean of <paramref name="count"/> waits that follow each other in <see cref="MD1"/>, in milliseconds. One long wait makes those after it long, so it grows with
-    /// the load far faster than the wait itself: t_s √(ρ / 2 n) / (1 − ρ)².
+    /// The standard error of the mean of <paramref name="count"/> consecutive delays in <see cref="MD1"/>: t_s √(ρ / 2
+    /// n) / (1 − ρ)². Delays are correlated, so it grows with the load much faster than the delay does.
     /// </summary>
     /// <remarks>
-    /// Source: the asymptotic variance of the mean in heavy traffic (Whitt, Management Science 1989), for D: 1 / (2 (1 − ρ)⁴); the factor ρ makes it fit at low load.
+    /// This uses the asymptotic variance of the mean in heavy traffic (Whitt, Management Science 1989), which is 1 / (2
+    /// (1 − ρ)⁴) for a constant service time. The factor ρ corrects it for low load.
     /// </remarks>
-    /// <param name="count">n, as many as are enough for the queue to fill and to empty often.</param>
+    /// <param name="count">n, which must be large enough for the queue to fill and empty many times.</param>
     public static double MD1Error(double rate, double serviceTime, long count)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(rate);
@@ -30,7 +31,7 @@ public static class Queueing
         return utilization >= 1 ? double.PositiveInfinity : serviceTime * Math.Sqrt(utilization / (2 * count)) / Square(1 - utilization);
     }
 
-    /// <summary>Random arrivals, any service (Pollaczek and Khinchine): (λ² σ² + ρ²) / (2 λ (1 − ρ)).</summary>
+    /// <summary>Poisson arrivals, general service (Pollaczek-Khinchine): (λ² σ² + ρ²) / (2 λ (1 − ρ)).</summary>
     /// <param name="deviation">σ, the standard deviation of the service time in milliseconds.</param>
     public static double MG1(double rate, double serviceTime, double deviation)
     {
@@ -38,8 +39,10 @@ public static class Queueing
         return Wait(rate, serviceTime, 1 + Square(deviation / serviceTime));
     }
 
-    /// <summary>Any arrivals, any service, by Marchal's approximation: ρ² (1 + Cs) (Ca + ρ² Cs) / (2 λ (1 − ρ) (1 + ρ² Cs)).</summary>
-    /// <param name="arrivals">Ca, the squared coefficient of variation of the times between arrivals: 1 for random ones, 0 for a beat.</param>
+    /// <summary>Marchal's approximation for G/G/1: ρ² (1 + Cs) (Ca + ρ² Cs) / (2 λ (1 − ρ) (1 + ρ² Cs)).</summary>
+    /// <param name="arrivals">
+    /// Ca, the squared coefficient of variation of the interarrival times: 1 if Poisson, and 0 if periodic.
+    /// </param>
     /// <param name="service">Cs, the squared coefficient of variation of the service time.</param>
     public static double GG1(double rate, double serviceTime, double arrivals, double service)
     {
@@ -49,7 +52,7 @@ public static class Queueing
         return Wait(rate, serviceTime, (1 + service) * (arrivals + (square * service)) / (1 + (square * service)));
     }
 
-    /// <summary>All of them are the wait of M/D/1 times a factor: ρ t_s / (2 (1 − ρ)), which is ρ² / (2 λ (1 − ρ)) without the division by 0.</summary>
+    /// <summary>A multiple of the M/D/1 delay, written as ρ t_s / (2 (1 − ρ)) so that λ may be 0.</summary>
     private static double Wait(double rate, double serviceTime, double factor)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(rate);

@@ -1,22 +1,22 @@
 namespace Paxi.Bench.Model;
 
-/// <summary>D_Q: how long a leader waits for its quorum, in milliseconds, the network alone.</summary>
+/// <summary>D_Q: the network delay until a leader has heard from a quorum, in milliseconds.</summary>
 public static class QuorumDelay
 {
-    /// <summary>Mean round trip within a data centre, measured by the authors (1,975 pings).</summary>
+    /// <summary>The mean round-trip time within a data centre, as Paxi's authors measured it (1,975 pings).</summary>
     public const double LanMean = 0.427;
 
     /// <summary>Its standard deviation.</summary>
     public const double LanDeviation = 0.0476;
 
     /// <summary>
-    /// In one data centre: the mean of the (q − 1)-th smallest of N − 1 round trips, which vary by chance. By sampling, seeded, so the same arguments give the
-    /// same number; the error is below <c>deviation / √samples</c>.
+    /// The delay in one data centre: the mean of the (q − 1)-th smallest of N − 1 random round trips. It is estimated
+    /// by seeded sampling, so it is repeatable. The error is below <c>deviation / √samples</c>.
     /// </summary>
-    /// <param name="replicas">N.</param>
-    /// <param name="quorum">q, the leader included.</param>
-    /// <param name="mean">Of a round trip.</param>
-    /// <param name="deviation">Standard deviation of a round trip (a normal distribution, cut at 0).</param>
+    /// <param name="replicas">N: the number of replicas.</param>
+    /// <param name="quorum">q: the quorum size, including the leader.</param>
+    /// <param name="mean">The mean round-trip time.</param>
+    /// <param name="deviation">Its standard deviation. The distribution is normal, clamped at 0.</param>
     public static double Lan(int replicas, int quorum, double mean = LanMean, double deviation = LanDeviation, int samples = 20_000, int seed = 1)
     {
         CheckQuorum(replicas, quorum);
@@ -43,10 +43,10 @@ public static class QuorumDelay
         return sum / samples;
     }
 
-    /// <summary>Over regions, where distance outweighs chance: the round trip to the (q − 1)-th closest of the others.</summary>
+    /// <summary>The round trip to the (q − 1)-th closest other region. Jitter is negligible at that distance.</summary>
     /// <param name="trips">Round trips from the leader's region to every region; its own entry is left out.</param>
     /// <param name="leader">The leader's region, from 0.</param>
-    /// <param name="quorum">q, the leader included.</param>
+    /// <param name="quorum">q: the quorum size, including the leader.</param>
     public static double Wan(IReadOnlyList<double> trips, int leader, int quorum)
     {
         CheckQuorum(trips.Count, quorum);
@@ -56,10 +56,10 @@ public static class QuorumDelay
     }
 
     /// <summary>
-    /// Of a quorum of nodes when each region holds several: the round trip to the farthest region that is needed. The nodes of the leader's own region answer at
-    /// once (<paramref name="lan"/>).
+    /// The delay with several nodes per region: the round trip to the farthest region that the quorum needs. Nodes in
+    /// the leader's region answer after <paramref name="lan"/>.
     /// </summary>
-    /// <param name="nodesPerRegion">Nodes in each region; the leader is one of its own.</param>
+    /// <param name="nodesPerRegion">The number of nodes in each region, including the leader in its region.</param>
     /// <param name="quorum">Nodes in the quorum, the leader included.</param>
     /// <param name="lan">Round trip within a region.</param>
     public static double WanOfNodes(IReadOnlyList<double> trips, int leader, int nodesPerRegion, int quorum, double lan = LanMean)

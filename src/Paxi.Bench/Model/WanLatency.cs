@@ -1,14 +1,14 @@
 namespace Paxi.Bench.Model;
 
 /// <summary>
-/// Mean latency over regions at low load, in milliseconds, with one client in each region: the network alone, without the client's own hop. Round trips are a
-/// square matrix, region by region, 0 on the diagonal.
+/// Models the mean latency at low load with one client per region, in milliseconds. It counts only network delays,
+/// without the client's local hop. The input is a square matrix of round-trip times with 0 on the diagonal.
 /// </summary>
 public sealed class WanLatency
 {
     private readonly double[][] _trips;
 
-    /// <exception cref="ArgumentException">It is not square, or a round trip is negative.</exception>
+    /// <exception cref="ArgumentException">The matrix is not square, or a round trip is negative.</exception>
     public WanLatency(double[][] trips)
     {
         ArgumentNullException.ThrowIfNull(trips);
@@ -32,14 +32,14 @@ public sealed class WanLatency
 
     public int Regions => _trips.Length;
 
-    /// <summary>One leader, reached from everywhere: D_L + D_Q. Multi-Paxos with a majority, flexible Paxos with a smaller quorum.</summary>
-    /// <param name="quorum">|q2|, the leader included.</param>
+    /// <summary>D_L + D_Q for one leader, averaged over all regions: Multi-Paxos or Flexible Paxos.</summary>
+    /// <param name="quorum">The size of the phase-2 quorum, including the leader.</param>
     public double SingleLeader(int leader, int quorum) => _trips[leader].Average() + QuorumDelay.Wan(_trips[leader], leader, quorum);
 
-    /// <summary>Of the clients of one region, with a single leader.</summary>
+    /// <summary>The latency of one region's clients with a single leader.</summary>
     public double SingleLeader(int leader, int quorum, int client) => _trips[client][leader] + QuorumDelay.Wan(_trips[leader], leader, quorum);
 
-    /// <summary>EPaxos from one region: its fast quorum, (1 + c) times.</summary>
+    /// <summary>The latency of EPaxos in one region: (1 + conflict) round trips to its fast quorum.</summary>
     public double EPaxos(int region, double conflict)
     {
         ModelArguments.Part(conflict);
@@ -50,11 +50,11 @@ public sealed class WanLatency
     public double EPaxos(double conflict) => Enumerable.Range(0, Regions).Average(region => EPaxos(region, conflict));
 
     /// <summary>
-    /// WPaxos from one region: local commands take phase 2 of the region; the others go to an owner elsewhere, each other region as likely as the next,
-    /// and take phase 2 there.
+    /// The latency of WPaxos in one region. Local commands need only its phase 2. The others travel to an owner in a
+    /// uniformly chosen other region, and need phase 2 there.
     /// </summary>
-    /// <param name="locality">l, 0 to 1.</param>
-    /// <param name="zoneFaults">fz.</param>
+    /// <param name="locality">l: the fraction of local commands, from 0 to 1.</param>
+    /// <param name="zoneFaults">fz: the number of tolerated zone failures.</param>
     public double WPaxos(int region, double locality, int zoneFaults, double lan = QuorumDelay.LanMean)
     {
         ModelArguments.Part(locality);

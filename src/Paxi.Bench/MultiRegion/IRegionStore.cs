@@ -6,7 +6,7 @@ namespace Paxi.Bench.MultiRegion;
 /// <summary>A running cluster of one of the compared systems.</summary>
 internal interface IRegionStore : IAsyncDisposable
 {
-    /// <summary>Completes when a member ends.</summary>
+    /// <summary>Completes when a member's process exits.</summary>
     Task<BenchException> Death { get; }
 
     /// <summary>Moves the leader to that region, where the system has a command for it.</summary>
@@ -18,7 +18,7 @@ internal interface IRegionStore : IAsyncDisposable
     /// <summary>The counters of all members; null if the system has none, or if a member does not answer.</summary>
     Task<IReadOnlyList<ReplicaCount>?> CountAsync(CancellationToken cancellation);
 
-    /// <summary>A client that calls only the members of its region. It ends with the store.</summary>
+    /// <summary>Connects a client that uses only its region's members. The store disposes it.</summary>
     Task<IRegionClient> ConnectAsync(int zone, CancellationToken cancellation);
 }
 

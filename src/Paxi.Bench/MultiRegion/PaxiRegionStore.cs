@@ -70,7 +70,7 @@ internal sealed class PaxiRegionStore : IRegionStore
 
     public Task<BenchException> Death => _cluster.Death;
 
-    /// <summary>Paxi has no such command. See <see cref="Follower"/>.</summary>
+    /// <summary>Does nothing, because <see cref="Follower"/> places the leader at startup.</summary>
     public Task MoveLeaderAsync(int zone, CancellationToken cancellation) => Task.CompletedTask;
 
     public async Task<int?> FindLeaderAsync(CancellationToken cancellation)

@@ -5,7 +5,7 @@ namespace Paxi.Bench.MultiRegion;
 /// <summary>
 /// Many keys with skewed popularity, which one region has written, as after a restore. Each region has an equal share.
 /// </summary>
-/// <param name="Keys">Of all regions together; at least one for each region.</param>
+/// <param name="Keys">The total number of keys; at least one for each region.</param>
 /// <param name="Periods">The number of equal parts of the load for which latencies are reported.</param>
 internal sealed record RealisticWorkload(int Keys, int Periods)
 {
@@ -21,7 +21,7 @@ internal sealed record RealisticWorkload(int Keys, int Periods)
     /// <summary>The pause after the keys are loaded, in which both systems finish their background writes.</summary>
     public static readonly TimeSpan Rest = TimeSpan.FromSeconds(10);
 
-    /// <summary>The distribution of the key numbers in the share of a region, from zone 1 on.</summary>
+    /// <summary>The distribution of key numbers within a region's share. Zones are numbered from 1.</summary>
     public KeyDistribution Popularity(int zone, int zones) => KeyDistribution.Of(new WorkloadSettings
     {
         K = (Keys + zones - zone) / zones,

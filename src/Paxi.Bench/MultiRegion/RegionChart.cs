@@ -28,7 +28,7 @@ internal static class RegionChart
     ];
 
     /// <summary>Own, foreign and new keys in one chart, with a panel for each region.</summary>
-    /// <param name="results">Of one locality.</param>
+    /// <param name="results">The results for one locality.</param>
     public static Chart Overview(RegionSpec spec, IReadOnlyList<RegionResult> results)
     {
         var series =
@@ -45,7 +45,7 @@ internal static class RegionChart
             "A foreign key belongs to another region. Its bar is the mean of the medians for the other regions.");
     }
 
-    /// <param name="results">Of one locality.</param>
+    /// <param name="results">The results for one locality.</param>
     public static Chart Of(RegionSpec spec, IReadOnlyList<RegionResult> results, params RegionOperation[] operations)
     {
         var locality = results[0].Locality;

@@ -9,11 +9,11 @@ using Paxi.Bench.Workloads;
 namespace Paxi.Bench.MultiRegion;
 
 /// <summary>
-/// One load on keys of its own. Every region has keys and locks, and its clients choose one of these with the
-/// probability of the locality, or else one of another region. All systems get the same schedule of steps.
+/// One load, with a separate set of keys and locks for each region. The locality is the probability that a client picks
+/// from its own region's set instead of another's. All systems get the same schedule of steps.
 /// </summary>
 /// <param name="clients">The clients of each region, from zone 1 on.</param>
-/// <param name="prefix">Of all keys and locks.</param>
+/// <param name="prefix">The prefix of all key and lock names.</param>
 /// <param name="locality">In percent.</param>
 internal sealed class RegionLoad(
     RegionSpec spec, RegionSystem system, IReadOnlyList<IRegionClient[]> clients, string prefix, int locality)
@@ -50,7 +50,7 @@ internal sealed class RegionLoad(
     public long Operations => Interlocked.Read(ref _operations);
 
     /// <summary>
-    /// Creates each key and lock from its own region. The keys of a realistic workload all come from the leader's.
+    /// Creates each key and lock from its own region. A realistic workload writes all keys from the leader's region.
     /// </summary>
     /// <exception cref="BenchException">The keys cannot be created.</exception>
     public async Task CreateKeysAsync(CancellationToken cancellation)
@@ -64,7 +64,7 @@ internal sealed class RegionLoad(
         }
     }
 
-    /// <param name="settle">Steps that are due in this first part are not timed.</param>
+    /// <param name="settle">The initial period, whose steps are not timed.</param>
     public async Task RunAsync(TimeSpan settle, TimeSpan length, CancellationToken cancellation)
     {
         _period = (settle + length) / (spec.Realistic?.Periods ?? 1);
@@ -175,8 +175,8 @@ internal sealed class RegionLoad(
     }
 
     /// <summary>
-    /// A step that is due while the one before it still runs begins when that one ends. A realistic workload is an
-    /// open loop instead: otherwise a slow system would get fewer requests, and its keys would move later.
+    /// Runs one client's steps. A step that is due waits for the previous one to end. A realistic workload is an open
+    /// loop instead: otherwise a slow system would get fewer requests, and its keys would move later.
     /// </summary>
     private async Task RunClientAsync(
         int zone, int index, long start, TimeSpan settle, TimeSpan length, CancellationToken cancellation)
@@ -313,7 +313,7 @@ internal sealed class RegionLoad(
 
     private sealed record Step(IRegionClient Client, int Zone, int Home, bool IsTimed, CancellationToken Cancellation)
     {
-        /// <summary>From 0; null unless it is a step of a realistic workload.</summary>
+        /// <summary>The zero-based reporting period; null unless the workload is realistic.</summary>
         public int? Period { get; init; }
     }
 }

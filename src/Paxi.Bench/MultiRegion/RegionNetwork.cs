@@ -14,7 +14,7 @@ namespace Paxi.Bench.MultiRegion;
 /// </summary>
 internal sealed class RegionNetwork(Regions regions) : IDisposable
 {
-    /// <summary>A read of the kernel's table can miss a row, and a new process is placed a moment late.</summary>
+    /// <summary>Lookups are retried: a read of /proc can miss a row, and new processes are registered late.</summary>
     private const int Lookups = 3;
 
     private static readonly TimeSpan s_lookupInterval = TimeSpan.FromMilliseconds(100);
@@ -40,7 +40,7 @@ internal sealed class RegionNetwork(Regions regions) : IDisposable
         }
     }
 
-    /// <summary>Says in which region a member's process is.</summary>
+    /// <summary>Registers the region of a member's process.</summary>
     public void Place(int process, int zone) => _zoneOfProcess[process] = zone;
 
     public void Dispose() => _proxies.ForEach(static proxy => proxy.Dispose());

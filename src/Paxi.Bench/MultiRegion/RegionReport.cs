@@ -40,7 +40,7 @@ internal sealed class RegionReport(RegionSpec spec, string? etcdVersion, IReadOn
     public static string NameOf(RegionOperation operation) =>
         JsonNamingPolicy.SnakeCaseLower.ConvertName($"{operation}");
 
-    /// <summary>What is measured, for the start of the output and for the page.</summary>
+    /// <summary>Describes the measurement method, for the console and the page.</summary>
     public static IEnumerable<string> Method(RegionSpec spec, string? etcdVersion)
     {
         yield return $"Round trips, added by a TCP proxy in front of each member: {RoundTrips(spec)}.";

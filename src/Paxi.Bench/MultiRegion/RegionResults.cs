@@ -70,7 +70,7 @@ internal sealed record RegionResult(
     /// <summary>Null if it is unknown. A combined result has that of its busiest run.</summary>
     public CpuUse? Cpu { get; init; }
 
-    /// <summary>The operations of <see cref="Latencies"/>, divided by the region that the key belongs to.</summary>
+    /// <summary>The operations of <see cref="Latencies"/>, grouped by the region that the key belongs to.</summary>
     public IReadOnlyList<RegionLatency> ByHome { get; init; } = [];
 
     /// <summary>Creating a key and reading an absent one, which are measured after the load.</summary>

@@ -7,7 +7,7 @@ namespace Paxi.Bench.MultiRegion;
 internal static class RegionRun
 {
     /// <summary>
-    /// A replica optimizes a method after thousands of calls. At the rate of the measurement, that would take minutes.
+    /// The warm-up's rate multiplier. The JIT needs thousands of calls, which would take minutes at the measured rate.
     /// </summary>
     private const int WarmUpFactor = 10;
 

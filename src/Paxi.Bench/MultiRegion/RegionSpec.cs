@@ -3,7 +3,7 @@ using Paxi.Node.Configuration;
 
 namespace Paxi.Bench.MultiRegion;
 
-/// <summary>The sizes of a comparison across regions. Regions are numbered from 1, as zones are.</summary>
+/// <summary>The parameters of a comparison across regions. Regions are numbered from 1, as zones are.</summary>
 internal sealed record RegionSpec
 {
     /// <summary>A call to etcd, or a wait for a lock, fails after this time.</summary>
@@ -22,13 +22,13 @@ internal sealed record RegionSpec
     /// <summary>The replicas of <c>wpaxos</c> in each region.</summary>
     public int Nodes { get; init; }
 
-    /// <summary>In each region.</summary>
+    /// <summary>The number of clients in each region.</summary>
     public int Clients { get; init; }
 
     /// <summary>Steps a second in each region. A step is a write, a read, or a lock with its unlock.</summary>
     public double Rate { get; init; }
 
-    /// <summary>The keys of each region. It has as many locks.</summary>
+    /// <summary>The number of keys, and of locks, in each region.</summary>
     public int Keys { get; init; }
 
     /// <summary>If not null, its keys replace those of <see cref="Keys"/>. The locks stay the same.</summary>
@@ -36,10 +36,10 @@ internal sealed record RegionSpec
 
     public int ValueBytes { get; init; }
 
-    /// <summary>The load before Paxi's first measurement, while .NET compiles its code.</summary>
+    /// <summary>The duration of the load before Paxi's first measurement, for JIT compilation.</summary>
     public TimeSpan WarmUp { get; init; }
 
-    /// <summary>The load before each measurement of any system, on the keys of that measurement.</summary>
+    /// <summary>The duration of the untimed load before each measurement, on that measurement's keys.</summary>
     public TimeSpan Settle { get; init; }
 
     public TimeSpan Length { get; init; }
@@ -51,7 +51,7 @@ internal sealed record RegionSpec
 
     public string Program { get; init; } = "etcd";
 
-    /// <summary>Where temporary directories go; null for the system's place.</summary>
+    /// <summary>The parent of the data directories; null for the system's temporary directory.</summary>
     public string? Data { get; init; }
 
     /// <summary>HOCON for the replicas of Paxi; null for none.</summary>

@@ -2,7 +2,7 @@ using Paxi.Bench.Measurement;
 
 namespace Paxi.Bench.MultiRegion;
 
-/// <summary>What the replicas of Paxi counted during a load, including the time in which it settled.</summary>
+/// <summary>The traffic between Paxi's replicas during a load, including its untimed start.</summary>
 /// <param name="ForwardedShare">The commands that replicas forwarded, divided by the clients' operations.</param>
 /// <param name="MessagesPerSecond">The envelopes between replicas. Each is one message of Akka.Remote.</param>
 internal sealed record RegionTraffic(double ForwardedShare, double MessagesPerSecond)

@@ -6,15 +6,15 @@ using Paxi.Actors.Links;
 namespace Paxi.Bench.MultiRegion;
 
 /// <summary>
-/// Makes a client of this process pay for the distance to a replica in another region, because the proxies cannot tell
-/// the clients apart. Each request waits for the whole round trip. The timers of an actor system are too coarse for it.
+/// Delays a client's requests to other regions by the whole round trip, because the proxies cannot distinguish the
+/// clients in this process. It uses threads, because an actor system's timers are too coarse.
 /// </summary>
 internal sealed class RegionTransport : IClientTransport, IDisposable
 {
     private readonly IClientTransport _inner;
     private readonly Dictionary<int, DelayLine<Action>> _lines;
 
-    /// <param name="roundTrips">To each other zone.</param>
+    /// <param name="roundTrips">The round-trip time to each other zone.</param>
     public RegionTransport(IClientTransport inner, IEnumerable<(int Zone, TimeSpan Time)> roundTrips)
     {
         _inner = inner;

@@ -5,8 +5,8 @@ using static Paxi.Bench.Papers.PaperExperiments;
 namespace Paxi.Bench.Papers;
 
 /// <summary>
-/// Every protocol under the loads of <see cref="Locality"/>: those with owners on three replicas in each region, the
-/// others on one. Leader, master and broker are in Ohio.
+/// Runs every protocol under the loads of <see cref="Locality"/>, with three replicas per region if it has owners, and
+/// otherwise one. The leader, the master of VPaxos and the broker of WanKeeper are in Ohio.
 /// </summary>
 public static class AllProtocols
 {
@@ -64,7 +64,7 @@ public static class AllProtocols
             Length = TimeSpan.FromSeconds(scale.Choose(3, 10)),
         };
 
-        // Without owners there is nothing that settles or follows the keys.
+        // A protocol without owners needs no time for ownership to settle or to follow the keys.
         return protocol.Promises.Owners ? settings : EPaxosLatencies.Instead(settings, algorithm) with
         {
             LeaderRegion = algorithm is "paxos" or "hpaxos" or "sdpaxos" or "raft" ? s_ohio : null,

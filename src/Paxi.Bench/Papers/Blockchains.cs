@@ -9,15 +9,15 @@ using static Paxi.Bench.Papers.PaperExperiments;
 
 namespace Paxi.Bench.Papers;
 
-/// <summary>Miners on links of one constant delay d, with a block every T: forks, waiting, and races.</summary>
+/// <summary>Measures forks, confirmation latency and attacks, with link delay d and block interval T.</summary>
 internal static class Blockchains
 {
     private const string Nakamoto = "Nakamoto's formula (2008)";
 
-    /// <summary>T, in ms.</summary>
+    /// <summary>The mean block interval T, in ms.</summary>
     private const double Interval = 20;
 
-    /// <summary>A miner with a tenth of the power makes up so many blocks once in 59,000 races.</summary>
+    /// <summary>A miner with 10 % of the power recovers from this deficit in blocks once in 59,000 races.</summary>
     private const int Hopeless = 5;
 
     private static readonly double[] s_delays = [0.01, 0.1, 0.3, 1];
@@ -50,10 +50,10 @@ internal static class Blockchains
         };
     }
 
-    /// <summary>One write after another, with the votes, on links that take next to no time.</summary>
+    /// <summary>Measures sequential writes, with finality by votes and a negligible link delay.</summary>
     private static PaperRow Confirmation(PaperScale scale, int depth, CancellationToken cancellation)
     {
-        // Worlds of its own for each depth, or all rows would draw the same waits and err together.
+        // Each depth gets its own seeds, because the rows' sampling errors would otherwise be correlated.
         var (worlds, writes) = scale.Choose((1, 60), (10, 200));
         var mean = Enumerable.Range(0, worlds).Average(world =>
             MeanLatency(scale with { Seed = scale.Seed + (ulong)(world * (1000 + depth)) }, depth, writes, cancellation));
@@ -78,7 +78,7 @@ internal static class Blockchains
             return outcome == Outcome.Done ? (cluster.World.Now - begun).TotalMilliseconds : double.NaN;
         }
 
-        // The first one waits for its session too.
+        // The first write is not measured, because it also opens the session.
         Write();
         var mean = Enumerable.Range(0, writes).Average(_ => Write());
         cluster.ThrowIfFailed();
@@ -86,8 +86,8 @@ internal static class Blockchains
     }
 
     /// <summary>
-    /// One miner of ten is cut off, and both sides go on, which breaks agreement on purpose. For each block by which
-    /// one of the two chains grew: whether it was that miner's.
+    /// Partitions one of ten miners while both sides keep mining, which deliberately violates agreement. Returns, for
+    /// each new block of either chain, whether the isolated miner made it.
     /// </summary>
     private static List<bool> Race(PaperScale scale, CancellationToken cancellation)
     {
@@ -106,7 +106,7 @@ internal static class Blockchains
         return grown.ConvertAll(replica => replica == alone);
     }
 
-    /// <summary>The record is cut into races: once the others have z blocks, does the one ever have as many?</summary>
+    /// <summary>Splits the blocks into races: after the others have z blocks, does the lone miner catch up?</summary>
     private static PaperRow Overtaking(List<bool> race, int lead)
     {
         var (races, won, own, others) = (0, 0, 0, 0);
@@ -150,7 +150,7 @@ internal static class Blockchains
         return cluster;
     }
 
-    /// <summary>A write long before the last one is deep, so that the miners never rest.</summary>
+    /// <summary>Submits each write long before the previous one is confirmed, so the miners never idle.</summary>
     private static void KeepBusy(SimulatedCluster cluster, ReplicaId replica)
     {
         var patience = TimeSpan.FromMinutes(1);
@@ -164,7 +164,7 @@ internal static class Blockchains
         cluster.World.ScheduleOnce(TimeSpan.FromMilliseconds(Interval), Write);
     }
 
-    /// <summary>Runs until these replicas have executed so many blocks together; who did, in order.</summary>
+    /// <summary>Runs until the replicas have executed this many blocks in total, and lists who executed each.</summary>
     private static List<ReplicaId> Executions(
         SimulatedCluster cluster, ReplicaId[] replicas, int blocks, CancellationToken cancellation)
     {

@@ -8,8 +8,8 @@ using static Paxi.Bench.Papers.PaperExperiments;
 namespace Paxi.Bench.Papers;
 
 /// <summary>
-/// Chains of one region. With a time for each message at each replica, reads of a chain are bound by its tail, and those of CRAQ by all replicas together. Without it a write takes a hop to each
-/// further replica, and one back from the tail.
+/// Chain replication in one region. With a processing cost per message, the tail limits a chain's reads, while CRAQ
+/// uses all replicas. Without that cost, a write takes one hop to each further replica, and one back from the tail.
 /// </summary>
 public static class Chains
 {
@@ -18,11 +18,11 @@ public static class Chains
     private static readonly MessageCosts s_costs = new(
         TimeSpan.FromMilliseconds(Machine.M5Large.Incoming + Machine.M5Large.Transmission), TimeSpan.FromMilliseconds(Machine.M5Large.Outgoing + Machine.M5Large.Transmission), TimeSpan.Zero);
 
-    /// <summary>The paper reports 3 and 7 times the reads of a chain with so many replicas.</summary>
+    /// <summary>The CRAQ paper reports 3 and 7 times a chain's read throughput with 3 and 7 replicas.</summary>
     private static readonly int[] s_readers = [3, 7];
     private static readonly int[] s_writers = [3, 5, 7];
 
-    /// <summary>Reads alone, of more clients than the replicas can serve; then writes, of one client that asks the head.</summary>
+    /// <summary>Measures a saturating read-only load, and then the writes of one client at the head.</summary>
     public static PaperFindings Run(PaperScale scale, CancellationToken cancellation)
     {
         var reads = RunAll([.. s_readers.SelectMany(nodes => new[] { Reads(scale, nodes, "off"), Reads(scale, nodes, "on") })], cancellation);

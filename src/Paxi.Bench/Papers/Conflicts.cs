@@ -4,14 +4,14 @@ using static Paxi.Bench.Papers.PaperExperiments;
 namespace Paxi.Bench.Papers;
 
 /// <summary>
-/// One hot key that belongs to Ohio: the more of the operations are for it, the more of them go there and commit there. Ohio itself hardly
-/// notices.
+/// Varies the share of operations on one hot key that Ohio owns. Those operations are forwarded to Ohio and commit
+/// there, so latency rises in the other regions and hardly changes in Ohio.
 /// </summary>
 public static class Conflicts
 {
     private const int KeysEach = 50;
 
-    /// <summary>In ms: two of three clients ask a replica of their region that is not the key's owner.</summary>
+    /// <summary>The mean forwarding delay in ms: two thirds of the clients contact a local non-owner.</summary>
     internal const double Forwarding = 2 * Local / 3;
 
     private static readonly int[] s_percents = [0, 20, 50, 80, 100];

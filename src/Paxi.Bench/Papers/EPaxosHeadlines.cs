@@ -54,7 +54,7 @@ internal static class EPaxosHeadlines
         });
     }
 
-    /// <summary>The paper gives a range; its middle is expected of the mean of the sites' medians.</summary>
+    /// <summary>Compares the mean of the sites' medians with the midpoint of the paper's range.</summary>
     private static PaperRow Execution(WanResult result, int from, int to)
     {
         var sites = result.Settings.Matrix.Regions.Count;

@@ -6,17 +6,17 @@ using static Paxi.Bench.Papers.PaperExperiments;
 namespace Paxi.Bench.Papers;
 
 /// <summary>
-/// Without conflicts a command takes the round trip to the farthest replica of the nearest fast quorum. Under skew
-/// most still do, and the others wait for a second round and for what they depend on.
+/// Without conflicts, an EPaxos command takes one round trip to the farthest replica of the nearest fast quorum. With
+/// skewed keys most commands still do, and the others wait for a second round and for their dependencies.
 /// </summary>
 public static class EPaxosLatencies
 {
-    /// <summary>About so many round trips bound execution where dependencies are pruned.</summary>
+    /// <summary>Dependency pruning bounds the execution latency to about this many round trips.</summary>
     private const int PrunedTrips = 3;
 
     private static readonly RegionMatrix s_matrix = RegionMatrix.Composite;
 
-    /// <summary>That bound in ms, by the longest round trip.</summary>
+    /// <summary>That bound in ms, for the longest round trip.</summary>
     internal static double Bound => PrunedTrips * Enumerable.Range(0, s_matrix.Regions.Count).Max(static region => s_matrix.Nearest(region)[^1]);
 
     public static PaperFindings Run(PaperScale scale, CancellationToken cancellation)
@@ -38,11 +38,11 @@ public static class EPaxosLatencies
         return new PaperFindings([.. FastPath(results[0]), .. FastPath(results[1]), .. Tail(results[2].Samples, results[3].Samples)]);
     }
 
-    /// <summary>The same load on a protocol without owners, with one replica in each region. Sessions are opened in the warm-up.</summary>
+    /// <summary>Switches to an ownerless protocol, one replica per region. The warm-up opens the sessions.</summary>
     internal static WanSettings Instead(WanSettings settings, string algorithm) =>
         settings with { Protocol = ProtocolList.Find(algorithm), Nodes = 1, Preload = [], Configuration = "", WarmUp = TimeSpan.FromSeconds(3) };
 
-    /// <summary>In ms, with the client's round trip. A fast quorum is F + ⌊(F + 1) / 2⌋ of 2F + 1.</summary>
+    /// <summary>The fast path in ms, with the client's round trip. Its quorum is F + ⌊(F + 1) / 2⌋ of 2F + 1.</summary>
     internal static double FastTrip(int region, int nodes = 1)
     {
         var faults = nodes * s_matrix.Regions.Count / 2;

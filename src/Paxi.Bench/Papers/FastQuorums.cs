@@ -5,9 +5,9 @@ using static Paxi.Bench.Papers.PaperExperiments;
 namespace Paxi.Bench.Papers;
 
 /// <summary>
-/// HPaxos, region by region. Nothing is published of it, so the expected figures follow from the composite matrix: a
-/// region that proposes alone waits for the farthest of its fast quorum; when all propose, each waits for the way to
-/// the coordinator and for that one's majority.
+/// The latency of HPaxos in each region. No results are published, so the expected values follow from the composite
+/// matrix. A region that proposes alone waits for the farthest member of its fast quorum. When all propose, each waits
+/// for a round trip to the coordinator and for the coordinator's majority.
 /// </summary>
 public static class FastQuorums
 {
@@ -35,8 +35,8 @@ public static class FastQuorums
         ]);
     }
 
-    /// <summary>A replica in each region, and clients that write.</summary>
-    /// <param name="fastQuorum">As the setting has it.</param>
+    /// <summary>One replica in each region, and a write-only workload.</summary>
+    /// <param name="fastQuorum">The value of <c>protocol.hpaxos.fast-quorum</c>.</param>
     internal static WanSettings Settings(PaperScale scale, string fastQuorum) => new()
     {
         Protocol = ProtocolList.Find("hpaxos"),
@@ -62,7 +62,7 @@ public static class FastQuorums
             },
         };
 
-    /// <summary>The round trip, in ms, in which so many regions answer, the own one among them.</summary>
+    /// <summary>The time in ms until this many regions have answered, including the sender's.</summary>
     private static double ToNearest(int count, int from) =>
         Enumerable.Range(0, Regions.Count).Select(to => Trip(from, to)).Order().ElementAt(count - 1);
 

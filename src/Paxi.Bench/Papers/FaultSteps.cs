@@ -4,8 +4,8 @@ using static Paxi.Bench.Papers.PaperExperiments;
 namespace Paxi.Bench.Papers;
 
 /// <summary>
-/// Nine replicas in California, Ohio and Virginia; what Virginia's commits take while replicas are down. Nothing stops but for the time in
-/// which a dead replica is not yet suspected.
+/// Measures the commit latency in Virginia during faults, with nine replicas in California, Ohio and Virginia.
+/// Operations stall only until a failure is detected.
 /// </summary>
 public static class FaultSteps
 {
@@ -20,7 +20,7 @@ public static class FaultSteps
             + "The peaks are operations that wait until a failure is detected.",
     };
 
-    /// <summary>In it a fault's first moments are left out: silence until a replica is suspected, and requests sent again.</summary>
+    /// <summary>The unmeasured time after a fault, for failure detection and retried requests.</summary>
     private static readonly TimeSpan s_settle = TimeSpan.FromSeconds(4);
 
     public static PaperFindings Run(PaperScale scale, CancellationToken cancellation)
@@ -57,7 +57,7 @@ public static class FaultSteps
         ]);
     }
 
-    /// <summary>Virginia's keys belong to the one of its replicas that does not die.</summary>
+    /// <summary>Virginia's keys are owned by its one replica that never crashes.</summary>
     private static WanSettings Settings(PaperScale scale, int fz, TimeSpan step, params WanFault[] faults)
     {
         var matrix = RegionMatrix.Composite.Take("C", "O", "V");

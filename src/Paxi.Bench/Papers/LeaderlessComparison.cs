@@ -6,7 +6,7 @@ namespace Paxi.Bench.Papers;
 
 /// <summary>
 /// The loads of <see cref="Conflicts"/> and <see cref="Locality"/> on EPaxos with five replicas, as the WPaxos paper
-/// compares them. Most rows say which of two protocols is faster; there the other's measurement is what is expected.
+/// compares them. Most rows check which of two protocols is faster, using the other's result as the expected value.
 /// </summary>
 public static class LeaderlessComparison
 {
@@ -29,7 +29,7 @@ public static class LeaderlessComparison
         ]);
     }
 
-    /// <summary>In the order of the series.</summary>
+    /// <summary>The settings of one run for each series, in order.</summary>
     private static WanSettings[] UnderConflict(PaperScale scale, int percent)
     {
         WanSettings Of(int fz) => Conflicts.Settings(scale, percent, fz, s_matrix.IndexOf("O")) with
@@ -51,7 +51,7 @@ public static class LeaderlessComparison
         yield return Compare(PaperSources.Own, 0, 2);
         yield return Compare(PaperSources.Own, 1, 2);
 
-        // Offers collide whatever their keys, so the coordinator orders every command.
+        // In hpaxos, concurrent proposals collide regardless of their keys, so the coordinator orders every command.
         var virginia = s_matrix.IndexOf("V");
         var toCoordinator = s_matrix.Regions.Select((_, region) => s_matrix[region, virginia]).Average();
         yield return new(PaperSources.Own, $"{percent} % conflict: mean of hpaxos, by way of its coordinator", "ms",

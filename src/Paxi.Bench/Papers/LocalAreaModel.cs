@@ -8,27 +8,27 @@ using static Paxi.Bench.Papers.PaperExperiments;
 namespace Paxi.Bench.Papers;
 
 /// <summary>
-/// One region, and a time for each message at each replica: the capacity of one leader falls as 1/N, and latency rises with load as in an
-/// M/D/1 queue. The authors' scripts count the network card
-/// once for a message to several peers, so its time is a part of t_i and t_o here.
+/// Checks the Paxi model in one region, with a processing cost per message: one leader's capacity falls as 1/N, and
+/// latency rises with load as in an M/D/1 queue. The authors' scripts charge the network card once per broadcast, so
+/// its time is included in the receive and send costs (t_i and t_o) here.
 /// </summary>
 public static class LocalAreaModel
 {
     private const string Source = PaperSources.Own;
     private const int Nodes = 9;
 
-    /// <summary>A replica by itself is an M/D/1 queue to the letter: one message in, one out.</summary>
+    /// <summary>A single replica is exactly an M/D/1 queue: one message in and one out per request.</summary>
     private const double AloneReadMicroseconds = 240;
 
     private const double AloneWriteMicroseconds = 10;
 
-    /// <summary>In ms: what the round trips of the local network, which are drawn, and their order statistic in the model may be off by.</summary>
+    /// <summary>The tolerance in ms for the sampled local round trips and the model's order statistic.</summary>
     private const double NetworkError = 0.02;
 
     /// <summary>The tolerance of a capacity, as a fraction of it.</summary>
     private const double Relative = 0.05;
 
-    /// <summary>A batch is a command, as in the model, and as many are under way as come.</summary>
+    /// <summary>As in the model, each command has its own round, and the pipeline is effectively unlimited.</summary>
     private const string Unbatched = "batch.max-commands = 1\nbatch.pipeline = 1024";
 
     private static readonly RegionMatrix s_local = new("lan", ["LAN"], new double[1, 1]);
@@ -44,7 +44,7 @@ public static class LocalAreaModel
     private const int TooMuch = 9_500;
     private static readonly double[] s_loads = [0.3, 0.6, 0.8, 0.9];
 
-    /// <summary>Of one data centre, so no distance lies between them.</summary>
+    /// <summary>Three zones in one data centre, with no added delay between them.</summary>
     private static readonly RegionMatrix s_zones = new("lan", ["1", "2", "3"], new double[3, 3]);
 
     public static PaperFindings Capacity(PaperScale scale, CancellationToken cancellation)
@@ -68,7 +68,7 @@ public static class LocalAreaModel
         ]);
     }
 
-    /// <summary>More clients than the leader can serve.</summary>
+    /// <summary>Saturates the leader with more clients than it can serve.</summary>
     private static WanSettings Most(PaperScale scale, int nodes) => Local(scale, nodes) with
     {
         Clients = 96,
@@ -76,7 +76,10 @@ public static class LocalAreaModel
         Length = TimeSpan.FromSeconds(scale.Choose(0.5, 2)),
     };
 
-    /// <summary>Nine replicas in three zones, of which a quorum is asked and no more, as the load is counted. One replica leads, or owns all keys of its zone.</summary>
+    /// <summary>
+    /// Nine replicas in three zones, with thrifty quorums as the load formula assumes. One replica is the leader, or
+    /// one in each zone owns all the zone's keys.
+    /// </summary>
     private static WanSettings InZones(PaperScale scale, string protocol)
     {
         const int KeysEach = 100;
@@ -90,13 +93,14 @@ public static class LocalAreaModel
         };
     }
 
-    /// <summary>Nine replicas against the model's M/D/1 curve, and one replica, which is such a queue.</summary>
+    /// <summary>Compares the latency under load with an M/D/1 curve, for nine replicas and for one.</summary>
     public static PaperFindings HockeyStick(PaperScale scale, CancellationToken cancellation)
     {
         var curve = LatencyCurve.MultiPaxos(Nodes);
         const double Alone = (AloneReadMicroseconds + AloneWriteMicroseconds) / 1000;
 
-        // Every client opens a session first, which costs a round: few clients are done with it soon, so that a short run is not measured while that backlog drains.
+        // Each client first opens a session, which costs a round. Short runs use fewer clients, so that this backlog
+        // has drained before the measurement.
         var (warmUp, length) = (TimeSpan.FromSeconds(scale.Choose(0.4, 1)), TimeSpan.FromSeconds(scale.Choose(0.6, 5)));
         var results = RunAll(
         [
@@ -121,7 +125,7 @@ public static class LocalAreaModel
             });
         }
 
-        // So near the capacity a run is too short for the queue to reach its mean length; only the rise is checked.
+        // This close to the capacity, the queue does not reach its mean length in a run, so only the rise is checked.
         var (most, over) = (results[s_rates.Length], results[s_rates.Length + 1]);
         rows.Add(Ordering(Source,
             Invariant($"paxos, {Nodes} replicas: mean latency at {Saturating:N0}/s, against twice that at {s_rates[0]}/s"),

@@ -6,11 +6,12 @@ using static Paxi.Bench.Papers.PaperExperiments;
 namespace Paxi.Bench.Papers;
 
 /// <summary>
-/// Keys near a mean of each region: how much locality gives, what it gives when objects are stolen at once, and when the means move.
+/// Measures WPaxos with each region's keys normally distributed around its own mean: with adaptive stealing, with
+/// immediate stealing, and while the means move.
 /// </summary>
 public static class Locality
 {
-    /// <summary>Operations as fast as this did not leave their region.</summary>
+    /// <summary>An operation that is faster than this did not leave its region.</summary>
     private const double LocalMilliseconds = 3;
 
     private const int AllKeys = 1000;
@@ -44,7 +45,7 @@ public static class Locality
         ]);
     }
 
-    /// <summary>The means move; a fixed partition is left behind.</summary>
+    /// <summary>Moves the means during the run. WPaxos follows them, and a fixed partitioning degrades.</summary>
     public static PaperFindings Shifting(PaperScale scale, CancellationToken cancellation)
     {
         var length = TimeSpan.FromSeconds(scale.Choose(50, 100));
@@ -108,7 +109,7 @@ public static class Locality
         return [.. Enumerable.Range(0, RegionMatrix.Composite.Regions.Count).Select(region => new WanPreload(region, AllKeys + (region * each), each))];
     }
 
-    /// <summary>Of the regions' means; ms.</summary>
+    /// <summary>The average of the regions' mean latencies, in ms.</summary>
     private static double Mean(WanResult result, TimeSpan from, TimeSpan to) =>
         Enumerable.Range(0, result.Settings.Matrix.Regions.Count).Average(region => result.Samples.Mean(region, from, to));
 
@@ -120,11 +121,11 @@ public static class Locality
             [.. Enumerable.Range(0, Stretches).Select(index => ((index + 0.5) * each.TotalSeconds, Mean(result, index * each, (index + 1) * each)))]);
     }
 
-    /// <summary>Each region counts alike.</summary>
+    /// <summary>The fraction of operations below this latency, with all regions weighted equally.</summary>
     private static double Within(double milliseconds, WanSamples samples) =>
         samples.Done().GroupBy(static sample => sample.Region).Average(region => region.Average(sample => sample.Milliseconds < milliseconds ? 1.0 : 0.0));
 
-    /// <summary>In per cent, at levels that are a constant factor apart.</summary>
+    /// <summary>The cumulative latency distribution in percent, at logarithmically spaced latencies.</summary>
     private static PaperCurve Distribution(string name, WanSamples samples)
     {
         const int Levels = 120;
@@ -173,7 +174,7 @@ public static class Locality
         return sum / regions;
     }
 
-    /// <summary>Of a key, what falls outside wrapped around.</summary>
+    /// <summary>The probability of a key under a normal distribution that wraps around the key range.</summary>
     private static double Probability(int key, double mean, double sigma)
     {
         var sum = 0.0;

@@ -3,17 +3,17 @@ using Paxi.Bench.Reports.Charts;
 
 namespace Paxi.Bench.Papers;
 
-/// <summary>The charts of a section: figures as dots beside what is expected, curves as lines.</summary>
+/// <summary>Draws a section's charts: measurements as dots beside their expected values, and curves as lines.</summary>
 internal static class PaperCharts
 {
     private const int Tall = 340;
     private const double Spacing = 0.14;
     private const double HalfMark = 0.3;
 
-    /// <summary>So that a line at the highest value is not cut in half by the edge.</summary>
+    /// <summary>Keeps the chart's edge from clipping a line at the highest value.</summary>
     private const double Headroom = 1.02;
 
-    /// <param name="section">The pictures are named after it.</param>
+    /// <param name="section">The prefix of the image file names.</param>
     public static IEnumerable<Chart> Of(string section, PaperFindings findings)
     {
         PaperRow[] rows = [.. findings.Rows.Where(static row => row.Place is not null && double.IsFinite(row.Measured))];
@@ -64,8 +64,8 @@ internal static class PaperCharts
         return chart;
     }
 
-    /// <summary>Where x is no measure: a dot for each name.</summary>
-    /// <param name="aside">So that the dots of several series stand side by side.</param>
+    /// <summary>Draws a dot for each category of a non-numeric x axis.</summary>
+    /// <param name="aside">The horizontal offset that separates this series from the others.</param>
     private static void Columns(Chart chart, PaperRow[] points, string series, Ink ink, double aside)
     {
         foreach (var row in points)
@@ -76,7 +76,7 @@ internal static class PaperCharts
         chart.NameEnd(series, points[^1].Measured, ink);
     }
 
-    /// <summary>What is expected of those dots. After all dots: the library draws a dot with the dashes of the line before it.</summary>
+    /// <summary>Draws the expected values. Call it last: ScottPlot dashes dots that follow a dashed line.</summary>
     private static void Marks(Chart chart, IEnumerable<PaperRow> rows, string[] series)
     {
         foreach (var row in rows.Where(static row => row.Place!.Name.Length > 0))

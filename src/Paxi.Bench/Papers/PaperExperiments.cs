@@ -4,27 +4,27 @@ using Paxi.Protocols;
 
 namespace Paxi.Bench.Papers;
 
-/// <summary>What the sections share.</summary>
+/// <summary>The tolerances and helpers that the sections share.</summary>
 internal static class PaperExperiments
 {
     /// <summary>A round trip within a region, in ms.</summary>
     public const double Local = 0.427;
 
-    /// <summary>Of a modelled latency between regions, in ms. The shortest round trip between two is 11 ms.</summary>
+    /// <summary>The tolerance in ms of a modelled latency between regions, which are at least 11 ms apart.</summary>
     public const double Tolerance = 3;
 
-    /// <summary>Of a modelled latency within a region, in ms: one round trip more or fewer is outside it.</summary>
+    /// <summary>The tolerance in ms within a region. It detects one round trip more or fewer.</summary>
     public const double LocalTolerance = Local / 2;
 
     /// <summary>
-    /// Of a published number, as a fraction of it. Values and round trips that are read off a figure are each good to
-    /// about 5 %.
+    /// The relative tolerance of a published number. Values and round trips that are read off a figure are each
+    /// accurate to about 5 %.
     /// </summary>
     public const double PublishedTolerance = 0.1;
 
     /// <summary>
-    /// How many standard errors chance may move a figure that is a mean of samples: by more once in 370 figures. Tolerances hold so many, computed from the number of samples, so that a short
-    /// run has wider ones than a long one.
+    /// The sampling error that a mean's tolerance allows, in standard errors. One in 370 means exceeds it by chance. It
+    /// is computed from the number of samples, so short runs have wider tolerances.
     /// </summary>
     public const double Chance = 3;
 
@@ -48,7 +48,7 @@ internal static class PaperExperiments
         return Math.Sqrt(values.Average(value => (value - mean) * (value - mean)) / values.Length);
     }
 
-    /// <summary>Runs them on all cores; each is a world of its own.</summary>
+    /// <summary>Runs the independent simulations in parallel on all cores.</summary>
     public static IReadOnlyList<WanResult> RunAll(IReadOnlyList<WanSettings> settings, CancellationToken cancellation)
     {
         var results = new WanResult[settings.Count];
@@ -66,7 +66,6 @@ internal static class PaperExperiments
     }
 
     /// <summary>WPaxos over five regions, three replicas each.</summary>
-    /// <param name="zoneFaults">fz.</param>
     /// <param name="more">Settings of the section <c>paxi</c>.</param>
     public static WanSettings OfWPaxos(PaperScale scale, WanWorkload workload, int zoneFaults, string more = "", RegionMatrix? matrix = null) => new()
     {
@@ -80,8 +79,8 @@ internal static class PaperExperiments
         Seed = scale.Seed,
     };
 
-    /// <summary>Every region writes its own keys first.</summary>
-    /// <param name="keys">Of each region.</param>
+    /// <summary>A preload in which every region writes its own keys.</summary>
+    /// <param name="keys">The number of keys per region.</param>
     public static IReadOnlyList<WanPreload> OwnKeys(int regions, int keys) => [.. Enumerable.Range(0, regions).Select(region => new WanPreload(region, region * keys, keys))];
 
     public static WorkloadSettings Keys(int count, int first = 0) => new() { K = count, Min = first };

@@ -1,42 +1,42 @@
 namespace Paxi.Bench.Papers;
 
-/// <summary>What a section measured.</summary>
-/// <param name="Rows">Figures, each beside what is expected.</param>
-/// <param name="Curves">What is drawn besides them.</param>
+/// <summary>The results of one section.</summary>
+/// <param name="Rows">The measurements, each with its expected value.</param>
+/// <param name="Curves">Additional curves for the charts.</param>
 public sealed record PaperFindings(IReadOnlyList<PaperRow> Rows, params IReadOnlyList<PaperCurve> Curves)
 {
     /// <summary>Drawn before the other charts; null when there is none.</summary>
     public PaperTable? Table { get; init; }
 }
 
-/// <summary>A chart of figures and curves.</summary>
-/// <param name="Title">What it shows, with the units: "A over B".</param>
+/// <summary>A chart of rows and curves.</summary>
+/// <param name="Title">The title in the form "Y over X", with units. It also labels the axes.</param>
 public sealed record PaperChart(string Title)
 {
-    /// <summary>A is drawn logarithmically.</summary>
+    /// <summary>Whether the y axis is logarithmic.</summary>
     public bool IsLogarithmic { get; init; }
 
-    /// <summary>B is.</summary>
+    /// <summary>Whether the x axis is logarithmic.</summary>
     public bool IsLogarithmicOver { get; init; }
 
-    /// <summary>The highest value that A can have, as 100 %; null when there is none.</summary>
+    /// <summary>The highest possible y value, such as 100 %; null if there is no limit.</summary>
     public double? Highest { get; init; }
 
-    /// <summary>What else the reader needs to know.</summary>
+    /// <summary>An explanation that appears below the chart.</summary>
     public string Note { get; init; } = "";
 }
 
-/// <summary>Where a figure stands in a chart.</summary>
-/// <param name="Series">The line that it is a point of; empty when there is one alone.</param>
-/// <param name="X">In the unit of B; with a <see cref="Name"/> the place from the left, from 0.</param>
+/// <summary>The position of a row in a chart.</summary>
+/// <param name="Series">The name of the row's line; empty if the chart has only one.</param>
+/// <param name="X">The x value, or the zero-based column if <see cref="Name"/> is set.</param>
 public sealed record PaperPlace(PaperChart Chart, string Series, double X)
 {
-    /// <summary>What stands at <see cref="X"/> when B is no number: then no line joins the points.</summary>
+    /// <summary>The category at <see cref="X"/> on a non-numeric axis. No line joins such points.</summary>
     public string Name { get; init; } = "";
 }
 
-/// <summary>A line of a chart that is made of no figures, such as a course over time or a distribution.</summary>
-/// <param name="Series">Has the colour of the figures and curves of the same name.</param>
-/// <param name="Points">In the units of A and B; what is not finite leaves a gap.</param>
-/// <param name="IsExpected">And not measured.</param>
+/// <summary>A line that is not made of rows, such as a time series or a distribution.</summary>
+/// <param name="Series">Rows and curves with the same series name share a colour.</param>
+/// <param name="Points">The points, in the units of the axes. A non-finite value leaves a gap.</param>
+/// <param name="IsExpected">Whether the curve shows expected instead of measured values.</param>
 public sealed record PaperCurve(PaperChart Chart, string Series, IReadOnlyList<(double X, double Y)> Points, bool IsExpected = false);

@@ -12,7 +12,7 @@ internal sealed record PaperResult(PaperSection Section, PaperFindings Findings,
     public IReadOnlyList<PaperRow> Rows => Findings.Rows;
 }
 
-/// <summary>What was measured beside what was expected: charts, and a table for each section.</summary>
+/// <summary>Writes the report of measured and expected values, with charts and a table for each section.</summary>
 internal static class PaperPage
 {
     /// <summary>Writes the page and <c>charts/*.png</c>.</summary>
@@ -60,7 +60,7 @@ internal static class PaperPage
         page.Write(ReportPage.FileName);
     }
 
-    /// <summary>A line for each figure.</summary>
+    /// <summary>Formats one CSV row for each measurement.</summary>
     public static string Csv(IReadOnlyList<PaperResult> results)
     {
         var text = new StringBuilder(
@@ -81,7 +81,7 @@ internal static class PaperPage
         return text.ToString();
     }
 
-    /// <summary>A line for each point of the curves; what is not finite is left empty.</summary>
+    /// <summary>Formats one CSV row for each point of the curves. Non-finite values are left empty.</summary>
     public static string CurvesCsv(IReadOnlyList<PaperResult> results)
     {
         var text = new StringBuilder("section,chart,series,expected,x,y\n");
@@ -107,7 +107,7 @@ internal static class PaperPage
         _ => "",
     };
 
-    /// <summary>With its sign, unless it is shown as 0.</summary>
+    /// <summary>Formats the difference with its sign, unless it rounds to 0.</summary>
     public static string Difference(PaperRow row)
     {
         var digits = Format(row.Difference);

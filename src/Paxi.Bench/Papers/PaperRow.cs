@@ -1,27 +1,27 @@
 namespace Paxi.Bench.Papers;
 
-/// <summary>How what was measured must compare with what was expected.</summary>
+/// <summary>The required relation between a measurement and its expected value.</summary>
 public enum PaperRelation : byte
 {
-    /// <summary>As much, within the tolerance.</summary>
+    /// <summary>Equal within the tolerance.</summary>
     Equal,
 
-    /// <summary>No more than that and the tolerance.</summary>
+    /// <summary>At most the expected value plus the tolerance.</summary>
     AtMost,
 
-    /// <summary>No less than that less the tolerance.</summary>
+    /// <summary>At least the expected value minus the tolerance.</summary>
     AtLeast,
 }
 
-/// <summary>A figure that a source gives, or that follows from one, and what was measured.</summary>
+/// <summary>A measurement and its expected value, which a source states or implies.</summary>
 /// <param name="Source">Paper and section or figure.</param>
-/// <param name="What">In words.</param>
-/// <param name="Unit">Of all three figures: ms, /s, or a ratio.</param>
-/// <param name="Tolerance">In the unit.</param>
+/// <param name="What">A description of the measurement.</param>
+/// <param name="Unit">The unit of both values and the tolerance, such as ms, /s or ratio.</param>
+/// <param name="Tolerance">The allowed absolute difference.</param>
 public sealed record PaperRow(
     string Source, string What, string Unit, double Expected, double Measured, double Tolerance, PaperRelation Relation = PaperRelation.Equal)
 {
-    /// <summary>Where it stands in a chart; null for figures that are drawn in none.</summary>
+    /// <summary>The row's position in a chart; null if it is not drawn.</summary>
     public PaperPlace? Place { get; init; }
 
     /// <summary>Where <see cref="Expected"/> comes from.</summary>
@@ -36,7 +36,7 @@ public sealed record PaperRow(
 
     public double Difference => Measured - Expected;
 
-    /// <summary>A figure that is not there, NaN, never is.</summary>
+    /// <summary>Whether the measurement is within the tolerance. A missing one (NaN) never is.</summary>
     public bool IsWithin => Relation switch
     {
         PaperRelation.AtMost => Measured <= Expected + Tolerance,
@@ -45,13 +45,15 @@ public sealed record PaperRow(
     };
 }
 
-/// <summary>How long the experiments are.</summary>
-/// <param name="IsQuick">Fewer clients and less time, for tests: the figures are rougher; of a tolerance only the part that is chance grows.</param>
+/// <summary>The size and the seed of the experiments.</summary>
+/// <param name="IsQuick">
+/// Uses fewer clients and shorter runs, for tests. Tolerances widen only by the larger sampling error.
+/// </param>
 public sealed record PaperScale(bool IsQuick, ulong Seed = 1)
 {
     public T Choose<T>(T quick, T full) => IsQuick ? quick : full;
 }
 
-/// <summary>Figures that belong together.</summary>
-/// <param name="Name">As <c>--only</c> names it.</param>
+/// <summary>A group of related experiments.</summary>
+/// <param name="Name">The name for <c>--only</c>.</param>
 public sealed record PaperSection(string Name, string Title, Func<PaperScale, CancellationToken, PaperFindings> Run);

@@ -33,7 +33,7 @@ internal static class PaperSummary
         _ => row.KnownDifference is null ? "OUTSIDE" : "CHANGED",
     };
 
-    /// <summary>A line for each kind.</summary>
+    /// <summary>Counts the verdicts, in one line for each kind of row.</summary>
     public static IEnumerable<string> Counts(IReadOnlyList<PaperRow> rows) => ByKind(rows).Select(static kind =>
         $"{kind.Name}: {Count(kind.Rows, PaperVerdict.Agrees)} of {kind.Rows.Length} within tolerance, "
         + $"{Count(kind.Rows, PaperVerdict.Differs)} known to differ, "

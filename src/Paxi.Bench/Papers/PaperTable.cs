@@ -5,16 +5,16 @@ using Palette = Paxi.Bench.Reports.Charts.Palette;
 
 namespace Paxi.Bench.Papers;
 
-/// <summary>Latencies as a picture of a table: the longer, the darker.</summary>
-/// <param name="Blocks">Stand side by side, each with all <paramref name="Columns"/>.</param>
-/// <param name="Lines">Each with a value in ms for every column of every block.</param>
+/// <summary>A table of latencies, drawn as a heat map in which longer latencies are darker.</summary>
+/// <param name="Blocks">The headings of the column groups. Each group has all <paramref name="Columns"/>.</param>
+/// <param name="Lines">The rows, each with a value in ms for every column of every group.</param>
 public sealed record PaperTable(
     string Title, IReadOnlyList<string> Blocks, IReadOnlyList<string> Columns, IReadOnlyList<(string Name, IReadOnlyList<double> Values)> Lines)
 {
     private const double Gap = 0.4;
     private const double DarkestMilliseconds = 600;
 
-    /// <summary>What else the reader needs to know.</summary>
+    /// <summary>An explanation that appears below the table.</summary>
     public string Note { get; init; } = "";
 
     internal Chart Draw(string name)

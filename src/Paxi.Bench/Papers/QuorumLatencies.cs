@@ -5,13 +5,13 @@ using static Paxi.Bench.Papers.PaperExperiments;
 namespace Paxi.Bench.Papers;
 
 /// <summary>
-/// One round trip each, region by region: what an owner needs for phase 2, and what a thief needs for phase 1. The expected figures follow
-/// from the composite matrix and the quorums of the
-/// flexible grid: phase 2 goes to the fz-th nearest region, phase 1 to the nearest all but fz.
+/// Measures, in each region, the round trip of an owner's phase 2 and of a steal's phase 1. The expected values follow
+/// from the composite matrix and the flexible grid: phase 2 reaches the fz-th nearest region, and phase 1 reaches all
+/// but the fz farthest.
 /// </summary>
 public static class QuorumLatencies
 {
-    /// <summary>By fz, then by region as in <see cref="RegionMatrix.Composite"/>.</summary>
+    /// <summary>The expected delays in ms, by fz and then by region of <see cref="RegionMatrix.Composite"/>.</summary>
     public static readonly IReadOnlyList<IReadOnlyList<double>> Phase2 = Of(3, static (trips, region, fz) => QuorumDelay.WPaxosPhase2(trips, region, fz, lan: 0));
 
     /// <inheritdoc cref="Phase2"/>
@@ -55,14 +55,14 @@ public static class QuorumLatencies
         return new PaperFindings(rows);
     }
 
-    /// <summary>By fz, then by region.</summary>
+    /// <summary>Tabulates a delay by fz and then by region.</summary>
     private static IReadOnlyList<IReadOnlyList<double>> Of(int zoneFaults, Func<IReadOnlyList<double>, int, int, double> delay)
     {
         var regions = Enumerable.Range(0, RegionMatrix.Composite.Regions.Count).ToArray();
         return [.. Enumerable.Range(0, zoneFaults).Select(fz => (IReadOnlyList<double>)[.. regions.Select(from => delay([.. regions.Select(to => RegionMatrix.Composite[from, to])], from, fz))])];
     }
 
-    /// <summary>Each region uses its own keys alone. They belong to the replica that its first client asks.</summary>
+    /// <summary>Each region uses only its own keys, which the replica of its first client owns.</summary>
     private static WanSettings Owning(PaperScale scale, int fz) => OfWPaxos(scale, WanWorkload.Local(Phase2[fz].Count, 1, Keys(OwnKeysEach)), fz) with
     {
         Preload = [.. OwnKeys(Phase2[fz].Count, OwnKeysEach).Select(static keys => keys with { Node = 1 })],
@@ -70,8 +70,8 @@ public static class QuorumLatencies
     };
 
     /// <summary>
-    /// Every region's keys belong to the next one at first; one client a region goes through them, again and again, and steals each the
-    /// first time.
+    /// Each region's keys start out owned by the next region. One client per region cycles through them, and steals
+    /// each on first use.
     /// </summary>
     private static WanSettings Stealing(PaperScale scale, int fz)
     {
@@ -87,7 +87,7 @@ public static class QuorumLatencies
         };
     }
 
-    /// <summary>The first operation for each key, less those that follow.</summary>
+    /// <summary>The mean latency of each key's first operation, minus that of its later ones.</summary>
     private static double CostOfSteal(WanResult result, int region)
     {
         var seen = new HashSet<string>();

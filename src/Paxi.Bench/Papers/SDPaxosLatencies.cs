@@ -5,9 +5,9 @@ using static Paxi.Bench.Papers.PaperExperiments;
 namespace Paxi.Bench.Papers;
 
 /// <summary>
-/// SDPaxos with a replica in each of three or five regions, the sequencer in California. A write is answered with its
-/// result, after one round trip to the nearest majority that has the sequencer in it. Among five a write that closely
-/// follows another region's may have to wait for a third replica's vote.
+/// SDPaxos with one replica in each of three or five regions, and the sequencer in California. A write returns its
+/// result after one round trip to the nearest majority that includes the sequencer. With five replicas, a write that
+/// closely follows another region's may have to wait for a third replica's vote.
 /// </summary>
 public static class SDPaxosLatencies
 {
@@ -25,7 +25,7 @@ public static class SDPaxosLatencies
 
     private static readonly RegionMatrix s_three = s_five.Take("CA", "OR", "OH");
 
-    /// <summary>In table 1 a detour costs next to nothing; here one round trip and one and a half are far apart.</summary>
+    /// <summary>Equal distances separate 1 from 1.5 round trips. In table 1, a detour costs almost nothing.</summary>
     private static readonly RegionMatrix s_even = new("even", ["A", "B", "C", "D", "E"], new double[,]
     {
         { 0, 100, 100, 100, 100 },
@@ -37,7 +37,7 @@ public static class SDPaxosLatencies
 
     private static readonly PaperChart s_chart = new("Median latency of a write (ms) over the regions");
 
-    /// <summary>Writes alone: of clients that never rest, and one a second in each region; then the sequencer dies.</summary>
+    /// <summary>Measures writes in a closed loop, at 1/s per region, and while the sequencer fails.</summary>
     public static PaperFindings Run(PaperScale scale, CancellationToken cancellation)
     {
         var results = RunAll(
@@ -79,7 +79,7 @@ public static class SDPaxosLatencies
     private static WanSettings Calm(PaperScale scale, RegionMatrix matrix) =>
         Busy(scale, matrix) with { Rate = 1, WarmUp = TimeSpan.FromSeconds(5), Length = TimeSpan.FromSeconds(scale.Choose(20, 100)) };
 
-    /// <summary>With the product's own times.</summary>
+    /// <summary>Crashes the sequencer, with the default timeouts of a real cluster.</summary>
     private static WanSettings FailOver(PaperScale scale) => Busy(scale, s_three) with
     {
         Length = TimeSpan.FromSeconds(5),

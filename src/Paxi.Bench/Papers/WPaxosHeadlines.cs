@@ -4,8 +4,8 @@ using static Paxi.Bench.Papers.PaperExperiments;
 namespace Paxi.Bench.Papers;
 
 /// <summary>
-/// How many times faster than EPaxos the WPaxos paper reports WPaxos to be, under the paper's loads: closed loops of
-/// 20 clients in each region, and 10,000 requests a second. WPaxos has fz = 0, and EPaxos has five replicas.
+/// Checks the speedups over EPaxos that the WPaxos paper reports, under the paper's loads: closed loops of 20 clients
+/// in each region, and 10,000 requests a second. WPaxos has fz = 0, and EPaxos has five replicas.
 /// </summary>
 internal static class WPaxosHeadlines
 {

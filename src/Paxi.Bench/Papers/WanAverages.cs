@@ -6,8 +6,8 @@ using static Paxi.Bench.Papers.PaperExperiments;
 namespace Paxi.Bench.Papers;
 
 /// <summary>
-/// Averages over five regions with the matrix of the model of Paxi's paper, clients alike in all: D_L + D_Q for one leader, forwarding
-/// alone for WPaxos.
+/// Checks the mean latency of five equally loaded regions against the Paxi paper's model and matrix. A single leader
+/// costs the round trips to it and to its quorum (D_L + D_Q), and WPaxos costs only the forwarding.
 /// </summary>
 public static class WanAverages
 {

@@ -4,7 +4,7 @@ using Paxi.Node.Cli;
 
 namespace Paxi.Bench.Processes;
 
-/// <summary>A process of ours: its last lines are kept, and it ends with us.</summary>
+/// <summary>A child process that is killed when this process exits. Its last lines of output are kept.</summary>
 internal sealed class ChildProcess : IAsyncDisposable
 {
     private const int KeptLines = 20;
@@ -25,7 +25,7 @@ internal sealed class ChildProcess : IAsyncDisposable
         _process.ErrorDataReceived += (_, line) => Keep(line.Data, isOutput: false);
     }
 
-    /// <summary>Who it is, in messages.</summary>
+    /// <summary>The name for error messages.</summary>
     public string Name { get; }
 
     public int Id => _process.Id;
@@ -34,10 +34,10 @@ internal sealed class ChildProcess : IAsyncDisposable
 
     public int ExitCode => _process.ExitCode;
 
-    /// <summary>Completes when it has ended, for whatever reason.</summary>
+    /// <summary>Completes when the process has exited, for any reason.</summary>
     public Task Exited => _process.WaitForExitAsync();
 
-    /// <summary>What it printed last, at most 20 lines.</summary>
+    /// <summary>The last 20 lines of standard output and standard error.</summary>
     public IReadOnlyList<string> LastLines
     {
         get
@@ -49,11 +49,9 @@ internal sealed class ChildProcess : IAsyncDisposable
         }
     }
 
-    /// <summary>Starts a .NET program that lies next to this one.</summary>
-    /// <param name="name">Who it is, in messages.</param>
-    /// <param name="assembly">Its file, as <c>paxi.dll</c>, or an absolute path.</param>
-    /// <param name="arguments">Its command line.</param>
-    /// <param name="onLine">Sees every line of its standard output.</param>
+    /// <summary>Starts a .NET program.</summary>
+    /// <param name="assembly">A file in this program's directory, such as <c>paxi.dll</c>, or an absolute path.</param>
+    /// <param name="onLine">Called for every line of standard output.</param>
     public static ChildProcess StartDotnet(string name, string assembly, IEnumerable<string> arguments, Action<string>? onLine = null) =>
         Start(name, DotnetHost(), [Path.Combine(AppContext.BaseDirectory, assembly), .. arguments], onLine);
 
@@ -90,14 +88,14 @@ internal sealed class ChildProcess : IAsyncDisposable
         return child;
     }
 
-    /// <summary>A line to its standard input.</summary>
+    /// <summary>Writes a line to the process's standard input.</summary>
     public async Task SayAsync(string line)
     {
         await _process.StandardInput.WriteLineAsync(line);
         await _process.StandardInput.FlushAsync();
     }
 
-    /// <summary>Asks it to end, and ends it when it does not within <paramref name="patience"/>.</summary>
+    /// <summary>Sends SIGTERM, and kills the process if it has not exited within the timeout.</summary>
     /// <returns>False if it had to be killed.</returns>
     public async Task<bool> StopAsync(TimeSpan patience)
     {
@@ -120,7 +118,7 @@ internal sealed class ChildProcess : IAsyncDisposable
         }
     }
 
-    /// <summary>Ends it and what it started, at once.</summary>
+    /// <summary>Kills the process and its descendants immediately.</summary>
     public void Kill()
     {
         try
@@ -129,7 +127,7 @@ internal sealed class ChildProcess : IAsyncDisposable
         }
         catch (Exception gone) when (gone is InvalidOperationException or AggregateException)
         {
-            // It ended meanwhile.
+            // The process has already exited.
         }
     }
 

@@ -11,11 +11,10 @@ namespace Paxi.Bench.Processes;
 /// <summary>Writes the configuration of a cluster on this machine, on free ports.</summary>
 internal static class ClusterFile
 {
-    /// <param name="directory">Where to write it.</param>
-    /// <param name="zones">From 1.</param>
-    /// <param name="nodes">Replicas in each zone, from 1.</param>
+    /// <param name="zones">The number of zones; at least 1.</param>
+    /// <param name="nodes">The number of replicas in each zone; at least 1.</param>
     /// <param name="servesRest">Whether the replicas get addresses for REST.</param>
-    /// <param name="more">Lines of HOCON to put behind it, as in <c>--set</c>; null for none.</param>
+    /// <param name="more">HOCON to append, as from <c>--set</c>; null for none.</param>
     /// <param name="servesEtcd">Whether the replicas get addresses for clients of etcd.</param>
     /// <returns>The path of the file.</returns>
     public static string Write(string directory, int zones, int nodes, bool servesRest, string? more = null, bool servesEtcd = false)
@@ -65,8 +64,10 @@ internal static class ClusterFile
         return path;
     }
 
-    /// <summary>Reads it back, and checks all that can be checked before a replica starts.</summary>
-    /// <exception cref="ConfigurationException">One line. What is wrong can only be what the user put behind it, so that is named instead of the file.</exception>
+    /// <summary>Loads the file, and validates as much as is possible before a replica starts.</summary>
+    /// <exception cref="ConfigurationException">
+    /// The settings are invalid. The message names <c>--set</c> instead of the file, since only that part can be wrong.
+    /// </exception>
     public static PaxiSettings Load(string path, SettingsOverrides overrides)
     {
         try

@@ -2,18 +2,17 @@ using System.Globalization;
 
 namespace Paxi.Bench.Processes;
 
-/// <summary>Work that is worth nothing when a process dies meanwhile.</summary>
+/// <summary>Monitors child processes, and aborts a run when one of them exits.</summary>
 internal static class Lives
 {
     private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(5);
 
-    /// <summary>Ctrl-C in a terminal reaches all processes, and those that were started may end before this one has heard of it.</summary>
+    /// <summary>Ctrl-C reaches all processes of a terminal, so a child may exit before this one is notified.</summary>
     private static readonly TimeSpan InterruptPatience = TimeSpan.FromMilliseconds(300);
 
-    /// <summary>Runs <paramref name="work"/> to its end, or until a process dies.</summary>
-    /// <param name="death">Completes with the death of one, see <see cref="OfAsync"/>.</param>
-    /// <param name="work">What to do.</param>
-    /// <param name="cancellation">Ends the work early; a death that comes with it is none.</param>
+    /// <summary>Runs <paramref name="work"/> until it completes or a process dies.</summary>
+    /// <param name="death">Completes when a process dies; see <see cref="OfAsync"/>.</param>
+    /// <param name="cancellation">Ends the work early. A process that exits at the same time is not an error.</param>
     /// <exception cref="BenchException">A process died; the work was cancelled.</exception>
     public static async Task<T> WhileAsync<T>(Task<BenchException> death, Func<CancellationToken, Task<T>> work, CancellationToken cancellation)
     {
@@ -33,9 +32,8 @@ internal static class Lives
         return await working;
     }
 
-    /// <summary>Completes with the first death of one of them.</summary>
-    /// <param name="kind">What they are, as in "replica".</param>
-    /// <param name="processes">Those that must live.</param>
+    /// <summary>Completes with an error as soon as one of the processes exits.</summary>
+    /// <param name="kind">The noun for a process in the message, such as "replica".</param>
     public static async Task<BenchException> OfAsync(string kind, IReadOnlyList<ChildProcess> processes)
     {
         var dead = await await Task.WhenAny(processes.Select(static async process =>
@@ -46,7 +44,7 @@ internal static class Lives
         return Death(kind, dead);
     }
 
-    /// <summary>Which it was, with its last lines.</summary>
+    /// <summary>Creates an error with the process's name, exit status and last lines of output.</summary>
     public static BenchException Death(string kind, ChildProcess dead)
     {
         var lines = dead.LastLines;

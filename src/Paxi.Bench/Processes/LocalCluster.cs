@@ -4,7 +4,7 @@ using Paxi.Node;
 
 namespace Paxi.Bench.Processes;
 
-/// <summary>The replicas of a configuration as processes of their own: <c>paxi server</c> for each. They end with it, however it ends.</summary>
+/// <summary>Runs one <c>paxi server</c> process for each replica. They never outlive this process.</summary>
 internal sealed class LocalCluster : IAsyncDisposable
 {
     private readonly ReplicaId[] _ids;
@@ -20,26 +20,26 @@ internal sealed class LocalCluster : IAsyncDisposable
     /// <summary>The replicas, in the order of their IDs.</summary>
     public ProcessGroup Group { get; }
 
-    /// <summary>Names and process ids of those that run now, in the order of their ids.</summary>
+    /// <summary>The names and process IDs of the running replicas, ordered by replica ID.</summary>
     public IReadOnlyList<(string Name, int Id)> Processes => Group.Processes;
 
-    /// <summary>Completes when a replica ends that nobody asked to; says which, with its last lines.</summary>
+    /// <summary>Completes when a replica exits unexpectedly, with its name and last lines of output.</summary>
     public Task<BenchException> Death => Group.Death;
 
-    /// <summary>Starts all of them; they need not be ready yet.</summary>
+    /// <summary>Starts all replicas, and does not wait until they are ready.</summary>
     /// <param name="configPath">The file that <paramref name="settings"/> came from.</param>
-    /// <param name="settings">Algorithm, journal and data directory are handed on.</param>
+    /// <param name="settings">Supplies the algorithm, the kind of journal and the data directory.</param>
     public static LocalCluster Start(string configPath, PaxiSettings settings, PaxiBuild build) =>
         new(_ => configPath, settings, build);
 
-    /// <summary>The same, with a file for each replica.</summary>
+    /// <summary>Starts all replicas, each with its own configuration file.</summary>
     public static LocalCluster Start(Func<ReplicaId, string> configOf, PaxiSettings settings, PaxiBuild build) =>
         new(configOf, settings, build);
 
     public bool IsRunning(ReplicaId id) => Array.IndexOf(_ids, id) is >= 0 and var index && Group.IsRunning(index);
 
-    /// <summary>Ends a replica at once, as a crash of its process does (SIGKILL). That is no death that invalidates the run.</summary>
-    /// <exception cref="BenchException">It does not run.</exception>
+    /// <summary>Crashes a replica with SIGKILL. This does not invalidate the run.</summary>
+    /// <exception cref="BenchException">The replica is not running.</exception>
     public async Task KillAsync(ReplicaId id)
     {
         if (!IsRunning(id))
@@ -50,8 +50,8 @@ internal sealed class LocalCluster : IAsyncDisposable
         await Group.KillAsync(Array.IndexOf(_ids, id));
     }
 
-    /// <summary>Starts a replica that was killed again, with the same journal; it need not be ready yet.</summary>
-    /// <exception cref="BenchException">It runs.</exception>
+    /// <summary>Restarts a killed replica with its journal, and does not wait until it is ready.</summary>
+    /// <exception cref="BenchException">The replica is still running.</exception>
     public void Restart(ReplicaId id)
     {
         if (IsRunning(id))
@@ -62,7 +62,7 @@ internal sealed class LocalCluster : IAsyncDisposable
         Group.Start(Array.IndexOf(_ids, id));
     }
 
-    /// <summary>Runs <paramref name="work"/> to its end, or until a replica dies.</summary>
+    /// <summary>Runs <paramref name="work"/> until it completes or a replica dies.</summary>
     /// <exception cref="BenchException">A replica died; the work was cancelled.</exception>
     public Task<T> WhileAliveAsync<T>(Func<CancellationToken, Task<T>> work, CancellationToken cancellation) =>
         Lives.WhileAsync(Death, work, cancellation);

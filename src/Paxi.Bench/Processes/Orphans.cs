@@ -4,8 +4,9 @@ using System.Globalization;
 namespace Paxi.Bench.Processes;
 
 /// <summary>
-/// Ends our processes and removes our temporary directories also when this one is killed and can end nothing itself (SIGKILL, out of memory): a small shell has their ids
-/// and paths, and reads from a pipe whose other end only this process holds. At the end of that file it kills and removes what is left. On Windows there is none.
+/// Kills child processes and removes temporary directories even if this process is killed (SIGKILL, out of memory). A
+/// shell reads their IDs and paths from a pipe that only this process holds open, and cleans up when the pipe closes.
+/// This does nothing on Windows.
 /// </summary>
 internal static class Orphans
 {
@@ -39,14 +40,14 @@ internal static class Orphans
     private static readonly Lock _lock = new();
     private static Process? _shell;
 
-    /// <summary>From now on it ends with us.</summary>
+    /// <summary>Registers a process to be killed when this one exits.</summary>
     public static void Watch(int id) => Say('+', Text(id));
 
-    /// <summary>It has ended: its id may soon be another's.</summary>
+    /// <summary>Unregisters a process that has exited, because its ID may be reused.</summary>
     public static void Forget(int id) => Say('-', Text(id));
 
-    /// <summary>From now on it is gone when we are.</summary>
-    /// <param name="directory">Absolute, and nobody else's.</param>
+    /// <summary>Registers a directory to be removed when this process exits.</summary>
+    /// <param name="directory">The absolute path of a directory that no other program uses.</param>
     public static void Remove(string directory) => Say('d', directory);
 
     private static string Text(int id) => id.ToString(CultureInfo.InvariantCulture);

@@ -2,11 +2,11 @@ using Paxi.Node.Cli;
 
 namespace Paxi.Bench.Processes;
 
-/// <summary>A directory that is gone afterwards, however this process ends.</summary>
+/// <summary>A directory that is removed on disposal, or when this process exits for any reason.</summary>
 internal sealed class TemporaryDirectory : IDisposable
 {
-    /// <param name="parent">Where to make it; null for the system's place for temporary files.</param>
-    /// <exception cref="UsageException">It cannot be made there.</exception>
+    /// <param name="parent">Null for the system's temporary directory.</param>
+    /// <exception cref="UsageException">The directory cannot be created.</exception>
     public TemporaryDirectory(string? parent)
     {
         var place = System.IO.Path.GetFullPath(parent ?? System.IO.Path.GetTempPath());

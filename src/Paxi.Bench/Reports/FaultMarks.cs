@@ -4,19 +4,19 @@ using Paxi.Bench.Runs;
 
 namespace Paxi.Bench.Reports;
 
-/// <summary>The faults of a run in a chart over time: a ground for as long as each lasted, its number, its text where there is room.</summary>
+/// <summary>Marks each fault in a time chart with a shaded span, its number and, if it fits, its text.</summary>
 internal static class FaultMarks
 {
     private const double RowPixels = 16;
     private const int Rows = 3;
 
-    /// <summary>So that the uppermost line of the grid does not touch the texts.</summary>
+    /// <summary>Keeps the labels clear of the top grid line, in pixels.</summary>
     private const double BelowGrid = 3;
 
     /// <summary>With more faults than these, only their numbers are written.</summary>
     private const int MostTexts = 12;
 
-    /// <summary>How much higher than its highest value a chart must be for the texts to stand above the line.</summary>
+    /// <summary>The factor by which to extend the y axis, so that the fault labels fit above the data.</summary>
     public static double Headroom(RunResult result) => result.Faults.Count == 0 ? 1 : 1.25;
 
     public static string Note(RunResult result) => result.Faults.Count == 0 ? "" : "Faults are numbered as in the table below. ";
@@ -31,7 +31,8 @@ internal static class FaultMarks
             chart.AddSpan(Math.Max(0, fault.From), Math.Min(end, fault.To ?? end), Palette.Fault);
         }
 
-        // A fault that begins under the text of an earlier one is told a row lower, so that no line crosses a text; one near the end is told on the left of its line if it can.
+        // A fault that begins under an earlier label is labelled one row lower, so that no line crosses a label. Near
+        // the right edge, the label moves to the left of its line if there is room.
         var used = new double[Rows];
         var last = 0.0;
         foreach (var (fault, number) in faults)

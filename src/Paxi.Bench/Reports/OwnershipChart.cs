@@ -3,7 +3,7 @@ using Paxi.Bench.Runs;
 
 namespace Paxi.Bench.Reports;
 
-/// <summary>How many objects each zone owned over time, one on the other.</summary>
+/// <summary>A stacked area chart of the number of objects that each zone owned over time.</summary>
 internal static class OwnershipChart
 {
     public static Chart Of(RunResult result)
@@ -28,7 +28,7 @@ internal static class OwnershipChart
         return chart;
     }
 
-    /// <summary>At each moment what each zone owns; a zone that tells nothing then owns what it did before.</summary>
+    /// <summary>Each zone's count at each sample time. A zone without a sample keeps its previous count.</summary>
     private static List<(double At, long[] Owned)> Moments(IReadOnlyList<OwnershipSample> samples, int[] zones)
     {
         var owned = new long[zones.Length];

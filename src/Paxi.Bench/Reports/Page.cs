@@ -7,7 +7,7 @@ namespace Paxi.Bench.Reports;
 /// <summary>A cell of a table.</summary>
 internal readonly record struct Cell(string Text, bool IsNumber = false)
 {
-    /// <summary>File in the report's folder that the text leads to; null for none.</summary>
+    /// <summary>The link target, relative to the report's folder; null for none.</summary>
     public string? Link { get; init; }
 
     public static implicit operator Cell(string text) => new(text);
@@ -15,9 +15,7 @@ internal readonly record struct Cell(string Text, bool IsNumber = false)
     public static Cell Number(string text) => new(text, IsNumber: true);
 }
 
-/// <summary>
-/// Builds a page that needs nothing but itself, and writes the pictures of its charts beside it. Whatever text it is given is escaped, so it may come from outside.
-/// </summary>
+/// <summary>Builds a self-contained HTML page and its chart images. Text is escaped, so it may be untrusted.</summary>
 internal sealed class Page
 {
     public const string ChartFolder = "charts";
@@ -36,11 +34,11 @@ internal sealed class Page
     public void Element(string name, string text, string style = "") =>
         _body.Append('<').Append(name).Append(style.Length > 0 ? $" class=\"{style}\"" : "").Append('>').Append(PictureText.Escape(text)).Append("</").Append(name).AppendLine(">");
 
-    /// <summary>A box with a strong word and what it means.</summary>
+    /// <summary>Adds a highlighted box with a bold lead-in and a text.</summary>
     public void Box(string style, string word, string text) =>
         _body.AppendLine($"<p class=\"{style}\"><b>{PictureText.Escape(word)}</b> {PictureText.Escape(text)}</p>");
 
-    /// <summary>The few figures that matter most, large.</summary>
+    /// <summary>Adds the headline numbers in large type.</summary>
     public void Figures(IEnumerable<(string Value, string Name)> figures)
     {
         _body.AppendLine("<ul class=\"figures\">");
@@ -52,8 +50,8 @@ internal sealed class Page
         _body.AppendLine("</ul>");
     }
 
-    /// <summary>Draws it into the page and as a picture.</summary>
-    /// <param name="heading">The element of its title.</param>
+    /// <summary>Embeds the chart in the page, saves it as an image and disposes it.</summary>
+    /// <param name="heading">The HTML element for its title.</param>
     public void Add(Chart chart, string heading = "h2")
     {
         using (chart)
@@ -69,8 +67,8 @@ internal sealed class Page
         }
     }
 
-    /// <param name="heads">Names of the columns, numbers are set to the right; none for rows of a name and its value.</param>
-    /// <param name="isBad">Rows that must catch the eye.</param>
+    /// <param name="heads">The column headings; empty for name-value pairs. Numbers are right-aligned.</param>
+    /// <param name="isBad">Selects the rows to highlight, by index.</param>
     public void Table(IReadOnlyList<Cell> heads, IEnumerable<IReadOnlyList<Cell>> rows, Func<int, bool>? isBad = null)
     {
         _body.AppendLine(heads.Count > 0 ? "<div class=\"scroll\"><table>" : "<div class=\"scroll\"><table class=\"pairs\">");
@@ -88,13 +86,12 @@ internal sealed class Page
         _body.AppendLine("</table></div>");
     }
 
-    /// <summary>Text that is long and seldom wanted; closed at first.</summary>
+    /// <summary>Adds a collapsed section, for long text that is rarely needed.</summary>
     public void Details(string summary, string text, bool isWrapped = false) => _body.AppendLine(
         $"<details><summary>{PictureText.Escape(summary)}</summary><pre{(isWrapped ? " class=\"wrap\"" : "")}>" +
         $"{PictureText.Escape(text.ReplaceLineEndings("\n").Replace("\t", "    ", StringComparison.Ordinal))}</pre></details>");
 
-    /// <summary>Writes the file.</summary>
-    /// <returns>Its path.</returns>
+    /// <summary>Writes the page, and returns its path.</summary>
     /// <exception cref="IOException">The file cannot be written.</exception>
     public string Write(string file)
     {
@@ -115,7 +112,7 @@ internal sealed class Page
         _body.Append(style.Length > 0 ? $"<tr class=\"{style}\">" : "<tr>");
         foreach (var cell in cells)
         {
-            // A number and its sign stay on one line where a narrow screen breaks the names of columns.
+            // A non-breaking space keeps a number and its percent sign together when a narrow screen wraps headings.
             var text = PictureText.Escape(cell.Text).Replace(" %", "&#160;%", StringComparison.Ordinal);
             _body.Append('<').Append(element).Append(cell.IsNumber ? " class=\"number\">" : ">")
                 .Append(cell.Link is { } link ? $"<a href=\"{string.Join('/', link.Split('/').Select(Uri.EscapeDataString))}\">{text}</a>" : text)

@@ -2,7 +2,7 @@ using Paxi.Bench.Reports.Charts;
 
 namespace Paxi.Bench.Reports;
 
-/// <summary>The look of a report's page, light or dark as the reader's system is, with no font or script from elsewhere.</summary>
+/// <summary>The report's CSS. It follows the system's light or dark theme, and loads no external resources.</summary>
 internal static class PageStyle
 {
     public static string Css { get; } = Palette.Css() + """

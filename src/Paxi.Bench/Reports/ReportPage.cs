@@ -4,7 +4,7 @@ using Paxi.Bench.Runs;
 
 namespace Paxi.Bench.Reports;
 
-/// <summary>The page of one run: what was measured, first in a few figures, then in charts, then in full; and the pictures of the charts.</summary>
+/// <summary>Writes the HTML report of one run (headline numbers, charts, full results) and its images.</summary>
 public static class ReportPage
 {
     /// <summary>The file beside the report that shows an anomaly.</summary>
@@ -13,7 +13,7 @@ public static class ReportPage
     public const string FileName = "report.html";
 
     /// <summary>Writes <see cref="FileName"/> and <c>charts/*.png</c>.</summary>
-    /// <param name="folder">Of the run; made when it is missing.</param>
+    /// <param name="folder">The run's folder, which is created if necessary.</param>
     /// <returns>The path of the page.</returns>
     /// <exception cref="IOException">The folder cannot be written.</exception>
     public static string Write(string folder, RunResult result)
@@ -175,7 +175,7 @@ public static class ReportPage
         }
     }
 
-    /// <summary>Those that matter; nine replicas have 72, most of which carry heartbeats.</summary>
+    /// <summary>Lists the busy links and sums the rest. Of nine replicas' 72 links, most carry heartbeats.</summary>
     private static void Links(Page page, LoadReport report)
     {
         const double Little = 0.01;
@@ -220,8 +220,8 @@ public static class ReportPage
             ]));
     }
 
-    /// <summary>What the figures of any page depend on.</summary>
-    /// <param name="configuration">In HOCON; empty when there is none.</param>
+    /// <summary>Adds the host, the command line and the configuration, on which the results depend.</summary>
+    /// <param name="configuration">The HOCON text; empty if there is none.</param>
     internal static void Host(Page page, IReadOnlyList<KeyValuePair<string, string>> host, IReadOnlyList<string> arguments, string configuration = "")
     {
         page.Element("h2", "Host and arguments");

@@ -17,7 +17,7 @@ internal static class RunCharts
         if (seconds.Count > 0)
         {
             yield return Throughput(result, seconds);
-            // What ended after the window is in the figures, and in no second.
+            // The totals are not used here, because they include operations that ended after the window.
             if (seconds.Any(static stretch => stretch.Errors + stretch.Unknown > 0))
             {
                 yield return NotDone(result, seconds);
@@ -149,7 +149,7 @@ internal static class RunCharts
         return chart;
     }
 
-    /// <summary>A point for each recorded value that is some way from the last one, to the right or up.</summary>
+    /// <summary>The cumulative distribution, without points that are too close to the previous one.</summary>
     private static List<(double, double)> Cumulative(LongHistogram latencies, double start, double end, Scale x)
     {
         const double Way = 0.004;
@@ -178,11 +178,11 @@ internal static class RunCharts
 
     internal static string Milliseconds(double value) => Digits(value) + " ms";
 
-    /// <summary>A latency in milliseconds with three digits, for no histogram has more.</summary>
+    /// <summary>Formats milliseconds with about three significant digits, the precision of the histograms.</summary>
     internal static string Digits(double value) =>
         value.ToString(value >= 100 ? "N0" : value >= 10 ? "0.0" : value >= 1 ? "0.00" : "0.000", CultureInfo.InvariantCulture);
 
-    /// <summary>Percentile levels with their values, dense towards the slowest, as the histogram iterates them.</summary>
+    /// <summary>The histogram's percentile levels and their values, which get denser towards the tail.</summary>
     private static List<(double Percentile, double Milliseconds)> Levels(LongHistogram latencies)
     {
         const int StepsPerHalf = 20;

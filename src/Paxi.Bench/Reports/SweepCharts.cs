@@ -6,16 +6,16 @@ using Alignment = ScottPlot.Alignment;
 
 namespace Paxi.Bench.Reports;
 
-/// <summary>The charts of a sweep or of a comparison. Runs that do not count are rings and no part of a line.</summary>
+/// <summary>The charts of a sweep or a comparison. Invalid runs are drawn as rings, outside the lines.</summary>
 internal static class SweepCharts
 {
     private const int Tall = 380;
     private const double MostPixels = 80;
 
-    /// <summary>So that the value of the lowest point has room below it.</summary>
+    /// <summary>Extends the axis so that the lowest point's label fits below it.</summary>
     private const double BelowLowest = 0.8;
 
-    /// <summary>The model is drawn up to this many times the highest throughput, for what was measured is to fill the chart.</summary>
+    /// <summary>Model curves end at this multiple of the highest throughput, so the data fills the chart.</summary>
     private const double Beyond = 1.25;
 
     public static IEnumerable<Chart> Of(SweepResult sweep)
@@ -38,7 +38,7 @@ internal static class SweepCharts
         yield return AgainstValue(sweep, "latency", "Median latency", "latency (ms)", static report => report.Latency.P50);
     }
 
-    /// <summary>The points that count, or that are at least something to draw.</summary>
+    /// <summary>The points that can be drawn: all runs that completed an operation, even invalid ones.</summary>
     private static IEnumerable<SweepPoint> Points(SweepResult sweep) =>
         sweep.Series.SelectMany(static series => series.Points).Where(static point => point.Report.Operations > 0);
 
@@ -84,7 +84,7 @@ internal static class SweepCharts
             "Batching and closed-loop clients produce a different shape.");
 
     /// <param name="from">The lowest throughput that was measured.</param>
-    /// <param name="fastest">The highest.</param>
+    /// <param name="fastest">The highest throughput that was measured.</param>
     /// <param name="highest">The highest latency.</param>
     private static IEnumerable<(string Name, Ink Ink, IReadOnlyList<CurvePoint> Points)> Curves(SweepResult sweep, double from, double fastest, double highest)
     {
@@ -161,7 +161,7 @@ internal static class SweepCharts
         return sorted.Length % 2 == 1 ? sorted[sorted.Length / 2] : (sorted[(sorted.Length / 2) - 1] + sorted[sorted.Length / 2]) / 2;
     }
 
-    /// <summary>The points of the line.</summary>
+    /// <summary>The valid runs, which form the line.</summary>
     private static IEnumerable<SweepPoint> Counted(SweepSeries series) => series.Points.Where(static point => point.Invalid is null && point.Report.Operations > 0);
 
     private static void Draw(Chart chart, SweepSeries series, Ink ink, Func<LoadReport, (double X, double Y)> at)
@@ -173,7 +173,7 @@ internal static class SweepCharts
         }
     }
 
-    /// <summary>What was varied, at the points that have room for it; those of the highest load come first.</summary>
+    /// <summary>Labels the points with the parameter's value where there is room, highest load first.</summary>
     private static void Values(Chart chart, IReadOnlyList<SweepSeries> all, Func<LatencySummary, double> latency)
     {
         (double X, double Y) At(SweepPoint point) => (point.Report.OperationsPerSecond, latency(point.Report.Latency));
@@ -188,7 +188,7 @@ internal static class SweepCharts
         }
     }
 
-    /// <summary>The values themselves on the axis, when there are few.</summary>
+    /// <summary>Puts the ticks at the swept values, if there are few enough.</summary>
     private static Scale Exact(Scale scale, double[] values) => values.Length > 12
         ? scale
         : scale with { Ticks = [.. values.Order().Select(value => (scale.Map(value), value.ToString("#,0.######", CultureInfo.InvariantCulture)))] };

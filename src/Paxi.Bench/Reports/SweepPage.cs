@@ -4,11 +4,11 @@ using Paxi.TestKit.Linearizability;
 
 namespace Paxi.Bench.Reports;
 
-/// <summary>The page of a sweep or of a comparison: latency against throughput with the model beside it, or the runs in pairs; every run in a table.</summary>
+/// <summary>Writes the HTML report of a sweep or a comparison, with charts and a table of all runs.</summary>
 public static class SweepPage
 {
     /// <summary>Writes <see cref="ReportPage.FileName"/> and <c>charts/*.png</c>.</summary>
-    /// <param name="folder">Of the sweep; made when it is missing.</param>
+    /// <param name="folder">The sweep's folder, which is created if necessary.</param>
     /// <returns>The path of the page.</returns>
     /// <exception cref="IOException">The folder cannot be written.</exception>
     public static string Write(string folder, SweepResult sweep)
@@ -40,7 +40,7 @@ public static class SweepPage
         return page.Write(ReportPage.FileName);
     }
 
-    /// <summary>How long they were, of how many replicas and by how many clients, as far as that is the same for all.</summary>
+    /// <summary>Describes the duration, replicas and clients, omitting those that differ between the runs.</summary>
     private static string Each(SweepPoint[] points)
     {
         static string Same(IEnumerable<string> texts) => texts.Distinct().ToArray() is [var text] ? text : "";
@@ -49,7 +49,7 @@ public static class SweepPage
             Same(points.Select(static point => string.Create(CultureInfo.InvariantCulture, $", {point.Report.Clients:N0} clients")));
     }
 
-    /// <summary>Medians, and the ratio to the first series: of each pair of runs that both count, their median and their range.</summary>
+    /// <summary>Adds each series' medians, and the median and range of its paired ratios to the first.</summary>
     private static void Ratios(Page page, SweepResult sweep)
     {
         page.Element("h2", "Medians and paired ratios");
@@ -78,7 +78,7 @@ public static class SweepPage
         yield return Cell.Number(index == 0 || ratios.Count == 0 ? "" : $"{ReportPage.Number(ratios.Min(), "0.000")} to {ReportPage.Number(ratios.Max(), "0.000")}");
     }
 
-    /// <summary>Of each pair at the same place of which both count, the second's measure by the first's.</summary>
+    /// <summary>For each pair of valid runs with the same index, the second's value divided by the first's.</summary>
     public static IReadOnlyList<double> PairedRatios(SweepSeries first, SweepSeries second, Func<LoadReport, double> measure) =>
     [
         .. first.Points.Zip(second.Points).Where(static pair => IsCounted(pair.First) && IsCounted(pair.Second))

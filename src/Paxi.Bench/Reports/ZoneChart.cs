@@ -4,7 +4,7 @@ using Alignment = ScottPlot.Alignment;
 
 namespace Paxi.Bench.Reports;
 
-/// <summary>The latencies of the clients of each zone side by side: box, whiskers, median.</summary>
+/// <summary>A box plot of the client latencies in each zone.</summary>
 internal static class ZoneChart
 {
     private const double PerMillisecond = 1e6;
@@ -31,7 +31,7 @@ internal static class ZoneChart
         return chart;
     }
 
-    /// <summary>A number alone says little.</summary>
+    /// <summary>The region's name, or "zone N" if it has only a number.</summary>
     public static string NameOf(ZoneLatency zone) => zone.Name.Length == 0 || zone.Name.All(char.IsAsciiDigit) ? $"zone {zone.Zone}" : zone.Name;
 
     private static void Draw(Chart chart, double at, double[] values, Ink ink)

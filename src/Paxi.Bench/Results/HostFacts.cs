@@ -5,10 +5,10 @@ using System.Runtime.InteropServices;
 
 namespace Paxi.Bench.Runs;
 
-/// <summary>What the figures of a run depend on besides the program.</summary>
+/// <summary>Describes the hardware and software environment of a run.</summary>
 internal static class HostFacts
 {
-    /// <summary>Names and values, in the order in which people read them.</summary>
+    /// <summary>Returns names and values, in display order.</summary>
     public static IReadOnlyList<KeyValuePair<string, string>> Gather() =>
     [
         new("date", DateTime.UtcNow.ToString("yyyy-MM-dd HH:mm:ss 'UTC'", CultureInfo.InvariantCulture)),

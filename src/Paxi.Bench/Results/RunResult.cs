@@ -3,10 +3,10 @@ using Paxi.Bench.Measurement;
 
 namespace Paxi.Bench.Runs;
 
-/// <summary>Everything that a run leaves: what <c>RunFolder</c> writes and what the report draws. Times are seconds since the window was opened.</summary>
+/// <summary>All results of a run, for its folder and report. Times are seconds since the measurement began.</summary>
 public sealed record RunResult
 {
-    /// <summary>What was run, in one line.</summary>
+    /// <summary>A one-line description of the run.</summary>
     public required string Title { get; init; }
 
     public required LoadReport Report { get; init; }
@@ -17,7 +17,7 @@ public sealed record RunResult
     /// <summary>The configuration in HOCON, as the replicas had it; empty when there is none.</summary>
     public string Configuration { get; init; } = "";
 
-    /// <summary>Name and value of what the figures depend on: versions, operating system, processor, cores, memory, date.</summary>
+    /// <summary>The versions, operating system, hardware and date, as names and values.</summary>
     public required IReadOnlyList<KeyValuePair<string, string>> Host { get; init; }
 
     /// <summary>All latencies, in nanoseconds.</summary>
@@ -32,25 +32,25 @@ public sealed record RunResult
     /// <summary>Faults during the run, in the order of their starts.</summary>
     public IReadOnlyList<FaultMark> Faults { get; init; } = [];
 
-    /// <summary>How many objects each zone owned, over time; empty but for protocols with owners.</summary>
+    /// <summary>The number of objects that each zone owned over time; empty for protocols without owners.</summary>
     public IReadOnlyList<OwnershipSample> Ownership { get; init; } = [];
 
-    /// <summary>Why the run does not count, in one line; null when it does.</summary>
+    /// <summary>Why the run is invalid, in one line; null if it is valid.</summary>
     public string? Invalid { get; init; }
 }
 
-/// <param name="Zone">From 1.</param>
-/// <param name="Name">Of the region; the number when it has none.</param>
+/// <param name="Zone">The zone's number, starting at 1.</param>
+/// <param name="Name">The region's name, or its number if it has none.</param>
 /// <param name="Latencies">In nanoseconds.</param>
 public sealed record ZoneLatency(int Zone, string Name, LongHistogram Latencies);
 
-/// <param name="From">Seconds since the window was opened.</param>
-/// <param name="To">When it was over; null when it lasted to the end.</param>
-/// <param name="Recovery">Seconds from its start until the throughput was back; null when it never was, or nobody looked.</param>
-/// <param name="Lowest">The lowest throughput of a tenth of a second meanwhile, as a part of that before the fault; null when nobody looked.</param>
-/// <param name="Silence">The longest time meanwhile, in seconds, in which nothing was answered; null when nobody looked.</param>
+/// <param name="From">The start of the fault, in seconds since the measurement began.</param>
+/// <param name="To">The end of the fault; null if it lasted until the end of the run.</param>
+/// <param name="Recovery">Seconds until the throughput recovered; null if it never did or was not measured.</param>
+/// <param name="Lowest">The lowest 100 ms throughput, relative to that before the fault; null if not measured.</param>
+/// <param name="Silence">The longest time without a completed operation, in seconds; null if not measured.</param>
 public sealed record FaultMark(double From, double? To, string Text, double? Recovery = null, double? Lowest = null, double? Silence = null);
 
-/// <param name="Zone">From 1.</param>
-/// <param name="Objects">That replicas of the zone own.</param>
+/// <param name="Zone">The zone's number, starting at 1.</param>
+/// <param name="Objects">The number of objects that the zone's replicas own.</param>
 public readonly record struct OwnershipSample(double At, int Zone, long Objects);

@@ -9,7 +9,7 @@ using Paxi.Bench.Workloads;
 
 namespace Paxi.Bench.Runs;
 
-/// <summary>A load on replicas that have been started, and what it leaves.</summary>
+/// <summary>Benchmarks running replicas, and saves the results.</summary>
 internal sealed class ClusterRun(PaxiSettings settings, AccessSpec access, LoadSpec load)
 {
     /// <summary>Nine replicas on a small machine take a while to start.</summary>
@@ -20,13 +20,12 @@ internal sealed class ClusterRun(PaxiSettings settings, AccessSpec access, LoadS
     private LoadRun? _run;
     private OwnershipSampler? _ownership;
 
-    /// <summary>Names and process ids of the replicas, as far as they are on this machine.</summary>
+    /// <summary>The names and process IDs of the replicas that are on this machine.</summary>
     public Func<IReadOnlyList<(string Name, int Id)>> Processes { get; init; } = static () => [];
 
     /// <inheritdoc cref="LoadReport.Server"/>
     public string? Server { get; init; }
 
-    /// <summary>In front of every key.</summary>
     public string KeyPrefix { get; init; } = "";
 
     /// <summary>Null before the load began.</summary>
@@ -34,8 +33,8 @@ internal sealed class ClusterRun(PaxiSettings settings, AccessSpec access, LoadS
 
     private int Zones => access.IsSpread ? ZoneReplicas.Count(settings) : 1;
 
-    /// <summary>Waits until the replicas answer, then loads them.</summary>
-    /// <param name="duringWindow">Runs beside the load; null for nothing.</param>
+    /// <summary>Waits until the replicas answer, and then runs the load.</summary>
+    /// <param name="duringWindow">An optional task that runs during the measurement window.</param>
     public async Task LoadAsync(RunProgress progress, Func<CancellationToken, Task>? duringWindow, CancellationToken cancellation)
     {
         var plan = load.Plan(Zones);
@@ -45,7 +44,8 @@ internal sealed class ClusterRun(PaxiSettings settings, AccessSpec access, LoadS
         await WaitForLeaderAsync(driver, plan, progress, cancellation);
         using var counters = new ReplicaCounters(settings);
 
-        // Before the load: a replica compiles some 1,700 methods for its first answer, which would fall into the window. For the same reason owners are counted during the warm-up too.
+        // A replica JIT-compiles about 1,700 methods for its first status reply, which must happen before the
+        // measurement. For the same reason, ownership is also sampled during the warm-up.
         await counters.ReadAsync(cancellation);
         var target = new LoadTarget
         {
@@ -71,9 +71,9 @@ internal sealed class ClusterRun(PaxiSettings settings, AccessSpec access, LoadS
         }
     }
 
-    /// <summary>Writes what was measured, and returns it.</summary>
+    /// <summary>Saves the results in the folder, and returns them.</summary>
     /// <param name="configuration">In HOCON.</param>
-    /// <param name="invalid">Why the run does not count; null when it does.</param>
+    /// <param name="invalid">Why the run is invalid; null if it is valid.</param>
     public RunResult Leave(
         RunFolder folder, string title, IReadOnlyList<string> arguments, string configuration, IReadOnlyList<FaultMark> faults, string? invalid = null)
     {
@@ -88,7 +88,7 @@ internal sealed class ClusterRun(PaxiSettings settings, AccessSpec access, LoadS
         return result;
     }
 
-    /// <summary>Until the first read of a client for each replica is answered.</summary>
+    /// <summary>Waits until as many clients as there are replicas have each completed a read.</summary>
     private async Task WaitForLeaderAsync(IDriver driver, LoadPlan plan, RunProgress progress, CancellationToken cancellation)
     {
         var started = Stopwatch.GetTimestamp();

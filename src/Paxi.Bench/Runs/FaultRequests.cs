@@ -9,9 +9,9 @@ using Paxi.Node.Configuration;
 
 namespace Paxi.Bench.Runs;
 
-/// <summary>What a fault asks the replicas by REST. A replica that has just been started, and a leader after the last one died, are waited for.</summary>
-/// <param name="patience">How long.</param>
-/// <param name="settings">Whose token and certificates to ask with; null for none.</param>
+/// <summary>Sends the REST requests that inject faults and find their targets.</summary>
+/// <param name="patience">How long to wait for a starting replica or a new leader.</param>
+/// <param name="settings">Supplies the token and the certificates; null for none.</param>
 internal sealed class FaultRequests(TimeSpan patience, PaxiSettings? settings = null) : IDisposable
 {
     private static readonly TimeSpan AnswerPatience = TimeSpan.FromSeconds(3);
@@ -19,15 +19,15 @@ internal sealed class FaultRequests(TimeSpan patience, PaxiSettings? settings = 
 
     private readonly HttpClient _http = Connect(settings);
 
-    /// <summary>Until each of them can be asked.</summary>
-    /// <exception cref="BenchException">One could not.</exception>
+    /// <summary>Waits until each replica accepts connections.</summary>
+    /// <exception cref="BenchException">The wait timed out.</exception>
     public Task WaitAsync(IEnumerable<ReplicaAddress> replicas, CancellationToken cancellation) => Task.WhenAll(replicas.Select(replica =>
         UntilAsync(() => TakesConnectionsAsync(replica.Rest!, cancellation),
             $"cannot inject the fault: replica {replica.Id} does not accept connections", cancellation)));
 
-    /// <summary>Sends the same to each of them.</summary>
+    /// <summary>Sends the same request to each replica.</summary>
     /// <param name="query">Path and parameters.</param>
-    /// <exception cref="BenchException">One refused it, or did not answer.</exception>
+    /// <exception cref="BenchException">A replica refused the request or did not answer.</exception>
     public Task SendAsync(IEnumerable<ReplicaAddress> replicas, string query, CancellationToken cancellation) => Task.WhenAll(replicas.Select(async replica =>
     {
         try
@@ -44,12 +44,12 @@ internal sealed class FaultRequests(TimeSpan patience, PaxiSettings? settings = 
         }
     }));
 
-    /// <summary>Asks one after another until one names a replica that runs.</summary>
-    /// <param name="running">Those that run, as they are now.</param>
-    /// <param name="path">What to ask for.</param>
-    /// <param name="property">Of the answer, in which the replica stands.</param>
-    /// <param name="otherwise">What to say when nobody does.</param>
-    /// <exception cref="BenchException">Nobody did.</exception>
+    /// <summary>Polls the replicas in turn until a reply names a running replica, and returns that one.</summary>
+    /// <param name="running">Returns the replicas that are currently running.</param>
+    /// <param name="path">The REST path to request.</param>
+    /// <param name="property">The JSON property of the reply that holds the replica ID.</param>
+    /// <param name="otherwise">The error message for a timeout.</param>
+    /// <exception cref="BenchException">No reply named a running replica in time.</exception>
     public async Task<ReplicaId> FindAsync(Func<IReadOnlyList<ReplicaAddress>> running, string path, string property, string otherwise, CancellationToken cancellation)
     {
         ReplicaId found = default;
@@ -115,7 +115,7 @@ internal sealed class FaultRequests(TimeSpan patience, PaxiSettings? settings = 
         }
         catch (Exception silent) when (silent is JsonException || IsSilence(silent, cancellation))
         {
-            // Another one may know.
+            // The caller tries the next replica.
             return null;
         }
     }

@@ -8,7 +8,7 @@ using Paxi.Bench.Processes;
 
 namespace Paxi.Bench.Runs;
 
-/// <summary>Does the faults of a script to a cluster under load: kills and starts processes, and asks the replicas by REST to harm their links.</summary>
+/// <summary>Runs a fault script under load: kills and restarts processes, and injects link faults by REST.</summary>
 internal sealed class FaultRun(IReadOnlyList<FaultStep> script, LocalCluster cluster, ClusterRun run, string hotKey) : IFaultRun
 {
     private const double MeasuredFromStart = 0.5;
@@ -18,11 +18,11 @@ internal sealed class FaultRun(IReadOnlyList<FaultStep> script, LocalCluster clu
 
     private readonly List<FaultMark> _done = [];
 
-    /// <summary>For each kill its place in <see cref="_done"/> and whom it met.</summary>
+    /// <summary>For each kill, its index in <see cref="_done"/> and the killed replicas.</summary>
     private readonly List<(int Mark, ImmutableArray<ReplicaId> Ids)> _kills = [];
     private readonly SortedSet<ReplicaId> _killed = [];
 
-    /// <exception cref="BenchException">A step cannot be done, as when no replica says who leads, or the load was over before.</exception>
+    /// <exception cref="BenchException">A step could not be performed, or the load ended first.</exception>
     public async Task RunAsync(CancellationToken cancellation)
     {
         using var requests = new FaultRequests(Patience, cluster.Settings);
@@ -70,14 +70,14 @@ internal sealed class FaultRun(IReadOnlyList<FaultStep> script, LocalCluster clu
         var ids = await ResolveAsync(step.Target, requests, cancellation);
         if (step.For is not null)
         {
-            // It is to begin everywhere at once, also where a replica has just been started.
+            // A link fault must start on all replicas at once, including any that were just restarted.
             await requests.WaitAsync(Running(), cancellation);
         }
 
         var at = Elapsed().TotalSeconds;
         var named = string.Join(',', ids);
         var text = step.Target.Role is null ? step.ToString() : step.ToString().Replace(step.Target.Role, $"{step.Target.Role} {named}", StringComparison.Ordinal);
-        // Marked before it is done: what it does to the load begins at once.
+        // Record the fault before injecting it, because it affects the load immediately.
         _done.Add(new FaultMark(at, step.For is { } time ? at + time.TotalSeconds : step.Kind == FaultKind.Restart ? at + MeasuredFromStart : null, text));
         switch (step.Kind)
         {
@@ -114,7 +114,7 @@ internal sealed class FaultRun(IReadOnlyList<FaultStep> script, LocalCluster clu
 
     private static string Seconds(FaultStep step) => step.For!.Value.TotalSeconds.ToString("0.###", CultureInfo.InvariantCulture);
 
-    /// <summary>A kill is over when all that it met were started again.</summary>
+    /// <summary>Ends the marks of the kills whose replicas have all been restarted.</summary>
     private void EndKills(double at)
     {
         foreach (var (mark, ids) in _kills.Where(kill => !kill.Ids.Any(_killed.Contains)))
@@ -125,7 +125,7 @@ internal sealed class FaultRun(IReadOnlyList<FaultStep> script, LocalCluster clu
 
     private IReadOnlyList<ReplicaAddress> Running() => [.. cluster.Settings.Replicas.Where(replica => cluster.IsRunning(replica.Id))];
 
-    /// <summary>What these send to all others.</summary>
+    /// <summary>Injects a fault on the links from these replicas to all others.</summary>
     private async Task HarmLinksAsync(FaultRequests requests, ImmutableArray<ReplicaId> ids, Func<ReplicaId, string> query, CancellationToken cancellation)
     {
         foreach (var to in cluster.Settings.Ids)

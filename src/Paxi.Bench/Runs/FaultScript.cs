@@ -5,7 +5,6 @@ using Paxi.Node.Cli;
 
 namespace Paxi.Bench.Runs;
 
-/// <summary>What is done to the replicas.</summary>
 internal enum FaultKind
 {
     /// <summary>The process ends at once, by SIGKILL.</summary>
@@ -17,15 +16,15 @@ internal enum FaultKind
     /// <summary>Some replicas are cut off from all others.</summary>
     Partition,
 
-    /// <summary>All that a replica sends comes later.</summary>
+    /// <summary>All messages that a replica sends are delayed.</summary>
     Slow,
 
-    /// <summary>A part of what a replica sends is lost.</summary>
+    /// <summary>A fraction of the messages that a replica sends is lost.</summary>
     Flaky,
 }
 
-/// <summary>Whom a fault means.</summary>
-/// <param name="Role">leader, owner or all that were killed; null for <paramref name="Ids"/>.</param>
+/// <summary>The replicas that a fault affects.</summary>
+/// <param name="Role">"leader", "owner" or "killed" (all killed replicas); null for <paramref name="Ids"/>.</param>
 internal readonly record struct FaultTarget(string? Role, ImmutableArray<ReplicaId> Ids)
 {
     public const string Leader = "leader";
@@ -36,9 +35,9 @@ internal readonly record struct FaultTarget(string? Role, ImmutableArray<Replica
 }
 
 /// <summary>One line of a script.</summary>
-/// <param name="At">Since the window was opened.</param>
+/// <param name="At">The time since the measurement began.</param>
 /// <param name="For">How long it lasts; null for a kill or restart.</param>
-/// <param name="Amount">Of <see cref="FaultKind.Slow"/> milliseconds, of <see cref="FaultKind.Flaky"/> the part that is lost.</param>
+/// <param name="Amount">The delay in milliseconds for a slow link, or the loss rate for a flaky one.</param>
 internal sealed record FaultStep(TimeSpan At, FaultKind Kind, FaultTarget Target, TimeSpan? For = null, double Amount = 0)
 {
     public override string ToString() => Kind switch
@@ -50,18 +49,17 @@ internal sealed record FaultStep(TimeSpan At, FaultKind Kind, FaultTarget Target
     };
 }
 
-/// <summary>Faults during a load, as people write them.</summary>
+/// <summary>Parses the scripts of <c>--faults</c> and <c>--script</c>.</summary>
 internal static class FaultScript
 {
-    /// <summary>What every step may be; also for help.</summary>
+    /// <summary>The syntax of the steps, for help and error messages.</summary>
     public const string Forms = "5s kill leader|owner|Z.N; 10s restart [Z.N]; 5s partition Z.N,Z.N for 3s; 5s slow Z.N|leader 50ms for 3s; 5s flaky Z.N|leader 0.3 for 3s";
 
     private static readonly string[] Kinds = ["kill", "restart", "partition", "slow", "flaky"];
 
-    /// <summary>Steps in the order of their times; they are separated by semicolons or ends of lines, and what follows a # is left out.</summary>
-    /// <param name="members">The replicas there are.</param>
-    /// <param name="length">Of the window, in which all must begin.</param>
-    /// <exception cref="UsageException">One line that says which step is wrong and what it may be.</exception>
+    /// <summary>Returns the steps in time order. Semicolons or newlines separate them; # starts a comment.</summary>
+    /// <param name="length">The length of the measurement, within which every step must start.</param>
+    /// <exception cref="UsageException">A step is invalid. The message names it and the valid forms.</exception>
     public static IReadOnlyList<FaultStep> Parse(string text, IReadOnlyList<ReplicaId> members, TimeSpan length)
     {
         var steps = text.Split('\n', '\r')
@@ -77,11 +75,11 @@ internal static class FaultScript
             : throw new UsageException($"--faults: the script has no faults; the syntax is {Forms}");
     }
 
-    /// <summary>What runs cannot be restarted, and what does not run can neither be killed nor harm its links, as far as that can be told before.</summary>
+    /// <summary>Rejects restarting a running replica, and kills or link faults at one known to be down.</summary>
     private static void CheckLives(IEnumerable<FaultStep> steps)
     {
         var killed = new HashSet<ReplicaId>();
-        // Leaders and owners that were killed: who they are is known only then.
+        // The number of killed leaders and owners, whose IDs are known only at run time.
         var others = 0;
         foreach (var step in steps)
         {

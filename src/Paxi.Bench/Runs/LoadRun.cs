@@ -5,7 +5,7 @@ using Paxi.TestKit.Histories;
 
 namespace Paxi.Bench.Runs;
 
-/// <summary>Whom a load meets.</summary>
+/// <summary>The system under test.</summary>
 internal sealed record LoadTarget
 {
     public required string Algorithm { get; init; }
@@ -15,33 +15,31 @@ internal sealed record LoadTarget
     /// <inheritdoc cref="LoadReport.Server"/>
     public string? Server { get; init; }
 
-    /// <summary>How it is reached.</summary>
     public required IDriver Driver { get; init; }
 
-    /// <summary>Names and process ids to measure, as they are now, without this process; none when the replicas were started elsewhere, and are asked.</summary>
+    /// <summary>Returns the current server processes; none if they run elsewhere and report their own usage.</summary>
     public Func<IReadOnlyList<(string Name, int Id)>> Processes { get; init; } = static () => [];
 
-    /// <summary>Asks the replicas what they count; null when that cannot be asked.</summary>
+    /// <summary>Reads the replicas' counters; null if the system has none.</summary>
     public ReplicaCounters? Counters { get; init; }
 }
 
-/// <summary>One load on one target, and what is measured of it. Also after it was cut short it has what was measured until then.</summary>
+/// <summary>Runs one load on one target and measures it. An aborted run keeps its partial measurements.</summary>
 internal sealed class LoadRun(LoadTarget target, Workload workload, LoadPlan plan, bool isChecked)
 {
     private readonly HistoryDriver? _history = isChecked ? new HistoryDriver(target.Driver) : null;
     private readonly List<ProcessSample> _samples = [];
     private readonly List<IReadOnlyList<ReplicaCount>> _counts = [];
 
-    /// <summary>Of replicas that were started elsewhere.</summary>
+    /// <summary>The resource usage of replicas that the benchmark did not start.</summary>
     private readonly List<IReadOnlyList<ReplicaProcess>> _others = [];
 
     public LoadMeter Meter { get; } = new(plan.Zones);
 
-    /// <summary>What was recorded so far; null when it is not.</summary>
+    /// <summary>The operations so far; null if no history is recorded.</summary>
     public History? History => _history?.ToHistory();
 
-    /// <summary>Runs it to its end.</summary>
-    /// <param name="onTick">Called some times a second.</param>
+    /// <param name="onTick">Called several times per second with the progress.</param>
     /// <param name="duringWindow">See <see cref="LoadHooks.DuringWindow"/>.</param>
     public Task RunAsync(Action<LoadTick>? onTick, Func<CancellationToken, Task>? duringWindow, CancellationToken cancellation) =>
         LoadLoop.RunAsync(_history ?? target.Driver, workload, plan, Meter, new LoadHooks
@@ -57,7 +55,6 @@ internal sealed class LoadRun(LoadTarget target, Workload workload, LoadPlan pla
             DuringWindow = duringWindow,
         }, cancellation);
 
-    /// <summary>The figures.</summary>
     /// <param name="isJudged">Whether a history that was recorded is checked.</param>
     private LoadReport ToReport(bool isJudged)
     {
@@ -73,7 +70,7 @@ internal sealed class LoadRun(LoadTarget target, Workload workload, LoadPlan pla
             Replicas = target.Replicas,
             Server = target.Server,
             Clients = plan.Clients,
-            // Before it was opened there was no window.
+            // The length is negative if the window was never opened.
             Seconds = Math.Max(0, Meter.Length.TotalSeconds),
             Operations = Meter.Operations,
             Errors = Meter.Errors,
@@ -93,10 +90,10 @@ internal sealed class LoadRun(LoadTarget target, Workload workload, LoadPlan pla
         return _history is null || !isJudged ? report : report.Judged(_history.ToHistory());
     }
 
-    /// <summary>The figures with all that a folder keeps of a run.</summary>
+    /// <summary>Returns the measurements with the description of the run.</summary>
     /// <param name="arguments">The command line.</param>
-    /// <param name="configuration">In HOCON; empty when there is none.</param>
-    /// <param name="invalid">Why the run does not count, and its history is not judged; null when it does.</param>
+    /// <param name="configuration">The HOCON text; empty if there is none.</param>
+    /// <param name="invalid">Why the run is invalid, or null. An invalid run's history is not checked.</param>
     public RunResult ToResult(string title, IReadOnlyList<string> arguments, string configuration, string? invalid = null) => new()
     {
         Title = title,

@@ -3,17 +3,17 @@ using Paxi.Bench.Processes;
 
 namespace Paxi.Bench.Runs;
 
-/// <summary>Starts a cluster of processes, loads it, stops it, and leaves what was measured.</summary>
-/// <param name="arguments">The command line, for the record.</param>
+/// <summary>Starts a cluster of processes, benchmarks it, stops it and saves the results.</summary>
+/// <param name="arguments">The command line, which is saved with the results.</param>
 internal sealed class LocalRun(LocalSpec spec, IReadOnlyList<string> arguments)
 {
-    /// <summary>HOCON in front of what people set.</summary>
+    /// <summary>Additional HOCON, which the user's <c>--set</c> overrides.</summary>
     public string? Configuration { get; init; }
 
-    /// <summary>What happens to the replicas meanwhile; null for nothing.</summary>
+    /// <summary>Creates the fault injector; null for a run without faults.</summary>
     public Func<LocalCluster, ClusterRun, IFaultRun>? Faults { get; init; }
 
-    /// <exception cref="BenchException">The run did not come about, or is invalid; the folder says why.</exception>
+    /// <exception cref="BenchException">The run could not start or is invalid. The folder has the reason.</exception>
     public async Task<RunResult> RunAsync(RunFolder folder, RunProgress progress, CancellationToken cancellation)
     {
         progress.Begin(spec.Algorithm);
@@ -40,12 +40,12 @@ internal sealed class LocalRun(LocalSpec spec, IReadOnlyList<string> arguments)
     }
 }
 
-/// <summary>Faults during one run.</summary>
+/// <summary>Injects the faults of one run.</summary>
 internal interface IFaultRun
 {
-    /// <summary>Does them, from the opening of the window on; ends after the last one, or when it is cancelled.</summary>
+    /// <summary>Starts with the measurement window, and ends after the last fault or on cancellation.</summary>
     Task RunAsync(CancellationToken cancellation);
 
-    /// <summary>What was done, and what came of it; after the load.</summary>
+    /// <summary>Returns the injected faults and their effects. Call it after the load.</summary>
     IReadOnlyList<FaultMark> Marks();
 }

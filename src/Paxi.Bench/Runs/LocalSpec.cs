@@ -24,9 +24,8 @@ internal sealed record AccessSpec
 
     public string Describe(int zones) => (IsHttp ? "REST" : "actor client") + (IsSpread && zones > 1 ? " in each zone" : "");
 
-    /// <param name="zones">Over which the clients are spread.</param>
-    /// <param name="algorithm">What runs.</param>
-    /// <exception cref="UsageException">What does not go together.</exception>
+    /// <param name="zones">The number of zones that have clients.</param>
+    /// <exception cref="UsageException">The options conflict with each other or with the protocol.</exception>
     public void Check(LoadSpec load, int zones, string algorithm)
     {
         var workload = load.Fields(zones);
@@ -70,7 +69,7 @@ internal sealed record LocalSpec
     /// <summary>Whether the journals are on disk.</summary>
     public bool IsDurable { get; init; }
 
-    /// <summary>Where the temporary directory goes; null for the system's place.</summary>
+    /// <summary>The parent of the data directory; null for the system's temporary directory.</summary>
     public string? Data { get; init; }
 
     public PaxiBuild Build { get; init; } = PaxiBuild.Included;
@@ -79,17 +78,17 @@ internal sealed record LocalSpec
 
     public LoadSpec Load { get; init; } = new();
 
-    /// <summary>Over which the clients are spread.</summary>
+    /// <summary>The number of zones that have clients.</summary>
     public int ClientZones => Access.IsSpread ? Zones : 1;
 
-    /// <summary>For titles: what the replicas write to, and how they are reached.</summary>
+    /// <summary>Describes the journal and the client transport, for titles.</summary>
     public string Surroundings => $"journal {(IsDurable ? "disk" : "memory")}, {Access.Describe(Zones)}";
 
     public string Title => $"{Algorithm}: {Zones * Nodes} replicas as processes{(Zones > 1 ? $" in {Zones} zones" : "")}, {Surroundings}, {Load.Describe()}, keys {Load.Fields(ClientZones).Describe()}";
 
-    /// <summary>Checked before anything is started.</summary>
-    /// <exception cref="UsageException">What does not go together.</exception>
-    /// <exception cref="ConfigurationException">What is set does not fit.</exception>
+    /// <summary>Validates the specification without starting a process, and returns it.</summary>
+    /// <exception cref="UsageException">The options conflict.</exception>
+    /// <exception cref="ConfigurationException">A setting is invalid.</exception>
     public LocalSpec Checked()
     {
         Access.Check(Load, ClientZones, Algorithm);
@@ -99,8 +98,8 @@ internal sealed record LocalSpec
     }
 
     /// <summary>Writes the replicas' configuration, and reads it back.</summary>
-    /// <param name="directory">Where to; the journals come beside it.</param>
-    /// <param name="more">HOCON in front of what people set; null for none.</param>
+    /// <param name="directory">The directory for the file and the journals.</param>
+    /// <param name="more">Additional HOCON, which the user's <c>--set</c> overrides; may be null.</param>
     public (string Path, PaxiSettings Settings) Write(TemporaryDirectory directory, string? more)
     {
         var path = ClusterFile.Write(directory.Path, Zones, Nodes, servesRest: true, $"{more}\n{Access.Settings}");

@@ -5,19 +5,19 @@ using Paxi.Node;
 
 namespace Paxi.Bench.Runs;
 
-/// <summary>Asks the replicas of a protocol with owners, now and then, how many objects they own.</summary>
+/// <summary>Periodically asks the replicas of a protocol with owners how many objects they own.</summary>
 internal sealed class OwnershipSampler(PaxiSettings settings, ReplicaCounters counters)
 {
     private const string Owned = "owners.owned";
 
-    /// <summary>Of samples; so many hours are enough.</summary>
+    /// <summary>Bounds the memory, and is enough for a run of several hours.</summary>
     private const int MaxSamples = 100_000;
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
     private readonly List<OwnershipSample> _samples = [];
 
-    /// <summary>After the load; empty but for protocols with owners.</summary>
+    /// <summary>A copy of the samples so far.</summary>
     public IReadOnlyList<OwnershipSample> Samples
     {
         get
@@ -32,7 +32,7 @@ internal sealed class OwnershipSampler(PaxiSettings settings, ReplicaCounters co
     public static bool Serves(PaxiSettings settings) =>
         KnownProtocols.Named(settings.Algorithm) is { Promises.Owners: true };
 
-    /// <summary>Asks until it is cancelled; what is answered before the window is open counts for nothing.</summary>
+    /// <summary>Samples until it is cancelled. Samples from before the measurement window are discarded.</summary>
     public async Task RunAsync(LoadMeter meter, CancellationToken cancellation)
     {
         var zones = settings.Ids.Select(static id => id.Zone).Distinct().Order().ToArray();

@@ -11,15 +11,15 @@ using Paxi.TestKit.Linearizability;
 namespace Paxi.Bench.Runs;
 
 /// <summary>
-/// What a run leaves on disk: <c>run.json</c> (arguments, versions, host, figures), <c>configuration.hocon</c>, <c>latency.hgrm</c> and <c>latency.hlog</c>
-/// (as HdrHistogram writes them), <c>seconds.csv</c>, <c>history.jsonl</c> when it was recorded, <c>report.html</c> with its charts, and
-/// <c>invalid.txt</c> when the run does not count.
+/// A run's results folder: <c>run.json</c> (arguments, versions, host, figures), <c>configuration.hocon</c>,
+/// <c>latency.hgrm</c> and <c>latency.hlog</c> (as HdrHistogram writes them), <c>seconds.csv</c>, <c>history.jsonl</c>
+/// when it was recorded, <c>report.html</c> with its charts, and <c>invalid.txt</c> if the run is invalid.
 /// </summary>
 internal sealed class RunFolder
 {
     public const string DefaultParent = "paxi-bench-results";
 
-    /// <summary>Says why a run does not count.</summary>
+    /// <summary>The file that explains why a run is invalid.</summary>
     public const string InvalidName = "invalid.txt";
 
     private const string HistoryName = "history.jsonl";
@@ -31,7 +31,7 @@ internal sealed class RunFolder
 
     private static readonly JsonWriterOptions Json = new() { Indented = true };
 
-    /// <summary>Not every run leaves these; what an earlier one left in the same place would pass for this one's.</summary>
+    /// <summary>Deletes the optional files of an earlier run, which could be mistaken for this run's.</summary>
     private RunFolder(string path)
     {
         Path = path;
@@ -40,13 +40,13 @@ internal sealed class RunFolder
         File.Delete(System.IO.Path.Combine(path, AnomalyName));
     }
 
-    /// <summary>Absolute.</summary>
+    /// <summary>The absolute path.</summary>
     public string Path { get; }
 
-    /// <summary>Makes the folder and writes to it once, so that a run does not fail at its end for want of a place.</summary>
-    /// <param name="given">Where people want it; null for one of its own under <see cref="DefaultParent"/>.</param>
-    /// <param name="verb">Of the command, for the name.</param>
-    /// <exception cref="UsageException">It cannot be made or written to.</exception>
+    /// <summary>Creates the folder and tests that it is writable, so a run does not fail only at its end.</summary>
+    /// <param name="given">The user's path; null for a new folder under <see cref="DefaultParent"/>.</param>
+    /// <param name="verb">The command's name, which becomes part of a new folder's name.</param>
+    /// <exception cref="UsageException">The folder cannot be created or is not writable.</exception>
     public static RunFolder Create(string? given, string verb)
     {
         try
@@ -64,7 +64,7 @@ internal sealed class RunFolder
         }
     }
 
-    /// <summary>A folder inside, for a run that is a part of this one.</summary>
+    /// <summary>Creates a subfolder for one run of a sweep or a comparison.</summary>
     public RunFolder Inside(string name) => new(Directory.CreateDirectory(System.IO.Path.Combine(Path, name)).FullName);
 
     public void WriteText(string name, string text) => File.WriteAllText(System.IO.Path.Combine(Path, name), text);
@@ -97,10 +97,10 @@ internal sealed class RunFolder
         }
     }
 
-    /// <summary>The page of several runs.</summary>
+    /// <summary>Writes the report page of a sweep or a comparison.</summary>
     public void Write(SweepResult sweep) => Draw(() => SweepPage.Write(Path, sweep));
 
-    /// <summary>A line for each second.</summary>
+    /// <summary>Formats one CSV row for each second.</summary>
     public static string Seconds(IReadOnlyList<SecondSample> seconds)
     {
         var text = new StringBuilder("second,operations,errors,unknown,p50_ms,p99_ms\n");
@@ -127,7 +127,7 @@ internal sealed class RunFolder
 
     private void WriteLog(LongHistogram latencies, TimeSpan window)
     {
-        // The writer puts down when the values were recorded, and wants it to be set.
+        // The log writer requires the histogram's start and end timestamps.
         var copy = (LongHistogram)latencies.Copy();
         copy.EndTimeStamp = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         copy.StartTimeStamp = copy.EndTimeStamp - (long)window.TotalMilliseconds;
@@ -137,7 +137,7 @@ internal sealed class RunFolder
         WriteText("latency.hlog", Encoding.Unicode.GetString(log.ToArray()).TrimStart('\uFEFF'));
     }
 
-    /// <summary>The figures are on disk by now: a page that cannot be drawn is news, but costs no run.</summary>
+    /// <summary>Draws a page. A failure only prints a warning, because the measurements are already saved.</summary>
     internal static void Draw(Action page)
     {
         try

@@ -4,10 +4,10 @@ using Spectre.Console;
 
 namespace Paxi.Bench.Runs;
 
-/// <summary>How far the runs of a command are, on standard error: a bar with the time left on a terminal, else a line now and then.</summary>
+/// <summary>Shows the progress of runs on standard error: a bar on a terminal, otherwise periodic lines.</summary>
 internal sealed class RunProgress
 {
-    /// <summary>Of starting and stopping the replicas, about.</summary>
+    /// <summary>The approximate time to start and stop the replicas.</summary>
     private static readonly TimeSpan Overhead = TimeSpan.FromSeconds(4);
 
     private static readonly TimeSpan LinePause = TimeSpan.FromSeconds(10);
@@ -27,8 +27,8 @@ internal sealed class RunProgress
     private RunProgress(TextWriter error, int runs, TimeSpan each) => (_error, _runs, _each) = (error, runs, each);
 
     /// <summary>Shows the progress of <paramref name="work"/> while it runs.</summary>
-    /// <param name="runs">How many runs it does.</param>
-    /// <param name="each">How long a load takes.</param>
+    /// <param name="runs">The number of runs.</param>
+    /// <param name="each">The duration of each run's load.</param>
     public static async Task<T> ShowAsync<T>(int runs, TimeSpan each, Func<RunProgress, Task<T>> work)
     {
         var progress = new RunProgress(Console.Error, runs, each);
@@ -47,11 +47,10 @@ internal sealed class RunProgress
             });
     }
 
-    /// <summary>For a test: lines to a writer.</summary>
+    /// <summary>Creates an instance that prints lines to a writer, for tests.</summary>
     internal static RunProgress Lines(TextWriter writer, int runs, TimeSpan each) => new(writer, runs, each);
 
-    /// <summary>The next run begins.</summary>
-    /// <param name="what">Which.</param>
+    /// <summary>Reports the start of the next run, under this label.</summary>
     public void Begin(string what)
     {
         lock (_lock)
@@ -83,7 +82,7 @@ internal sealed class RunProgress
         }
     }
 
-    /// <summary>Before the load has begun all of it is left, however long the replicas take.</summary>
+    /// <summary>Estimates the run's remaining time. During startup, that is at least the whole load.</summary>
     private TimeSpan LeftOfRun()
     {
         var (load, spent) = _loadStarted is { } started

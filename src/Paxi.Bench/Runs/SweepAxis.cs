@@ -3,7 +3,7 @@ using Paxi.Node.Cli;
 
 namespace Paxi.Bench.Runs;
 
-/// <summary>What a sweep changes from run to run.</summary>
+/// <summary>The parameter that a sweep varies.</summary>
 internal sealed class SweepAxis
 {
     public const string NeedsClosedLoop =
@@ -71,7 +71,7 @@ internal sealed class SweepAxis
         _ => Name,
     };
 
-    /// <summary>Whether it is the load itself.</summary>
+    /// <summary>Whether the parameter sets the amount of load.</summary>
     public bool IsLoad => Name is "clients" or "rate";
 
     public LocalSpec Apply(LocalSpec spec, double value) => _apply(spec, value);

@@ -4,15 +4,13 @@ using Paxi.Bench.Processes;
 
 namespace Paxi.Bench.Runs;
 
-/// <summary>A load that does not come to its end: the folder says why, with what was measured until then.</summary>
+/// <summary>Saves the reason and the partial results when a load fails or is interrupted.</summary>
 internal static class Unfinished
 {
-    /// <param name="folder">Where it is left.</param>
-    /// <param name="work">The load.</param>
-    /// <param name="meter">What counts it; null before it began.</param>
-    /// <param name="leave">Writes what was measured; is told why it does not count, in one line.</param>
-    /// <exception cref="BenchException">As the work throws it, with where the rest is.</exception>
-    /// <exception cref="InterruptedException">It was cancelled.</exception>
+    /// <param name="meter">Returns the load's meter, or null before the load has begun.</param>
+    /// <param name="leave">Saves the partial results, given a one-line reason why the run is invalid.</param>
+    /// <exception cref="BenchException">The work failed. The message adds where the results are.</exception>
+    /// <exception cref="InterruptedException">The work was cancelled.</exception>
     public static async Task GuardAsync(RunFolder folder, Func<Task> work, Func<LoadMeter?> meter, Action<string> leave)
     {
         try

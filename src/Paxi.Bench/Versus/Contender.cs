@@ -10,7 +10,7 @@ using Paxi.Node.Etcd.Messages;
 
 namespace Paxi.Bench.Versus;
 
-/// <summary>Three members of Paxi or of etcd, with fresh data on disk. From here on nothing tells the two apart but their names.</summary>
+/// <summary>A new three-member cluster of Paxi or etcd, on disk. Once started, both are treated identically.</summary>
 internal sealed class Contender(string name, IReadOnlyList<Uri> members, ProcessGroup group)
 {
     public const string Paxi = "paxi";
@@ -25,7 +25,7 @@ internal sealed class Contender(string name, IReadOnlyList<Uri> members, Process
 
     public string Name => name;
 
-    /// <summary>In the order of <see cref="Session.Leader"/>.</summary>
+    /// <summary>The members' processes, in the order that <see cref="Session.Leader"/> indexes.</summary>
     public IReadOnlyList<(string Name, int Id)> Processes => group.Processes;
 
     public ProcessGroup Group => group;
@@ -33,8 +33,8 @@ internal sealed class Contender(string name, IReadOnlyList<Uri> members, Process
     /// <summary>The name of a build of Paxi, counted from 0: paxi, paxi2, paxi3 and so on.</summary>
     public static string PaxiName(int build) => build == 0 ? Paxi : $"{Paxi}{build + 1}";
 
-    /// <summary>Starts the systems, does the work, and leaves nothing of them.</summary>
-    /// <exception cref="BenchException">A member died, or none leads.</exception>
+    /// <summary>Starts the systems, runs the work, and then stops them and removes their data.</summary>
+    /// <exception cref="BenchException">A member died, or no leader was elected.</exception>
     public static async Task<T> WithAsync<T>(
         VersusSpec spec, IEnumerable<string> systems, Func<List<Contender>, CancellationToken, Task<T>> work, CancellationToken cancellation)
     {
@@ -44,7 +44,7 @@ internal sealed class Contender(string name, IReadOnlyList<Uri> members, Process
         {
             foreach (var system in systems)
             {
-                // One after the other, or the second might be given a port that the first has not bound yet.
+                // Start one system at a time, or the second might get a port that the first has not bound yet.
                 var started = system == Etcd
                     ? StartEtcd(spec, directory.Path)
                     : StartPaxi(spec, system, directory.Path);
@@ -80,7 +80,7 @@ internal sealed class Contender(string name, IReadOnlyList<Uri> members, Process
             ? double.Parse(found[field.Length..^"kB".Length], CultureInfo.InvariantCulture) / 1024
             : 0));
 
-    /// <summary>Returns once every member takes writes, so that none is still starting.</summary>
+    /// <summary>Returns the leader's index once every member accepts writes, so none is still starting.</summary>
     public async Task<int> FindLeaderAsync(CancellationToken cancellation)
     {
         for (var start = Stopwatch.GetTimestamp(); ; await Task.Delay(Poll, cancellation))

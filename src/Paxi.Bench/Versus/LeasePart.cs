@@ -8,8 +8,9 @@ using Paxi.Node.Etcd.Messages;
 namespace Paxi.Bench.Versus;
 
 /// <summary>
-/// Leases with a key each, renewed three times in their time to live as etcd's clients do, evenly spread; then no more. A lease is due
-/// its time to live after the last renewal was sent that was answered well, and has ended when a watcher hears that its key is deleted.
+/// Grants leases with one key each, renews each three times per TTL as etcd's clients do, evenly spread over time, and
+/// then lets them expire. A lease is due one TTL after its last successful renewal was sent. It has expired when a
+/// watcher sees the deletion of its key.
 /// </summary>
 internal sealed class LeasePart
 {
@@ -17,7 +18,7 @@ internal sealed class LeasePart
     private const int Granters = 256;
     private const int RenewalsPerTtl = 3;
 
-    /// <summary>Half of what etcd allows itself.</summary>
+    /// <summary>The slowest expiry rate that the timeout allows for: half of etcd's own rate limit.</summary>
     private const double LeastEndsPerSecond = 500;
 
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(20);
@@ -26,7 +27,7 @@ internal sealed class LeasePart
     private readonly Session _session;
     private readonly long _start = Stopwatch.GetTimestamp();
 
-    /// <summary>By id, from 1.</summary>
+    /// <summary>Indexed by lease ID, starting at 1.</summary>
     private readonly Life[] _lives;
 
     private long _renewals, _reopened, _ended;
@@ -116,7 +117,7 @@ internal sealed class LeasePart
             : throw new BenchException($"{system} did not store the key of lease {id}");
     }
 
-    /// <summary>Goes round and round the leases until it is cancelled. One that waits for its answer is left out.</summary>
+    /// <summary>Renews the leases round-robin until cancelled, skipping any with an unanswered renewal.</summary>
     private async Task RenewAsync(CancellationToken cancellation)
     {
         var streams = new KeepAliveStream?[_spec.Connections];
@@ -172,7 +173,7 @@ internal sealed class LeasePart
         }
     }
 
-    /// <summary>Times are seconds from the start; 0 for not yet.</summary>
+    /// <summary>The state of one lease. Times are seconds from the start, or 0 before the event.</summary>
     private struct Life
     {
         public double Sent;
@@ -188,10 +189,10 @@ internal sealed class LeasePart
     }
 
     /// <param name="Reopened">Streams of keep-alives that the server ended.</param>
-    /// <param name="Lost">Leases that ended while they were kept alive, be it because a renewal came too late.</param>
-    /// <param name="Keys">How many were there when the renewals stopped.</param>
-    /// <param name="Early">Leases that ended before they were due.</param>
-    /// <param name="Unended">Leases whose end was not heard.</param>
+    /// <param name="Lost">Leases that expired during the renewals, even if a late renewal was the cause.</param>
+    /// <param name="Keys">The number of keys when the renewals stopped.</param>
+    /// <param name="Early">Leases that expired before they were due.</param>
+    /// <param name="Unended">Leases whose expiry was never observed.</param>
     private sealed record Finding(
         string System, int Leases, double GrantSeconds, long Renewals, long Reopened, int Lost, long Keys, int Early, int Unended,
         Lateness? LateSeconds, Cost ProcessorUs, string? Warning) : IFinding

@@ -4,7 +4,7 @@ using Paxi.Bench.Measurement;
 
 namespace Paxi.Bench.Versus;
 
-/// <summary>The latency of new members under a light load, and what they use when they are idle afterwards.</summary>
+/// <summary>Measures the latency of new members under a light load, and then their idle CPU and memory.</summary>
 internal static class LightPart
 {
     private const double BytesPerMebibyte = 1 << 20;

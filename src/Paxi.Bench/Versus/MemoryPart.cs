@@ -3,7 +3,7 @@ using Paxi.Bench.Measurement;
 
 namespace Paxi.Bench.Versus;
 
-/// <summary>The memory of members that were given many keys, each once, in transactions. Nothing is compacted or collected for it.</summary>
+/// <summary>Measures the members' memory after writing many keys once, without forcing a compaction or GC.</summary>
 internal static class MemoryPart
 {
     public static void Announce(VersusSpec spec, TextWriter output)

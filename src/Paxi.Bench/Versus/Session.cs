@@ -7,7 +7,7 @@ using Paxi.Node.Etcd.Messages;
 
 namespace Paxi.Bench.Versus;
 
-/// <summary>Connections to one member, which clients share in turn, and the calls of etcd's interface that the loads make.</summary>
+/// <summary>Makes the loads' etcd API calls to one member, over connections that clients share round-robin.</summary>
 internal sealed class Session : IDisposable
 {
     /// <summary>The deadline of each unary call, and the longest wait for an expected event.</summary>
@@ -19,7 +19,7 @@ internal sealed class Session : IDisposable
 
     private Session(int leader, EtcdConnection[] connections) => (Leader, _connections) = (leader, connections);
 
-    /// <summary>Which member it is, from 0.</summary>
+    /// <summary>The zero-based index of the connected member, which is usually the leader.</summary>
     public int Leader { get; }
 
     public EtcdConnection this[int client] => _connections[client % _connections.Length];
@@ -48,13 +48,13 @@ internal sealed class Session : IDisposable
         }
     }
 
-    /// <summary>A letter, a slash and eight digits.</summary>
+    /// <summary>Formats a key as a letter, a slash and eight digits.</summary>
     public static ByteString Key(char prefix, long number) => ByteString.CopyFromUtf8($"{prefix}/{number:D8}");
 
-    /// <summary>All keys with that letter.</summary>
+    /// <summary>The range of all keys with this prefix.</summary>
     public static (ByteString Key, ByteString End) Keys(char prefix) => (ByteString.CopyFromUtf8($"{prefix}/"), ByteString.CopyFromUtf8($"{prefix}0"));
 
-    /// <summary>The same bytes in every run.</summary>
+    /// <summary>Returns pseudo-random bytes that are the same in every run.</summary>
     public static byte[] Value(int bytes)
     {
         var value = new byte[bytes];
@@ -62,8 +62,8 @@ internal sealed class Session : IDisposable
         return value;
     }
 
-    /// <summary>Runs clients that each take one step after the other, until it says that there is no more.</summary>
-    /// <param name="step">Gets the client's number and its own, which counts the steps of all from 0.</param>
+    /// <summary>Runs concurrent clients in closed loops. Each client stops when its step returns false.</summary>
+    /// <param name="step">Receives the client's index and a step number, counted from 0 across all clients.</param>
     public static Task LoopAsync(int clients, Func<int, long, Task<bool>> step, CancellationToken cancellation)
     {
         long steps = 0;
@@ -78,7 +78,7 @@ internal sealed class Session : IDisposable
 
     /// <summary>Starts calls at equal intervals, whether or not the earlier ones have been answered.</summary>
     /// <param name="rate">Calls per second.</param>
-    /// <param name="call">Gets its number, from 0.</param>
+    /// <param name="call">Receives the zero-based number of the call.</param>
     public static async Task<T[]> PaceAsync<T>(
         int rate, double seconds, Func<int, Task<T>> call, CancellationToken cancellation)
     {
@@ -108,7 +108,7 @@ internal sealed class Session : IDisposable
         return true;
     }
 
-    /// <returns>Null when it ended with an error or timed out; so do the next two.</returns>
+    /// <returns>Null after an error or a timeout, as with the next two methods.</returns>
     public Task<PutResponse?> PutAsync(int client, ByteString key, ByteString value, long lease = 0) =>
         OrNullAsync(this[client].Keys.PutAsync(new PutRequest { Key = key, Value = value, Lease = lease }, Options));
 
@@ -137,8 +137,7 @@ internal sealed class Session : IDisposable
         }
     }
 
-    /// <summary>Writes a key that no load has.</summary>
-    /// <returns>The revision of that.</returns>
+    /// <summary>Writes a marker key that no load uses, and returns the revision of that write.</summary>
     public async Task<long> MarkAsync(CancellationToken cancellation)
     {
         var call = this[0].Keys.PutAsync(new PutRequest { Key = Key('r', 0) }, Options);

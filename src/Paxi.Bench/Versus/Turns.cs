@@ -4,11 +4,11 @@ using Paxi.Bench.Measurement;
 
 namespace Paxi.Bench.Versus;
 
-/// <summary>What the parts have in common that measure the systems in turns.</summary>
+/// <summary>Helpers for the benchmarks that measure the systems in alternating turns.</summary>
 internal static class Turns
 {
-    /// <summary>Each round begins with another system, so that none always follows the other.</summary>
-    /// <returns>For each system its turns.</returns>
+    /// <summary>Runs the rounds. Each starts with a different system, so that the order favors none.</summary>
+    /// <returns>The results, by system and then by round.</returns>
     public static async Task<List<T>[]> TakeAsync<TSystem, T>(
         IReadOnlyList<TSystem> systems, int rounds, Func<TSystem, Task<T>> turn)
     {
@@ -44,7 +44,7 @@ internal static class Turns
         }
     }
 
-    /// <summary>Of microseconds.</summary>
+    /// <summary>Creates a histogram of microseconds.</summary>
     public static LongHistogram NewHistogram() => new(1, 3_600_000_000, 3);
 
     public static void RecordSince(this LongHistogram histogram, long timestamp) =>
@@ -58,7 +58,7 @@ internal static class Turns
         return all.TotalCount == 0 ? default : (all.GetValueAtPercentile(50) / 1e3, all.GetValueAtPercentile(99) / 1e3, all.GetMaxValue() / 1e3);
     }
 
-    /// <summary>This process, then the members.</summary>
+    /// <summary>Samples the CPU time of this process, followed by the members.</summary>
     public static ProcessSample Sample(Contender system) => ProcessSample.Take([("driver", Environment.ProcessId), .. system.Processes]);
 
     public static Cost CostSince(ProcessSample before, Contender system, int leader, long operations)
@@ -69,7 +69,7 @@ internal static class Turns
 }
 
 /// <summary>Processor time for one operation, in microseconds.</summary>
-/// <param name="Servers">Of all three.</param>
+/// <param name="Servers">The total of the three members.</param>
 /// <param name="Leader">The part of that which the leader used.</param>
 internal sealed record Cost(double Servers, double Leader, double Driver)
 {

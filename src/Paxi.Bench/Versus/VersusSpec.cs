@@ -3,13 +3,13 @@ using Paxi.Bench.Processes;
 
 namespace Paxi.Bench.Versus;
 
-/// <summary>The sizes of a comparison with etcd. Times are in seconds.</summary>
+/// <summary>The parameters of a comparison with etcd. Times are in seconds.</summary>
 internal sealed record VersusSpec
 {
     /// <summary>Names of <see cref="Contender"/>, in the order of their turns.</summary>
     public required IReadOnlyList<string> Systems { get; init; }
 
-    /// <summary>The program of etcd.</summary>
+    /// <summary>The etcd executable.</summary>
     public required string Program { get; init; }
 
     /// <summary>The builds of Paxi, by system name.</summary>
@@ -21,7 +21,7 @@ internal sealed record VersusSpec
     public IReadOnlyDictionary<string, string> Builds => Servers.Where(static one => one.Value != PaxiBuild.Included)
         .ToDictionary(static one => one.Key, static one => one.Value.File);
 
-    /// <summary>Where temporary directories go; null for the system's place.</summary>
+    /// <summary>The parent of the data directories; null for the system's temporary directory.</summary>
     public string? Data { get; init; }
 
     /// <summary>HOCON for the replicas of Paxi; null for none.</summary>
@@ -43,7 +43,7 @@ internal sealed record VersusSpec
 
     public int Watchers { get; init; }
 
-    /// <summary>In a second.</summary>
+    /// <summary>The watched changes per second.</summary>
     public int Changes { get; init; }
 
     public int Leases { get; init; }
@@ -75,9 +75,9 @@ internal sealed record VersusSpec
     public double IdleSeconds { get; init; }
 }
 
-/// <summary>What one part found of one system.</summary>
+/// <summary>The result of one part of the comparison for one system.</summary>
 internal interface IFinding
 {
-    /// <summary>Whether nothing failed, was lost or ended early. Speed is not judged.</summary>
+    /// <summary>Whether nothing failed, was lost or expired early. Speed does not affect it.</summary>
     bool IsSound { get; }
 }

@@ -9,8 +9,8 @@ using Paxi.Node.Etcd.Messages;
 namespace Paxi.Bench.Versus;
 
 /// <summary>
-/// Watchers of one prefix, each with a stream of its own, and a writer that keeps to its schedule whatever is answered. Nobody else
-/// writes, so each watcher must see every revision, one after the other.
+/// Measures watchers of one prefix, each with its own stream, while one client writes at a fixed rate without waiting
+/// for replies. There are no other writers, so each watcher must see every revision in order.
 /// </summary>
 internal static class WatchPart
 {
@@ -94,20 +94,20 @@ internal static class WatchPart
         }, cancellation);
     }
 
-    /// <param name="revision">The last before its first change.</param>
+    /// <param name="revision">The revision before the first expected change.</param>
     /// <param name="delays">Shared by the watchers of one connection.</param>
     internal sealed class Watcher(long revision, LongHistogram delays)
     {
         public bool IsCreated { get; private set; }
 
-        /// <summary>The highest that it has seen.</summary>
+        /// <summary>The highest revision that the watcher has seen.</summary>
         public long Revision { get; private set; } = revision;
 
         public long Events { get; private set; }
 
         public long Skipped { get; private set; }
 
-        /// <summary>Changes that came again, or behind a later one.</summary>
+        /// <summary>The number of duplicate or out-of-order changes.</summary>
         public long Disordered { get; private set; }
 
         public void Receive(WatchResponse response)

@@ -5,7 +5,7 @@ using Paxi.Bench.Measurement;
 
 namespace Paxi.Bench.Versus;
 
-/// <summary>Clients that each put one key after the other.</summary>
+/// <summary>Measures the throughput and latency of <c>Put</c> with closed-loop clients.</summary>
 internal static class WritePart
 {
     public static async Task<List<IFinding>> RunAsync(VersusSpec spec, List<Contender> systems, TextWriter output, CancellationToken cancellation)
@@ -88,7 +88,7 @@ internal static class WritePart
 
     internal sealed record Turn(double Rate, double P50, double P99, long Failed, Cost Cost, CpuUse? Cpu);
 
-    /// <param name="TimesEtcd">Of each turn to etcd's in the same round.</param>
+    /// <param name="TimesEtcd">The rate of each turn, divided by etcd's in the same round.</param>
     private sealed record Finding(
         string System, int Clients, Spread PerSecond, double P50Ms, double P99Ms, long Failed, Cost ProcessorUs,
         Spread? TimesEtcd, string? Warning) : IFinding

@@ -4,12 +4,11 @@ using Paxi.Actors.Configuration;
 
 namespace Paxi.Bench.Wan;
 
-/// <summary>A matrix of round trips as a spreadsheet saves it: a row with the regions' names, then one for each region, in any order.</summary>
+/// <summary>Reads round-trip times from CSV: a header of region names, then a row per region in any order.</summary>
 internal static partial class MatrixCsv
 {
-    /// <param name="name">Of the file, for messages.</param>
-    /// <param name="text">What is in it.</param>
-    /// <exception cref="ArgumentException">It is no such table; one line.</exception>
+    /// <param name="name">The file's name, for error messages.</param>
+    /// <exception cref="ArgumentException">The text is not such a table. The message is one line.</exception>
     public static (string[] Regions, double[,] Milliseconds) Read(string name, string text)
     {
         var (rows, separator) = Rows(name, text);
@@ -51,7 +50,7 @@ internal static partial class MatrixCsv
         return (regions, matrix);
     }
 
-    /// <summary>The column that has most of the names of the first line.</summary>
+    /// <summary>Finds the column of row names: the one that contains the most names from the header.</summary>
     private static int NameColumn(string name, string[] headings, List<Row> body)
     {
         if (body.Count > RegionMatrix.MaxRegions)
@@ -68,7 +67,7 @@ internal static partial class MatrixCsv
             + $"name in the first line (it begins with '{Array.Find(headings, static heading => heading != "")}')");
     }
 
-    /// <summary>Each line, by the column that has its name as the heading.</summary>
+    /// <summary>Maps each region's column to the row with the same name.</summary>
     private static SortedList<int, Row> LinesByColumn(string name, string[] headings, List<Row> body, int nameColumn)
     {
         var unmatched =
@@ -139,7 +138,7 @@ internal static partial class MatrixCsv
         }
     }
 
-    /// <summary>Semicolons are what a spreadsheet writes where the comma is the decimal mark.</summary>
+    /// <summary>Parses a number. Spreadsheets use semicolons as separators where decimals have a comma.</summary>
     private static double Number(string where, string text, char? separator) =>
         Thousands().IsMatch(text) && text.Contains(separator == ';' ? '.' : ',', StringComparison.Ordinal)
             ? throw new ArgumentException($"{where}: '{text}' is ambiguous: it may have a decimal or a thousands "

@@ -3,8 +3,8 @@ using Paxi.TestKit.World;
 namespace Paxi.Bench.Wan;
 
 /// <summary>
-/// One-way delays of a <see cref="RegionMatrix"/>: half the round trip, normally distributed, and that of a local network between the
-/// machines of one region.
+/// Normally distributed one-way delays: half the round trip of a <see cref="RegionMatrix"/> between regions, and half
+/// that of a local network within one.
 /// </summary>
 internal sealed record RegionDelay : DelayDistribution
 {
@@ -31,16 +31,16 @@ internal sealed record RegionDelay : DelayDistribution
 
     public override string ToString() => _text;
 
-    /// <summary>The two ways are independent, so the variance is halved as well.</summary>
+    /// <summary>The two directions are independent, so the variance is halved as well.</summary>
     private static DelayDistribution Half(double milliseconds, double sigma) =>
         Normal(TimeSpan.FromMilliseconds(milliseconds / 2), TimeSpan.FromMilliseconds(sigma / Math.Sqrt(2)));
 }
 
 /// <summary>
-/// What a matrix does not say; in milliseconds of a round trip. The defaults are those of the model of the SIGMOD 2019 paper, a remote
-/// network without jitter.
+/// The local round-trip time and the jitter, which a matrix lacks, in milliseconds. The defaults are from the model of
+/// the SIGMOD 2019 paper, which has no jitter between regions.
 /// </summary>
-/// <param name="LocalRoundTrip">Between two machines of one region; its mean.</param>
+/// <param name="LocalRoundTrip">The mean round-trip time between two machines of one region.</param>
 /// <param name="LocalSigma">Its standard deviation.</param>
 /// <param name="RemoteSigma">The standard deviation between regions.</param>
 public sealed record WanDistances(double LocalRoundTrip = 0.427, double LocalSigma = 0.0476, double RemoteSigma = 0);

@@ -9,7 +9,7 @@ namespace Paxi.Bench.Wan;
 /// <summary>Regions and the round trips between them, in milliseconds; symmetric, zero on the diagonal.</summary>
 public sealed class RegionMatrix
 {
-    /// <summary>A replica's zone is its region's place, from 1, and as many zones there may be.</summary>
+    /// <summary>The maximum number of regions. Each region is one zone, numbered from 1.</summary>
     public const int MaxRegions = 16;
 
     private const double LongestRoundTrip = 10_000;
@@ -20,7 +20,7 @@ public sealed class RegionMatrix
     public static readonly RegionMatrix Composite = new("composite", BuiltIn.AllCodes, BuiltIn.AllRoundTrips);
 
     /// <summary>
-    /// Virginia, Oregon, California, Ireland, Japan, as measured by a co-author of Paxi in 2018 for the model of the SIGMOD 2019 paper.
+    /// Virginia, Oregon, California, Ireland and Japan, measured in 2018 by an author of the SIGMOD 2019 Paxi paper.
     /// </summary>
     public static readonly RegionMatrix Ppm = new("ppm", ["VA", "OR", "CA", "IR", "JP"], new double[,]
     {
@@ -33,7 +33,7 @@ public sealed class RegionMatrix
 
     private readonly double[,] _milliseconds;
 
-    /// <exception cref="ArgumentException">The matrix is not square, not symmetric or has a round trip out of range; one line.</exception>
+    /// <exception cref="ArgumentException">The matrix is not square and symmetric, or has an invalid time.</exception>
     public RegionMatrix(string name, IReadOnlyList<string> regions, double[,] milliseconds)
     {
         (Name, Regions, _milliseconds) = (name, regions, milliseconds);
@@ -42,13 +42,13 @@ public sealed class RegionMatrix
 
     public string Name { get; }
 
-    /// <summary>Their names; the first is zone 1.</summary>
+    /// <summary>The names of the regions. The first is zone 1.</summary>
     public IReadOnlyList<string> Regions { get; }
 
     /// <summary>The round trip between two regions, by index from 0; 0 from a region to itself.</summary>
     public double this[int from, int to] => _milliseconds[from, to];
 
-    /// <exception cref="ArgumentException">There is no region of that name; one line that lists those there are.</exception>
+    /// <exception cref="ArgumentException">The region is unknown. The message lists the valid ones.</exception>
     public int IndexOf(string region)
     {
         for (var index = 0; index < Regions.Count; index++)
@@ -63,8 +63,8 @@ public sealed class RegionMatrix
             $"region {region} is not in the matrix {Name}; its regions are {string.Join(", ", Regions)}");
     }
 
-    /// <summary>Only these regions, in this order.</summary>
-    /// <exception cref="ArgumentException">A region is not there.</exception>
+    /// <summary>Returns a matrix of only these regions, in this order.</summary>
+    /// <exception cref="ArgumentException">A region is unknown.</exception>
     public RegionMatrix Take(params IReadOnlyList<string> regions)
     {
         var taken = new double[regions.Count, regions.Count];
@@ -88,11 +88,11 @@ public sealed class RegionMatrix
     public IReadOnlyList<double> Nearest(int from) => [.. Enumerable.Range(0, Regions.Count).Where(to => to != from).Select(to => this[from, to]).Order()];
 
     /// <summary>
-    /// By name, or from a file. As CSV: a line with the names, then one for each region,
-    /// with its name; columns of remarks and <c>#</c> lines are left out. As HOCON (<c>.hocon</c>, <c>.conf</c>, <c>.json</c>):
-    /// <c>regions = [A, B]</c> and <c>rtt { A { B = 60 } }</c>, each pair once.
+    /// Returns a built-in matrix by name, or reads a file. CSV has a header of region names and a named row for each
+    /// region; columns of remarks and <c>#</c> lines are ignored. HOCON (<c>.hocon</c>, <c>.conf</c>, <c>.json</c>) has
+    /// <c>regions = [A, B]</c> and <c>rtt { A { B = 60 } }</c>, with each pair once.
     /// </summary>
-    /// <exception cref="ArgumentException">There is no such matrix, or the file is not one; one line.</exception>
+    /// <exception cref="ArgumentException">There is no such matrix, or the file is invalid.</exception>
     public static RegionMatrix Find(string name)
     {
         foreach (var matrix in new[] { Composite, Ppm })

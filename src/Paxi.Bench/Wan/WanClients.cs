@@ -10,7 +10,7 @@ namespace Paxi.Bench.Wan;
 /// <summary>The clients of a run: closed loops, or arrivals at a rate.</summary>
 internal sealed class WanClients
 {
-    /// <summary>Before a client that was refused asks again.</summary>
+    /// <summary>How long a client waits after an unsuccessful operation.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(10);
 
     private readonly SimulatedCluster _cluster;
@@ -50,7 +50,7 @@ internal sealed class WanClients
 
             foreach (var client in _regions[region])
             {
-                // Not all at the same instant.
+                // Stagger the starts of the clients.
                 _cluster.World.ScheduleOnce(Pause * _random.NextDouble(), () => Next(client, isLoop: true));
             }
         }
@@ -58,7 +58,7 @@ internal sealed class WanClients
 
     public void Stop() => _isStopped = true;
 
-    /// <summary>The replicas of its region, another one first for each client, then all others.</summary>
+    /// <summary>Creates a region's clients. Each tries the local replicas, rotated, before all others.</summary>
     private Client[] MakeRegion(int region, WanOperations operations)
     {
         var home = _cluster.Replicas.Where(replica => replica.Zone == region + 1).ToArray();

@@ -11,9 +11,9 @@ using Paxi.TestKit.World;
 namespace Paxi.Bench.Wan;
 
 /// <summary>
-/// A cluster over regions and its clients in virtual time: the replicas and clients that run live, in the simulated world, with delays from
-/// a matrix. The same settings give the same run.
-/// While it runs every check of the world looks at every step; a violated one ends it.
+/// Simulates a multi-region cluster and its clients in virtual time, with the production code and delays from a matrix.
+/// The same settings give the same run. The simulator checks its invariants at every step, and a violation ends the
+/// run.
 /// </summary>
 public sealed class WanExperiment : IDisposable
 {
@@ -44,10 +44,10 @@ public sealed class WanExperiment : IDisposable
         });
     }
 
-    /// <summary>Runs it to its end.</summary>
-    /// <param name="arguments">What is noted as the command line.</param>
-    /// <exception cref="ArgumentException">The settings are wrong; one line.</exception>
-    /// <exception cref="TestKit.Checks.ViolationException">The protocol broke a property.</exception>
+    /// <summary>Runs the experiment to completion.</summary>
+    /// <param name="arguments">The command line to save with the results.</param>
+    /// <exception cref="ArgumentException">The settings are invalid. The message is one line.</exception>
+    /// <exception cref="TestKit.Checks.ViolationException">The protocol violated an invariant.</exception>
     public static WanResult Run(WanSettings settings, IReadOnlyList<string>? arguments = null, IProgress<double>? progress = null, CancellationToken cancellation = default)
     {
         Check(settings);
@@ -55,8 +55,8 @@ public sealed class WanExperiment : IDisposable
         return experiment.Run(arguments ?? [], progress, cancellation);
     }
 
-    /// <summary>Runs nothing.</summary>
-    /// <exception cref="ArgumentException">The settings are wrong; one line.</exception>
+    /// <summary>Validates the settings without running the experiment.</summary>
+    /// <exception cref="ArgumentException">The settings are invalid. The message is one line.</exception>
     public static void Check(WanSettings settings)
     {
         ArgumentNullException.ThrowIfNull(settings);
@@ -95,7 +95,7 @@ public sealed class WanExperiment : IDisposable
         };
     }
 
-    /// <summary>A second at a time, so that owners are counted; faults come and go at their times.</summary>
+    /// <summary>Runs the measurement, samples ownership every second, and applies the faults on schedule.</summary>
     private List<FaultMark> RunMeasured(IProgress<double>? progress, CancellationToken cancellation)
     {
         var marks = new List<FaultMark>();
@@ -139,7 +139,7 @@ public sealed class WanExperiment : IDisposable
     {
     }
 
-    /// <summary>A second at a time, so that it can be told how far it is, and ended.</summary>
+    /// <summary>Advances virtual time in steps of a second, to report progress and allow cancellation.</summary>
     private void Pass(TimeSpan time, IProgress<double>? progress, CancellationToken cancellation)
     {
         var end = _passed + time;
@@ -177,7 +177,7 @@ public sealed class WanExperiment : IDisposable
         }
     }
 
-    /// <summary>The whole numbers of all roles, by <c>role.name</c>, summed over the replicas that run.</summary>
+    /// <summary>The integer status values, by <c>role.name</c>, summed over the running replicas.</summary>
     private SortedDictionary<string, long> Counters()
     {
         var sums = new SortedDictionary<string, long>(StringComparer.Ordinal);

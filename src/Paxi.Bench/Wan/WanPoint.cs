@@ -3,7 +3,7 @@ using Paxi.Bench.Measurement;
 
 namespace Paxi.Bench.Wan;
 
-/// <summary>What a comparison keeps of one run. It omits the samples and the history, which can be large.</summary>
+/// <summary>The summary of one compared run. It omits the samples and the history, which can be large.</summary>
 /// <param name="Candidate">The label, which is unique in the comparison.</param>
 /// <param name="Value">The value of <c>--over</c>, or null without that option.</param>
 /// <param name="Folder">The name of the folder with the run's own report.</param>

@@ -3,20 +3,20 @@ using Paxi.TestKit.Histories;
 
 namespace Paxi.Bench.Wan;
 
-/// <summary>What an experiment gave.</summary>
-/// <param name="Run">As of any run: the whole, by second, by region, owners over time.</param>
+/// <summary>The results of a simulated experiment.</summary>
+/// <param name="Run">The results that every run has: totals, by second, by region, and ownership over time.</param>
 /// <param name="Samples">Every operation.</param>
-/// <param name="Counters">What the replicas counted in the measured time, by <c>role.name</c>, summed.</param>
+/// <param name="Counters">The sums of the replicas' counters during the measurement, by <c>role.name</c>.</param>
 /// <param name="Messages">Messages between replicas, and with clients, in the measured time.</param>
-/// <param name="Bytes">Of them.</param>
-/// <param name="TraceHash">Of everything that happened; equal runs have equal ones.</param>
+/// <param name="Bytes">The total size of those messages.</param>
+/// <param name="TraceHash">A hash of all simulated events. Identical runs have the same hash.</param>
 public sealed record WanResult(
     WanSettings Settings, RunResult Run, WanSamples Samples, IReadOnlyDictionary<string, long> Counters, long Messages, long Bytes, string TraceHash)
 {
-    /// <summary>Of all clients; null when it was not judged.</summary>
+    /// <summary>The operations of all clients; null if linearizability was not checked.</summary>
     public History? History { get; init; }
 
-    /// <summary>Commands that a replica passed on to another one.</summary>
+    /// <summary>Commands that a replica forwarded to another one.</summary>
     public long Forwarded => Counters.GetValueOrDefault("gateway.forwarded");
 
     /// <summary>Objects that a replica became the owner of.</summary>

@@ -4,10 +4,9 @@ using Paxi.Bench.Runs;
 
 namespace Paxi.Bench.Wan;
 
-/// <param name="Region">Of the client, from 0.</param>
+/// <param name="Region">The zero-based region of the client.</param>
 /// <param name="Start">Ticks of 100 ns since the measured time began; below 0 in the warm-up.</param>
-/// <param name="Latency">Ticks.</param>
-/// <param name="Key">What was asked for.</param>
+/// <param name="Latency">The latency in ticks of 100 ns.</param>
 public readonly record struct WanSample(int Region, long Start, long Latency, WanOutcome Outcome, string Key)
 {
     internal WanOperation Operation { get; init; }
@@ -25,13 +24,13 @@ public enum WanOutcome : byte
 }
 
 /// <summary>
-/// Every operation of a run, in virtual time. As in a live run, operations that end within the measured time make the throughput, and the
-/// latencies are those of the ones that begin in it.
+/// Every operation of a run, in virtual time. As in a real run, throughput counts the operations that end during the
+/// measurement, and latency covers those that start during it.
 /// </summary>
-/// <param name="length">Of the measured time.</param>
+/// <param name="length">The duration of the measurement.</param>
 public sealed class WanSamples(TimeSpan length)
 {
-    /// <summary>More are refused: a run of that many does not fit in memory for long.</summary>
+    /// <summary>A run fails beyond this many operations, because all samples are kept in memory.</summary>
     public const int MaxSamples = 20_000_000;
 
     private const int NanosecondsPerTick = 100;
@@ -47,7 +46,7 @@ public sealed class WanSamples(TimeSpan length)
 
     public long Count(WanOutcome outcome) => _all.LongCount(sample => sample.Outcome == outcome && Contains(sample.Start));
 
-    /// <exception cref="InvalidOperationException">There are too many.</exception>
+    /// <exception cref="InvalidOperationException">The limit on samples was reached.</exception>
     internal void Add(in WanSample sample, string? error)
     {
         if (_all.Count >= MaxSamples)
@@ -59,29 +58,29 @@ public sealed class WanSamples(TimeSpan length)
         FirstError ??= error;
     }
 
-    /// <summary>What was done, of the operations that began from <paramref name="from"/> until <paramref name="to"/>.</summary>
-    /// <param name="region">From 0; null for all.</param>
+    /// <summary>The successful operations that started in this interval; by default, in the measurement.</summary>
+    /// <param name="region">The zero-based region; null for all.</param>
     public IEnumerable<WanSample> Done(int? region = null, TimeSpan? from = null, TimeSpan? to = null)
     {
         var (first, last) = ((from ?? TimeSpan.Zero).Ticks, (to ?? length).Ticks);
         return _all.Where(sample => sample.Outcome == WanOutcome.Done && sample.Start >= first && sample.Start < last && (region is null || sample.Region == region));
     }
 
-    /// <summary>Milliseconds; NaN when nothing was done.</summary>
+    /// <summary>The mean latency in milliseconds; NaN if no operation succeeded.</summary>
     public double Mean(int? region = null, TimeSpan? from = null, TimeSpan? to = null) =>
         Done(region, from, to).Select(static sample => sample.Milliseconds).DefaultIfEmpty(double.NaN).Average();
 
-    /// <summary>Milliseconds; NaN when nothing was done.</summary>
+    /// <summary>A latency percentile in milliseconds; NaN if no operation succeeded.</summary>
     public double Percentile(double percent, int? region = null, TimeSpan? from = null, TimeSpan? to = null)
     {
         double[] sorted = [.. Done(region, from, to).Select(static sample => sample.Milliseconds).Order()];
         return sorted.Length == 0 ? double.NaN : sorted[Math.Clamp((int)Math.Ceiling(percent / 100 * sorted.Length) - 1, 0, sorted.Length - 1)];
     }
 
-    /// <summary>The mean of the regions' means: each region counts alike, however fast its clients are.</summary>
+    /// <summary>The mean of the regions' means, which weights all regions equally whatever their rates.</summary>
     public double MeanOfRegions(int regions) => Enumerable.Range(0, regions).Average(region => Mean(region));
 
-    /// <summary>In nanoseconds.</summary>
+    /// <summary>The latencies of the successful operations, in nanoseconds.</summary>
     public LongHistogram Histogram(int? region = null) => HistogramOf(Done(region));
 
     internal static LongHistogram HistogramOf(IEnumerable<WanSample> samples)

@@ -7,7 +7,7 @@ namespace Paxi.Bench.Wan;
 /// <summary>A WAN experiment in virtual time.</summary>
 public sealed record WanSettings
 {
-    /// <summary>More endpoints than this make the table of links large for nothing.</summary>
+    /// <summary>The limit on clients in all regions, which keeps the simulator's table of links small.</summary>
     public const int MaxClients = 2_000;
 
     public required IProtocol Protocol { get; init; }
@@ -19,13 +19,13 @@ public sealed record WanSettings
     /// <summary>Replicas in each region; a region is a zone.</summary>
     public int Nodes { get; init; } = 3;
 
-    /// <summary>Clients in each region, each with one operation under way; each asks a replica of its region first.</summary>
+    /// <summary>The clients in each region. Each has one operation in flight, and prefers a local replica.</summary>
     public int Clients { get; init; } = 20;
 
-    /// <summary>The only region, from 0, whose clients ask; null: those of all do.</summary>
+    /// <summary>The only region (zero-based) whose clients send requests; null for all regions.</summary>
     internal int? AskingRegion { get; init; }
 
-    /// <summary>Operations a second in each region, as a Poisson process, their latency from when they were due; null: closed loops.</summary>
+    /// <summary>Poisson arrivals per second in each region, timed from arrival; null for closed loops.</summary>
     public double? Rate { get; init; }
 
     public required WanWorkload Workload { get; init; }
@@ -33,33 +33,33 @@ public sealed record WanSettings
     /// <summary>Keys that exist before the load begins, each written from the region that is to own it.</summary>
     public IReadOnlyList<WanPreload> Preload { get; init; } = [];
 
-    /// <summary>Between the preload and the load: nobody takes an object from an owner that is new.</summary>
+    /// <summary>A pause after the preload, because objects cannot be stolen from a new owner.</summary>
     public TimeSpan Rest { get; init; }
 
     public TimeSpan WarmUp { get; init; } = TimeSpan.FromSeconds(5);
 
     public TimeSpan Length { get; init; } = TimeSpan.FromSeconds(20);
 
-    /// <summary>What happens to the cluster meanwhile.</summary>
+    /// <summary>The faults to inject during the measurement.</summary>
     public IReadOnlyList<WanFault> Faults { get; init; } = [];
 
-    /// <summary>The region, from 0, in which the leader is to be, for protocols that have one; null: wherever it gets elected.</summary>
+    /// <summary>The zero-based region of the leader, if the protocol has one; null for any region.</summary>
     public int? LeaderRegion { get; init; }
 
-    /// <summary>What messages cost a replica; null: nothing.</summary>
+    /// <summary>The processing time of messages at a replica; null for none.</summary>
     public MessageCosts? Costs { get; init; }
 
-    /// <summary>The content of the section <c>paxi</c>, in HOCON, over <see cref="Defaults"/>.</summary>
+    /// <summary>HOCON for the section <c>paxi</c>, which overrides <see cref="Defaults"/>.</summary>
     public string Configuration { get; init; } = "";
 
     public ulong Seed { get; init; } = 1;
 
-    /// <summary>Whether the history is judged for linearizability.</summary>
+    /// <summary>Whether the history is checked for linearizability.</summary>
     public bool IsChecked { get; init; }
 
     /// <summary>
-    /// Nothing is sent again, and nobody suspected, only because the other end of the world is far; and nothing waits only because much is
-    /// under way.
+    /// Timeouts long enough that distance alone causes no retry or suspected failure, and pipelines deep enough that
+    /// requests do not wait for those in flight.
     /// </summary>
     public const string Defaults = """
         heartbeat-interval = 200ms
@@ -72,7 +72,7 @@ public sealed record WanSettings
         owners.pipeline = 64
         """;
 
-    /// <summary>What is wrong, in one line; null when nothing is.</summary>
+    /// <summary>Validates the settings. Returns a one-line error, or null if they are valid.</summary>
     public string? Fault()
     {
         const int MaxReplicas = 64;
@@ -94,19 +94,19 @@ public sealed record WanSettings
     }
 }
 
-/// <param name="Region">From 0.</param>
+/// <param name="Region">The zero-based region that writes the keys.</param>
 /// <param name="From">The first key's number.</param>
-/// <param name="Count">So many keys.</param>
-/// <param name="Node">The replica of the region that is asked, from 1; null: all in turn.</param>
+/// <param name="Count">The number of keys.</param>
+/// <param name="Node">The node number of the replica to write through; null for all of the region in turn.</param>
 public sealed record WanPreload(int Region, int From, int Count, int? Node = null);
 
-/// <summary>Something that happens to a cluster under load.</summary>
-/// <param name="At">From the beginning of the measured time.</param>
+/// <summary>A fault in a simulated cluster.</summary>
+/// <param name="At">The start time, relative to the beginning of the measurement.</param>
 /// <param name="Until">When <paramref name="Undo"/> is called; null: never.</param>
-/// <param name="Text">In words.</param>
+/// <param name="Text">The description for reports.</param>
 public sealed record WanFault(TimeSpan At, TimeSpan? Until, string Text, Action<SimulatedCluster> Do, Action<SimulatedCluster>? Undo = null)
 {
-    /// <summary>These replicas die, and start again from their disks at the end.</summary>
+    /// <summary>Crashes these replicas, and restarts them from their disks when the fault ends.</summary>
     public static WanFault Crash(TimeSpan at, TimeSpan? until, params IReadOnlyList<string> replicas) => new(
         at, until, $"{string.Join(", ", replicas)} down",
         cluster =>
@@ -124,7 +124,7 @@ public sealed record WanFault(TimeSpan At, TimeSpan? Until, string Text, Action<
             }
         });
 
-    /// <summary>These replicas hear nobody and are heard by nobody until the end.</summary>
+    /// <summary>Cuts these replicas off from the others until the fault ends.</summary>
     public static WanFault Partition(TimeSpan at, TimeSpan until, params IReadOnlyList<string> replicas) => new(
         at, until, $"{string.Join(", ", replicas)} cut off",
         cluster => cluster.Network.Partition([.. replicas]),

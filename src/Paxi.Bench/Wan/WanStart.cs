@@ -5,15 +5,15 @@ using Paxi.TestKit.Simulation;
 
 namespace Paxi.Bench.Wan;
 
-/// <summary>Brings a simulated cluster to where a load can begin: started, its leader where it should be, its keys there.</summary>
+/// <summary>Prepares a simulated cluster for a load: starts it, places its leader and writes its keys.</summary>
 internal static class WanStart
 {
     private const int MaxElections = 50;
     private const int PreloadWindow = 64;
 
     /// <summary>
-    /// Starts the replicas of the leader's region before the others, so that one of them stands for election first. If another wins it
-    /// starts again, which has the rest elect anew.
+    /// Starts the replicas of the leader's region first, so that one of them stands for election first. If a replica of
+    /// another region wins, it is restarted to force a new election.
     /// </summary>
     /// <exception cref="BenchException">No leader was elected there.</exception>
     public static void Elect(SimulatedCluster cluster, WanSettings settings, TimeSpan patience)

@@ -4,7 +4,7 @@ using Paxi.Bench.Measurement;
 
 namespace Paxi.Bench.Wan;
 
-/// <summary>An experiment as people read it, and as JSON.</summary>
+/// <summary>Formats the results of an experiment as text and as JSON.</summary>
 internal static class WanText
 {
     public static string Of(WanResult result)

@@ -4,23 +4,22 @@ using Paxi.Bench.Workloads;
 
 namespace Paxi.Bench.Wan;
 
-/// <summary>A part of what a region's clients ask for.</summary>
-/// <param name="Weight">How often, relative to the other parts of the region.</param>
+/// <summary>One component of a region's workload.</summary>
+/// <param name="Weight">Its frequency relative to the region's other components.</param>
 /// <param name="Settings">Its keys and operations.</param>
 public sealed record WanPart(double Weight, WorkloadSettings Settings);
 
 /// <summary>
-/// What the clients of each region ask for: a mixture of workloads, so that a region can have keys of its own, keys near a mean of its own,
-/// and keys that it shares with others. Parts of one region
-/// share no keys, unless they are equal.
+/// A weighted mixture of workloads for each region, so that a region can have its own keys, keys around its own mean,
+/// and shared keys. The components of one region share no keys, unless they are equal.
 /// </summary>
 public sealed class WanWorkload
 {
     private readonly ImmutableArray<ImmutableArray<WanPart>> _regions;
 
     /// <param name="regions">The parts of each region, in the order of the matrix.</param>
-    /// <param name="text">In words.</param>
-    /// <exception cref="ArgumentException">A field is out of range, or a region has nothing; one line.</exception>
+    /// <param name="text">The description for reports.</param>
+    /// <exception cref="ArgumentException">A field is out of range, or a region has no positive weight.</exception>
     public WanWorkload(IEnumerable<IEnumerable<WanPart>> regions, string text)
     {
         _regions = [.. regions.Select(static parts => ImmutableArray.CreateRange(parts))];
@@ -43,14 +42,13 @@ public sealed class WanWorkload
 
     public int Regions => _regions.Length;
 
-    /// <summary>The same in every region.</summary>
+    /// <summary>The same workload in every region.</summary>
     public static WanWorkload Same(int regions, WorkloadSettings settings) =>
         new(Enumerable.Repeat<IEnumerable<WanPart>>([new WanPart(1, settings)], regions), settings.Distribution);
 
     /// <summary>
-    /// Normal, around a mean for each region: the middles of equal parts of the K keys, as in the locality experiments of WPaxos (TPDS
-    /// 2020, section 6). With five regions and K = 1000 a sigma of 100 is
-    /// a locality of 68 %, one of 50 is 95 %.
+    /// Each region's keys are normally distributed around the middle of its equal share of the K keys, as in WPaxos
+    /// (TPDS 2020, section 6). With five regions and K = 1000, sigma 100 gives a locality of 68 %, and 50 gives 95 %.
     /// </summary>
     public static WanWorkload Normal(int regions, WorkloadSettings settings) => new(
         Enumerable.Range(0, regions).Select(region => (IEnumerable<WanPart>)[new WanPart(1, settings with { Distribution = "normal", Mu = MeanOf(region, regions, settings.K) })]),
@@ -59,9 +57,9 @@ public sealed class WanWorkload
     /// <summary>The middle of the region's part of the keys.</summary>
     public static double MeanOf(int region, int regions, int keys) => (region + 0.5) * keys / regions;
 
-    /// <summary>One hot key that everybody asks for with that probability, and keys of the region's own, each as likely as the others.</summary>
-    /// <param name="percent">0 to 100.</param>
-    /// <param name="settings">K: the keys of each region's own; W, ValueBytes and so on. The hot key is the one before them.</param>
+    /// <summary>Operations use either one shared hot key or a uniformly chosen key of their own region.</summary>
+    /// <param name="percent">The percentage of operations on the hot key, from 0 to 100.</param>
+    /// <param name="settings">K is the number of keys per region. The hot key precedes those keys.</param>
     public static WanWorkload Conflict(int regions, int percent, WorkloadSettings settings) => new(
         Enumerable.Range(0, regions).Select(region => (IEnumerable<WanPart>)
         [
@@ -70,15 +68,15 @@ public sealed class WanWorkload
         ]),
         $"{percent} % on one hot key");
 
-    /// <summary>Keys of the region's own with that probability, else those of any other region, all alike.</summary>
-    /// <param name="locality">0 to 1.</param>
-    /// <param name="settings">K: the keys of each region's own.</param>
+    /// <summary>Operations use their own region's keys, or else a uniformly chosen key of another region.</summary>
+    /// <param name="locality">The fraction of operations on the region's own keys, from 0 to 1.</param>
+    /// <param name="settings">K is the number of keys per region.</param>
     public static WanWorkload Local(int regions, double locality, WorkloadSettings settings) => new(
         Enumerable.Range(0, regions).Select(region => Enumerable.Range(0, regions).Select(home =>
             new WanPart(regions == 1 ? 1 : home == region ? locality : (1 - locality) / (regions - 1), OwnKeys(settings, home)))),
         FormattableString.Invariant($"{100 * locality:0.#} % of the operations on the region's own {settings.K} keys"));
 
-    /// <summary>The part of the keys that is a region's own, each as likely as the others.</summary>
+    /// <summary>A uniform workload over the region's own range of keys.</summary>
     private static WorkloadSettings OwnKeys(WorkloadSettings settings, int region) =>
         settings with { Distribution = "uniform", Min = settings.Min + (region * settings.K) };
 
@@ -86,14 +84,14 @@ public sealed class WanWorkload
     internal WanOperations Begin(ulong seed) => new(_regions, seed);
 }
 
-/// <summary>The operations of a run; parts that are equal are one.</summary>
+/// <summary>Generates the operations of a run. Components with equal settings share one workload.</summary>
 internal sealed class WanOperations(ImmutableArray<ImmutableArray<WanPart>> regions, ulong seed)
 {
     private readonly Dictionary<WorkloadSettings, Workload> _workloads = [];
     private readonly SeededRandom _random = new(seed);
 
-    /// <param name="region">From 0.</param>
-    /// <param name="client">Over all regions, from 0.</param>
+    /// <param name="region">The zero-based region.</param>
+    /// <param name="client">The zero-based index of the client across all regions.</param>
     public RegionClient ForClient(int region, int client)
     {
         var parts = regions[region];
@@ -133,7 +131,7 @@ internal sealed class RegionClient
         }
     }
 
-    /// <param name="elapsed">Since the load began.</param>
+    /// <param name="elapsed">The time since the load began.</param>
     public LoadOperation Next(TimeSpan elapsed)
     {
         var drawn = _parts.Length == 1 ? 0 : _random.NextDouble() * _cumulative[^1];

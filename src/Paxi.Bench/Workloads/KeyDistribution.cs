@@ -1,27 +1,27 @@
 namespace Paxi.Bench.Workloads;
 
 /// <summary>
-/// Which key an operation is for: Paxi's six distributions, and one of YCSB's. One instance serves all clients of a run, from any thread; what differs from client to client
-/// (its generator, its counter) is handed in.
+/// Chooses the key of an operation, by one of the original Paxi's six distributions or YCSB's "latest". One thread-safe
+/// instance serves all clients, which pass in their own random generator and counter.
 /// </summary>
 public abstract class KeyDistribution
 {
-    /// <summary>How Paxi spells the fifth.</summary>
+    /// <summary>The original Paxi's spelling of "zipfian".</summary>
     public const string PaxiZipf = "zipfan";
 
-    /// <summary>As in <c>Distribution</c>.</summary>
+    /// <summary>The valid values of <c>Distribution</c>.</summary>
     public static readonly IReadOnlyList<string> Names = ["order", "uniform", "conflict", "normal", "zipfian", "exponential", "latest"];
 
     /// <summary>The next key, 0 to K - 1.</summary>
     /// <param name="random">The client's generator.</param>
     /// <param name="own">The client's own counter, which the distribution may advance.</param>
-    /// <param name="elapsed">Since the load began.</param>
+    /// <param name="elapsed">The time since the load began.</param>
     public abstract int Next(Random random, ref long own, TimeSpan elapsed);
 
-    /// <param name="settings">Without a <see cref="WorkloadSettings.Fault"/>.</param>
-    /// <param name="zone">Of the clients, from 0; matters when <see cref="WorkloadSettings.PerZone"/>.</param>
-    /// <param name="zones">How many there are.</param>
-    /// <param name="keys">How many keys there are by now; null for K.</param>
+    /// <param name="settings">Settings for which <see cref="WorkloadSettings.Fault"/> returns null.</param>
+    /// <param name="zone">The clients' zero-based zone, for <see cref="WorkloadSettings.PerZone"/>.</param>
+    /// <param name="zones">The number of zones.</param>
+    /// <param name="keys">Returns the current number of keys, including inserted ones; null for K.</param>
     public static KeyDistribution Of(WorkloadSettings settings, int zone = 0, int zones = 1, Func<int>? keys = null) => settings.Distribution switch
     {
         "order" => new Order(settings.K),
@@ -55,7 +55,7 @@ public abstract class KeyDistribution
         public override int Next(Random random, ref long own, TimeSpan elapsed) => random.Next(count);
     }
 
-    /// <summary>Key 0 with the given probability, else the next of the client's own walk through the other keys.</summary>
+    /// <summary>Chooses key 0 with the given probability. Otherwise each client cycles through the rest.</summary>
     private sealed class Conflict(int count, int percent) : KeyDistribution
     {
         public override int Next(Random random, ref long own, TimeSpan elapsed) =>
@@ -68,17 +68,17 @@ public abstract class KeyDistribution
         private readonly int _first = (int)((long)count * zone / zones);
         private readonly int _end = (int)((long)count * (zone + 1) / zones);
 
-        // With fewer keys than zones a part may be empty; then it is one key all the same.
+        // With fewer keys than zones, a zone's range may be empty. It then uses one key anyway.
         public override int Next(Random random, ref long own, TimeSpan elapsed) => random.Next(_first, Math.Max(_first + 1, _end)) % count;
     }
 
-    /// <summary>So many keys before the newest one, by a Zipf distribution.</summary>
+    /// <summary>Chooses a key by its age, which is Zipf-distributed, so the newest key is the most likely.</summary>
     private sealed class Latest(Zipfian ages, Func<int> keys) : KeyDistribution
     {
         public override int Next(Random random, ref long own, TimeSpan elapsed) => Math.Max(0, keys() - 1 - ages.Next(random, ref own, elapsed));
     }
 
-    /// <summary>Around a mean that may move, by Box and Muller; what falls outside wraps around.</summary>
+    /// <summary>A normal distribution (Box-Muller) whose mean may move. It wraps around the key range.</summary>
     private sealed class Normal(WorkloadSettings settings, double centre) : KeyDistribution
     {
         public override int Next(Random random, ref long own, TimeSpan elapsed)
@@ -89,7 +89,7 @@ public abstract class KeyDistribution
         }
     }
 
-    /// <summary>Key k with a weight of (v + k)^-s; by the table of cumulative weights, so that any s from 0 on will do.</summary>
+    /// <summary>Gives key k the weight (v + k)^-s. A table of cumulative weights supports any s ≥ 0.</summary>
     private sealed class Zipfian : KeyDistribution
     {
         private readonly double[] _cumulative;
@@ -113,7 +113,7 @@ public abstract class KeyDistribution
         }
     }
 
-    /// <summary>Key k with a probability that falls by e^-Lambda from key to key; what falls outside wraps around.</summary>
+    /// <summary>The probability falls by a factor of e^-Lambda per key, and wraps around the key range.</summary>
     private sealed class Exponential(int count, double lambda) : KeyDistribution
     {
         public override int Next(Random random, ref long own, TimeSpan elapsed) => Wrap(-Math.Log(1 - random.NextDouble()) / lambda, count);

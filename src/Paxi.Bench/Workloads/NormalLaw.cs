@@ -1,16 +1,16 @@
 namespace Paxi.Bench.Workloads;
 
-/// <summary>The normal distribution, as far as localities need it.</summary>
+/// <summary>Converts between locality and the standard deviation of a normal key distribution.</summary>
 internal static class NormalLaw
 {
     private const int Halvings = 200;
 
-    /// <summary>Locality of zones whose centres are <paramref name="distance"/> apart: 1 - 2 Phi(-distance / 2 sigma), the part that two neighbours do not share.</summary>
+    /// <summary>The non-overlapping fraction of two zones' distributions: 1 - 2 Phi(-distance / 2 sigma).</summary>
     public static double LocalityOf(double sigma, double distance) => 1 - (2 * Phi(-distance / (2 * sigma)));
 
     /// <summary>The standard deviation that gives a locality.</summary>
     /// <param name="locality">More than 0, less than 1.</param>
-    /// <param name="distance">Of two neighbouring centres.</param>
+    /// <param name="distance">The distance between the means of two neighbouring zones.</param>
     public static double SigmaOf(double locality, double distance)
     {
         var (low, high) = (distance * 1e-6, distance * 1e6);

@@ -4,20 +4,20 @@ using Paxi.Actors.Replicas;
 
 namespace Paxi.Bench.Workloads;
 
-/// <summary>An operation of a load: a read, or a write of a value that no other operation of the run writes; or a transaction of several of them.</summary>
-/// <param name="Key">Of a transaction, the first key.</param>
+/// <summary>A read, a write of a value that is unique in the run, or a transaction of several of these.</summary>
+/// <param name="Key">The key, or the first key of a transaction.</param>
 /// <param name="Value">Null for a read.</param>
-/// <param name="Parts">Of a transaction, reads and writes of different keys; null for a single operation.</param>
+/// <param name="Parts">A transaction's reads and writes, on distinct keys; null for a single operation.</param>
 public readonly record struct LoadOperation(string Key, byte[]? Value, LoadOperation[]? Parts = null)
 {
     /// <summary>Whether it changes nothing.</summary>
     public bool IsRead => Value is null && (Parts is null || Array.TrueForAll(Parts, static part => part.IsRead));
 }
 
-/// <summary>The operations of a run; every client draws its own from <see cref="ForClient"/>.</summary>
+/// <summary>Generates a run's operations. Each client gets its own sequence from <see cref="ForClient"/>.</summary>
 public sealed class Workload
 {
-    /// <summary>A value shorter than this cannot be told from every other.</summary>
+    /// <summary>The minimum size at which generated values are unique.</summary>
     public const int UniqueValueBytes = 9;
 
     private const int KeptKeys = 1 << 20;
@@ -27,14 +27,14 @@ public sealed class Workload
     private readonly SeededRandom _random;
     private int _count;
 
-    /// <param name="settings">Without a <see cref="WorkloadSettings.Fault"/>.</param>
+    /// <param name="settings">Settings for which <see cref="WorkloadSettings.Fault"/> returns null.</param>
     /// <param name="seed">The same seed gives every client the same operations.</param>
-    /// <param name="zones">Over which the clients are spread, client c in zone c modulo this.</param>
+    /// <param name="zones">The number of client zones. Client c is in zone c % zones.</param>
     public Workload(WorkloadSettings settings, ulong seed, int zones = 1)
     {
         Settings = settings;
         _count = settings.K;
-        // What zones do not tell apart they share: the clients of all zones walk in one order.
+        // Without PerZone, all zones share one distribution, so "order" is a single sequence for all clients.
         _keys = settings.PerZone
             ? [.. Enumerable.Range(0, zones).Select(zone => KeyDistribution.Of(settings, zone, zones))]
             : [KeyDistribution.Of(settings, keys: () => Volatile.Read(ref _count))];
@@ -56,7 +56,7 @@ public sealed class Workload
     }
 
     /// <summary>The operations of one client; not thread-safe.</summary>
-    /// <param name="client">From 0.</param>
+    /// <param name="client">The zero-based index of the client.</param>
     public ClientWorkload ForClient(int client) =>
         new(this, _keys[client % _keys.Length], _random.Fork(client.ToString(CultureInfo.InvariantCulture)), client);
 
@@ -76,10 +76,10 @@ public sealed class Workload
         }
     }
 
-    /// <summary>A key that did not exist, the next one after the newest.</summary>
+    /// <summary>Allocates the index of a new key, after the newest one.</summary>
     internal int NewKey() => Interlocked.Increment(ref _count) - 1;
 
-    /// <summary>How many keys there are by now.</summary>
+    /// <summary>The current number of keys, including inserted ones.</summary>
     internal int Count => Volatile.Read(ref _count);
 
     private string Name(int index) =>
@@ -93,7 +93,7 @@ public sealed class ClientWorkload
     private const int BitsEach = 6;
     private const int ClientDigits = 4;
 
-    /// <summary>Enough for any client's number and count.</summary>
+    /// <summary>Enough digits for any client's index and its count of writes.</summary>
     private const int UniqueDigits = 15;
 
     private static readonly byte[] DigitBytes = Encoding.ASCII.GetBytes(Digits);
@@ -109,13 +109,13 @@ public sealed class ClientWorkload
     internal ClientWorkload(Workload workload, KeyDistribution keys, Random random, int client)
     {
         (_workload, _keys, _random, _client) = (workload, keys, random, client);
-        // Clients walk through their own keys from different places.
+        // Each client starts cycling through the keys at a different offset.
         _own = (long)client * 7919;
     }
 
     private WorkloadSettings Settings => _workload.Settings;
 
-    /// <param name="elapsed">Since the load began.</param>
+    /// <param name="elapsed">The time since the load began.</param>
     public LoadOperation Next(TimeSpan elapsed)
     {
         if (_toWrite is { } read)
@@ -145,8 +145,7 @@ public sealed class ClientWorkload
         return new LoadOperation(key, null);
     }
 
-    /// <summary>A write of that key.</summary>
-    /// <param name="index">From 0.</param>
+    /// <summary>Creates a write of a new value to the key with this zero-based index.</summary>
     public LoadOperation Write(int index) => new(_workload.Key(index), NextValue());
 
     private LoadOperation Transaction(TimeSpan elapsed)
@@ -158,7 +157,7 @@ public sealed class ClientWorkload
             var index = _keys.Next(_random, ref _own, elapsed);
             while (!indices.Add(index))
             {
-                // The next one: drawing again might never end when one key is hot. There are enough keys, see WorkloadSettings.Fault.
+                // Take the next key: resampling might never end with a hot key. Validation ensures enough keys.
                 index = (index + 1) % _workload.Count;
             }
 
@@ -180,7 +179,7 @@ public sealed class ClientWorkload
         return new LoadOperation(parts[0].Key, null, parts);
     }
 
-    /// <summary>The client's number in the first four characters, how many it wrote in the next ones, the last ones first; then zeros.</summary>
+    /// <summary>A unique value: 4 digits of the client, its write count (low digits first), then zeros.</summary>
     private byte[] NextValue()
     {
         var size = Settings.MaxValueBytes > Settings.ValueBytes ? _random.Next(Settings.ValueBytes, Settings.MaxValueBytes + 1) : Settings.ValueBytes;

@@ -2,27 +2,27 @@ using System.Globalization;
 
 namespace Paxi.Bench.Workloads;
 
-/// <summary>What the clients ask for, with Paxi's field names and defaults (its section <c>benchmark</c>).</summary>
+/// <summary>A workload, with the field names and defaults of the original Paxi's section <c>benchmark</c>.</summary>
 public sealed record WorkloadSettings
 {
-    /// <summary>The most keys there may be; a table of weights is kept for a Zipf distribution.</summary>
+    /// <summary>The maximum number of keys. A Zipf distribution keeps a weight for each in memory.</summary>
     public const int MaxKeys = 10_000_000;
 
-    /// <summary>The most bytes of a value.</summary>
+    /// <summary>The maximum size of a value.</summary>
     public const int MaxBytes = 1 << 20;
 
-    /// <summary>The most keys of a transaction or scan.</summary>
+    /// <summary>The maximum number of keys in a transaction or scan.</summary>
     public const int MaxKeysAtOnce = 1000;
 
-    /// <summary>K: how many keys.</summary>
+    /// <summary>K: the number of keys.</summary>
     public int K { get; init; } = 1000;
 
-    /// <summary>W: the part of the operations that write, 0 to 1.</summary>
+    /// <summary>W: the fraction of operations that are writes, from 0 to 1.</summary>
     public double W { get; init; } = 0.5;
 
     /// <summary>
-    /// Distribution: <c>order uniform conflict normal zipfian exponential</c>; Paxi's spelling <c>zipfan</c> is the same as <c>zipfian</c>. And <c>latest</c>, which
-    /// YCSB has: a Zipf distribution over the keys by age, the newest first.
+    /// Distribution: order, uniform, conflict, normal, zipfian (or the original Paxi's "zipfan"), exponential, or
+    /// YCSB's latest, which is a Zipf distribution over the keys from newest to oldest.
     /// </summary>
     public string Distribution { get; init; } = "uniform";
 
@@ -53,34 +53,34 @@ public sealed record WorkloadSettings
     /// <summary>Lambda: for <c>exponential</c>, the rate per key; the mean is 1/Lambda keys.</summary>
     public double Lambda { get; init; } = 0.01;
 
-    /// <summary>Bytes of a written value; Paxi has no name for it, nor for what follows.</summary>
+    /// <summary>The size of a written value. The original Paxi lacks this and the following fields.</summary>
     public int ValueBytes { get; init; } = 10;
 
-    /// <summary>When it is more than <see cref="ValueBytes"/>, sizes are uniform between the two, both included.</summary>
+    /// <summary>If above <see cref="ValueBytes"/>, sizes are uniform between the two, inclusive.</summary>
     public int MaxValueBytes { get; init; }
 
     /// <summary>
-    /// For <c>normal</c>: the mean of the clients of zone z of Z is the centre of the z-th part of K keys, (z - 1/2) K/Z + Mu, so that the centres are K/Z
-    /// apart and all zones have the same Sigma (WPaxos, TPDS 2020, section 5).
+    /// For <c>normal</c>: gives zone z of Z the mean (z - 1/2) K/Z + Mu, the centre of its share of the keys. The means
+    /// are K/Z apart, and all zones have the same Sigma (WPaxos, TPDS 2020, section 5).
     /// </summary>
     public bool PerZone { get; init; }
 
-    /// <summary>Instead of the normal distribution, every zone asks for the keys of its own part alone, uniformly.</summary>
+    /// <summary>Replaces the normal distribution with a uniform one over each zone's own share of the keys.</summary>
     public bool UniformPart { get; init; }
 
-    /// <summary>The part of the operations that are transactions, 0 to 1; W is the part of the commands in them that write.</summary>
+    /// <summary>The fraction of operations that are transactions. W applies to each of their commands.</summary>
     public double Transactions { get; init; }
 
     /// <summary>How many different keys a transaction has.</summary>
     public int TransactionKeys { get; init; } = 2;
 
-    /// <summary>The part of the operations that are a read and then a write of the same key by the same client, which are counted as two.</summary>
+    /// <summary>The fraction of reads after which the client writes the same key, as a second operation.</summary>
     public double ReadModifyWrite { get; init; }
 
     /// <summary>Writes go to new keys, from K on.</summary>
     public bool Inserts { get; init; }
 
-    /// <summary>Reads are scans: transactions that read 1 to so many keys in a row; 0 for none.</summary>
+    /// <summary>If positive, each read is a transaction that reads from 1 to this many consecutive keys.</summary>
     public int ScanKeys { get; init; }
 
     /// <summary>All keys are written once before the warm-up.</summary>
@@ -89,10 +89,10 @@ public sealed record WorkloadSettings
     /// <summary>Whether any operation needs a transaction.</summary>
     public bool HasTransactions => Transactions > 0 || ScanKeys > 0;
 
-    /// <summary>Put in front of every key, so that a run on a cluster in use has keys of its own.</summary>
+    /// <summary>The prefix of every key, which separates a run's keys from a cluster's existing data.</summary>
     public string KeyPrefix { get; init; } = "";
 
-    /// <summary>What is wrong, in one line that names the field; null when nothing is.</summary>
+    /// <summary>Validates the settings. Returns a one-line error that names the field, or null.</summary>
     public string? Fault()
     {
         if (KeyDistribution.Names.Contains(Distribution) is false && Distribution != KeyDistribution.PaxiZipf)
@@ -124,8 +124,8 @@ public sealed record WorkloadSettings
     }
 
     /// <summary>
-    /// The same keys with a locality: the part of a zone's requests that it has for itself, L = 1 - 2 Phi(-d / 2 Sigma) where the centres of the zones are d keys
-    /// apart (WPaxos, TPDS 2020, section 5). L = 1 gives each zone keys of its own.
+    /// Returns a copy with this locality, the fraction of a zone's requests that no other zone overlaps. For means d
+    /// keys apart, it is 1 - 2 Phi(-d / 2 Sigma) (WPaxos, TPDS 2020, section 5). With 1, zones share no keys.
     /// </summary>
     /// <param name="locality">More than 0, at most 1.</param>
     /// <param name="zones">2 or more.</param>

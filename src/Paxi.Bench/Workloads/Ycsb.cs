@@ -1,9 +1,9 @@
 namespace Paxi.Bench.Workloads;
 
 /// <summary>
-/// The core workloads of YCSB (Cooper et al., SoCC 2010, table 2) as settings: a Zipf distribution with the constant 0.99, values of 10 fields of 100 bytes, written
-/// before the run. Two things differ: the hot keys are the first ones instead of scattered, which no protocol here can tell, and the scan of E, which a key-value store
-/// does not have, is a transaction that reads up to 100 keys in a row.
+/// The core workloads of YCSB (Cooper et al., SoCC 2010, table 2): Zipf 0.99, and preloaded values of 10 fields of 100
+/// bytes. There are two differences. The hot keys are the first ones instead of scattered, which no protocol here can
+/// detect. The scan of workload E is a transaction that reads up to 100 consecutive keys.
 /// </summary>
 public static class Ycsb
 {

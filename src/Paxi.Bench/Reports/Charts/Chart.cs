@@ -3,7 +3,7 @@ using ScottPlot;
 namespace Paxi.Bench.Reports.Charts;
 
 /// <summary>A line of a chart. Values that are not finite leave a gap.</summary>
-/// <param name="Name">Written at its end; empty for none.</param>
+/// <param name="Name">The label at the end of the line; empty for none.</param>
 /// <param name="Points">In the units of the axes.</param>
 internal sealed record Line(string Name, Ink Ink, IReadOnlyList<(double X, double Y)> Points)
 {
@@ -16,7 +16,8 @@ internal sealed record Line(string Name, Ink Ink, IReadOnlyList<(double X, doubl
 }
 
 /// <summary>
-/// One chart: a plot with a fixed layout, so that labels can be placed to the pixel before it is drawn. Titles stand in the page; the picture file has its own.
+/// A plot with a fixed layout, so that labels can be placed to the pixel before it is drawn. The title is drawn only in
+/// the PNG file, because the page has it as a heading.
 /// </summary>
 internal sealed class Chart : IDisposable
 {
@@ -37,8 +38,7 @@ internal sealed class Chart : IDisposable
     private readonly float _left;
     private readonly float _right;
 
-    /// <param name="name">Of the picture file, in lower case.</param>
-    /// <param name="title">What it shows.</param>
+    /// <param name="name">The image file's name, in lower case.</param>
     /// <param name="right">Pixels to the right of the axes for the names of lines.</param>
     public Chart(string name, string title, Scale x, Scale y, int height = 300, double right = 20)
     {
@@ -50,7 +50,7 @@ internal sealed class Chart : IDisposable
         _plot.Axes.SetLimits(x.From, x.To, y.From, y.To);
         Axis(_plot.Axes.Bottom, x);
         Axis(_plot.Axes.Left, y with { Label = "", Ticks = [.. y.Ticks.Select(static tick => (tick.At, ""))] });
-        // Each name in a font that has its letters; an axis has one font for all.
+        // The ticks are separate labels so that each can use a font with its characters. An axis has only one font.
         _labels.AddRange(y.Ticks.Select(tick => new Label(tick.Name, x.From, tick.At, Palette.Soft, Alignment.MiddleRight, -8)));
         if (y.Label.Length > 0)
         {
@@ -77,18 +77,18 @@ internal sealed class Chart : IDisposable
 
     public int Height { get; }
 
-    /// <summary>Pixels between the axes.</summary>
+    /// <summary>The width of the plot area in pixels.</summary>
     public double InnerWidth => Width - _left - _right;
 
     public double InnerHeight => Height - Top - Bottom;
 
-    /// <summary>What the reader needs to know to read it; stands under it.</summary>
+    /// <summary>An explanation that appears below the chart.</summary>
     public string Note { get; init; } = "";
 
     /// <summary>How much room the longest of these names needs beside the axes.</summary>
     public static double RoomFor(IEnumerable<string> names) => names.Select(static name => ChartFont.Width(name) + 16).DefaultIfEmpty(20).Max();
 
-    /// <summary>Vertical grid lines too, where x is a measure and not time.</summary>
+    /// <summary>Adds vertical grid lines, for an x axis that is not time.</summary>
     public void ShowVerticalGrid()
     {
         _plot.Grid.XAxisStyle.IsVisible = true;
@@ -120,8 +120,7 @@ internal sealed class Chart : IDisposable
         }
     }
 
-    /// <summary>Writes a name beside the axes, near a height in the units of y.</summary>
-    /// <param name="name">Empty: nothing.</param>
+    /// <summary>Labels the end of a line in the right margin, near this y value. Ignores an empty name.</summary>
     public void NameEnd(string name, double y, Ink ink)
     {
         if (name.Length > 0)
@@ -155,7 +154,7 @@ internal sealed class Chart : IDisposable
         box.LineStyle.Color = (edge ?? fill).Color;
     }
 
-    /// <summary>A stretch of x over the whole height.</summary>
+    /// <summary>Shades a range of x over the full height.</summary>
     public void AddSpan(double from, double to, Ink fill)
     {
         var span = _plot.Add.Rectangle(X.Map(from), X.Map(to), Y.From, Y.To);
@@ -163,7 +162,7 @@ internal sealed class Chart : IDisposable
         span.LineStyle.Width = 0;
     }
 
-    /// <summary>A line over the whole height, but for some pixels at the top.</summary>
+    /// <summary>Draws a vertical line that ends the given number of pixels below the top.</summary>
     public void AddVertical(double x, Ink ink, double below)
     {
         var line = _plot.Add.Line(X.Map(x), Y.From, X.Map(x), Y.To - (below / InnerHeight * (Y.To - Y.From)));
@@ -190,7 +189,7 @@ internal sealed class Chart : IDisposable
     public void AddLabel(string text, double x, double y, Ink ink, Alignment alignment, double dx = 0, double dy = 0) =>
         _labels.Add(new Label(text, X.Map(x), Y.Map(y), ink, alignment, dx, dy));
 
-    /// <summary>A text at a pixel below the upper edge of the axes, to the right of x or to its left.</summary>
+    /// <summary>Adds a label to the right or left of x, this many pixels below the top of the plot area.</summary>
     public void AddTopLabel(string text, double x, double pixels, Ink ink, bool isLeft = false) =>
         _labels.Add(new Label(text, X.Map(x), Y.To, ink, isLeft ? Alignment.UpperRight : Alignment.UpperLeft, isLeft ? -3 : 3, pixels));
 
@@ -198,11 +197,11 @@ internal sealed class Chart : IDisposable
     public (double X, double Y) PixelOf(double x, double y) =>
         ((X.Map(x) - X.From) / (X.To - X.From) * InnerWidth, (Y.Map(y) - Y.From) / (Y.To - Y.From) * InnerHeight);
 
-    /// <summary>Pixels of a stretch of x, in the units of the axis.</summary>
+    /// <summary>The width in pixels of a range of x values.</summary>
     public double PixelsOf(double from, double to) => (X.Map(to) - X.Map(from)) / (X.To - X.From) * InnerWidth;
 
-    /// <summary>For the page.</summary>
-    /// <param name="page">Distinguishes charts of one page.</param>
+    /// <summary>Renders the chart as inline SVG for a page.</summary>
+    /// <param name="page">A prefix that keeps element IDs unique within the page.</param>
     public string ToSvg(string page)
     {
         Finish();
@@ -210,8 +209,8 @@ internal sealed class Chart : IDisposable
         return ChartSvg.ForPage(_plot.GetSvgXml(Width, Height), $"{page}-{Name}", Title, Width, Height);
     }
 
-    /// <summary>As a picture with its title, twice as large for screens of today.</summary>
-    /// <param name="subject">What was run, since pictures leave their page.</param>
+    /// <summary>Saves the chart with its title, at double resolution for high-density screens.</summary>
+    /// <param name="subject">A subtitle that describes the run, because images are shared without their page.</param>
     /// <exception cref="IOException">The file cannot be written.</exception>
     public void SavePng(string folder, string subject)
     {
@@ -250,7 +249,7 @@ internal sealed class Chart : IDisposable
         var scatter = _plot.Add.Scatter(run);
         scatter.Color = line.Ink.Color;
         scatter.LineWidth = line.Width;
-        // A single point has nothing to dash, and Skia's SVG says so on standard error.
+        // Skia's SVG backend prints an error for a dashed line with a single point.
         scatter.LinePattern = line.IsDashed && run.Count > 1 ? LinePattern.DenselyDashed : LinePattern.Solid;
         scatter.MarkerSize = run.Count == 1 ? Math.Max(line.Dots, 4) : line.Dots;
     }

@@ -4,7 +4,7 @@ using ScottPlot;
 
 namespace Paxi.Bench.Reports.Charts;
 
-/// <summary>The font that charts are laid out with. A page shows its own, squeezed or stretched to the same width, so a missing font does no harm there.</summary>
+/// <summary>The font for chart layout. Browsers need not have it: pages scale their own to the same width.</summary>
 internal static class ChartFont
 {
     public const float Size = 13;
@@ -30,14 +30,14 @@ internal static class ChartFont
         }
     }
 
-    /// <summary>Pixels that it takes.</summary>
+    /// <summary>The width of the text in pixels.</summary>
     public static double Width(string text)
     {
         using var paint = Paint.NewDisposablePaint();
         return new LabelStyle { Text = text, FontName = For(text), FontSize = Size }.Measure(paint).Width;
     }
 
-    /// <summary>The text without what cannot be seen or would break a line, cut with an ellipsis to fit.</summary>
+    /// <summary>Makes the text one printable line, and truncates it with an ellipsis to fit.</summary>
     public static string Fit(string text, double pixels)
     {
         var visible = Visible(text);
@@ -59,6 +59,6 @@ internal static class ChartFont
 
     private static string Start(Rune[] runes, int count) => string.Concat(runes.Take(count).Select(static rune => rune.ToString())).TrimEnd() + "…";
 
-    /// <summary>What is not fit for a line of text, by its number.</summary>
+    /// <summary>Replaces line breaks with spaces, and unprintable characters with their codes.</summary>
     private static string Visible(string text) => PictureText.Visible(text.ReplaceLineEndings(" "));
 }

@@ -4,13 +4,13 @@ using System.Xml.Linq;
 
 namespace Paxi.Bench.Reports.Charts;
 
-/// <summary>Makes the plotting library's SVG fit for a page with many of them: names of its own, the page's font, no more digits than pixels.</summary>
+/// <summary>Adapts ScottPlot's SVG for embedding: unique IDs, the page's font and rounded coordinates.</summary>
 internal static partial class ChartSvg
 {
     private static readonly XNamespace Svg = "http://www.w3.org/2000/svg";
 
-    /// <param name="prefix">Before every name in it, since a page has one space of names.</param>
-    /// <param name="title">For readers who do not see it.</param>
+    /// <param name="prefix">The prefix of every ID, because all charts of a page share one namespace.</param>
+    /// <param name="title">The label for screen readers.</param>
     public static string ForPage(string xml, string prefix, string title, int width, int height)
     {
         var root = XDocument.Parse(xml).Root ?? throw new ArgumentException("without a root", nameof(xml));
@@ -41,7 +41,7 @@ internal static partial class ChartSvg
         return root.ToString(SaveOptions.DisableFormatting);
     }
 
-    /// <summary>The library clips every line to the same rectangle, each time with a name of its own.</summary>
+    /// <summary>Merges identical clip paths, because ScottPlot emits a separate one for every line.</summary>
     private static void ShareClips(XElement root, string prefix)
     {
         var names = new Dictionary<string, string>(StringComparer.Ordinal);
@@ -67,7 +67,7 @@ internal static partial class ChartSvg
         }
     }
 
-    /// <summary>One position and one length instead of a position for each letter, so that it may be shown in another font.</summary>
+    /// <summary>Replaces per-letter positions with one position and a length, so another font can be used.</summary>
     private static void Simplify(XElement text)
     {
         var (xs, ys) = (Positions(text, "x"), Positions(text, "y"));
@@ -82,7 +82,7 @@ internal static partial class ChartSvg
         text.SetAttributeValue("font-family", null);
         if (xs.Length > 2)
         {
-            // The last letter's own width is not told.
+            // The SVG has no width for the last letter, so it is measured here.
             var size = double.Parse(text.Attribute("font-size")!.Value, CultureInfo.InvariantCulture);
             var last = ChartFont.Width(text.Value.EnumerateRunes().Last().ToString()) * size / ChartFont.Size;
             text.SetAttributeValue("textLength", Round(xs[^1] - xs[0] + last));

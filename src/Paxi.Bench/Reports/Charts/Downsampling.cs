@@ -2,31 +2,31 @@ using Paxi.Bench.Runs;
 
 namespace Paxi.Bench.Reports.Charts;
 
-/// <summary>A stretch of seconds, for charts that have fewer pixels than the run had seconds.</summary>
-/// <param name="At">Its middle, in seconds.</param>
-/// <param name="Rate">Operations a second.</param>
-/// <param name="Lowest">Of its seconds.</param>
-/// <param name="Highest">Of its seconds.</param>
-/// <param name="Errors">A second.</param>
-/// <param name="Unknown">A second.</param>
-/// <param name="P50">Mean of its seconds in milliseconds; not a number when nothing was done.</param>
-/// <param name="P99">The worst of its seconds in milliseconds; not a number when nothing was done.</param>
+/// <summary>Several seconds merged into one point, for runs with more seconds than a chart has pixels.</summary>
+/// <param name="At">The midpoint, in seconds.</param>
+/// <param name="Rate">The mean operations per second.</param>
+/// <param name="Lowest">The rate of the slowest second.</param>
+/// <param name="Highest">The rate of the fastest second.</param>
+/// <param name="Errors">Errors per second.</param>
+/// <param name="Unknown">Unknown outcomes per second.</param>
+/// <param name="P50">The mean of the per-second medians in milliseconds; NaN if no operation succeeded.</param>
+/// <param name="P99">The worst per-second 99th percentile in milliseconds; NaN if no operation succeeded.</param>
 internal readonly record struct Stretch(
     double At, double Rate, double Lowest, double Highest, double Errors, double Unknown, double P50, double P99);
 
 internal static class Downsampling
 {
-    /// <summary>At most so many points a line.</summary>
+    /// <summary>The maximum number of points in a line.</summary>
     public const int MaxPoints = 400;
 
-    /// <summary>Less of a second than this is too little to tell a rate from.</summary>
+    /// <summary>The shortest fraction of a second that gives a meaningful rate.</summary>
     private const double Least = 0.5;
 
     /// <summary>
-    /// Joins seconds until they fit. Of a last second that is a part of one, the counts are taken for what they would have been; of less than half a second they count with those
-    /// of the stretch before, for a run that was cut short ends with what is unknown.
+    /// Merges seconds until the points fit. A partial last second is scaled to a full one. If it is under half a
+    /// second, it is merged into the previous point, because an aborted run ends with a burst of unknown outcomes.
     /// </summary>
-    /// <param name="length">Of the window, in seconds.</param>
+    /// <param name="length">The length of the measurement window, in seconds.</param>
     public static IReadOnlyList<Stretch> Join(IReadOnlyList<SecondSample> seconds, double length, int maxPoints = MaxPoints)
     {
         var whole = seconds.Where(sample => sample.Second < length).OrderBy(static sample => sample.Second).ToList();

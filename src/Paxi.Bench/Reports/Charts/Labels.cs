@@ -5,16 +5,16 @@ namespace Paxi.Bench.Reports.Charts;
 /// <summary>A text beside a point of the chart.</summary>
 /// <param name="X">Position on the axis.</param>
 /// <param name="Y">Position on the axis.</param>
-/// <param name="Dx">Pixels to the right of it.</param>
-/// <param name="Dy">Pixels below it.</param>
-/// <param name="IsUpright">Runs from below to above.</param>
+/// <param name="Dx">The offset to the right, in pixels.</param>
+/// <param name="Dy">The offset downwards, in pixels.</param>
+/// <param name="IsUpright">Whether the text is rotated to run from bottom to top.</param>
 internal sealed record Label(string Text, double X, double Y, Ink Ink, Alignment Alignment, double Dx = 0, double Dy = 0, bool IsUpright = false)
 {
     /// <summary>Larger than the others, and bold.</summary>
     public bool IsTitle { get; init; }
 }
 
-/// <summary>Draws labels above all else, also into the margins, where the library clips its own texts.</summary>
+/// <summary>Draws labels on top of the chart, even in the margins, where ScottPlot clips its own text.</summary>
 internal sealed class Labels(IReadOnlyList<Label> labels) : IPlottable
 {
     public bool IsVisible { get; set; } = true;
@@ -27,7 +27,7 @@ internal sealed class Labels(IReadOnlyList<Label> labels) : IPlottable
 
     public void Render(RenderPack rp)
     {
-        // Takes back the clip that the library set for this plottable; it needs no Restore.
+        // Removes the clip that the library set for this plottable; it needs no Restore.
         rp.CanvasState.DisableClipping();
         foreach (var label in labels)
         {
@@ -47,11 +47,12 @@ internal sealed class Labels(IReadOnlyList<Label> labels) : IPlottable
     }
 
     /// <summary>
-    /// Moves labels that stand in a column apart: keeps their order, moves each as little as it must, and stays between the bounds as long as there is room.
+    /// Separates overlapping labels in a column. It keeps their order, moves each as little as possible, and stays
+    /// within the bounds while there is room.
     /// </summary>
-    /// <param name="wanted">Pixels from the top, in any order.</param>
-    /// <param name="spacing">Pixels from one to the next, at least.</param>
-    /// <returns>Where each goes, in the order of <paramref name="wanted"/>.</returns>
+    /// <param name="wanted">The preferred positions in pixels from the top, in any order.</param>
+    /// <param name="spacing">The minimum distance between labels, in pixels.</param>
+    /// <returns>The final positions, in the order of <paramref name="wanted"/>.</returns>
     public static double[] Spread(IReadOnlyList<double> wanted, double spacing, double top, double bottom)
     {
         var order = Enumerable.Range(0, wanted.Count).OrderBy(index => wanted[index]).ToArray();

@@ -2,15 +2,15 @@ using System.Text;
 
 namespace Paxi.Bench.Reports.Charts;
 
-/// <summary>A colour of the charts: what it is drawn in, and what the page shows instead on a dark ground. As <c>#RRGGBB</c>, upper case.</summary>
+/// <summary>A chart colour and its replacement in the dark theme, both as upper-case <c>#RRGGBB</c>.</summary>
 internal sealed record Ink(string Name, string Light, string Dark)
 {
     public ScottPlot.Color Color => ScottPlot.Color.FromHex(Light);
 }
 
 /// <summary>
-/// The colours of the charts. Series are those of Okabe and Ito, which readers with any colour vision tell apart, darkened until text in them is legible on white
-/// (4.5 to 1), lightened for the dark page. No colour stands twice, for the page exchanges each by its value.
+/// The chart colours. Series use the colour-blind-safe palette of Okabe and Ito, darkened to a contrast of 4.5:1 on
+/// white and lightened for the dark theme. Each colour must be unique, because the page's CSS replaces it by value.
 /// </summary>
 internal static class Palette
 {
@@ -33,7 +33,7 @@ internal static class Palette
 
     public static IReadOnlyList<Ink> Series => SeriesInks;
 
-    /// <summary>The colour of a series; after the last one they begin again, and a label or a dash tells them apart.</summary>
+    /// <summary>The colour of a series. Colours repeat, so further series need a label or a dash pattern.</summary>
     public static Ink Of(int series) => SeriesInks[series % SeriesInks.Length];
 
     /// <summary>The rules that give the charts inside a page the page's colours, light or dark.</summary>

@@ -3,7 +3,7 @@ using Alignment = ScottPlot.Alignment;
 
 namespace Paxi.Bench.Reports.Charts;
 
-/// <param name="Value">By the index of the panel, and that of the row or the x value. Null if there is none.</param>
+/// <param name="Value">Returns the value for a panel index and a row or x index; null if there is none.</param>
 internal sealed record PanelSeries(string Name, Ink Ink, Func<int, int, double?> Value);
 
 /// <summary>

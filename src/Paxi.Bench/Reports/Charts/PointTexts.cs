@@ -2,13 +2,13 @@ using Alignment = ScottPlot.Alignment;
 
 namespace Paxi.Bench.Reports.Charts;
 
-/// <summary>Writes short texts beside the points of lines where they cross neither a line nor each other. Those that have no room are left out, so the weighty ones come first.</summary>
+/// <summary>Places labels that overlap no line or label, and omits the rest. Add the important ones first.</summary>
 /// <param name="lines">All lines of the chart, in the units of the axes.</param>
 internal sealed class PointTexts(Chart chart, IEnumerable<IReadOnlyList<(double X, double Y)>> lines)
 {
     private const double Aside = 5;
 
-    /// <summary>Between texts, so that two numbers are not read as one.</summary>
+    /// <summary>The space between labels, so that two numbers are not read as one.</summary>
     private const double Gap = 6;
     private const double Above = 4;
     private const double LineHeight = 15;
@@ -18,13 +18,11 @@ internal sealed class PointTexts(Chart chart, IEnumerable<IReadOnlyList<(double 
 
     private readonly List<Box> _taken = [];
 
-    /// <summary>The parts of the lines, in pixels.</summary>
+    /// <summary>The line segments, in pixels.</summary>
     private readonly ((double X, double Y) From, (double X, double Y) To)[] _parts =
         [.. lines.Select(line => line.Select(point => chart.PixelOf(point.X, point.Y)).ToArray()).SelectMany(static corners => corners.Zip(corners.Skip(1)))];
 
-    /// <param name="x">In the units of the axes.</param>
-    /// <param name="y">In the units of the axes.</param>
-    /// <returns>Whether there was room.</returns>
+    /// <summary>Labels a point, given in the units of the axes. Returns false if there is no room.</summary>
     public bool Add(string text, double x, double y, Ink ink)
     {
         var (at, width) = (chart.PixelOf(x, y), ChartFont.Width(text));
@@ -46,7 +44,7 @@ internal sealed class PointTexts(Chart chart, IEnumerable<IReadOnlyList<(double 
         return false;
     }
 
-    /// <summary>Pixels from the lower left corner of the axes.</summary>
+    /// <summary>A rectangle, in pixels from the lower left corner of the axes.</summary>
     internal readonly record struct Box(double Left, double Bottom, double Right, double Top)
     {
         public bool Meets(Box other) => Left < other.Right && other.Left < Right && Bottom < other.Top && other.Bottom < Top;
@@ -54,7 +52,7 @@ internal sealed class PointTexts(Chart chart, IEnumerable<IReadOnlyList<(double 
         /// <summary>Whether a straight line from one point to another passes through it.</summary>
         public bool IsCrossedBy((double X, double Y) from, (double X, double Y) to)
         {
-            // What is left of the way, as parts of it, after each pair of edges has cut off what is outside.
+            // Liang-Barsky clipping: each pair of edges narrows the fraction of the segment that may be inside.
             var (first, last) = (0.0, 1.0);
             foreach (var (start, way, low, high) in new[] { (from.X, to.X - from.X, Left, Right), (from.Y, to.Y - from.Y, Bottom, Top) })
             {

@@ -2,17 +2,17 @@ using System.Globalization;
 
 namespace Paxi.Bench.Reports.Charts;
 
-/// <summary>Where a value stands on an axis, and which values are named on it. Positions are what the plotting library is given.</summary>
-/// <param name="Label">What is measured, with its unit.</param>
-/// <param name="From">Position of the axis' begin.</param>
-/// <param name="To">Position of its end.</param>
-/// <param name="Ticks">Positions and their names.</param>
-/// <param name="Map">From a value to its position.</param>
+/// <summary>An axis: its ticks, and the mapping from values to the positions that ScottPlot draws.</summary>
+/// <param name="Label">The quantity and its unit.</param>
+/// <param name="From">The position at the start of the axis.</param>
+/// <param name="To">The position at its end.</param>
+/// <param name="Ticks">The positions and labels of the ticks.</param>
+/// <param name="Map">Converts a value to its position.</param>
 internal sealed record Scale(string Label, double From, double To, IReadOnlyList<(double At, string Name)> Ticks, Func<double, double> Map)
 {
     private static readonly double[] Steps = [1, 2, 5, 10];
 
-    /// <summary>Even, from 0 or from <paramref name="from"/> to a round number at or above <paramref name="to"/>.</summary>
+    /// <summary>A linear scale. By default it ends at a round number at or above <paramref name="to"/>.</summary>
     public static Scale Linear(string label, double from, double to, int ticks = 6, bool isWhole = false, bool isRound = true)
     {
         var span = to - from > 0 && double.IsFinite(to - from) ? to - from : 1;
@@ -29,7 +29,7 @@ internal sealed record Scale(string Label, double From, double To, IReadOnlyList
         return new Scale(label, from, end, names, static value => value);
     }
 
-    /// <summary>Time since the window was opened, in seconds, minutes or hours, whichever gives short numbers.</summary>
+    /// <summary>The time since the measurement began, in seconds, minutes or hours to keep labels short.</summary>
     public static Scale Time(double seconds)
     {
         var (unit, name) = seconds > 3 * 3600 ? (3600.0, "hours") : seconds > 600 ? (60.0, "minutes") : (1.0, "seconds");
@@ -37,8 +37,8 @@ internal sealed record Scale(string Label, double From, double To, IReadOnlyList
         return scale with { Map = value => value / unit };
     }
 
-    /// <summary>Logarithmic. Names 1, 2, 5 of each power of ten when there are few of them, else the powers alone.</summary>
-    /// <param name="from">The smallest value; what is not above 0 stands at the edge.</param>
+    /// <summary>A logarithmic scale. Short ranges have ticks like 1, 2, 5, and long ones only powers of 10.</summary>
+    /// <param name="from">The smallest value. Values of 0 or less are drawn at the edge.</param>
     public static Scale Log(string label, double from, double to)
     {
         var low = Math.Log10(from > 0 ? from : 1e-3);
@@ -64,7 +64,7 @@ internal sealed record Scale(string Label, double From, double To, IReadOnlyList
         return new Scale(label, low, high, names, value => value > 0 ? Math.Max(edge, Math.Log10(value)) : edge);
     }
 
-    /// <summary>Percentiles as HdrHistogram draws them: each nine gets the same room.</summary>
+    /// <summary>A percentile scale as in HdrHistogram, on which 90, 99, 99.9 and so on are evenly spaced.</summary>
     /// <param name="highest">The highest percentile that is drawn, below 100.</param>
     public static Scale Percentiles(string label, double highest)
     {
@@ -79,25 +79,25 @@ internal sealed record Scale(string Label, double From, double To, IReadOnlyList
             [.. all.Where(tick => Position(tick.Item1) <= end + 1e-9).Select(static tick => (Position(tick.Item1), tick.Item2))], Position);
     }
 
-    /// <summary>Names instead of numbers, at 0, 1, 2 …, the first on top.</summary>
+    /// <summary>A vertical category axis, with the values 0, 1, 2 … from the top.</summary>
     public static Scale Names(string label, IReadOnlyList<string> names) =>
         new(label, -0.6, names.Count - 0.4, [.. names.Select((name, index) => ((double)names.Count - 1 - index, name))], value => names.Count - 1 - value);
 
-    /// <summary>Names instead of numbers below the axis, at 0, 1, 2 … from the left, each cut to its room.</summary>
+    /// <summary>A horizontal category axis, with the values 0, 1, 2 … and labels truncated to fit.</summary>
     public static Scale Columns(string label, IReadOnlyList<string> names)
     {
         var room = (double)Chart.Width / Math.Max(1, names.Count) * 0.75;
         return new Scale(label, -0.5, names.Count - 0.5, [.. names.Select((name, index) => ((double)index, ChartFont.Fit(name, room)))], static value => value);
     }
 
-    /// <summary>With room for whole dots at both ends.</summary>
+    /// <summary>Adds a margin at both ends, so that dots there are not clipped.</summary>
     public Scale Widened()
     {
         var room = 0.01 * (To - From);
         return this with { From = From - room, To = To + room };
     }
 
-    /// <summary>A number in little room: 950, 1.5k, 250k, 1.2M.</summary>
+    /// <summary>Formats a number compactly: 950, 1.5k, 250k, 1.2M.</summary>
     public static string Short(double value)
     {
         var size = Math.Abs(value);
