@@ -3,6 +3,7 @@ using Paxi.Actors;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.Tests.Paxos;
 using Paxi.Protocols.WPaxos;
+using Paxi.Protocols.WPaxos.Acceptor;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;
@@ -83,11 +84,11 @@ public sealed class AcceptorRoomTests() : RoleSpec("acceptor", "snapshot.every-b
     [Fact]
     public void A_missing_vote_is_let_in_however_many_stand_behind_it()
     {
-        var slots = Enumerable.Range(2, AcceptorActor.LargestLead);
+        var slots = Enumerable.Range(2, VoteLimit.MaxUndecided);
         Receive(new Accepts(Second, 1, 0, [.. slots.Select(static slot => Accepts(slot, 1).Proposals[0])], []));
         Advance(5);
         Assert.Single(Sent<Accepted>());
-        Receive(Accepts(AcceptorActor.LargestLead + 2));
+        Receive(Accepts(VoteLimit.MaxUndecided + 2));
         Advance(5);
         Assert.Empty(Sent<Accepted>());
         Vote(1);

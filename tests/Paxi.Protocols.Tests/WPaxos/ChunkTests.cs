@@ -4,6 +4,7 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.Tests.Paxos;
 using Paxi.Protocols.WPaxos;
+using Paxi.Protocols.WPaxos.Acceptor;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;
@@ -76,7 +77,7 @@ public sealed class ChunkTests : RoleSpec
         Assert.Equal(["y 1 2 3", "y 4", "y 5", "z 1"], slots);
     }
 
-    private const int ChunkBytes = AcceptorActor.ChunkBytes;
+    private const int ChunkBytes = ObjectVoter.ChunkBytes;
 
     private static string Slots(IEnumerable<Proposal> votes) => string.Join(' ', votes.Select(static vote => vote.Place.Slot));
 

@@ -123,12 +123,12 @@ public sealed class ObjectTableTests
         var table = new AcceptorTable();
         var (known, other) = (Key(1), Key(1));
         var proposal = new Proposal(new Place(other, Ballot.Parse("1.1.1"), 1), Batch.NoOp);
-        Assert.Same(proposal, table.Rename(proposal));
+        Assert.Same(proposal, table.InternKey(proposal));
         table.Row(known);
-        var renamed = table.Rename(proposal);
+        var renamed = table.InternKey(proposal);
         Assert.Same(known.Bytes, renamed.Place.Object.Bytes);
         Assert.Equal(proposal, renamed);
-        Assert.Same(renamed, table.Rename(renamed));
+        Assert.Same(renamed, table.InternKey(renamed));
     }
 
     private static Place PlaceOf(int number) => new(Key(number), new Ballot((uint)number + 1, new ReplicaId(1, 1)), number + 1);

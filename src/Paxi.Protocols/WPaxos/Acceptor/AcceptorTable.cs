@@ -127,7 +127,7 @@ internal sealed class AcceptorTable
     /// Returns the proposal with the name instance from the object's row, if there is one. The learner keeps the name
     /// of the first proposal that it executes, so the replica then holds one copy of it instead of two.
     /// </summary>
-    public Proposal Rename(Proposal proposal)
+    public Proposal InternKey(Proposal proposal)
     {
         var place = proposal.Place;
         if (place.Slot != 1 || _rows.Find(place.Object) is not (>= 0 and var number)

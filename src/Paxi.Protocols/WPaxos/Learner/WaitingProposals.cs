@@ -18,8 +18,6 @@ internal sealed class WaitingProposals
 
     public int Count { get; private set; }
 
-    public bool IsWaiting(ObjectKey key) => _entries.ContainsKey(key);
-
     /// <summary>
     /// Returns false if there is no room. A proposal that already waits in the slot has the same content, perhaps in
     /// another ballot. This replica's own proposal is kept, because a client may wait for its results.

@@ -13,6 +13,22 @@ internal static class Validation
         place.Ballot.Owner == from && place.Ballot.Counter is > 0 and < Ballot.LargestCounter
         && place.Slot is > 0 and <= LargestSlot;
 
+    public static bool IsValid(Prepare prepare) =>
+        IsPlace(new Place(prepare.Object, prepare.Ballot, prepare.FirstSlot), prepare.From);
+
+    public static bool IsValid(Accepts accepts)
+    {
+        foreach (var proposal in accepts.Proposals)
+        {
+            if (!IsProposal(proposal, accepts.From))
+            {
+                return false;
+            }
+        }
+
+        return accepts.Proposals.Count > 0;
+    }
+
     /// <summary>Whether the votes are valid for any replica's ballots, and sorted by slot within each object.</summary>
     public static bool AreHoldings(Holdings holdings)
     {

@@ -3,10 +3,6 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.WPaxos.Owners;
 
-/// <summary>The phase 2 of an owner actor that has stopped.</summary>
-/// <param name="Open">Everything that it has proposed after the decided slots, in order.</param>
-internal sealed record StoppedOwner(Ballot Ballot, long Decided, bool HasNewSlot, bool IsAtRest, Proposal[] Open);
-
 /// <summary>
 /// What a router leaves to that of an epoch with the same quorums. Its phase 1 remains valid there, so its objects stay
 /// available even if a zone that phase 1 needs is down.

@@ -51,7 +51,7 @@ internal sealed class RouterActor : RoleActor
         _quorums = new QuorumFilter(_router, _owners);
         _announcer = new Announcer(_router);
         _leases = new OwnerLeases(_router, _owners);
-        _votes = new VoteRounds(_router, _owners, _announcer, _leases);
+        _votes = new VoteRounds(_router, _owners, _announcer, _leases.OnVoted);
         _reads = new ReadRounds(_router, _owners, _leases, Reroute);
         _moves = new ObjectMoves(_router, _owners.Table, isPlaced: map is not null, _splitter.StaysWithHolder);
         _routes = new Routes(_router, _owners, _reads, _moves, map);

@@ -20,7 +20,7 @@ internal sealed class OrderlyStop(
     bool isPlaced)
 {
     /// <summary>The most objects that are handed over. The others move when they are requested.</summary>
-    public const int MaxObjects = 1024;
+    public const int MaxObjects = OwnerTable.MaxRecentReads;
 
     /// <summary>The most handovers at a time, which limits the delay for the heir's other requests.</summary>
     private const int MaxMoving = 128;

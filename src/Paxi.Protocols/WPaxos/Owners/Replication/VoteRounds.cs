@@ -7,7 +7,9 @@ namespace Paxi.Protocols.WPaxos;
 /// <summary>
 /// Phase 2 of all objects: what the owner actors offer goes out together in rounds, and the votes are counted.
 /// </summary>
-internal sealed class VoteRounds(RouterContext router, OwnerPool owners, Announcer announcer, OwnerLeases leases)
+/// <param name="onDecided">Called when all proposals of a round are decided.</param>
+internal sealed class VoteRounds(
+    RouterContext router, OwnerPool owners, Announcer announcer, Action<VoteRound> onDecided)
 {
     /// <summary>The size limit of a round or an announcement.</summary>
     public const int MaxBytes = 1 << 20;
@@ -97,7 +99,7 @@ internal sealed class VoteRounds(RouterContext router, OwnerPool owners, Announc
         if (round.Left == 0)
         {
             _rounds.End(round);
-            leases.OnVoted(round);
+            onDecided(round);
             if (round.Resent > 0 && !round.Voters.Quorums.IsPhase2Quorum(round.Answered.Intersect(round.FirstTargets)))
             {
                 router.Neighbours.AddSlow(round.FirstTargets.Except(round.Answered));

@@ -102,6 +102,8 @@ internal sealed class ActiveOwner(ObjectKey key, IActorRef actor)
 /// </summary>
 internal sealed class OwnerTable
 {
+    public const int MaxRecentReads = 1024;
+
     /// <summary>One in this many of the allowed actors may have been used only once.</summary>
     private const int OnceShare = 16;
 
@@ -116,7 +118,7 @@ internal sealed class OwnerTable
     private readonly LinkedList<ActiveOwner> _again = new();
 
     /// <summary>A sample of the objects that were read last without an actor, indexed by their row numbers.</summary>
-    private readonly ObjectKey?[] _read = new ObjectKey?[OrderlyStop.MaxObjects];
+    private readonly ObjectKey?[] _read = new ObjectKey?[MaxRecentReads];
 
     /// <summary>Objects that have a row.</summary>
     public int Objects => _rows.Count;

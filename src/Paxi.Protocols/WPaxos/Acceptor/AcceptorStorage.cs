@@ -1,0 +1,132 @@
+using Akka.Actor;
+using Paxi.Actors;
+using Paxi.Actors.Journal;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
+using Paxi.Protocols.WPaxos.Shared;
+
+namespace Paxi.Protocols.WPaxos.Acceptor;
+
+/// <summary>
+/// Keeps the acceptor's table and its records in the journal consistent. It loads the table at a start, records
+/// promises and votes, and deletes the votes that a checkpoint covers.
+/// </summary>
+/// <param name="self">The acceptor, which receives the journal's answers.</param>
+internal sealed class AcceptorStorage(
+    ReplicaContext context, AcceptorTable table, UndecidedVotes undecided, GrantedLeases? leases, IActorRef self)
+{
+    public long PendingWrites { get; private set; }
+
+    public void Load()
+    {
+        if (KeptTables.Take<KeptAcceptor>(context) is not { } kept)
+        {
+            ReadJournal();
+            return;
+        }
+
+        Persist(kept.Writes);
+        foreach (var key in table.Voted)
+        {
+            undecided.Track(ref table.Row(key), key);
+        }
+    }
+
+    /// <summary>Makes the promise in memory, and returns the write that the caller must persist.</summary>
+    public JournalWrite Promise(ref AcceptorRow row, ObjectKey key, Ballot ballot)
+    {
+        See(ref row, key, ballot);
+        row.Promise(ballot);
+        return WPaxosJournal.Promised(key, ballot);
+    }
+
+    /// <summary>Casts the vote in memory, and returns the write that the caller must persist.</summary>
+    public JournalWrite Vote(ref AcceptorRow row, Proposal proposal)
+    {
+        table.Put(ref row, proposal.Place, proposal);
+        undecided.Track(ref row, proposal.Place.Object);
+        return WPaxosJournal.Vote(proposal);
+    }
+
+    /// <summary>Raises the object's ballot in memory only, if the given one is higher.</summary>
+    public void See(ref AcceptorRow row, ObjectKey key, Ballot ballot)
+    {
+        if (ballot <= row.Ballot)
+        {
+            return;
+        }
+
+        leases?.OnRaised(key, row.Ballot, ballot);
+        row.See(ballot);
+        if (ballot.Owner != context.Self)
+        {
+            // This must precede the promise, from which the new owner concludes that this replica's lease has ended.
+            context.Role(WPaxosRoles.Owners).Tell(new BallotSeen(key, ballot), self);
+        }
+    }
+
+    /// <param name="token">The journal returns it when these writes and all earlier ones are durable.</param>
+    public void Persist(IReadOnlyList<JournalWrite> writes, object? token = null)
+    {
+        PendingWrites++;
+        context.Journal.Tell(new Persist(writes, token ?? this), self);
+    }
+
+    public void OnPersisted() => PendingWrites--;
+
+    public void OnCheckpointed(IReadOnlyList<Place> places)
+    {
+        var writes = new List<JournalWrite>();
+        foreach (var place in places)
+        {
+            table.Truncate(ref table.Row(place.Object), place.Object, place.Slot, writes);
+        }
+
+        if (writes.Count > 0)
+        {
+            Persist(writes);
+        }
+    }
+
+    private void ReadJournal()
+    {
+        foreach (var (place, _) in WPaxosJournal.ReadStates(context.Store))
+        {
+            table.Restore(place);
+        }
+
+        foreach (var (key, ballot) in WPaxosJournal.ReadPromises(context.Store))
+        {
+            ref var row = ref table.Row(key);
+            if (ballot >= row.Ballot)
+            {
+                row.Promise(ballot);
+            }
+        }
+
+        // Votes that a checkpoint covers remain after a crash between the checkpoint and their deletion.
+        var leftOver = new List<JournalWrite>();
+        foreach (var (place, proposal) in WPaxosJournal.ReadVotes(context.Store))
+        {
+            ref var row = ref table.Row(place.Object);
+            if (place.Slot <= row.Decided)
+            {
+                leftOver.Add(WPaxosJournal.DeleteVote(place.Object, place.Slot));
+                continue;
+            }
+
+            if (place.Ballot > row.Ballot)
+            {
+                row.Promise(place.Ballot);
+            }
+
+            table.Put(ref row, place, proposal);
+            undecided.Track(ref row, place.Object);
+        }
+
+        if (leftOver.Count > 0)
+        {
+            Persist(leftOver);
+        }
+    }
+}

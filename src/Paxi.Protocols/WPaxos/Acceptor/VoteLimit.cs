@@ -1,0 +1,79 @@
+using Akka.Actor;
+using Akka.Event;
+using Paxi.Actors.Replicas;
+
+namespace Paxi.Protocols.WPaxos.Acceptor;
+
+/// <summary>Bounds the memory of the acceptor's votes: it requests checkpoints, and refuses votes when full.</summary>
+internal sealed class VoteLimit(
+    ReplicaContext context, WPaxosOptions options, AcceptorTable table, ITimeProvider clock, ILoggingAdapter log)
+{
+    /// <summary>
+    /// The most votes above the decided slots of one object. This is far more than its pipeline can open, so a slot
+    /// beyond it is invalid, or this replica lags far behind.
+    /// </summary>
+    public const int MaxUndecided = 1 << 14;
+
+    /// <summary>
+    /// The limit for the votes that no durable state covers, across all objects, as a multiple of the checkpoint
+    /// threshold. No new votes are cast beyond it.
+    /// </summary>
+    private const int MaxBacklog = 8;
+
+    /// <summary>
+    /// The minimum room for undecided votes, however low the checkpoint threshold is. Checkpoints do not remove them,
+    /// so acceptors that are full of different ones would never vote again.
+    /// </summary>
+    private const long MinVoteRoom = 64 << 20;
+
+    private TimeSpan _nextRequestAt;
+
+    public long InvalidCount { get; private set; }
+
+    public long NoRoomCount { get; private set; }
+
+    /// <summary>
+    /// Whether there is room for another vote. A vote that fills a gap among its object's votes is always admitted,
+    /// because the later slots cannot be decided and removed before it.
+    /// </summary>
+    public bool HasRoom(in AcceptorRow row, long slot)
+    {
+        if (row.Votes is { Count: >= MaxUndecided } votes
+            && votes.Count - votes.CountUpTo(row.Decided) >= MaxUndecided && slot > row.Decided + MaxUndecided)
+        {
+            InvalidCount++;
+            return false;
+        }
+
+        var max = MaxBacklog * options.SnapshotEveryBytes;
+        if ((table.SettledBytes < max && table.Bytes < Math.Max(max, MinVoteRoom)) || slot < row.Last)
+        {
+            return true;
+        }
+
+        if (NoRoomCount++ == 0)
+        {
+            log.Warning(
+                "No room for new votes: {0} bytes of votes are not covered by a checkpoint. "
+                    + "Writes wait for the next one.",
+                table.Bytes);
+        }
+
+        return false;
+    }
+
+    /// <summary>
+    /// The learner counts only what it has executed since its start. The votes held here may be older, and would
+    /// accumulate over restarts with little work in between. The request is rate-limited, because no checkpoint covers
+    /// what the learner has not executed yet.
+    /// </summary>
+    public void RequestCheckpointIfDue(IActorRef self)
+    {
+        if ((table.SettledBytes >= options.SnapshotEveryBytes || table.Settled >= options.SnapshotEverySlots)
+            && clock.MonotonicClock >= _nextRequestAt)
+        {
+            _nextRequestAt = clock.MonotonicClock + options.ElectionTimeout;
+            context.Role(WPaxosRoles.Learner).Tell(CheckpointWanted.Instance, self);
+        }
+    }
+}
