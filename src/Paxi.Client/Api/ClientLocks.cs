@@ -3,8 +3,9 @@ using System.Runtime.CompilerServices;
 namespace Paxi.Actors.Store;
 
 /// <summary>
-/// Chooses between the two kinds of locks. A client uses those on leases until the cluster refuses their first command
-/// with <see cref="StoreFault.NoOrder"/>, and those in single keys from then on.
+/// Chooses between the two implementations of locks. A client uses a queue of leased keys (<see cref="HeldLock"/>),
+/// which needs a total order. Once the cluster has refused that with <see cref="StoreFault.NoOrder"/>, the client
+/// stores each lock in a single key (<see cref="KeyLockClient"/>).
 /// </summary>
 internal static class ClientLocks
 {

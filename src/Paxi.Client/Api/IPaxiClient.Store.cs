@@ -9,7 +9,7 @@ namespace Paxi.Actors.Clients;
 public partial interface IPaxiClient
 {
     /// <summary>Reads one page of a range. The read is linearizable unless the scan sets another mode.</summary>
-    /// <remarks>Without a total order each entry is linearizable, but the page is not of one instant.</remarks>
+    /// <remarks>Without a total order each entry is linearizable, but the page is not a snapshot.</remarks>
     /// <exception cref="StoreRefusedException">
     /// The revision is compacted or in the future. Or the protocol has no total order, and the scan uses a revision or
     /// any order but ascending keys.
@@ -136,7 +136,10 @@ public partial interface IPaxiClient
         ClientLocks.AcquireAsync(StoreClient.Of(this), name, options, cancellation);
 
     /// <summary>Acquires a lock if nobody holds it or waits for it. Otherwise returns null.</summary>
-    /// <remarks>A replica of a release that expires no locks makes it wait for a holder that seems dead.</remarks>
+    /// <remarks>
+    /// In per-object protocols, a replica of a release up to 0.3.0 does not expire locks. Through such a replica, the
+    /// call waits if the holder seems dead.
+    /// </remarks>
     /// <exception cref="PaxiException">The store did not answer. The lock is not held.</exception>
     Task<IHeldLock?> TryAcquireLockAsync(
         string name, LockOptions? options = null, CancellationToken cancellation = default) =>
@@ -151,7 +154,10 @@ public partial interface IPaxiClient
         ClientLocks.ElectAsync(StoreClient.Of(this), name, value, options, cancellation);
 
     /// <summary>Reads the entry of the current leader or lock holder. Returns null if there is none.</summary>
-    /// <remarks>A replica of a release that expires no locks makes it wait for a holder that seems dead.</remarks>
+    /// <remarks>
+    /// In per-object protocols, a replica of a release up to 0.3.0 does not expire locks. Through such a replica, the
+    /// call waits if the holder seems dead.
+    /// </remarks>
     Task<StoreEntry?> LeaderAsync(string name, CancellationToken cancellation = default) =>
         ClientLocks.LeaderAsync(StoreClient.Of(this), name, cancellation);
 

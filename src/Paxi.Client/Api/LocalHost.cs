@@ -30,8 +30,8 @@ internal static class LocalHost
     }
 
     /// <summary>
-    /// The same, or any address of this machine while no name resolves. A replica answers on the client's connection,
-    /// so the address only has to distinguish this client from those on other machines.
+    /// Like <see cref="Towards"/>, but returns any address of this machine if no name resolves. A replica answers on
+    /// the client's connection, so the address only has to distinguish this client from those on other machines.
     /// </summary>
     public static string TowardsOrAny(IEnumerable<ReplicaAddress> replicas)
     {

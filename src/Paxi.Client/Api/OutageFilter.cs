@@ -17,9 +17,9 @@ internal sealed partial class OutageFilter(TimeProvider time, TimeSpan? reminder
     private const int MaxPeers = 256;
 
     /// <summary>After this long without a warning about a peer, its outage counts as over.</summary>
-    private static readonly TimeSpan Quiet = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan QuietPeriod = TimeSpan.FromSeconds(30);
 
-    private readonly Dictionary<string, (long Last, long Kept)> _complainedAt = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, (long Last, long Kept)> _warnedAt = new(StringComparer.Ordinal);
 
     public override LogFilterType FilterType => LogFilterType.Content;
 
@@ -60,17 +60,17 @@ internal sealed partial class OutageFilter(TimeProvider time, TimeSpan? reminder
     /// <returns>Whether a warning with this key was already reported.</returns>
     private bool Record(string key)
     {
-        lock (_complainedAt)
+        lock (_warnedAt)
         {
-            var isRepeated = _complainedAt.TryGetValue(key, out var at) && time.GetElapsedTime(at.Last) < Quiet
+            var isRepeated = _warnedAt.TryGetValue(key, out var at) && time.GetElapsedTime(at.Last) < QuietPeriod
                 && time.GetElapsedTime(at.Kept) < (reminder ?? TimeSpan.MaxValue);
-            if (_complainedAt.Count > MaxPeers)
+            if (_warnedAt.Count > MaxPeers)
             {
-                _complainedAt.Clear();
+                _warnedAt.Clear();
             }
 
             var now = time.GetTimestamp();
-            _complainedAt[key] = (now, isRepeated ? at.Kept : now);
+            _warnedAt[key] = (now, isRepeated ? at.Kept : now);
             return isRepeated;
         }
     }

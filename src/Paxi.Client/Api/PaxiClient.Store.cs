@@ -115,6 +115,6 @@ public sealed partial class PaxiClient
     public IAsyncEnumerable<StoreEntry> ObserveLeaderAsync(string name, CancellationToken cancellation = default) =>
         ClientLocks.ObserveAsync(Store, name, cancellation);
 
-    /// <summary>A client whose actor lives on can be used again, and begins anew then.</summary>
+    /// <summary>If the client actor keeps running, the next call creates a new store client.</summary>
     private void CloseStore() => Interlocked.Exchange(ref _store, null)?.Close();
 }

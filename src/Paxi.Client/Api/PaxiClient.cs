@@ -27,7 +27,7 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
     /// <summary>The name of the actor system that <c>Connect</c> starts.</summary>
     public const string SystemName = ActorNames.ClientSystem;
 
-    private const string ToLoggers = """
+    private const string LoggerConfig = """
         akka.loggers = ["Akka.Hosting.Logging.LoggerFactoryLogger, Akka.Hosting"]
         akka.stdout-loglevel = OFF
         """;
@@ -143,8 +143,8 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
         var system = StartSystem(settings, config, loggers);
         Security.RemoteAccess.Find(system)?.IsClientAlone = true;
         var transport = new AkkaTransport(system, settings);
-        var following = MemberTransport.Around(transport, own.Replicas, members);
-        return new PaxiClient(StartActor(system, own, following, "client"), isLive: true, system)
+        var memberTransport = MemberTransport.Around(transport, own.Replicas, members);
+        return new PaxiClient(StartActor(system, own, memberTransport, "client"), isLive: true, system)
         {
             PinnedCluster = () => transport.PinnedCluster,
         };
@@ -219,6 +219,10 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
     private Task<Reply> Observe(Command command, CancellationToken cancellation) =>
         ClientTelemetry.ObserveAsync(command, span => Send(command, cancellation, span));
 
+    /// <summary>
+    /// Encodes a command on the caller's thread, and hands it to the <see cref="ClientActor"/> through the intake. The
+    /// actor adds it to a <see cref="ClientSession"/>, which sends it and completes the task.
+    /// </summary>
     private Task<Reply> Send(
         Command command, CancellationToken cancellation, Activity? span = null, bool isInline = false)
     {
@@ -268,7 +272,7 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
         var outages = new Hosting.OutageFilter(TimeProvider.System);
         return ActorSystem.Create(SystemName, loggers is null
             ? SystemConfiguration.Setup(settings, config).And(new Akka.Event.LogFilterSetup([outages]))
-            : SystemConfiguration.Setup(settings, ConfigurationFactory.ParseString(ToLoggers).WithFallback(config))
+            : SystemConfiguration.Setup(settings, ConfigurationFactory.ParseString(LoggerConfig).WithFallback(config))
                 .And(new LoggerFactorySetup(outages.Around(loggers))));
     }
 

@@ -114,29 +114,29 @@ public sealed class PaxiConnectionOptions
 
         if (Zone is < 0 or > ushort.MaxValue)
         {
-            throw Wrong($"Zone = {Zone}: it must be the number of a zone, such as 2");
+            throw Invalid($"Zone = {Zone}: it must be the number of a zone, such as 2");
         }
 
         if (Host is not null && !LocalHost.IsOwn(Host))
         {
-            throw Wrong($"Host = {Host}: it must be an address of this machine");
+            throw Invalid($"Host = {Host}: it must be an address of this machine");
         }
 
         var settings = (File, Listed.Count()) switch
         {
             (null, > 0) => SettingsLoader.Of(Source, ConfigurationFactory.ParseString(Addresses())),
             (not null, 0) => PaxiSettings.Load(File, SettingsOverrides.None),
-            _ => throw Wrong("set a connection string, such as \"HOST:PORT,HOST:PORT\", or either File or Replicas"),
+            _ => throw Invalid("set a connection string, such as \"HOST:PORT,HOST:PORT\", or either File or Replicas"),
         };
         var first = First is null
             ? settings.Ids.FirstOrDefault(id => id.Zone == Zone, settings.Ids[0])
             : Id(nameof(First), First);
         if (!settings.Ids.Contains(first))
         {
-            throw Wrong($"First = {First}: no such replica; it must be one of: {string.Join(", ", settings.Ids)}");
+            throw Invalid($"First = {First}: no such replica; it must be one of: {string.Join(", ", settings.Ids)}");
         }
 
-        settings = Secured(Adjusted(settings));
+        settings = WithSecurity(WithClientOptions(settings));
         TransportCheck.Check(settings, isReplica: false);
         _ = PaxiClient.SettingsOf(settings, first);
         return (settings, first);
@@ -152,7 +152,7 @@ public sealed class PaxiConnectionOptions
 
         if (File is not null || Listed.Any() || First is not null)
         {
-            throw Wrong("a connection string cannot be combined with File, Replicas or First");
+            throw Invalid("a connection string cannot be combined with File, Replicas or First");
         }
 
         var (contacts, all) = ConnectionStringParser.Parse(ConnectionString!);
@@ -171,21 +171,21 @@ public sealed class PaxiConnectionOptions
             all.Replicas[Member.Placeholder(index).ToString()] =
                 contact.Scheme.Length == 0 || contact.Remote.Protocol == scheme
                     ? contact.ToString()
-                    : throw Wrong($"{contact}: use {ReplicaAddresses.Secure} if authority, certificate and key are "
+                    : throw Invalid($"{contact}: use {ReplicaAddresses.Secure} if authority, certificate and key are "
                         + $"set, and otherwise {ReplicaAddresses.Plain}");
         }
 
         return all;
     }
 
-    private PaxiSettings Adjusted(PaxiSettings settings)
+    private PaxiSettings WithClientOptions(PaxiSettings settings)
     {
         if (Timeout is { } timeout)
         {
             // The binder reads a bare number as days.
             if (timeout < TimeSpan.FromMilliseconds(1) || timeout >= TimeSpan.FromDays(1))
             {
-                throw Wrong(
+                throw Invalid(
                     $"Timeout = {timeout}: it must be at least 1 ms and less than a day; write 5 s as 00:00:05");
             }
 
@@ -197,7 +197,7 @@ public sealed class PaxiConnectionOptions
         {
             settings = ClusterIdSetting.Accepts(ClusterId)
                 ? With(settings, $"{ClusterIdSetting.Key} = {SettingsLoader.Quote(ClusterId)}")
-                : throw Wrong($"ClusterId = {ClusterId}: it must be {ClusterIdSetting.MayBe}");
+                : throw Invalid($"ClusterId = {ClusterId}: it must be {ClusterIdSetting.MayBe}");
         }
 
         return Read is { } read
@@ -205,7 +205,7 @@ public sealed class PaxiConnectionOptions
             : settings;
     }
 
-    private PaxiSettings Secured(PaxiSettings settings)
+    private PaxiSettings WithSecurity(PaxiSettings settings)
     {
         if (OwnTls() is { } tls)
         {
@@ -234,12 +234,12 @@ public sealed class PaxiConnectionOptions
         var (text, scheme) = (new StringBuilder(), OwnTls() is null ? ReplicaAddresses.Plain : ReplicaAddresses.Secure);
         foreach (var (id, address) in Listed)
         {
-            var whole = address.Contains("://", StringComparison.Ordinal)
+            var fullAddress = address.Contains("://", StringComparison.Ordinal)
                 ? address
                 : $"{scheme}://{PaxiSettings.SystemName}@{address.Trim()}";
             text.AppendLine(
                 CultureInfo.InvariantCulture,
-                $"paxi.address.\"{Id(nameof(Replicas), id)}\" = {SettingsLoader.Quote(whole)}");
+                $"paxi.address.\"{Id(nameof(Replicas), id)}\" = {SettingsLoader.Quote(fullAddress)}");
         }
 
         return text.ToString();
@@ -248,7 +248,7 @@ public sealed class PaxiConnectionOptions
     /// <summary>Accepts an underscore for the dot, because shells do not allow dots in variable names.</summary>
     private static ReplicaId Id(string option, string text) => ReplicaId.TryParse(text.Replace('_', '.'), out var id)
         ? id
-        : throw Wrong($"{option}: '{text}' is not a replica ID; it must be ZONE.NODE, such as 1.1");
+        : throw Invalid($"{option}: '{text}' is not a replica ID; it must be ZONE.NODE, such as 1.1");
 
-    private static ConfigurationException Wrong(string what) => new($"{what} ({Source})");
+    private static ConfigurationException Invalid(string what) => new($"{what} ({Source})");
 }

@@ -10,7 +10,7 @@ namespace Paxi.Client.Api;
 /// </summary>
 internal sealed class SharedIntake
 {
-    private static readonly ConditionalWeakTable<IActorRef, SharedIntake> OfActors = [];
+    private static readonly ConditionalWeakTable<IActorRef, SharedIntake> ByActor = [];
 
     private readonly ConditionalWeakTable<PaxiClient, object?> _clients = [];
     private readonly ClientIntake _intake;
@@ -24,7 +24,7 @@ internal sealed class SharedIntake
     /// <summary>When the client's actor stops, the intake is closed and the client is disposed of.</summary>
     public static ClientIntake For(PaxiClient client)
     {
-        var shared = OfActors.GetOrAdd(client.Actor, static actor => new SharedIntake(actor));
+        var shared = ByActor.GetOrAdd(client.Actor, static actor => new SharedIntake(actor));
         shared._clients.AddOrUpdate(client, null);
         return shared._intake;
     }

@@ -9,10 +9,10 @@ namespace Paxi.Client.Sessions;
 /// </summary>
 internal sealed class Backoff(TimeSpan retryInterval, Random random)
 {
-    private static readonly long First = TimeSpan.FromMilliseconds(10).Ticks;
+    private static readonly long InitialLength = TimeSpan.FromMilliseconds(10).Ticks;
 
     /// <summary>The next pause is a random time between half of this and all of it.</summary>
-    private long _length = First;
+    private long _length = InitialLength;
 
     /// <summary>When the latest pause ends.</summary>
     public long Until { get; private set; } = long.MinValue;
@@ -22,9 +22,9 @@ internal sealed class Backoff(TimeSpan retryInterval, Random random)
     public void Pause(long now)
     {
         Until = now + (_length / 2) + random.NextInt64(_length / 2);
-        _length = Math.Min(_length * 2, Math.Max(retryInterval.Ticks, First));
+        _length = Math.Min(_length * 2, Math.Max(retryInterval.Ticks, InitialLength));
     }
 
     /// <summary>Makes the next pause short again. The current one continues.</summary>
-    public void Reset() => _length = First;
+    public void Reset() => _length = InitialLength;
 }

@@ -6,7 +6,7 @@ namespace Paxi.Client.Sessions;
 /// <summary>
 /// Decides whether queued commands wait to be batched with more. A message costs both sides as much as dozens of
 /// commands, so under load about two messages are in flight, each with half of the commands, and the reply to one
-/// releases the next. If nothing is in flight, only the first command of a pair waits.
+/// releases the next. If nothing is in flight, a command waits only if its caller has announced that another follows.
 /// </summary>
 internal sealed class BatchingDelay
 {
@@ -19,7 +19,7 @@ internal sealed class BatchingDelay
     private const int EnoughCommands = 256;
 
     /// <summary>The longest time that a command waits. The reply that would release it may be lost.</summary>
-    private static readonly long Longest = TimeSpan.FromMilliseconds(10).Ticks;
+    private static readonly long MaxDelay = TimeSpan.FromMilliseconds(10).Ticks;
 
     /// <summary>How many commands were recently queued or in flight.</summary>
     private int _load;
@@ -45,7 +45,7 @@ internal sealed class BatchingDelay
             && queue.Count < Math.Min(EnoughCommands, (_load - FewCommands) / 2));
 
     /// <summary>Starts a delay, unless one has started already.</summary>
-    public void Start(long now) => Until = Math.Min(Until, now + Longest);
+    public void Start(long now) => Until = Math.Min(Until, now + MaxDelay);
 
     public void Stop() => Until = long.MaxValue;
 }

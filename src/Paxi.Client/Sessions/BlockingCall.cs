@@ -14,7 +14,7 @@ namespace Paxi.Actors.Clients;
 internal static class BlockingCall
 {
     /// <summary>How often a blocked caller checks its timeout.</summary>
-    private static readonly TimeSpan Slice = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
     [ThreadStatic]
     private static Call? t_call;
@@ -42,15 +42,15 @@ internal static class BlockingCall
 
     /// <summary>Blocks an active call until the task has completed or the time is over. Never throws.</summary>
     /// <returns>Whether it has completed.</returns>
-    internal static bool Wait(Task task, TimeSpan longest)
+    internal static bool Wait(Task task, TimeSpan timeout)
     {
         if (t_call is not { Source: { } source, Deadline: var deadline })
         {
-            return Task.WaitAny([task], longest) == 0;
+            return Task.WaitAny([task], timeout) == 0;
         }
 
         var start = Environment.TickCount64;
-        while (Task.WaitAny([task], Slice) != 0)
+        while (Task.WaitAny([task], PollInterval) != 0)
         {
             var now = Environment.TickCount64;
             if (now >= deadline)
@@ -58,7 +58,7 @@ internal static class BlockingCall
                 source.Cancel();
             }
 
-            if (longest != Timeout.InfiniteTimeSpan && now - start >= longest.TotalMilliseconds)
+            if (timeout != Timeout.InfiniteTimeSpan && now - start >= timeout.TotalMilliseconds)
             {
                 return false;
             }

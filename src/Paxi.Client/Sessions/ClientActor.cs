@@ -15,10 +15,9 @@ using Paxi.Core.Requests;
 
 namespace Paxi.Actors.Clients;
 
-// A client opens a session with its first command, then sends what comes in blocks, to the replica that leads as far as
-// it knows.
+// A client opens a session with its first command. It then sends its commands in blocks to the last known leader.
 //
-//   Asker      Client               Replica 1 (follower)       Replica 2 (leader)
+//   Caller     Client               Replica 1 (follower)       Replica 2 (leader)
 //     | Set a -> |                         |                          |
 //     |          | open, 1 --------------> | Forward ---------------> |
 //     |          | <--- done, leader 2 --- | <--------- ForwardReplies|
@@ -32,13 +31,13 @@ namespace Paxi.Actors.Clients;
 // outcomes:
 //
 //   done      a replica answered with its result.
-//   failed    it was never sent; or the state machine cannot take it; or the only copy was refused as unsupported.
+//   failed    it certainly had no effect: it was never sent, it is invalid, or its only attempt was rejected.
 //   unknown   it was sent, and its deadline passed, or its waiting was cancelled, or its session expired,
 //             or its result is not kept.
 //
-// A refusal does not prove that an earlier attempt had no effect, so it never fails a command that was sent more than
-// once. A read that was sent and not answered is also unknown, although it changes nothing. That is how a history
-// records that it returned no value.
+// A refusal does not prove that an earlier attempt had no effect, so a single refusal never fails a write that was sent
+// more than once. ClientSession.cs explains why retries are safe. A read that was sent and not answered is also
+// unknown, although it changes nothing. That is how a history records that it returned no value.
 //
 // If only some keys lack a quorum, the replica refuses their commands with a QuorumNotice. They move to a separate
 // session and are retried there until their deadline, so that they do not fill the window of the other commands.
@@ -74,7 +73,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
     private readonly Random _random;
     private readonly ClientSession?[,] _byLaneAndMode = new ClientSession?[7, 4];
     private readonly List<ClientSession> _spares = [];
-    private readonly long[] _ended = new long[3];
+    private readonly long[] _outcomeCounts = new long[3];
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly Sink _sink;
     private ClientSettings _settings;
@@ -82,7 +81,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
     private ClientSession[] _sessions = [];
     private long _timerAt = long.MaxValue;
     private bool _flushQueued;
-    private bool _isBeginning;
+    private bool _isEnablingRevisions;
 
     /// <inheritdoc cref="Props(ClientSettings, IClientTransport, Random)"/>
     public ClientActor(ClientSettings settings, IClientTransport transport, Random random)
@@ -150,8 +149,8 @@ public sealed class ClientActor : UntypedActor, IWithTimers
             case CancelCommand cancel:
                 Cancel(cancel.Command);
                 break;
-            case Reply begun when _isBeginning:
-                OnRevisionsReply(begun, now);
+            case Reply reply when _isEnablingRevisions:
+                OnRevisionsReply(reply, now);
                 break;
             case Tick:
                 Sweep(now);
@@ -171,7 +170,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
 
         ReplaceIfBlocked(ReadMode.Log, now);
         ReplaceIfBlocked(ReadMode.Leader, now);
-        Arm(now);
+        ScheduleTimer(now);
     }
 
     protected override void PostStop()
@@ -228,13 +227,13 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         }
 
         FlushAll(now);
-        if (intake.Took(taken, IsLone()))
+        if (intake.Took(taken, HasAtMostOneCommand()))
         {
             Self.Tell(intake, ActorRefs.NoSender);
         }
     }
 
-    private bool IsLone()
+    private bool HasAtMostOneCommand()
     {
         var commands = 0;
         foreach (var session in _sessions)
@@ -274,7 +273,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
 
         if (isOverloaded)
         {
-            _ended[(int)Outcome.Failed]++;
+            _outcomeCounts[(int)Outcome.Failed]++;
             command.End(Replies.Failed(Replies.Overloaded, FailureKind.Overloaded));
             return;
         }
@@ -338,12 +337,12 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         return session;
     }
 
-    private void OnRevisionsReply(Reply begun, long now)
+    private void OnRevisionsReply(Reply reply, long now)
     {
-        _isBeginning = false;
+        _isEnablingRevisions = false;
         foreach (var session in _sessions)
         {
-            session.OnRevisionsReply(begun, now);
+            session.OnRevisionsReply(reply, now);
         }
     }
 
@@ -428,7 +427,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         {
             if (IsOverloaded(command, isDeferred: true))
             {
-                _ended[(int)Outcome.Failed]++;
+                _outcomeCounts[(int)Outcome.Failed]++;
                 command.End(Replies.Failed($"{notice.Reason}; too many commands wait already", FailureKind.NoQuorum));
             }
             else
@@ -478,7 +477,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
     /// Sets the one timer for all deadlines, retries and pauses. It usually fires early, once per retry interval, and
     /// is set again. An idle client has no timer.
     /// </summary>
-    private void Arm(long now)
+    private void ScheduleTimer(long now)
     {
         var due = long.MaxValue;
         foreach (var session in _sessions)
@@ -507,9 +506,9 @@ public sealed class ClientActor : UntypedActor, IWithTimers
             new("asks", (log?.Target ?? _settings.Replicas[0]).ToString()),
             new("waiting", Text(_sessions.Sum(session => session.Waiting))),
             new("outstanding", Text(_sessions.Sum(session => session.Outstanding))),
-            new("done", Text(_ended[(int)Outcome.Done])),
-            new("failed", Text(_ended[(int)Outcome.Failed])),
-            new("unknown", Text(_ended[(int)Outcome.Unknown])),
+            new("done", Text(_outcomeCounts[(int)Outcome.Done])),
+            new("failed", Text(_outcomeCounts[(int)Outcome.Failed])),
+            new("unknown", Text(_outcomeCounts[(int)Outcome.Unknown])),
             .. members,
         ]);
 
@@ -551,13 +550,13 @@ public sealed class ClientActor : UntypedActor, IWithTimers
 
         public void BeginRevisions()
         {
-            if (!client._isBeginning)
+            if (!client._isEnablingRevisions)
             {
-                client._isBeginning = true;
+                client._isEnablingRevisions = true;
                 self.Tell(new BeginRevisions(), self);
             }
         }
 
-        public void Ended(Outcome outcome) => client._ended[(int)outcome]++;
+        public void Ended(Outcome outcome) => client._outcomeCounts[(int)outcome]++;
     }
 }

@@ -10,10 +10,10 @@ internal enum ClientLane : byte
 {
     Ordinary,
 
-    /// <summary><see cref="RenewLeases"/>.</summary>
+    /// <summary>The <see cref="RenewLeases"/> commands.</summary>
     Renewals,
 
-    /// <summary><see cref="ReadChanges"/>.</summary>
+    /// <summary>The <see cref="ReadChanges"/> commands that a replica answers at once.</summary>
     Watches,
 
     /// <summary>Other commands with <see cref="StoreCommand.HasPriority"/>.</summary>

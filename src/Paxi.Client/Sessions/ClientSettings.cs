@@ -4,6 +4,7 @@ using Paxi.Actors.Commands;
 
 namespace Paxi.Actors.Clients;
 
+/// <summary>The replicas, timeouts and limits of a client.</summary>
 /// <param name="Replicas">The replicas that the client may contact, starting with the first.</param>
 /// <param name="Timeout">The default timeout of a command.</param>
 /// <param name="RetryInterval">

@@ -9,7 +9,7 @@ namespace Paxi.Actors.Clients;
 internal sealed class CommandWindow(int limit)
 {
     /// <summary>
-    /// No command is added while the bodies under way have this many bytes. All sessions of a client share a connection
+    /// No command is added while the bodies in flight have this many bytes. All sessions of a client share a connection
     /// and the replicas' queues, so this bounds what a lease renewal can find ahead of itself.
     /// </summary>
     public const int MaxBytes = 8 << 20;
@@ -17,7 +17,7 @@ internal sealed class CommandWindow(int limit)
     private long _bytes;
     private PendingCommand?[] _slots = new PendingCommand?[Math.Min(64, Capacity(limit))];
 
-    /// <summary>Everything below was answered or given up.</summary>
+    /// <summary>The lowest outstanding number. All commands below it were answered or given up.</summary>
     public long Lowest { get; private set; } = 1;
 
     /// <summary>The number that the next command gets.</summary>
@@ -34,7 +34,8 @@ internal sealed class CommandWindow(int limit)
     public bool IsFull => Room <= 0 || _bytes >= MaxBytes;
 
     /// <summary>
-    /// The oldest command, if no number is left, and it lacks a quorum or at most an eighth of them are in flight.
+    /// The oldest command if it holds up the window, and otherwise null. That is the case if no number is left, and
+    /// either that command lacks a quorum or at most an eighth of the window is still in flight.
     /// </summary>
     public PendingCommand? Blocker => Room <= 0 && Find(Lowest) is { } oldest
         && (Count <= limit / 8 || oldest.Obstacle?.Kind == FailureKind.NoQuorum) ? oldest : null;

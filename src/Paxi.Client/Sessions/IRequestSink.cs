@@ -3,7 +3,7 @@ using Paxi.Actors.Clients;
 
 namespace Paxi.Client.Sessions;
 
-/// <summary>What a session needs from the client actor.</summary>
+/// <summary>The services of the client actor that a session uses.</summary>
 internal interface IRequestSink
 {
     /// <summary>Why replicas may not be answering, as far as the transport knows.</summary>
@@ -14,8 +14,8 @@ internal interface IRequestSink
 
     void Send(ReplicaId to, ClientRequests requests);
 
-    /// <summary>An id for a new session, at least <paramref name="floor"/>.</summary>
-    /// <exception cref="InvalidOperationException">There is none; the message says why.</exception>
+    /// <summary>Chooses the ID of a new session, which is at least <paramref name="floor"/>.</summary>
+    /// <exception cref="InvalidOperationException">No such ID is available. The message says why.</exception>
     ulong ChooseSession(ulong floor);
 
     /// <summary>
@@ -26,6 +26,6 @@ internal interface IRequestSink
     {
     }
 
-    /// <summary>A command ended.</summary>
+    /// <summary>Counts a completed command for the client's status.</summary>
     void Ended(Outcome outcome);
 }

@@ -15,9 +15,12 @@ namespace Paxi.Actors.Clients;
 /// </summary>
 internal sealed class PendingCommand
 {
-    private const int KeptWriterBytes = 64 << 10;
+    /// <summary>The <see cref="RetryAt"/> of a command in flight that no timeout resends.</summary>
+    public const long NeverAgain = long.MaxValue;
 
-    private static readonly TimeSpan LongestTimeout = TimeSpan.FromDays(1);
+    private const int MaxReusedWriterBytes = 64 << 10;
+
+    private static readonly TimeSpan MaxTimeout = TimeSpan.FromDays(1);
 
     [ThreadStatic]
     private static WireWriter? s_writer;
@@ -36,7 +39,7 @@ internal sealed class PendingCommand
 
     public bool IsOpening => Command is null;
 
-    /// <summary>In the encoding of the state machine.</summary>
+    /// <summary>The command in the encoding of the state machine.</summary>
     public ReadOnlyMemory<byte> Body { get; private set; }
 
     /// <summary>Whether the body has the prefix of a <see cref="Continuation"/>.</summary>
@@ -51,7 +54,7 @@ internal sealed class PendingCommand
     /// <summary>The read mode. It is <see cref="ReadMode.Log"/> for every write.</summary>
     public ReadMode Mode { get; private set; }
 
-    /// <summary>Whether a replica may take <see cref="WatchHold.Longest"/> longer to answer it.</summary>
+    /// <summary>Whether it is a long poll, which a replica may hold for <see cref="WatchHold.Longest"/>.</summary>
     public bool IsHeld { get; private set; }
 
     /// <inheritdoc cref="StoreCommand.IsPinned"/>
@@ -76,13 +79,13 @@ internal sealed class PendingCommand
     /// <summary>The session that it was added to; null before.</summary>
     public ClientSession? Session { get; set; }
 
-    /// <summary>In ticks of the scheduler's monotonic clock.</summary>
+    /// <summary>The time at which the client gives up, in ticks of the scheduler's monotonic clock.</summary>
     public long Deadline { get; set; } = long.MaxValue;
 
     /// <summary>The sequence number, or 0 before one is assigned.</summary>
     public long Sequence { get; set; }
 
-    /// <summary>What it counts in the <see cref="CommandWindow"/>. Its body may grow while it is there.</summary>
+    /// <summary>Its size when it entered the <see cref="CommandWindow"/>. Its body may grow afterwards.</summary>
     public int WindowBytes { get; set; }
 
     /// <summary>Whether it is in the <see cref="CommandWindow"/>, and no reply is expected soon.</summary>
@@ -100,7 +103,9 @@ internal sealed class PendingCommand
     /// <summary>When it is to be sent again, in ticks of the scheduler's monotonic clock.</summary>
     public long RetryAt { get; set; }
 
-    /// <summary>It was refused since it was last sent.</summary>
+    public bool MayBeResent => RetryAt != NeverAgain;
+
+    /// <summary>Whether its last attempt was refused or is known to be lost.</summary>
     public bool WasRefused { get; set; }
 
     /// <summary>The lowest outstanding number with which it was first sent.</summary>
@@ -115,7 +120,7 @@ internal sealed class PendingCommand
     /// <summary>The client's span for it, if that is sampled.</summary>
     public Activity? Span { get; set; }
 
-    /// <summary>What is known to keep it from completing. It is reported if the command is given up.</summary>
+    /// <summary>The known reason why it does not complete. It is reported if the command is given up.</summary>
     public Cause? Obstacle { get; set; }
 
     /// <summary>How often it was refused because revisions were not enabled.</summary>
@@ -126,7 +131,7 @@ internal sealed class PendingCommand
 
     public bool IsOver { get; private set; }
 
-    /// <summary>The command that opens a session: a body of no bytes.</summary>
+    /// <summary>Creates the command that opens a session, which has an empty body.</summary>
     public static PendingCommand Opening() => new(null, default, null, null);
 
     /// <exception cref="InvalidCommandException">It cannot be encoded; the message says why.</exception>
@@ -173,10 +178,10 @@ internal sealed class PendingCommand
 
     private static ReadOnlyMemory<byte> Encode(Command command)
     {
-        if (command.Timeout is { } timeout && (timeout <= TimeSpan.Zero || timeout > LongestTimeout))
+        if (command.Timeout is { } timeout && (timeout <= TimeSpan.Zero || timeout > MaxTimeout))
         {
             throw new InvalidCommandException(
-                $"a timeout must be between 0 and {LongestTimeout.TotalHours} hours; this one is {timeout}");
+                $"a timeout must be between 0 and {MaxTimeout.TotalHours} hours; this one is {timeout}");
         }
 
         if (command.Mode is { } mode && mode > ReadMode.Any)
@@ -192,7 +197,7 @@ internal sealed class PendingCommand
         }
 
         KeyValueCodec.Write(command, writer);
-        if (writer.Length > KeptWriterBytes)
+        if (writer.Length > MaxReusedWriterBytes)
         {
             // The writer is not used again, so the command can keep its buffer unless much of that is unused.
             s_writer = null;

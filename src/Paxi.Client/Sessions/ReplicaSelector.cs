@@ -51,7 +51,9 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
     /// <summary>The replica that gets new commands and refused ones.</summary>
     public int Target { get; private set; } = first;
 
-    /// <summary>The replica that gets unanswered commands. It runs ahead while the target still answers.</summary>
+    /// <summary>
+    /// The replica that gets unanswered commands. It may differ from a target that still answers others.
+    /// </summary>
     public int RetryTarget { get; private set; } = first;
 
     /// <summary>Whether the session prefers its zone, and uses a replica of another.</summary>
@@ -189,7 +191,8 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
     /// <summary>Returns to the probed replica if the result shows that it has served the probe.</summary>
     public void OnResult(long request, CommandStatus status)
     {
-        // A replica that cannot commit can still refuse. Outside the log, it must refuse another feed's position.
+        // In the log, an error proves nothing, because a replica that cannot commit can still refuse. Outside the log
+        // any result counts, because even a healthy replica refuses a watch position from another replica's feed.
         var isServed = mode != ReadMode.Log || status is CommandStatus.Done or CommandStatus.Continue;
         if (IsProbe(request) && isServed && IsAway)
         {

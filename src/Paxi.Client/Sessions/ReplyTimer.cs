@@ -57,7 +57,10 @@ internal sealed class ReplyTimer
     /// <summary>Notes how long a reply took.</summary>
     public void OnAnswered(long ticks) => _answers.Add(ticks);
 
-    /// <summary>If commands time out before their replies count as late, no other replica is ever tried.</summary>
+    /// <summary>
+    /// Resets an estimate that exceeds the timeout of the commands. They would otherwise end before their replies count
+    /// as late, and no other replica would ever be tried.
+    /// </summary>
     public void OnTimedOut(PendingCommand command, long now)
     {
         if (command.Copies == 1 && _heardAt < now - (2 * Timeout) && command.SentAt + _answers.Late >= command.Deadline)

@@ -4,7 +4,7 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Clients;
 
-/// <summary>Walks the results of a <see cref="ClientReplies"/>: <see cref="Next"/> until it is false.</summary>
+/// <summary>Reads the results of a <see cref="ClientReplies"/>. Call <see cref="Next"/> before each one.</summary>
 internal ref struct ResultReader(ClientReplies replies)
 {
     private WireReader _reader = new(replies.Results);
@@ -14,11 +14,13 @@ internal ref struct ResultReader(ClientReplies replies)
 
     public CommandStatus Status { get; private set; }
 
-    /// <summary>A slice of the message.</summary>
+    /// <summary>The encoded result, as a slice of the message.</summary>
     public ReadOnlyMemory<byte> Body { get; private set; }
 
-    /// <summary>With <see cref="CommandStatus.SessionExpired"/>: the smallest session id that may be opened.</summary>
-    /// <exception cref="WireFormatException">The body is no such number.</exception>
+    /// <summary>
+    /// The smallest session ID that may be opened, if the status is <see cref="CommandStatus.SessionExpired"/>.
+    /// </summary>
+    /// <exception cref="WireFormatException">The body is not a session ID.</exception>
     public readonly ulong Floor => Body.Length == sizeof(ulong)
         ? BinaryPrimitives.ReadUInt64LittleEndian(Body.Span)
         : throw new WireFormatException($"the smallest session id has {sizeof(ulong)} bytes, not {Body.Length}");

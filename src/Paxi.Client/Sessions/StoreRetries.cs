@@ -1,10 +1,9 @@
-using System.Text;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
-using Paxi.Actors.StoreGates;
+using Paxi.Client.Compatibility;
 
 namespace Paxi.Client.Sessions;
 
@@ -35,7 +34,7 @@ internal sealed class StoreRetries(ClientSettings settings, IRequestSink sink, C
     public void OnResult(
         PendingCommand command, CommandStatus status, ReadOnlyMemory<byte> body, ClientReplies from, long now)
     {
-        if (status == CommandStatus.Invalid && IsOfEarlierRelease(command, body.Span))
+        if (status == CommandStatus.Invalid && UnknownCommands.IsRefusalOf(command.Command, body.Span))
         {
             var reason = command.Command is ScanKeys
                 ? $"replica {from.Leader} runs a release before 0.3.0, which cannot scan on this protocol; upgrade it"
@@ -49,11 +48,13 @@ internal sealed class StoreRetries(ClientSettings settings, IRequestSink sink, C
         }
 
         var reply = Replies.Of(command, status, body, from);
-        var isKeptOut = status == CommandStatus.Refused;
+        var isRefusedByGateway = status == CommandStatus.Refused;
 
         // A write that is resent too close to its deadline would end with an unknown outcome.
         if (reply is not { Outcome: Outcome.Failed, Store: StoreRefusal { Fault: StoreFault.NotBegun } }
-            || (isKeptOut ? command.Deadline - now < settings.RetryInterval.Ticks : command.Command is BeginRevisions)
+            || (isRefusedByGateway
+                ? command.Deadline - now < settings.RetryInterval.Ticks
+                : command.Command is BeginRevisions)
             || ++command.Attempts == MaxAttempts)
         {
             ledger.End(command, reply);
@@ -61,7 +62,7 @@ internal sealed class StoreRetries(ClientSettings settings, IRequestSink sink, C
         }
 
         (command.Sequence, command.Request, command.Copies) = (0, 0, 0);
-        if (isKeptOut)
+        if (isRefusedByGateway)
         {
             queue.Enqueue(command);
         }
@@ -74,15 +75,15 @@ internal sealed class StoreRetries(ClientSettings settings, IRequestSink sink, C
     }
 
     /// <summary>Queues the parked commands again, or fails them if revisions could not be enabled.</summary>
-    public void OnRevisionsReply(Reply begun)
+    public void OnRevisionsReply(Reply reply)
     {
         foreach (var command in _parked.Where(static command => !command.IsOver))
         {
             (command.IsParked, command.Obstacle) = (false, null);
-            if (begun.Outcome == Outcome.Failed)
+            if (reply.Outcome == Outcome.Failed)
             {
                 ledger.End(command, NotBegun(
-                    begun.Store is null ? $"revisions could not be enabled: {begun.Error}" : begun.Error!));
+                    reply.Store is null ? $"revisions could not be enabled: {reply.Error}" : reply.Error!));
             }
             else
             {
@@ -109,11 +110,4 @@ internal sealed class StoreRetries(ClientSettings settings, IRequestSink sink, C
 
     private static Reply NotBegun(string error) =>
         Replies.Failed(error) with { Store = new StoreRefusal(StoreFault.NotBegun, 0) };
-
-    /// <summary>Release 0.1.0 does not know the request, and a later one may not know the command in it.</summary>
-    private static bool IsOfEarlierRelease(PendingCommand command, ReadOnlySpan<byte> refusal) =>
-        refusal.SequenceEqual(StoreRequest.Unknown)
-        || (command.Command is GetRetention or SetRetention or BumpRevision or ScanKeys or RestoreEntries
-            && StoreRefusals.IsUnknown(Encoding.UTF8.GetString(refusal)))
-        || refusal.SequenceEqual(StoreRequest.UnknownLarge) || refusal.SequenceEqual(StoreRequest.UnknownExtended);
 }

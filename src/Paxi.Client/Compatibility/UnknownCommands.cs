@@ -1,0 +1,21 @@
+using System.Text;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Revisions;
+using Paxi.Actors.Store;
+using Paxi.Actors.StoreGates;
+
+namespace Paxi.Client.Compatibility;
+
+/// <summary>
+/// Recognizes the errors with which earlier releases reject a store command that they do not know. Release 0.1.0 knows
+/// none of them. Among others, 0.2.0 lacks scans of per-object protocols and the large encoding, and both 0.2.0 and
+/// 0.3.0 lack the extended encoding.
+/// </summary>
+internal static class UnknownCommands
+{
+    public static bool IsRefusalOf(Command? command, ReadOnlySpan<byte> refusal) =>
+        refusal.SequenceEqual(StoreRequest.Unknown)
+        || (command is GetRetention or SetRetention or BumpRevision or ScanKeys or RestoreEntries
+            && StoreRefusals.IsUnknown(Encoding.UTF8.GetString(refusal)))
+        || refusal.SequenceEqual(StoreRequest.UnknownLarge) || refusal.SequenceEqual(StoreRequest.UnknownExtended);
+}

@@ -1,0 +1,178 @@
+using System.Text;
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.StoreGates;
+using Paxi.Core.Requests;
+
+namespace Paxi.Client.Sessions;
+
+/// <summary>
+/// Applies the results that replicas send for a session's commands. Most results complete their command. The others
+/// make the client send it again: in a new session if this one has expired, or with a <see cref="Continuation"/>.
+/// </summary>
+internal sealed class ResultHandler(
+    ReadMode mode, SessionLifecycle session, CommandQueue queue, CommandWindow window, CommandLedger ledger,
+    CommandSender sender, ReplyTimer timer, StoreRetries storeRetries)
+{
+    public void OnResult(in ResultReader result, ClientReplies from, ref FollowUp followUp, long now)
+    {
+        var command = window.Find(result.Sequence);
+        if (result.Status == CommandStatus.SessionExpired && mode == ReadMode.Log)
+        {
+            session.OnExpired(command, result.Floor);
+            if (command is not null)
+            {
+                window.Remove(command);
+                (followUp.Expired ??= []).Add(command);
+            }
+
+            return;
+        }
+
+        // SessionExpired shows only that this copy of a write was not executed. Another copy may have been executed
+        // before the session expired, and the record of that is gone. NotRepeated follows it if the replicas make no
+        // copies of their own. If the client made only one attempt too, there is no other copy. The write then counts
+        // as never sent, and QueueForNewSession may send it again.
+        if (result.Status == CommandStatus.NotRepeated && followUp.Expired?[^1] is { Copies: 1 } only
+            && only.Sequence == result.Sequence)
+        {
+            only.Copies = 0;
+            return;
+        }
+
+        if (command is null)
+        {
+            return;
+        }
+
+        followUp.LongestWait = Math.Max(followUp.LongestWait, command.IsHeld ? 0 : now - command.SentAt);
+        if (Denials.IsOne(from, result.Status))
+        {
+            OnDenied(command, $"denied: {Encoding.UTF8.GetString(result.Body.Span)}");
+        }
+        else if (result.Status != CommandStatus.Continue)
+        {
+            Finish(command, result.Status, result.Body, from, now);
+        }
+        else if (!command.IsContinued && !command.IsOpening)
+        {
+            // A retry may have reached another replica that chose another continuation. The first answer wins.
+            sender.Replicas.OnResult(command.Request, result.Status);
+            ledger.Continue(command, result.Body);
+            (followUp.Continued ??= []).Add(command);
+        }
+    }
+
+    public void AfterResults(FollowUp followUp, long now)
+    {
+        sender.Replicas.OnReplies(isIdle: window.Count == 0);
+        if (followUp.LongestWait > 0)
+        {
+            timer.OnAnswered(followUp.LongestWait);
+        }
+
+        if (followUp.Expired is { } expired)
+        {
+            QueueForNewSession(expired);
+        }
+
+        if (followUp.Continued is { } continued)
+        {
+            // The target is now the replica that answered. A later result of the same message may have ended some.
+            continued.RemoveAll(command => window.Find(command.Sequence) != command);
+            sender.Resend(continued.OrderBy(static command => command.Sequence), sender.Replicas.Target, now);
+        }
+    }
+
+    private void Finish(
+        PendingCommand command, CommandStatus status, ReadOnlyMemory<byte> body, ClientReplies from, long now)
+    {
+        window.Remove(command);
+        sender.Replicas.OnResult(command.Request, status);
+        if (status == CommandStatus.Done && command.Copies == 1)
+        {
+            sender.Replicas.OnServed(command.Target, command.SentAt);
+        }
+
+        if (StoreRequest.IsNeededBy(command.Command))
+        {
+            storeRetries.OnResult(command, status, body, from, now);
+        }
+        else if (!command.IsOpening)
+        {
+            ledger.End(command, Replies.Of(command, status, body, from));
+        }
+        else if (status == CommandStatus.Done)
+        {
+            session.OnOpened();
+            sender.Replicas.OnOpened(from);
+        }
+        else
+        {
+            session.FailOpening(new Cause(FailureKind.Unavailable, $"no session was opened: status {(byte)status}"));
+        }
+    }
+
+    /// <summary>
+    /// Handles an attempt that lacked a permission. Each replica has its own access rules, so a write has failed only
+    /// when all its attempts were denied. Until then it waits for the other answers, and no timeout resends it.
+    /// </summary>
+    private void OnDenied(PendingCommand command, string error)
+    {
+        // The attempts of a continued command are counted from zero again, and this may be an earlier one.
+        if (!command.IsOpening && !command.IsRead && (command.IsContinued || --command.Copies > 0))
+        {
+            command.Obstacle = new Cause(FailureKind.PermissionDenied, $"one attempt was {error}");
+            command.RetryAt = PendingCommand.NeverAgain;
+            return;
+        }
+
+        window.Remove(command);
+        if (command.IsOpening)
+        {
+            session.FailOpening(new Cause(FailureKind.PermissionDenied, error), isFullMessage: true);
+        }
+        else
+        {
+            ledger.End(command, Replies.Failed(error, FailureKind.PermissionDenied));
+        }
+    }
+
+    /// <summary>
+    /// Handles commands whose session has expired. Reads, and writes that certainly had no effect, are retried in a new
+    /// session. The others have an unknown outcome.
+    /// </summary>
+    private void QueueForNewSession(List<PendingCommand> expired)
+    {
+        var retried = new List<PendingCommand>();
+        foreach (var command in expired.Where(static command => !command.IsOpening))
+        {
+            if (command.Copies == 0 || command.IsRead)
+            {
+                (command.Sequence, command.Request) = (0, 0);
+                retried.Add(command);
+            }
+            else
+            {
+                ledger.End(command, Replies.Unknown(
+                    "the session expired; an earlier attempt may have taken effect", FailureKind.ResultLost));
+            }
+        }
+
+        queue.Prepend(retried);
+    }
+
+    /// <summary>The work that remains after the last result of a message.</summary>
+    public struct FollowUp
+    {
+        /// <summary>The commands whose session has expired, which have left the window.</summary>
+        public List<PendingCommand>? Expired { get; set; }
+
+        /// <summary>The commands that a replica wants again with its continuation.</summary>
+        public List<PendingCommand>? Continued { get; set; }
+
+        /// <summary>The longest time that one of the commands waited for its result, not counting held reads.</summary>
+        public long LongestWait { get; set; }
+    }
+}

@@ -1,0 +1,118 @@
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+
+namespace Paxi.Client.Sessions;
+
+/// <summary>
+/// The ID of a session, and whether the replicas know it. A session for reads outside the log is always open.
+/// <code>
+///   Closed  --- a command is queued ----------------------> Opening
+///   Opening --- a replica has opened the session ---------> Open
+///   Opening --- the opening is denied or invalid ---------> Closed, with a new ID; the queued commands end
+///   Opening, Open --- the replicas have expired the ID ---> Expired
+///   Expired --- no command is in flight any more ---------> Closed, with a new ID
+/// </code>
+/// </summary>
+internal sealed class SessionLifecycle(ReadMode mode, IRequestSink sink, CommandQueue queue, CommandWindow window)
+{
+    private State _state = mode == ReadMode.Log ? new Closed() : new Open();
+
+    public ulong Id { get; private set; } = sink.ChooseSession(0);
+
+    public bool IsOpen => _state is Open;
+
+    public bool IsExpired => _state is Expired;
+
+    /// <summary>
+    /// Begins or resumes the opening. Returns the command to send for that, or null if there is none.
+    /// </summary>
+    public PendingCommand? BeginOpening()
+    {
+        if (_state is not Closed)
+        {
+            return _state is Opening { IsSuspended: true } suspended ? suspended.Command : null;
+        }
+
+        var command = PendingCommand.Opening();
+        _state = new Opening(command);
+        window.Add(command);
+        return command;
+    }
+
+    /// <summary>
+    /// Stops retrying the opening when no command waits for it, so that an idle client sends nothing.
+    /// </summary>
+    public void SuspendUnneededOpening(long now)
+    {
+        if (_state is Opening opening && opening.Command.RetryAt <= now && queue.Count == 0)
+        {
+            opening.Suspend();
+        }
+    }
+
+    public void OnOpened() => _state = new Open();
+
+    public void FailOpening(Cause reason, bool isFullMessage = false)
+    {
+        Close(floor: 0);
+        queue.EndAll(reason, isFullMessage);
+    }
+
+    /// <summary>Records that the replicas have expired the session.</summary>
+    /// <param name="command">The command that the replica has refused, or null if it is no longer in flight.</param>
+    /// <param name="floor">The smallest ID that the replica accepts.</param>
+    public void OnExpired(PendingCommand? command, ulong floor)
+    {
+        // An opening session has sent nothing but its opening, which must leave the window before the state ends.
+        if (command is null && _state is Opening)
+        {
+            return;
+        }
+
+        _state = new Expired(Math.Max(floor, (_state as Expired)?.Floor ?? 0));
+    }
+
+    public void CloseIfExpiredAndIdle()
+    {
+        if (_state is Expired expired && window.Count == 0)
+        {
+            Close(expired.Floor);
+        }
+    }
+
+    /// <summary>Drops the session's ID and sequence numbers. The queued commands get a new session.</summary>
+    private void Close(ulong floor)
+    {
+        window.Reset();
+        _state = new Closed();
+        try
+        {
+            Id = sink.ChooseSession(floor);
+        }
+        catch (InvalidOperationException fault)
+        {
+            queue.EndAll(new Cause(FailureKind.Unavailable, fault.Message));
+        }
+    }
+
+    private abstract record State;
+
+    /// <summary>The replicas do not know the ID, and nothing is in flight.</summary>
+    private sealed record Closed : State;
+
+    /// <summary>Only the command that opens the session is in flight. Its retry time is the state's timer.</summary>
+    private sealed record Opening(PendingCommand Command) : State
+    {
+        /// <summary>Whether its retries have stopped until a command needs the session again.</summary>
+        public bool IsSuspended => Command.RetryAt == PendingCommand.NeverAgain;
+
+        public void Suspend() => Command.RetryAt = PendingCommand.NeverAgain;
+    }
+
+    /// <summary>Queued commands are sent.</summary>
+    private sealed record Open : State;
+
+    /// <summary>The replicas have expired the session. No new commands are sent until those in flight end.</summary>
+    /// <param name="Floor">The smallest ID that a new session may have.</param>
+    private sealed record Expired(ulong Floor) : State;
+}
