@@ -4,13 +4,13 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Links;
 
-/// <summary>A message that came before whoever takes it was there.</summary>
-/// <param name="Sender">For the gateway: whom it answers.</param>
-/// <param name="Epoch">In which it was sent; 0 where that does not matter.</param>
-/// <param name="Settings">Of the replica that sent it.</param>
+/// <summary>A message that arrived before its role had started.</summary>
+/// <param name="Sender">The actor that the gateway answers, if the message is a client's request.</param>
+/// <param name="Epoch">The epoch in which it was sent, or 0 for a message to the gateway.</param>
+/// <param name="Settings">The fingerprint of the sender's settings.</param>
 internal readonly record struct HeldMessage(IWireMessage Message, IActorRef? Sender, long Epoch, uint Settings);
 
-/// <summary>Messages that arrived too early, in the order of arrival; bounded by their size hints.</summary>
+/// <summary>Holds messages in the order of their arrival, up to a total of their estimated sizes.</summary>
 internal sealed class HeldMessages(long maxBytes) : BoundedQueue<HeldMessage>(maxBytes)
 {
     public bool TryAdd(HeldMessage held)

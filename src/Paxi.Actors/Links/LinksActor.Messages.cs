@@ -7,14 +7,21 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Links;
 
-/// <content>What the replica and its roles tell the links.</content>
+/// <content>The messages that the replica and its roles send to the links.</content>
 public sealed partial class LinksActor
 {
-    /// <summary>A role has something for a peer, or for all of them.</summary>
-    /// <param name="Start">Of the roles; 0 for the epochs, which outlive them.</param>
-    internal sealed record Outbound(ReplicaId? To, IWireMessage Message, ulong Start) : INoSerializationVerificationNeeded;
+    /// <summary>A role's message for one peer, or for all members if <paramref name="To"/> is null.</summary>
+    /// <param name="Start">
+    /// The <see cref="StartRoles.Number"/> of the sender, or 0 for the epochs actor, which outlives the roles.
+    /// </param>
+    internal sealed record Outbound(ReplicaId? To, IWireMessage Message, ulong Start)
+        : INoSerializationVerificationNeeded;
 
-    /// <summary>From here on roles of this start send, in this epoch.</summary>
+    /// <summary>Announces a start of the roles. From now on, the messages of earlier roles are dropped.</summary>
+    /// <param name="Number">Counts the starts of the roles. It is 0 if the replica starts without roles.</param>
+    /// <param name="Epoch">The number of the roles' epoch, or 0 if the replica starts without roles.</param>
+    /// <param name="Fingerprint">The hash of the settings and voters, which a peer in that epoch must share.</param>
+    /// <param name="Members">The recipients of a broadcast.</param>
     internal sealed record StartRoles(ulong Number, long Epoch, uint Fingerprint, ImmutableArray<ReplicaId> Members)
         : INoSerializationVerificationNeeded
     {
@@ -27,7 +34,7 @@ public sealed partial class LinksActor
         /// <summary>Null unless <see cref="ReplicaStart.SendsKeepalives"/> is set.</summary>
         public PeerContacts? Contacts { get; init; }
 
-        /// <summary>All who vote in the epoch, including those that the protocol leaves out.</summary>
+        /// <summary>All voters of the epoch, including those that the protocol leaves out.</summary>
         public ImmutableArray<ReplicaId> Voters { get; init; } = [];
 
         /// <summary>The newest epoch in the journal; null if that has no cluster ID.</summary>
@@ -40,19 +47,19 @@ public sealed partial class LinksActor
         public AgreedSettings? Settings { get; init; }
     }
 
-    /// <summary>The replica's roles are there: deliver to them.</summary>
+    /// <summary>Reports that all roles exist, so that messages can be delivered to them.</summary>
     internal sealed record AttachRoles(ReplicaContext Context) : INoSerializationVerificationNeeded;
 
-    /// <summary>Where the messages of the epochs go, also while the roles are restarted.</summary>
+    /// <summary>Names the epochs actor, which gets its messages even while the roles restart.</summary>
     internal sealed record AttachEpochs(IActorRef Epochs) : INoSerializationVerificationNeeded;
 
-    /// <summary>The replica's roles make room for those of another epoch: hold what comes for the gateway.</summary>
+    /// <summary>Reports that the roles stop for a new epoch. The links hold messages for the next roles.</summary>
     internal sealed record PauseRoles : INoSerializationVerificationNeeded
     {
         public static readonly PauseRoles Instance = new();
     }
 
-    /// <summary>The replica's roles are gone: drop what comes.</summary>
+    /// <summary>Reports that the roles have stopped. The links drop the messages for them.</summary>
     internal sealed record DetachRoles : INoSerializationVerificationNeeded
     {
         public static readonly DetachRoles Instance = new();
@@ -60,24 +67,6 @@ public sealed partial class LinksActor
 
     /// <summary>Sets <see cref="ReplicaStart.LinkDelay"/>.</summary>
     internal sealed record SetBaseDelay(Func<ReplicaId, TimeSpan> ToPeer) : INoSerializationVerificationNeeded;
-
-    /// <summary>A class, not a record: as a timer's key each is itself.</summary>
-    private sealed class DelayedEnvelope(ReplicaId to, Envelope envelope) : INoSerializationVerificationNeeded
-    {
-        public ReplicaId To { get; } = to;
-
-        public Envelope Envelope { get; } = envelope;
-    }
-
-    private sealed record StampsDue : INoSerializationVerificationNeeded
-    {
-        public static readonly StampsDue Instance = new();
-    }
-
-    private sealed record KeepalivesDue : INoSerializationVerificationNeeded
-    {
-        public static readonly KeepalivesDue Instance = new();
-    }
 
     private sealed record SearchDue : INoSerializationVerificationNeeded
     {

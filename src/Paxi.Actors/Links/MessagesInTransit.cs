@@ -8,7 +8,7 @@ namespace Paxi.Actors.Links;
 /// </summary>
 internal sealed class MessagesInTransit(ReplicaId peer)
 {
-    /// <summary>A message that is followed by this much has left the link's queue and the socket buffers.</summary>
+    /// <summary>After this many further bytes, a message has left the link's queue and the socket buffers.</summary>
     private const long MaxBytes = 2 * PeerLink.MaxBytes;
 
     /// <summary>A message of this size may saturate a long link before the peer's first report is back.</summary>

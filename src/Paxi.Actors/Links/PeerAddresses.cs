@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Paxi.Actors.Compatibility;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Stamps;
 
@@ -6,7 +7,8 @@ namespace Paxi.Actors.Links;
 
 // How a replica chooses the address of each peer.
 //
-// An address follows the journal. An envelope with a stamp names its sender, so it shows which journal runs where:
+// A vote belongs to a journal (a data directory), so a peer's address is wherever its journal runs.
+// An envelope with a stamp names its sender, so it shows which journal runs where:
 //
 //   The sender's journal                                            Does the sender get the peer's traffic?
 //   is the one that the epoch lists, or knows a newer epoch         yes, at once
@@ -19,17 +21,15 @@ namespace Paxi.Actors.Links;
 // candidates, which get probes while the peer is silent. A probe leaves no state at its receiver, so a wrong candidate
 // costs nothing. The messages of any other process with the peer's ID are dropped before the guard sees them.
 //
-// Releases up to 0.5.0 do not name the sender. Their stamps show that the journal runs, but not where, so the
-// candidates get the traffic in turn until the peer reports that it hears this replica. Releases up to 0.4.0 do not
-// report that either. They get their traffic where Akka.Cluster reaches them.
+// Releases up to 0.5.0 do not name the sender, so their address is guessed (AddressGuess.cs).
 
-/// <summary>Which process has sent an envelope.</summary>
+/// <summary>Identifies the process that has sent an envelope.</summary>
 internal enum Origin
 {
-    /// <summary>The one that gets the peer's traffic.</summary>
+    /// <summary>The process that gets the peer's traffic.</summary>
     Peer,
 
-    /// <summary>One whose journal has lost its vote to another journal.</summary>
+    /// <summary>A process whose journal has lost its vote to another journal.</summary>
     Replaced,
 
     /// <summary>Any other process with the peer's ID.</summary>
@@ -114,12 +114,15 @@ internal sealed class PeerAddresses(
         if (kind == JournalKind.Current
             || (kind == JournalKind.Unlisted && (stamp!.Lineage.Journal == peer.Journal || IsVacant(id, now))))
         {
-            if ((sender ?? GuessAddress(id, stamp, now)) is { } proven && !proven.Equals(address))
+            var proven = sender
+                ?? peer.Guess.Next(address, peer.Candidates, peer.Members, stamp, IsSilent(id, now), _timeout, now);
+            if (proven is not null && !proven.Equals(address))
             {
                 // A guess may be wrong, so the previous address gets another turn.
                 Address[] previous = sender is null && address is not null ? [address] : [];
                 peer.Candidates = [.. peer.Candidates.Except([proven]).Take(MaxCandidates - 1).Union(previous)];
-                (peer.Duplicate, peer.UnconfirmedSince) = (null, null);
+                peer.Duplicate = null;
+                peer.Guess.Reset();
                 move(id, proven);
             }
 
@@ -156,35 +159,30 @@ internal sealed class PeerAddresses(
 
     private ulong ListedJournalOf(ReplicaId id) => _epoch?.Identity?.JournalOf(id) ?? 0;
 
-    /// <summary>After this replica's start, a listed journal gets one timeout to answer.</summary>
+    /// <summary>
+    /// Whether an unlisted journal may take over the peer's traffic. After this replica's start, the listed journal
+    /// first gets one timeout to answer.
+    /// </summary>
     private bool IsVacant(ReplicaId id, TimeSpan now) =>
         IsSilent(id, now) && (ListedJournalOf(id) == 0 || now > _startedAt + _timeout);
-
-    /// <summary>The address to try next for a peer that does not name it; null to keep the present one.</summary>
-    private Address? GuessAddress(ReplicaId id, Stamp? stamp, TimeSpan now)
-    {
-        var (peer, address, reports) = (PeerOf(id), find(id), stamp?.Has(StampFlags.ReportsContact) == true);
-        var isConfirmed = reports ? stamp!.Has(StampFlags.Hears) : peer.Members.Contains(address);
-        peer.UnconfirmedSince = isConfirmed ? null : reports && IsSilent(id, now) ? now : peer.UnconfirmedSince ?? now;
-        return address is null || now >= peer.UnconfirmedSince + _timeout
-            ? Array.Find(peer.Candidates, candidate => reports || peer.Members.Contains(candidate))
-            : null;
-    }
 
     private Duplicate? FindDuplicate(Peer peer, TimeSpan now) =>
         now <= peer.Duplicate?.HeardAt + (DuplicateTimeouts * _timeout) ? peer.Duplicate : null;
 
-    /// <summary>Beyond the limit, nothing is remembered.</summary>
+    /// <summary>Beyond <see cref="MaxPeers"/>, it returns a temporary entry, so nothing is remembered.</summary>
     private Peer PeerOf(ReplicaId id) => _peers.TryGetValue(id, out var peer) ? peer
         : _peers.Count < MaxPeers ? _peers[id] = new Peer()
         : new Peer();
 
+    /// <summary>A second process with a peer's ID.</summary>
     /// <param name="IsCertain">False while it may be the peer's successor, or a move that has been abandoned.</param>
     private sealed record Duplicate(Address? Address, TimeSpan Since, TimeSpan HeardAt, bool IsCertain);
 
     private sealed class Peer
     {
-        /// <summary>In the order in which they are tried, with the newest suggestion first.</summary>
+        /// <summary>
+        /// Other possible addresses in the order in which they are tried, the newest suggestion first.
+        /// </summary>
         public Address[] Candidates { get; set; } = [];
 
         public Address[] Members { get; set; } = [];
@@ -196,8 +194,7 @@ internal sealed class PeerAddresses(
 
         public bool HasNamedItself { get; set; }
 
-        /// <summary>Since when a peer that does not name its address seems not to get its traffic.</summary>
-        public TimeSpan? UnconfirmedSince { get; set; }
+        public AddressGuess Guess { get; } = new();
 
         public Duplicate? Duplicate { get; set; }
     }

@@ -33,7 +33,7 @@ internal enum ContactState
 
 /// <summary>Tracks the <see cref="ContactState"/> of each peer. Only the links call it.</summary>
 /// <param name="electionTimeout">A cluster that is configured for long delays gets a longer timeout.</param>
-/// <param name="maxSilence">The timeout for a peer that sends no stamps.</param>
+/// <param name="maxSilence">The timeout for a peer of a release up to 0.2.0, which sends no stamps.</param>
 internal sealed class PeerContacts(
     TrackedJournal journal, HashedLogs logs, TimeSpan electionTimeout, TimeSpan maxSilence)
 {
@@ -78,7 +78,7 @@ internal sealed class PeerContacts(
         PeerOf(to).Since ??= hasRoles ? now : null;
         if (stamp.Has(StampFlags.Asks) || !NeedsAnswer(to, now))
         {
-            // This is the second check from now, even if that check comes a little early.
+            // The keepalive is due at the second check from now, even if that check comes a little early.
             PeerOf(to).NextKeepalive = now + (1.5 * CheckInterval);
         }
 

@@ -2,12 +2,12 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Links;
 
-/// <summary>What is queued for one peer, and the faults on the way to it.</summary>
+/// <summary>The outgoing queue for one peer, with its counters and its injected faults.</summary>
 internal sealed class PeerLink
 {
     /// <summary>
-    /// On their way out; past it, what the roles send to this peer is dropped until there is room. Twice what a leader
-    /// has under way with the default settings.
+    /// While more bytes than this wait in the transport, further envelopes for the peer are dropped. It is twice the
+    /// amount that a leader has in flight with the default settings.
     /// </summary>
     public const long MaxBytes = 16 << 20;
 
@@ -34,21 +34,21 @@ internal sealed class PeerLink
     /// <summary>Whether the peer has sent a stamp. Releases up to 0.2.0 never do.</summary>
     public bool HasStamps { get; set; }
 
-    /// <summary>Bytes of what is queued, by the messages' own estimates.</summary>
+    /// <summary>The estimated size of the queued messages.</summary>
     public int QueuedBytes => _queue.Bytes;
 
     public bool IsEmpty => _queue.Count == 0;
 
-    /// <summary>Messages taken from the queue.</summary>
+    /// <summary>The number of messages that have left the queue, including dropped ones.</summary>
     public long Sent { get; private set; }
 
-    /// <summary>Messages that a fault took, or that were too much for the peer.</summary>
+    /// <summary>The number of messages that were dropped by a fault, or because the link was full.</summary>
     public long Dropped { get; set; }
 
-    /// <summary>Of the envelopes that left or are about to.</summary>
+    /// <summary>Counts the bytes of the envelopes that were sent or still wait in the transport.</summary>
     public LinkBytes Bytes { get; } = new();
 
-    /// <summary>Whether the peer takes less than it is sent.</summary>
+    /// <summary>Whether the peer reads so slowly that <see cref="MaxBytes"/> is exceeded.</summary>
     public bool IsFull => Bytes.Queued > MaxBytes;
 
     public void Enqueue(IWireMessage message) => _queue.Enqueue(message);
@@ -80,13 +80,15 @@ internal sealed class PeerLink
         }
     }
 
-    /// <summary>Whether a fault takes what is sent now. Draws from <paramref name="random"/> only while the link is flaky.</summary>
+    /// <summary>
+    /// Whether a fault drops an envelope that is sent now. It uses a random number only while the link is flaky.
+    /// </summary>
     public bool Loses(TimeSpan now, Random random) =>
         now < _dropUntil || (now < _flakyUntil && random.NextDouble() < _loss);
 
-    /// <summary>The share of what is sent now that faults take.</summary>
+    /// <summary>The probability that a fault drops an envelope that is sent now.</summary>
     public double LossAt(TimeSpan now) => now < _dropUntil ? 1 : now < _flakyUntil ? _loss : 0;
 
-    /// <summary>By how much a fault delays what is sent now.</summary>
+    /// <summary>The delay that a fault adds to an envelope that is sent now.</summary>
     public TimeSpan DelayAt(TimeSpan now) => now < _slowUntil ? _delay : TimeSpan.Zero;
 }

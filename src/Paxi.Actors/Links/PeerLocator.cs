@@ -21,18 +21,18 @@ internal sealed class PeerLocator
     private readonly AkkaTransport _transport;
     private readonly IActorContext _context;
     private readonly ILoggingAdapter _log;
-    private readonly Func<ReplicaId, IWireMessage[], Stamp, Envelope?> _seal;
+    private readonly Func<ReplicaId, IWireMessage[], Stamp, Envelope?> _pack;
     private DivergenceGuard? _guard;
     private Epoch? _stored;
     private (ReplicaId Id, Address? Address)[] _loggedDuplicates = [];
 
-    /// <param name="context">That of the links.</param>
-    /// <param name="seal">Builds an envelope for a peer. It returns null if an injected fault drops it.</param>
+    /// <param name="context">The context of the links actor.</param>
+    /// <param name="pack">Builds an envelope for a peer. It returns null if an injected fault drops it.</param>
     public PeerLocator(
         ReplicaId self, AkkaTransport transport, IActorContext context,
-        Func<ReplicaId, IWireMessage[], Stamp, Envelope?> seal)
+        Func<ReplicaId, IWireMessage[], Stamp, Envelope?> pack)
     {
-        (_self, _transport, _context, _log, _seal) = (self, transport, context, context.GetLogger(), seal);
+        (_self, _transport, _context, _log, _pack) = (self, transport, context, context.GetLogger(), pack);
         Addresses = new PeerAddresses(transport.Find, Move, id => _guard?.PositionOf(id));
     }
 
@@ -75,11 +75,15 @@ internal sealed class PeerLocator
         _loggedDuplicates = duplicates;
     }
 
-    /// <summary>Whether the envelope goes on to the other checks. If not, its sender has had any answer.</summary>
+    /// <summary>
+    /// Returns whether the envelope goes on to the other checks. If it comes from a second process with a peer's ID,
+    /// this method answers that process where necessary, and returns false.
+    /// </summary>
     /// <param name="cluster">This replica's cluster ID; 0 for none.</param>
     public bool Admits(Envelope envelope, Address? sender, Stamp? stamp, ulong cluster)
     {
-        // The epochs report another cluster. A replica without an ID cannot recognize one, so it needs a suggestion.
+        // An envelope of another cluster must change no address, and is left to the later checks. A replica without a
+        // cluster ID cannot recognize another cluster, so it considers only the addresses that were suggested.
         var (id, theirs) = (envelope.From, envelope.Cluster != 0 ? envelope.Cluster : stamp?.Cluster ?? 0);
         var mayBeForeign = cluster != 0
             ? theirs != 0 && theirs != cluster
@@ -98,9 +102,9 @@ internal sealed class PeerLocator
             {
                 SendToAll(id, messages, answer);
             }
-            else if (stamp.Has(StampFlags.Asks) && _seal(id, messages, answer) is { } sealedAnswer)
+            else if (stamp.Has(StampFlags.Asks) && _pack(id, messages, answer) is { } packed)
             {
-                _transport.Send(sender, sealedAnswer);
+                _transport.Send(sender, packed);
             }
         }
 
@@ -110,7 +114,7 @@ internal sealed class PeerLocator
     /// <summary>The envelopes have no epoch, so no receiver takes them as proof of a working link.</summary>
     private void SendToAll(ReplicaId id, IWireMessage[] messages, Stamp stamp)
     {
-        if (_seal(id, messages, stamp) is { } envelope)
+        if (_pack(id, messages, stamp) is { } envelope)
         {
             foreach (var address in Addresses.AllOf(id))
             {
@@ -138,7 +142,7 @@ internal sealed class PeerLocator
 /// <summary>Published when the links have changed the address of a peer.</summary>
 internal sealed record PeerMoved(ReplicaId Id, Address Address) : INoSerializationVerificationNeeded;
 
-/// <summary>Published while a voter is silent. The links then want <see cref="AddressSuggested"/>.</summary>
+/// <summary>Published while a voter is silent. Subscribers answer with <see cref="AddressSuggested"/>.</summary>
 internal sealed record PeersMissing(IActorRef Links) : INoSerializationVerificationNeeded;
 
 /// <summary>Tells the links of a candidate for the address of a peer.</summary>

@@ -1,7 +1,7 @@
 namespace Paxi.Actors.Links;
 
 /// <summary>
-/// What is known about a peer whose fingerprint differs. Two such replicas answer each other's stamps with their
+/// Records how a peer's settings differ. Two replicas with different fingerprints answer each other's stamps with their
 /// settings, so that both can name the difference.
 /// </summary>
 internal sealed class SettingsMismatch(uint fingerprint)

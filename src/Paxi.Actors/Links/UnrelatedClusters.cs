@@ -5,6 +5,7 @@ using Akka.Actor;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Remoting;
 using Paxi.Actors.Stamps;
+using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Links;
 
@@ -27,10 +28,24 @@ namespace Paxi.Actors.Links;
 /// <param name="ids">Null on Akka's own transport.</param>
 internal sealed class UnrelatedClusters(ReplicaId self, AkkaTransport transport, ClusterIds? ids)
 {
+    /// <summary>Returns the message in which the sender names its cluster, if there is one.</summary>
+    public static EpochIdentity? FindIdentity(IReadOnlyList<IWireMessage> messages)
+    {
+        for (var index = 0; index < messages.Count; index++)
+        {
+            if (messages[index] is EpochIdentity identity)
+            {
+                return identity;
+            }
+        }
+
+        return null;
+    }
+
     /// <summary>This replica's value of <see cref="Stamp.Addresses"/>.</summary>
     public ulong[] Addresses() => [.. transport.Replicas.Select(id => HashOf(id, transport.Find(id)!))];
 
-    /// <param name="envelope">Has the identity of a replica that is not in this cluster.</param>
+    /// <param name="envelope">An envelope with the identity of a replica that is not in this cluster.</param>
     /// <param name="joined">The voters that have taken part in this cluster.</param>
     public bool IsUnrelated(Envelope envelope, IEnumerable<ReplicaId> joined)
     {

@@ -10,8 +10,7 @@ namespace Paxi.Actors.Replicas;
 /// </summary>
 internal static class ConfiguredPlacement
 {
-    /// <summary>Checks what does not depend on the voters.</summary>
-    /// <exception cref="ArgumentException">A rule is invalid, or the protocol has no rules.</exception>
+    /// <summary>Runs the checks that do not depend on the voters.</summary>
     public static void Validate(IProtocol protocol, Config settings)
     {
         if (PlacementSettings.ForBootstrap(settings) is { Rules.IsEmpty: false } && !protocol.Promises.PlacementRules)

@@ -13,7 +13,7 @@ using Paxi.Actors.StoreGates;
 
 namespace Paxi.Actors.Replicas;
 
-/// <summary>Creates the contexts of a replica's children, and holds what all starts of the roles share.</summary>
+/// <summary>Creates the contexts of a replica's children, and holds the state that outlasts the roles.</summary>
 /// <param name="linksActor">The replica's <see cref="LinksActor"/>.</param>
 internal sealed class ContextFactory(
     ReplicaStart start, IActorRef linksActor, TrackedJournal tracked, DiskWatch disk, IScheduler scheduler)
@@ -71,7 +71,9 @@ internal sealed class ContextFactory(
         return (previous?.WithKept(context) ?? context, links);
     }
 
-    /// <summary>For <see cref="IProtocol.PrepareJournal"/>. Its state machine counts towards no quota.</summary>
+    /// <summary>
+    /// Creates the context for <see cref="IProtocol.PrepareJournal"/>. Its state machine counts towards no quota.
+    /// </summary>
     public ReplicaContext CreateForJournal(Epoch epoch, IActorRef journal)
     {
         var links = new ReplicaLinks(start.Self, linksActor, start.Registry, Starts);

@@ -13,7 +13,7 @@ internal sealed record CompactJournal : INoSerializationVerificationNeeded;
 internal sealed record JournalCompacted(string? Error) : INoSerializationVerificationNeeded, IDeadLetterSuppression;
 
 /// <summary>
-/// Makes the journal, and with it the memory for a restart, follow a store that has shrunk. Snapshots and RocksDB's own
+/// Shrinks the journal, and so the memory that a restart needs, after the store has shrunk. Snapshots and RocksDB's own
 /// compactions are paced by writes, so an idle replica would keep deleted data forever. A run begins on request, or
 /// when the store has lost half of its size, and so never writes more than it frees.
 /// <code>
@@ -26,20 +26,23 @@ internal sealed record JournalCompacted(string? Error) : INoSerializationVerific
 /// </summary>
 internal sealed class JournalCompactor(RocksDbJournalStore store, StoreUsage usage) : UntypedActor, IWithTimers
 {
-    /// <summary>Less would not show beside RocksDB's write-ahead logs.</summary>
+    /// <summary>A smaller gain would not be noticeable beside RocksDB's write-ahead logs.</summary>
     private const long MinFreedBytes = 32 << 20;
 
-    /// <summary>The size before a restart is unknown. A journal normally takes up to this multiple of it.</summary>
+    /// <summary>
+    /// A journal normally takes up to this multiple of the store's size. That gives an estimate of the size before a
+    /// restart, which is not recorded.
+    /// </summary>
     private const int JournalFactor = 4;
 
     private const int MaxWaiting = 64;
 
     private static readonly TimeSpan s_checkInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>Between two automatic runs, for a store that keeps filling and emptying.</summary>
+    /// <summary>The minimum time between automatic runs, in case a store keeps filling and emptying.</summary>
     private static readonly TimeSpan s_pause = TimeSpan.FromMinutes(1);
 
-    /// <summary>For the steps of the roles, which may stop without an answer.</summary>
+    /// <summary>Limits the steps that wait for the roles, which may stop without an answer.</summary>
     private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(10);
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
@@ -179,10 +182,10 @@ internal sealed class JournalCompactor(RocksDbJournalStore store, StoreUsage usa
         BeginIfRequested();
     }
 
-    /// <summary>To the replica, which answers with a <see cref="CheckpointRequest"/>.</summary>
+    /// <summary>Asks the replica to store its state. It answers with a <see cref="CheckpointRequest"/>.</summary>
     internal sealed record SaveState : INoSerializationVerificationNeeded;
 
-    /// <summary>To the replica, whose journal answers with <see cref="Persisted"/>.</summary>
+    /// <summary>Asks the replica to sync its journal, which answers with <see cref="Persisted"/>.</summary>
     internal sealed record Sync : INoSerializationVerificationNeeded;
 
     private sealed record CheckDue : INoSerializationVerificationNeeded;

@@ -11,9 +11,11 @@ namespace Paxi.Actors.Replicas;
 /// <summary>Checks a protocol's own options before anything is started or written.</summary>
 public static class ProtocolCheck
 {
+    /// <summary>Validates the settings, and calls <see cref="IProtocol.Validate"/> with an empty journal.</summary>
     /// <param name="settings">The section <c>paxi</c>, with defaults.</param>
-    /// <exception cref="ArgumentException">An option is out of range: the one line to show.</exception>
-    public static void Run(IProtocol protocol, ReplicaId self, QuorumSystem quorums, Config settings, Func<IStateMachine> machine)
+    /// <exception cref="ArgumentException">An option is out of range. The message is one line for the user.</exception>
+    public static void Run(
+        IProtocol protocol, ReplicaId self, QuorumSystem quorums, Config settings, Func<IStateMachine> machine)
     {
         ArgumentNullException.ThrowIfNull(protocol);
         _ = Epochs.EpochOptions.Create(settings);
@@ -33,8 +35,13 @@ public static class ProtocolCheck
         });
     }
 
-    /// <summary>For the <see cref="IProtocol.Validate"/> of a protocol that orders each object by itself.</summary>
-    /// <exception cref="ArgumentException">The state machine does not fall apart into objects: the one line to show.</exception>
+    /// <summary>
+    /// Requires an <see cref="IObjectStateMachine"/>. A protocol that orders each object separately calls this from
+    /// <see cref="IProtocol.Validate"/>.
+    /// </summary>
+    /// <exception cref="ArgumentException">
+    /// The state machine is not divided into objects. The message is one line for the user.
+    /// </exception>
     public static void RequireObjects(IProtocol protocol, ReplicaContext context)
     {
         ArgumentNullException.ThrowIfNull(protocol);
@@ -47,13 +54,19 @@ public static class ProtocolCheck
         }
     }
 
-    /// <summary>For the <see cref="IProtocol.Validate"/> of a protocol that lacks some read modes: with one of those as the setting <c>read</c> every plain read would fail.</summary>
-    /// <exception cref="ArgumentException">The setting names one that it lacks: the one line to show.</exception>
+    /// <summary>
+    /// Requires that the protocol offers the mode in the setting <c>read</c>, because every default read would
+    /// otherwise fail. A protocol that lacks some read modes calls this from <see cref="IProtocol.Validate"/>.
+    /// </summary>
+    /// <exception cref="ArgumentException">
+    /// The protocol lacks that mode. The message is one line for the user.
+    /// </exception>
     public static void RequireReadMode(IProtocol protocol, ReplicaContext context)
     {
         ArgumentNullException.ThrowIfNull(protocol);
         ArgumentNullException.ThrowIfNull(context);
-        var (mode, offered) = (context.Settings.GetString("read"), protocol.Promises.ReadModes.Select(static mode => mode.ToString().ToLowerInvariant()).ToArray());
+        var mode = context.Settings.GetString("read");
+        var offered = protocol.Promises.ReadModes.Select(static mode => mode.ToString().ToLowerInvariant()).ToArray();
         if (!offered.Contains(mode))
         {
             throw new ArgumentException(
@@ -62,7 +75,6 @@ public static class ProtocolCheck
         }
     }
 
-    /// <summary>For a check that sends nothing.</summary>
     private sealed class NoLinks : ILinks
     {
         public static readonly NoLinks Instance = new();

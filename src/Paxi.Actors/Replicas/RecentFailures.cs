@@ -3,7 +3,7 @@ namespace Paxi.Actors.Replicas;
 /// <summary>Counts the failures of a replica's roles within a sliding window.</summary>
 internal sealed class RecentFailures(TimeSpan window)
 {
-    /// <summary>Oldest first. The pause before each restart bounds the length.</summary>
+    /// <summary>The times of the failures, oldest first. The pause before each restart bounds their number.</summary>
     private readonly Queue<TimeSpan> _times = [];
 
     /// <returns>The number of failures in the window that ends now, including this one.</returns>

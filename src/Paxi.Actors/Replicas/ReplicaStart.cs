@@ -13,16 +13,19 @@ using Paxi.Remoting.Configuration;
 
 namespace Paxi.Actors.Replicas;
 
-/// <summary>What a replica is made of. The same live and simulated; only the transport, the store, the seed and the observer differ.</summary>
+/// <summary>
+/// The options and dependencies of a replica. Production and simulation differ only in the transport, the store, the
+/// seed and the observer.
+/// </summary>
 public sealed record ReplicaStart
 {
-    /// <summary>Which replica it is.</summary>
+    /// <summary>The ID of this replica.</summary>
     public required ReplicaId Self { get; init; }
 
-    /// <summary>The same on every replica.</summary>
+    /// <summary>The replication protocol, which must be the same on every replica.</summary>
     public required IProtocol Protocol { get; init; }
 
-    /// <summary>Of the configuration's voters.</summary>
+    /// <summary>The quorum system of the voters in the configuration.</summary>
     public required QuorumSystem Quorums { get; init; }
 
     /// <summary>The section <c>paxi</c>, with defaults.</summary>
@@ -36,8 +39,9 @@ public sealed record ReplicaStart
     }
 
     /// <summary>
-    /// Whether a replica whose journal is empty is told of a deployment that runs, by <see cref="FirstEpoch"/>: it founds none, and where it has a vote there with a journal that is lost, it asks for one for
-    /// this journal. One with a journal in memory asks by itself.
+    /// Whether a replica with an empty journal joins the running cluster that <see cref="FirstEpoch"/> describes,
+    /// instead of bootstrapping one. If it is a voter there whose journal is lost, it asks to vote with the new
+    /// journal. A replica whose journal is in memory asks for that even without this option.
     /// </summary>
     public bool Joins { get; init; }
 
@@ -47,7 +51,7 @@ public sealed record ReplicaStart
     /// </summary>
     internal bool HostAsksForVote { get; init; }
 
-    /// <summary>Stands for the address where the actor system has none, so that a simulated replica can move.</summary>
+    /// <summary>Replaces the address of the actor system, so that a simulated replica can move.</summary>
     internal string? Address { get; init; }
 
     /// <summary>
@@ -59,30 +63,35 @@ public sealed record ReplicaStart
     /// <summary>The highest <see cref="Epoch.Level"/> that the replica offers. Only the simulator lowers it.</summary>
     internal int SupportedLevel { get; init; } = Epoch.NewestLevel;
 
-    /// <summary>What all replicas must have alike.</summary>
+    /// <summary>The settings that must be equal on all replicas.</summary>
     public AgreedSettings Agreed => field ??= AgreedSettings.Of(Protocol, Settings);
 
-    /// <summary>The protocol's quorums for other voters. While the members change, every beat of a peer asks for the same ones, and to make them takes long.</summary>
-    public Func<ImmutableArray<ReplicaId>, QuorumSystem> Rules => field ??= Remembering(voters => Protocol.CreateQuorums(voters, Settings));
+    /// <summary>
+    /// Returns the protocol's quorum system for a list of voters. The results are cached, because they are slow to
+    /// build, and each heartbeat needs them during a membership change.
+    /// </summary>
+    public Func<ImmutableArray<ReplicaId>, QuorumSystem> Rules =>
+        field ??= Cached(voters => Protocol.CreateQuorums(voters, Settings));
 
-    /// <summary>Stays the caller's, who disposes it after the replica has stopped.</summary>
+    /// <summary>The storage of the journal. The caller disposes of it after the replica has stopped.</summary>
     public required IJournalStore Store { get; init; }
 
-    /// <summary>Carries what leaves the replica.</summary>
+    /// <summary>The transport for outgoing messages.</summary>
     public required ITransport Transport { get; init; }
 
-    /// <summary>The messages that it takes: the kernel's and the protocol's.</summary>
+    /// <summary>The message types of the shared roles and of the protocol.</summary>
     public required WireRegistry Registry { get; init; }
 
-    /// <summary>Makes the empty state machine.</summary>
+    /// <summary>Creates an empty state machine.</summary>
     public required Func<IStateMachine> StateMachine { get; init; }
 
     /// <inheritdoc cref="ReplicaContext.StateMachineOf"/>
     public Func<string, IStateMachine>? StateMachineOf { get; init; }
 
     /// <summary>
-    /// Where the state machine is the user's own: one more instance, which executes nothing and is asked about commands.
-    /// With it the replica keeps to its version and compares its state with that of the others. Null for the key-value store.
+    /// An extra instance of a custom state machine, or null for the key-value store. It executes nothing, and only
+    /// answers questions about commands. With it, the replica enforces the state machine's version and compares its
+    /// state with that of the other replicas.
     /// </summary>
     public IStateMachine? OwnMachine { get; init; }
 
@@ -100,22 +109,22 @@ public sealed record ReplicaStart
         _ => default,
     };
 
-    /// <summary>Follows the stores that the roles create; one for each replica.</summary>
+    /// <summary>Tracks the size of the stores that the roles create. Each replica needs its own.</summary>
     internal StoreUsage Usage { get; init; } = new();
 
     /// <summary>Where the replica publishes its term and revision.</summary>
     internal ReplicaPosition Position { get; init; } = new();
 
-    /// <summary>Where all chance of this replica comes from.</summary>
+    /// <summary>The seed of all random numbers of this replica.</summary>
     public required ulong Seed { get; init; }
 
     /// <summary>
     /// The one-way delay that the links add to every message for a peer, to emulate distant regions on one machine.
-    /// Null adds none. It is no fault: a <see cref="SlowFault"/> adds to it, and healing does not remove it.
+    /// Null adds none. It is not a fault: a <see cref="SlowFault"/> adds to it, and healing does not remove it.
     /// </summary>
     public Func<ReplicaId, TimeSpan>? LinkDelay { get; init; }
 
-    /// <summary>Sees what the roles do.</summary>
+    /// <summary>The observer to which the roles report their events.</summary>
     public IReplicaObserver Observer { get; init; } = NullObserver.Instance;
 
     /// <summary>The epoch with which these voters bootstrap a cluster, without its identity.</summary>
@@ -126,15 +135,18 @@ public sealed record ReplicaStart
             Placement = protocol.Promises.PlacementRules ? PlacementSettings.ForBootstrap(settings) : null,
         };
 
-    /// <summary>For the roles of one replica, of which one runs at a time.</summary>
-    private static Func<ImmutableArray<ReplicaId>, QuorumSystem> Remembering(Func<ImmutableArray<ReplicaId>, QuorumSystem> rules)
+    /// <summary>
+    /// The cache is not thread-safe. It relies on the default dispatcher, which runs one role at a time.
+    /// </summary>
+    private static Func<ImmutableArray<ReplicaId>, QuorumSystem> Cached(
+        Func<ImmutableArray<ReplicaId>, QuorumSystem> rules)
     {
-        // In a joint epoch those before and those after are asked for in turn.
-        const int Most = 4;
-        var known = new Queue<QuorumSystem>();
+        // A joint epoch needs the quorums of the old and the new voters in turn.
+        const int Capacity = 4;
+        var cache = new Queue<QuorumSystem>();
         return voters =>
         {
-            foreach (var quorums in known)
+            foreach (var quorums in cache)
             {
                 if (quorums.Members.AsSpan().SequenceEqual(voters.AsSpan()))
                 {
@@ -142,40 +154,48 @@ public sealed record ReplicaStart
                 }
             }
 
-            var made = rules(voters);
-            known.Enqueue(made);
-            if (known.Count > Most)
+            var created = rules(voters);
+            cache.Enqueue(created);
+            if (cache.Count > Capacity)
             {
-                known.Dequeue();
+                cache.Dequeue();
             }
 
-            return made;
+            return created;
         };
     }
 }
 
-/// <summary>A replica in an actor system: its two actors, and below them the others.</summary>
+/// <summary>The two top-level actors of a replica. The roles are children of <paramref name="Replica"/>.</summary>
 public sealed record ReplicaHandle(IActorRef Replica, IActorRef Links)
 {
-    /// <summary>The replica is at <c>/user/replica</c>; that of a guest at <c>/user/paxi/replica</c>.</summary>
+    /// <summary>
+    /// The name of the replica actor, which is at <c>/user/replica</c>, or at <c>/user/paxi/replica</c> if the replica
+    /// is embedded in an application.
+    /// </summary>
     public const string ReplicaName = ActorNames.Replica;
 
-    /// <summary>Its links are at <c>/user/links</c>; those of a guest at <c>/user/paxi/links</c>.</summary>
+    /// <summary>
+    /// The name of the links actor, which is at <c>/user/links</c>, or at <c>/user/paxi/links</c> if the replica is
+    /// embedded in an application.
+    /// </summary>
     public const string LinksName = ActorNames.Links;
 
-    /// <summary>Starts the replica in <paramref name="system"/>; it takes requests at <c>/user/links</c> as soon as its journal is read.</summary>
+    /// <summary>
+    /// Starts a replica. It accepts requests at <c>/user/links</c> once it has read its journal and started its roles.
+    /// </summary>
     public static ReplicaHandle Start(ActorSystem system, ReplicaStart start) => Start(system, start, system.ActorOf);
 
-    /// <summary>With actors that <paramref name="actorOf"/> starts, by their names.</summary>
+    /// <summary>Starts a replica whose two actors are created by <paramref name="actorOf"/>.</summary>
     internal static ReplicaHandle Start(ActorSystem system, ReplicaStart start, Func<Props, string, IActorRef> actorOf)
     {
         Security.RemoteAccess.Attach(
             system, start.StateMachine, start.Protocol.Promises.OneLog, !start.Protocol.Promises.TakesCopies);
         WireExtension.Attach(system, start.Registry);
         var random = new SeededRandom(start.Seed);
-        var links = actorOf(
-            LinksActor.Props(start.Self, start.Agreed, start.Quorums.Members, start.Transport, start.Registry, random.Fork(LinksName))
-                .WithDispatcher(Dispatchers.Roles), LinksName);
+        var props = LinksActor.Props(
+            start.Self, start.Agreed, start.Quorums.Members, start.Transport, start.Registry, random.Fork(LinksName));
+        var links = actorOf(props.WithDispatcher(Dispatchers.Roles), LinksName);
         if (start.LinkDelay is { } delay)
         {
             links.Tell(new LinksActor.SetBaseDelay(delay), ActorRefs.NoSender);

@@ -3,7 +3,7 @@ using Paxi.Actors.Epochs;
 
 namespace Paxi.Actors.Replicas;
 
-/// <summary>What a replica must learn from its peers before its roles may start.</summary>
+/// <summary>The information that a replica needs from its peers before its roles may start.</summary>
 internal enum StartupWait
 {
     /// <summary>The journal holds an epoch in which the replica may act.</summary>
@@ -22,7 +22,7 @@ internal enum StartupWait
     Admission,
 }
 
-/// <summary>What the startup decision depends on: the configuration, and what the journal holds.</summary>
+/// <summary>The inputs of <see cref="Startup.Decide"/>, from the configuration and the journal.</summary>
 /// <param name="FirstEpoch">See <see cref="ReplicaStart.FirstEpoch"/>.</param>
 /// <param name="Configured">The voters in the configuration.</param>
 internal sealed record StartupFacts(ReplicaId Self, Epoch FirstEpoch, ImmutableArray<ReplicaId> Configured)
@@ -38,9 +38,17 @@ internal sealed record StartupFacts(ReplicaId Self, Epoch FirstEpoch, ImmutableA
 
     /// <summary>0 if the journal has no ID yet.</summary>
     public ulong JournalId { get; init; }
+
+    public static StartupFacts Read(ReplicaStart start) => new(start.Self, start.FirstEpoch, start.Quorums.Members)
+    {
+        Joins = start.Joins,
+        IsVolatile = start.Store.IsVolatile,
+        Stored = EpochJournal.Find(start.Store),
+        JournalId = EpochJournal.FindId(start.Store),
+    };
 }
 
-/// <summary>How a replica starts. EpochMessages.cs explains why an empty journal must not vote.</summary>
+/// <summary>The plan for a start. EpochMessages.cs explains why an empty journal must not vote.</summary>
 /// <param name="Epoch">The stored epoch, or else that of the configuration.</param>
 /// <param name="FirstStart">Null unless the replica waits for <see cref="StartupWait.Admission"/>.</param>
 /// <param name="AsksForVote">Whether it asks for the vote that it had with another journal.</param>

@@ -5,7 +5,7 @@ namespace Paxi.Actors.Replicas;
 /// <summary>Collects the status of every role that answers in time, and forwards it.</summary>
 internal sealed class StatusCollector : UntypedActor
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(1);
 
     private readonly ReplicaId _id;
     private readonly ReplicaState _state;
@@ -37,7 +37,7 @@ internal sealed class StatusCollector : UntypedActor
             role.Tell(StatusQuery.Instance);
         }
 
-        SetReceiveTimeout(Patience);
+        SetReceiveTimeout(s_timeout);
     }
 
     protected override void OnReceive(object message)

@@ -3,8 +3,8 @@ using Akka.Actor;
 namespace Paxi.Actors.Replicas;
 
 /// <summary>
-/// How far a replica's orderly stop has got. The roles restart in each epoch, so the replica repeats the steps of the
-/// stop to the new roles.
+/// Tracks a graceful shutdown, in which the replica hands over its leadership and redirects its clients. The roles
+/// restart in each epoch, so these steps are repeated for the new roles.
 /// </summary>
 /// <param name="replica">Receives the proposer's <see cref="HandedOver"/>.</param>
 internal sealed class StopState(IActorRef replica, IProtocol protocol)

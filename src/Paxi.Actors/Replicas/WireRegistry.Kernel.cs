@@ -9,7 +9,7 @@ namespace Paxi.Actors.Wire;
 /// <content>Names the messages of every part of a replica, so it is in a folder above all of them.</content>
 public sealed partial class WireRegistry
 {
-    /// <summary>The kernel's messages and the protocol's.</summary>
+    /// <summary>Creates a registry with the message types of the shared roles and of the protocol.</summary>
     public static WireRegistry Of(IProtocol protocol)
     {
         var registry = new WireRegistry();

@@ -1,0 +1,195 @@
+using Akka.Actor;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Stamps;
+using Paxi.Actors.Telemetry;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Actors.Links;
+
+/// <summary>
+/// The outgoing half of the links. It queues messages for each peer, packs each queue into an <see cref="Envelope"/>,
+/// applies the injected faults, and passes the envelope to the transport.
+/// </summary>
+/// <param name="unrelated">Null in the simulator.</param>
+/// <param name="returnAddress">
+/// The links actor, which some envelopes name as their sender. Null in the simulator.
+/// </param>
+internal sealed class EnvelopeSender(
+    LocalReplica local, PeerLinks peers, LinkCounters counters, ITransport transport, ITimerScheduler timers,
+    Random random, UnrelatedClusters? unrelated, IActorRef? returnAddress)
+{
+    private static readonly TimeSpan s_maxProbeDelay = TimeSpan.FromSeconds(10);
+
+    /// <inheritdoc cref="Replicas.ReplicaStart.LinkDelay"/>
+    public Func<ReplicaId, TimeSpan>? BaseDelay { get; set; }
+
+    /// <summary>Queues a message for one peer, or for all members if <paramref name="recipient"/> is null.</summary>
+    public void Queue(ReplicaId? recipient, IWireMessage message)
+    {
+        PeerLink? link;
+        if (recipient is { } to)
+        {
+            if (peers.TryGet(to, out link))
+            {
+                Queue(link, message);
+            }
+        }
+        else
+        {
+            foreach (var member in local.Members)
+            {
+                if (peers.TryGet(member, out link))
+                {
+                    Queue(link, message);
+                }
+            }
+        }
+    }
+
+    public void FlushAll()
+    {
+        var now = local.Now;
+        foreach (var link in peers.All)
+        {
+            if (!link.IsEmpty)
+            {
+                Send(link, now);
+            }
+        }
+    }
+
+    /// <summary>Sends the link's queue now, even if it is empty.</summary>
+    /// <param name="stamp">The stamp to attach. With null, the envelope gets a stamp only if one is due.</param>
+    public void Send(PeerLink link, TimeSpan now, Stamp? stamp = null)
+    {
+        var messages = link.TakeQueue();
+        if (unrelated is not null && local.Guard is not null && UnrelatedClusters.FindIdentity(messages) is not null)
+        {
+            // The receiver needs this replica's address book to recognize an unrelated cluster.
+            stamp ??= local.Guard.StampFor(link.Peer, now, isUrgent: true)!;
+            stamp = stamp with { Addresses = unrelated.Addresses() };
+        }
+
+        Transmit(link, messages, now, stamp ?? local.Guard?.StampFor(link.Peer, now));
+    }
+
+    public void Send(DelayedEnvelope delayed) => transport.Send(delayed.To, delayed.Envelope);
+
+    /// <summary>Sends an envelope without content, which means <see cref="Envelope.ReportsSaturation"/>.</summary>
+    public void SendSaturationReport(PeerLink link) =>
+        Transmit(link, new OutgoingMessages(link.Bytes), local.Now, stamp: null);
+
+    /// <summary>Delivers a probe with the same loss and delay as an envelope on that link.</summary>
+    public void SendProbe(LinkProbe probe, IScheduler scheduler)
+    {
+        var now = local.Now;
+        if (!peers.TryGet(probe.Peer, out var link) || link.Loses(now, random) || link.IsFull)
+        {
+            return;
+        }
+
+        var delay = DelayOf(link, now);
+        if (delay <= TimeSpan.Zero)
+        {
+            probe.Recipient.Tell(probe.Message, ActorRefs.NoSender);
+        }
+        else if (delay <= s_maxProbeDelay)
+        {
+            scheduler.ScheduleTellOnce(delay, probe.Recipient, probe.Message, ActorRefs.NoSender);
+        }
+    }
+
+    /// <summary>Builds an envelope that <see cref="PeerLocator"/> sends. Returns null if a fault drops it.</summary>
+    public Envelope? PackForLocator(ReplicaId id, IWireMessage[] messages, Stamp stamp) =>
+        peers.Find(id)?.Loses(local.Now, random) == true ? null : Pack(messages, stamp, namesSender: true);
+
+    /// <summary>Discards the messages that have not been sent, as the crash of a process would.</summary>
+    public void DiscardQueued()
+    {
+        foreach (var link in peers.All)
+        {
+            link.TakeQueue();
+            link.InTransit.Clear();
+        }
+    }
+
+    private void Queue(PeerLink link, IWireMessage message)
+    {
+        var bytes = message.SizeHint;
+        if (bytes >= LinkSaturation.LargeBytes
+            && link.InTransit.Contains(message, bytes, local.Saturation, local.Now))
+        {
+            // This is a retransmission, and the original is probably still on its way.
+            return;
+        }
+
+        if (link.QueuedBytes > 0 && link.QueuedBytes + bytes > FrameSize.EnvelopeBytes)
+        {
+            Send(link, local.Now);
+        }
+
+        link.Enqueue(message);
+    }
+
+    private void Transmit(PeerLink link, OutgoingMessages messages, TimeSpan now, Stamp? stamp)
+    {
+        if (stamp is not null && local.Contacts is not null)
+        {
+            stamp = local.Contacts.Complete(stamp, link.Peer, now, local.HasRoles);
+        }
+
+        // Naming the sender costs time at both ends, so envelopes without a stamp omit it on a connected link. Such a
+        // link already shows that the peer sends its traffic to this process.
+        var envelope = Pack(messages, stamp, namesSender: returnAddress is not null
+            && (stamp is not null || local.Contacts?.With(link.Peer, now) is not (null or ContactState.Connected)));
+        counters.Envelopes++;
+        if (link.Loses(now, random) || link.IsFull)
+        {
+            link.Dropped += envelope.Messages.Count;
+            return;
+        }
+
+        link.InTransit.Add(messages, local.Saturation, now);
+        var delay = DelayOf(link, now);
+        if (delay > TimeSpan.Zero)
+        {
+            var delayed = new DelayedEnvelope(link.Peer, envelope);
+            timers.StartSingleTimer(delayed, delayed, delay);
+        }
+        else
+        {
+            transport.Send(link.Peer, envelope);
+        }
+    }
+
+    private Envelope Pack(IReadOnlyList<IWireMessage> messages, Stamp? stamp, bool namesSender)
+    {
+        if (stamp is not null && local.Registry.AnnouncedTags.Count > 0)
+        {
+            stamp = stamp with { Tags = local.Registry.AnnouncedTags };
+        }
+
+        var fingerprint = LevelFingerprint.Of(
+            local.Fingerprint, local.Store?.Level ?? default, local.Epoch > 0 ? local.Cluster : 0);
+        return new Envelope(local.Self, fingerprint, messages)
+        {
+            Epoch = local.Epoch,
+            Count = messages as OutgoingMessages,
+            Stamp = stamp?.ToBytes() ?? default,
+            Sender = namesSender ? returnAddress : null,
+        };
+    }
+
+    private TimeSpan DelayOf(PeerLink link, TimeSpan now) =>
+        link.DelayAt(now) + (BaseDelay?.Invoke(link.Peer) ?? TimeSpan.Zero);
+
+    /// <summary>
+    /// The message and the key of a timer. It is not a record, so that equal envelopes get separate timers.
+    /// </summary>
+    internal sealed class DelayedEnvelope(ReplicaId to, Envelope envelope) : INoSerializationVerificationNeeded
+    {
+        public ReplicaId To { get; } = to;
+
+        public Envelope Envelope { get; } = envelope;
+    }
+}

@@ -1,0 +1,55 @@
+using System.Globalization;
+using Paxi.Actors.Replicas;
+
+namespace Paxi.Actors.Links;
+
+/// <summary>Builds the status of the links: their counters, and which voters this replica can reach.</summary>
+internal sealed class LinksReport(LocalReplica local, PeerLinks peers, LinkCounters counters, PeerLocator? locator)
+{
+    public RoleStatus Build(long refusedByWire) => new("links",
+    [
+        new("sent", peers.All.Sum(link => link.Sent).ToString(CultureInfo.InvariantCulture)),
+        new("envelopes", counters.Envelopes.ToString(CultureInfo.InvariantCulture)),
+        new("requests", counters.Requests.ToString(CultureInfo.InvariantCulture)),
+        new("dropped", peers.All.Sum(link => link.Dropped).ToString(CultureInfo.InvariantCulture)),
+        new("bytes", peers.All.Sum(link => link.Bytes.Sum).ToString(CultureInfo.InvariantCulture)),
+        new("refused", (counters.Refused + refusedByWire).ToString(CultureInfo.InvariantCulture)),
+        new("missed", counters.Missed.ToString(CultureInfo.InvariantCulture)),
+        .. local.Guard is { IsDiverged: true } ? (KeyValuePair<string, string>[])[new("diverged", "yes")] : [],
+        .. locator?.Duplicates() is [_, ..] duplicates
+            ? (KeyValuePair<string, string>[])[new(LinksActor.Duplicates, string.Join(' ', duplicates))]
+            : [],
+        .. VoterLists(local.Now).Where(static list => list.Voters.Any())
+            .Select(static list => KeyValuePair.Create(list.Key, string.Join(' ', list.Voters))),
+        .. MismatchedVoters(local.Now).Select(voter => peers[voter].Mismatch?.Difference)
+            .OfType<string>().Take(1).Select(static text => KeyValuePair.Create(LinksActor.Difference, text)),
+        .. peers.All.SelectMany(link => (IEnumerable<KeyValuePair<string, string>>)
+        [
+            new($"sent.{link.Peer}", link.Sent.ToString(CultureInfo.InvariantCulture)),
+            new($"bytes.{link.Peer}", link.Bytes.Sum.ToString(CultureInfo.InvariantCulture)),
+            new($"queued.{link.Peer}", link.Bytes.Queued.ToString(CultureInfo.InvariantCulture)),
+        ]),
+    ]);
+
+    private IEnumerable<ReplicaId> MismatchedVoters(TimeSpan now) =>
+        local.Voters.Where(voter => voter != local.Self && local.Contacts?.With(voter, now) == ContactState.Mismatched);
+
+    private IEnumerable<(string Key, IEnumerable<ReplicaId> Voters)> VoterLists(TimeSpan now)
+    {
+        IEnumerable<ReplicaId> unavailable = local.Guard?.Unavailable(now) ?? [];
+        if (local.Contacts is { } contacts && local.Voters.Contains(local.Self))
+        {
+            var others = local.Voters.Remove(local.Self);
+            unavailable = unavailable
+                .Union(others.Where(peer => contacts.With(peer, now) != ContactState.Connected)).Order();
+            yield return (LinksActor.Hears,
+                local.Voters.Where(voter => voter == local.Self || contacts.Hears(voter, now)));
+            yield return (LinksActor.Awaited, others.Where(peer => contacts.With(peer, now) == ContactState.Awaited));
+            yield return (LinksActor.Behind, others.Where(peer => contacts.IsBehind(peer, now)));
+        }
+
+        yield return (LinksActor.Mismatched, MismatchedVoters(now));
+        yield return (LinksActor.Active, local.Guard?.Active(now) ?? []);
+        yield return (LinksActor.Unavailable, unavailable);
+    }
+}
