@@ -18,7 +18,7 @@ namespace Paxi.Actors.Administration;
 //   RaiseFloors          RaiseFloors          ChangeEnded
 
 /// <summary>What <c>paxi status</c> shows of one replica.</summary>
-/// <param name="Epoch">The epoch of its roles; null until they have started.</param>
+/// <param name="Epoch">The epoch in which the replica's roles run; null until they have started.</param>
 internal sealed record StatusReport(string Algorithm, ReplicaStatus Replica, MemberState[] Members, Epoch? Epoch);
 
 /// <summary>The state of a replica in Akka.Cluster.</summary>
@@ -34,6 +34,7 @@ internal sealed record MemberState(ReplicaId Id, string Cluster, bool Reachable)
     ];
 }
 
+/// <summary>Requests one page of a replica's key names, for a backup.</summary>
 /// <param name="From">The lowest key of the page.</param>
 /// <param name="Answered">If set, the page is empty, and is refused unless these replicas know all keys.</param>
 internal sealed record KeyNamesRequest(byte[] From, ReplicaId[]? Answered);
@@ -43,10 +44,10 @@ internal sealed record KeyNamesRequest(byte[] From, ReplicaId[]? Answered);
 /// <param name="Quorums">See <see cref="KeyListing.QuorumsOf"/>.</param>
 internal sealed record KeyNames(string Epoch, byte[][] Keys, byte[]? Next, string? Quorums = null);
 
-/// <param name="Cursor">That of the previous chunk of the same range; null to freeze the range.</param>
+/// <param name="Cursor">The cursor of the previous chunk; null to take a new snapshot of the range.</param>
 internal sealed record FrozenRequest(byte[] Start, byte[] End, long MinRevision, Guid? Cursor);
 
-/// <summary>A page of a frozen range.</summary>
+/// <summary>One page of a point-in-time snapshot of a key range.</summary>
 /// <param name="Cursor">Valid for one request. If it is null, the range has ended, and this is not a page.</param>
 internal sealed record FrozenChunk(Guid? Cursor, long Revision, FrozenKey[] Keys, bool IsInOrder);
 

@@ -5,15 +5,15 @@ using Paxi.Actors.Store;
 namespace Paxi.Actors.Administration;
 
 /// <summary>
-/// Keeps frozen ranges open between the requests for their pages. <see cref="FrozenStore"/> limits their number, and a
-/// range that is not read for <see cref="FrozenStore.PageTimeout"/> is closed. Thread-safe.
+/// Keeps snapshots of key ranges open between the requests for their pages. <see cref="FrozenStore"/> limits their
+/// number, and one that is not read for <see cref="FrozenStore.PageTimeout"/> is closed. Thread-safe.
 /// </summary>
 internal sealed class FrozenCursors(FrozenStore store)
 {
     /// <summary>A cursor is valid only with its range, because the transport checks the range of a request.</summary>
     private readonly ConcurrentDictionary<(Guid Cursor, KeyRange Range), IAsyncEnumerator<FrozenPage>> _open = new();
 
-    /// <exception cref="IOException">The range cannot be frozen, or is closed.</exception>
+    /// <exception cref="IOException">The snapshot cannot be taken, or has been closed.</exception>
     public async Task<FrozenChunk> ReadAsync(FrozenRequest request)
     {
         var range = new KeyRange(request.Start, request.End);

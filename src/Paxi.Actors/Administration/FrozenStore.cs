@@ -10,8 +10,8 @@ using Paxi.Actors.Store;
 
 namespace Paxi.Actors.Administration;
 
-/// <summary>Reads a <see cref="FrozenRange"/> of this node's replica.</summary>
-/// <param name="local">Asks this replica alone.</param>
+/// <summary>Reads a point-in-time snapshot (<see cref="FrozenRange"/>) for a backup or an export.</summary>
+/// <param name="local">A client that sends its requests only to the local replica.</param>
 /// <param name="stores">The stores of the replica's current roles.</param>
 internal sealed class FrozenStore(ActorSystem system, IPaxiClient local, Func<IEnumerable<KeyValueStore>> stores)
 {
@@ -29,7 +29,7 @@ internal sealed class FrozenStore(ActorSystem system, IPaxiClient local, Func<IE
     private readonly StrongBox<int> _backups = new(), _exports = new();
 
     /// <summary>Reads a range at <paramref name="minRevision"/> or a later one, in at least one page.</summary>
-    /// <exception cref="IOException">The replica cannot send it, or it ends early.</exception>
+    /// <exception cref="IOException">The replica cannot serve the snapshot, or fails before the last page.</exception>
     public async IAsyncEnumerable<FrozenPage> ReadAsync(
         KeyRange range, long minRevision, [EnumeratorCancellation] CancellationToken cancellation)
     {
@@ -65,7 +65,7 @@ internal sealed class FrozenStore(ActorSystem system, IPaxiClient local, Func<IE
     {
         try
         {
-            // What follows must not run on the thread of the roles.
+            // The continuation must not run on the thread of the roles.
             return await reader.Ask<Answer>(new NextPage(), PageTimeout, cancellation)
                 .ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         }
@@ -75,7 +75,7 @@ internal sealed class FrozenStore(ActorSystem system, IPaxiClient local, Func<IE
         }
     }
 
-    /// <summary>It asks as a client does, so a replica that must not serve reads sends no keys either.</summary>
+    /// <summary>Polls through a client, so a replica that must not serve reads sends no keys either.</summary>
     private async Task CatchUpAsync(long revision, CancellationToken cancellation)
     {
         var status = new GetStoreStatus { Mode = ReadMode.Any, Timeout = CatchUpTimeout };

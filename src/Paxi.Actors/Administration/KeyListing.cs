@@ -12,19 +12,19 @@ internal static class KeyListing
 
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>One page at a time is in the memory of a process.</summary>
+    /// <summary>Limits the process to one page of keys in memory at a time.</summary>
     public static readonly SemaphoreSlim Turn = new(1);
 
-    /// <summary>The epoch's number and the cluster. Lists with the same text count together.</summary>
+    /// <summary>The epoch number and cluster ID. A backup may combine key lists that agree on them.</summary>
     public static string EpochOf(Epoch epoch) => $"{epoch.Number} {epoch.Identity}".TrimEnd();
 
     /// <summary>
-    /// Lists with the same text count together too. A sweep does not change it, because it keeps the quorums and
-    /// erases only keys without a value. Releases up to 0.5.0 neither send nor compare it.
+    /// Identifies the quorums. A backup may also combine key lists that agree on this. A sweep does not change it,
+    /// because it keeps the quorums and erases only keys without a value. Releases up to 0.5.0 do not use it.
     /// </summary>
     public static string QuorumsOf(Epoch epoch) => $"{epoch.QuorumsNumber} {epoch.Identity}".TrimEnd();
 
-    /// <summary>Null if the lists of these replicas name all keys together.</summary>
+    /// <summary>Explains why these replicas together may not know every key; null if they do.</summary>
     public static string? WhyNotEnough(KeysQuery query, IReadOnlyCollection<ReplicaId> answered, string algorithm) =>
         query.AreEnough(answered) ? null
         : $"{algorithm} needs more replicas; missing are {string.Join(", ", query.Epoch!.Members.Except(answered))}";

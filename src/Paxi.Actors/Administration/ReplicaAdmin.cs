@@ -98,7 +98,7 @@ internal sealed class ReplicaAdmin(ReplicaStart start, IActorRef replica, Addres
         _ => throw new ArgumentOutOfRangeException(nameof(operation)),
     };
 
-    /// <summary>What follows the answer must not run on the thread of the roles.</summary>
+    /// <summary>Asks the replica, and forces the continuation off the thread of the roles.</summary>
     private async Task<object> AskAsync(object message, TimeSpan? timeout = null) =>
         await replica.Ask<object>(message, timeout ?? s_askTimeout).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
 

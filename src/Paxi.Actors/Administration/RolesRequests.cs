@@ -6,8 +6,8 @@ namespace Paxi.Actors.Administration;
 internal static class RolesRequests
 {
     /// <summary>Sends a <see cref="RolesRequest"/> until the roles of some epoch have answered.</summary>
-    /// <param name="request">Creates one for each attempt, because stopped roles may have changed the last.</param>
-    /// <param name="timeout">For all attempts together.</param>
+    /// <param name="request">Creates a request for each attempt, because stopped roles may have modified one.</param>
+    /// <param name="timeout">The total timeout of all attempts.</param>
     /// <exception cref="AskTimeoutException">There was no answer in time.</exception>
     public static async Task<T> AskRolesAsync<T>(
         this IActorRef replica, Func<T> request, TimeSpan timeout, CancellationToken cancellation = default)
@@ -16,7 +16,7 @@ internal static class RolesRequests
         var end = Environment.TickCount64 + (long)timeout.TotalMilliseconds;
         for (long left; (left = end - Environment.TickCount64) > 0;)
         {
-            // What follows may take long, and must not run on the thread of the roles.
+            // The continuation may take long, and must not run on the thread of the roles.
             if (await replica.Ask<object>(new RolesRequest(request()), TimeSpan.FromMilliseconds(left), cancellation)
                 .ConfigureAwait(ConfigureAwaitOptions.ForceYielding) is T answer)
             {

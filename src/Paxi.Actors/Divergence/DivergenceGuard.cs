@@ -131,8 +131,8 @@ internal sealed class DivergenceGuard(
         _voters.Contains(self) ? [.. _voters.Where(voter => voter != self && IsUnavailable(voter, now))] : [];
 
     /// <summary>The stamp for an envelope that leaves now; null if none is due.</summary>
-    /// <param name="isUrgent">The envelope is sent for the sake of the stamp.</param>
-    /// <param name="asks">The peer shall answer at once.</param>
+    /// <param name="isUrgent">Whether the envelope is sent only to carry the stamp.</param>
+    /// <param name="asks">Whether the peer should answer immediately.</param>
     public Stamp? StampFor(ReplicaId to, TimeSpan now, bool isUrgent = false, bool asks = false)
     {
         var peer = Peer(to);
@@ -170,8 +170,8 @@ internal sealed class DivergenceGuard(
         new(_cluster, StampFlags.Asks | StampFlags.IsMoving | DiskFlag, journal.Lineage with { Journal = 0 }, null, []);
 
     /// <summary>
-    /// The answer to a process that has a peer's ID but not its address, by which an old copy learns that it must stop.
-    /// That process does not speak for the peer, so its stamp starts no dispute. Null if this replica has stopped.
+    /// Answers a process that uses a peer's ID from another address, so that an old copy learns that it must stop. That
+    /// process is not the peer, so its stamp starts no dispute. Returns null if this replica has stopped.
     /// </summary>
     public Stamp? AnswerToOther(ReplicaId from, Stamp stamp, TimeSpan now)
     {
@@ -408,7 +408,7 @@ internal sealed class DivergenceGuard(
             Advance(move);
         }
 
-        // A voter with a stalled disk keeps its leader in office, so only questions reveal a lost quorum quickly.
+        // A stalled disk causes no election, so only asking for stamps reveals a lost quorum quickly.
         _hasTroubledVoter = _voters.Any(voter => _peers.GetValueOrDefault(voter) is { } peer
             && (peer.IsDisputed || (peer.CannotStore && peer.IsPresent(_lastCheck))));
         if (!_peers.Values.Any(static peer => peer.IsDisputed))

@@ -2,7 +2,7 @@ using Akka.Actor;
 
 namespace Paxi.Actors.Divergence;
 
-/// <summary>What the <see cref="DivergenceGuard"/> tells its replica.</summary>
+/// <summary>An event that the <see cref="DivergenceGuard"/> reports to its replica. Its file has the terms.</summary>
 internal abstract record GuardEvent : INoSerializationVerificationNeeded
 {
     /// <summary>The replica and a peer have different histories, and ignore each other.</summary>

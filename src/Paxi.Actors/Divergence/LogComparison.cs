@@ -2,10 +2,10 @@ using Paxi.Actors.Stamps;
 
 namespace Paxi.Actors.Divergence;
 
-/// <summary>Whether one peer has executed the same entries of one log as this replica.</summary>
+/// <summary>Compares running hashes to check that a peer has executed the same entries of one log.</summary>
 internal sealed class LogComparison(RunningHash own)
 {
-    /// <summary>A hash of a slot that was not executed here when it arrived.</summary>
+    /// <summary>A hash from the peer that waits until this replica has executed its slot.</summary>
     private LogHash? _ahead;
 
     /// <summary>The last slot that the peer has executed, as far as it has reported.</summary>
@@ -32,7 +32,7 @@ internal sealed class LogComparison(RunningHash own)
         }
         else if (_ahead is not { } waiting || peer.Slot < waiting.Slot)
         {
-            // The oldest one stays, or a replica that always lags would never reach any.
+            // The oldest hash is kept. Otherwise a replica that always lags would never compare one.
             _ahead = peer;
         }
     }
@@ -44,7 +44,7 @@ internal sealed class LogComparison(RunningHash own)
             case true:
                 AgreesAt = Math.Max(AgreesAt, peer.Slot);
 
-                // A snapshot has replaced the state of one of the two.
+                // Equal hashes after a mismatch mean that a snapshot has replaced one replica's state.
                 DiffersAt = peer.Slot >= DiffersAt ? null : DiffersAt;
                 break;
             case false:

@@ -2,7 +2,10 @@ using Paxi.Actors.Stamps;
 
 namespace Paxi.Actors.Divergence;
 
-/// <summary>What the stamps of one peer, with one journal, have shown since this replica started.</summary>
+/// <summary>
+/// The evidence about one peer's journal and logs that its stamps have provided since this replica started.
+/// DivergenceGuard.cs defines stamp, run, lineage, witness and dispute.
+/// </summary>
 internal sealed class PeerHistory(ulong journal)
 {
     /// <summary>A peer that is asked continuously counts as absent after this long without an answer.</summary>
@@ -14,38 +17,38 @@ internal sealed class PeerHistory(ulong journal)
     /// <summary>The ID of the peer's journal; 0 if it is not known.</summary>
     public ulong Journal => journal;
 
-    /// <summary>From the first accepted stamp of its latest run; null if none was accepted.</summary>
+    /// <summary>The lineage in the first accepted stamp of the peer's latest run; null if there is none.</summary>
     public JournalLineage? Lineage { get; set; }
 
-    /// <summary>It knows the current run of this replica's journal.</summary>
+    /// <summary>Whether the peer knows the current run of this replica's journal.</summary>
     public bool HasConfirmed { get; set; }
 
-    /// <summary>It has that run on its disk.</summary>
+    /// <summary>Whether the peer has stored that run on its disk.</summary>
     public bool HasStored { get; set; }
 
-    /// <summary>It knows a state of this replica's journal that this copy lacks.</summary>
+    /// <summary>Whether the peer knows a state of this replica's journal that this copy lacks.</summary>
     public bool IsWitness { get; set; }
 
-    /// <summary>It has admitted that its journal lacks a state that this replica knows.</summary>
+    /// <summary>Whether the peer has admitted that its journal lacks a state that this replica knows.</summary>
     public bool IsStale { get; set; }
 
-    /// <summary>One of its logs has other entries.</summary>
+    /// <summary>Whether the peer has executed different entries in any log.</summary>
     public bool Differs =>
         _hasDiffered && _logs.Any(static log => log.Key.IsCompared && log.Value.DiffersAt is not null);
 
-    /// <summary>The first log with other entries; there must be one.</summary>
+    /// <summary>The first log with a hash mismatch. It throws if there is none.</summary>
     public HashedLog DifferingLog => _logs.First(static log => log.Value.DiffersAt is not null).Key;
 
     public bool IsDisputed => IsWitness || IsStale || Differs;
 
-    /// <summary>Nothing speaks against it, and every log that both have was compared.</summary>
+    /// <summary>Whether there is no dispute, and the hashes of every shared log have matched.</summary>
     public bool Agrees => Lineage is not null && !IsDisputed
         && _logs.All(static log => !log.Key.IsCompared || log.Value.AgreesAt >= 0);
 
-    /// <summary>Envelopes that came from it; counted only up to a limit.</summary>
+    /// <summary>The number of envelopes without a stamp from the peer, counted up to a limit.</summary>
     public int Envelopes { get; set; }
 
-    /// <summary>Its last stamp had <see cref="StampFlags.CannotStore"/>.</summary>
+    /// <summary>Whether the peer's last stamp had <see cref="StampFlags.CannotStore"/>.</summary>
     public bool CannotStore { get; set; }
 
     public TimeSpan LastHeard { get; private set; } = TimeSpan.MinValue;
@@ -53,7 +56,7 @@ internal sealed class PeerHistory(ulong journal)
     /// <summary>When a stamp last came from the current copy of its journal.</summary>
     public TimeSpan LastCurrent { get; set; } = TimeSpan.MinValue;
 
-    /// <summary>When it was first asked since it was last heard; null if it was not.</summary>
+    /// <summary>When the first unanswered request for a stamp was sent; null if there is none.</summary>
     public TimeSpan? AskedAt { get; set; }
 
     public TimeSpan NextStamp { get; set; } = TimeSpan.MinValue;
@@ -64,10 +67,10 @@ internal sealed class PeerHistory(ulong journal)
 
     public bool IsPresent(TimeSpan now) => now <= LastHeard + AnswerTimeout;
 
-    /// <summary>Whether it answers and shares this replica's history.</summary>
+    /// <summary>Whether the peer answers and shares this replica's history.</summary>
     public bool IsAlly(TimeSpan now) => now <= LastCurrent + AnswerTimeout && Agrees;
 
-    /// <summary>Whether the position is of a run that preceded its latest one.</summary>
+    /// <summary>Whether the position belongs to a run before the peer's latest one.</summary>
     public bool IsEarlierRun(JournalPosition position) => Lineage is { } latest
         && position.Run < latest.Run && latest.Run - position.Run < latest.Runs.Length && !latest.Lacks(position);
 

@@ -23,10 +23,10 @@ namespace Paxi.Actors.Divergence;
 // stamp of an empty journal, which it answers and does not record either. An announcement is final: a voter that has
 // stored it cannot know whether the copy went on to vote with the others.
 
-/// <summary>The progress of a move, at the replica that moves.</summary>
+/// <summary>Tracks this replica's move to another address. DivergenceGuard.cs defines the terms.</summary>
 internal sealed class PendingMove(ReplicaId self, TrackedJournal journal)
 {
-    /// <summary>Voters are probed continuously, so this need not cover a round trip.</summary>
+    /// <summary>How long an answer counts. Probes are continuous, so this need not cover a round trip.</summary>
     private static readonly TimeSpan s_answerLifetime = TimeSpan.FromMilliseconds(500);
 
     private readonly Dictionary<ReplicaId, TimeSpan> _answeredAt = [];

@@ -1,6 +1,6 @@
 namespace Paxi.Actors.Epochs;
 
-/// <summary>The state of a <see cref="RunningChange"/>. <see cref="MembershipChanger"/> has the transitions.</summary>
+/// <summary>The phase of a membership change. <see cref="MembershipChanger"/> lists the transitions.</summary>
 internal abstract record ChangePhase
 {
     /// <summary>The new voters copy the state. Nothing has been proposed.</summary>

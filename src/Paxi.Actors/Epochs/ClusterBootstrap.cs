@@ -1,6 +1,6 @@
 namespace Paxi.Actors.Epochs;
 
-/// <summary>Decides when a new replica may bootstrap a cluster together with other new replicas.</summary>
+/// <summary>Decides when new replicas, whose journals have no epoch, may bootstrap a cluster together.</summary>
 internal sealed class ClusterBootstrap(
     IEpochHost host, IEpochState state, EpochOptions options, LocalJournal journal, EpochPeers peers,
     MemberJournals journals, EpochHeartbeats heartbeats, RoleControl roles)

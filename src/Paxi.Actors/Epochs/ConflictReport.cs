@@ -1,27 +1,27 @@
 namespace Paxi.Actors.Epochs;
 
-/// <summary>The lines that tell an operator of two clusters, and what to do about them.</summary>
+/// <summary>Builds the messages that tell an operator about a cluster ID mismatch, and how to resolve it.</summary>
 /// <param name="Own">This replica.</param>
-/// <param name="OwnJournal">Its journal.</param>
+/// <param name="OwnJournal">The age and size of this replica's journal.</param>
 /// <param name="Peer">A replica of the other cluster.</param>
-/// <param name="PeerJournal">Its journal; null if the peer has not described it.</param>
-/// <param name="Now">By this replica's wall clock.</param>
+/// <param name="PeerJournal">The same for the peer's journal; null if the peer has not described it.</param>
+/// <param name="Now">The time on this replica's wall clock.</param>
 internal sealed record ConflictReport(
     EpochIdentity Own, JournalSummary OwnJournal, EpochIdentity Peer, JournalSummary? PeerJournal, DateTimeOffset Now)
 {
-    /// <summary>This replica's cluster was bootstrapped without the peer.</summary>
+    /// <summary>The message when this replica's cluster was bootstrapped without the peer.</summary>
     public string BootstrappedWithoutPeer =>
         $"{Mismatch} {Own.From} serves no requests, because its cluster was bootstrapped without the voter "
         + $"{Peer.From}, which may hold the real data. {Choices(earlier: Peer, later: Own)}";
 
-    /// <summary>The peer's cluster is the larger one.</summary>
+    /// <summary>The message when the peer's cluster is the larger one.</summary>
     public string PeerIsLarger => $"{Mismatch} {Own.From} serves no requests, because the other cluster is larger. "
         + (PeerJournal?.IsYoungerThan(OwnJournal) == true
             ? $"It is also younger, so {Own.From} may hold the real data. {Choices(earlier: Own, later: Peer)}"
             : $"If that is the cluster with your data, stop {Own.From}, move its data directory aside, "
                 + $"and start it with --join ADDRESS of {Peer.From}.");
 
-    /// <summary>This replica goes on.</summary>
+    /// <summary>The message when this replica keeps serving.</summary>
     public string PeerIsIgnored =>
         $"{Mismatch} The messages of {Peer.From} are ignored. Check its address and its data directory.";
 

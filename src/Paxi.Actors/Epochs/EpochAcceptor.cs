@@ -2,18 +2,18 @@ using Paxi.Shared;
 
 namespace Paxi.Actors.Epochs;
 
-/// <summary>The acceptor of the Synod protocol, for the slot behind the newest epoch.</summary>
+/// <summary>The single-decree Paxos acceptor for the next epoch. EpochMessages.cs describes the protocol.</summary>
 /// <param name="self">This replica.</param>
-/// <param name="vote">As the journal has it.</param>
+/// <param name="vote">The promise and vote that were read from the journal.</param>
 internal sealed class EpochAcceptor(ReplicaId self, EpochVote vote)
 {
-    /// <summary>Must be on the disk before a promise or a vote leaves.</summary>
+    /// <summary>The acceptor's state. It must be on disk before a promise or a vote is sent.</summary>
     public EpochVote Vote { get; private set; } = vote;
 
-    /// <summary>Null when it has promised no higher ballot.</summary>
+    /// <summary>Returns a rejection if a higher ballot was promised, and null otherwise.</summary>
     public EpochReject? Reject(Ballot ballot) => ballot < Vote.Promised ? new EpochReject(self, Vote.Number, ballot, Vote.Promised) : null;
 
-    /// <param name="ballot">One that it does not <see cref="Reject"/>.</param>
+    /// <param name="ballot">A ballot for which <see cref="Reject"/> has returned null.</param>
     public EpochPromise Promise(Ballot ballot)
     {
         CheckNotRejected(ballot);
@@ -21,7 +21,7 @@ internal sealed class EpochAcceptor(ReplicaId self, EpochVote vote)
         return new EpochPromise(self, Vote.Number, ballot, Vote.Ballot, Vote.Epoch);
     }
 
-    /// <param name="accept">With a ballot that it does not <see cref="Reject"/>.</param>
+    /// <param name="accept">A request for whose ballot <see cref="Reject"/> has returned null.</param>
     public EpochAccepted Accept(EpochAccept accept)
     {
         CheckNotRejected(accept.Ballot);
@@ -29,7 +29,7 @@ internal sealed class EpochAcceptor(ReplicaId self, EpochVote vote)
         return new EpochAccepted(self, Vote.Number, Vote.Ballot);
     }
 
-    /// <summary>That epoch is decided, and the slot behind it is open.</summary>
+    /// <summary>Resets the acceptor for the slot after this decided epoch.</summary>
     public void MoveBehind(Epoch epoch) => Vote = new EpochVote(epoch.Number + 1, Ballot.Zero, Ballot.Zero, null);
 
     private void CheckNotRejected(Ballot ballot)

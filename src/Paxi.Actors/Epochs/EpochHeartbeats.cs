@@ -93,7 +93,7 @@ internal sealed class EpochHeartbeats(
         }
     }
 
-    /// <summary>This is for the status only. It tolerates the loss of one idle heartbeat.</summary>
+    /// <summary>Used only for the status. It tolerates the loss of one idle heartbeat.</summary>
     public bool WasHeardRecently(ReplicaId voter) => voter == state.Self
         || peers.IsHeardSince(voter, host.Now - options.MaxSilence);
 

@@ -3,8 +3,8 @@ using Paxi.Shared;
 namespace Paxi.Actors.Epochs;
 
 /// <summary>
-/// What must hold between the epochs of a cluster. A replica checks each epoch before it proposes it, so that a wrong
-/// one is never decided, and again before it stores it.
+/// The invariants between a cluster's epochs. A replica checks each epoch before it proposes it, so that a wrong one is
+/// never decided, and again before it stores it.
 /// </summary>
 internal static class EpochInvariants
 {

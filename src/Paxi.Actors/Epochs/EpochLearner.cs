@@ -3,7 +3,9 @@ using Paxi.Actors.Journal;
 
 namespace Paxi.Actors.Epochs;
 
-/// <summary>The learner of the Synod protocol: it adopts decided epochs, stores them and starts the roles.</summary>
+/// <summary>
+/// The Paxos learner (see EpochMessages.cs): it adopts decided epochs, stores them and starts the roles.
+/// </summary>
 /// <param name="changesMembers">Whether the protocol supports membership changes.</param>
 internal sealed class EpochLearner(
     IEpochHost host, EpochState state, IJournalStore store, bool changesMembers, LocalJournal journal,
@@ -17,7 +19,7 @@ internal sealed class EpochLearner(
     /// <summary>The last epoch in which the roles have reported that they are synced.</summary>
     private long _rolesSyncedIn;
 
-    /// <summary>Stores the configured epoch if the replica starts in it. From then on the journal counts.</summary>
+    /// <summary>Stores the configured epoch if the replica starts in it. Later starts use the stored one.</summary>
     public void Start()
     {
         if (!state.IsNew && EpochJournal.Find(store) is null)
@@ -68,7 +70,7 @@ internal sealed class EpochLearner(
 
         if (missed.AreNeededFor(epoch))
         {
-            // It has completed the epoch of a sweep in which it took no part. The participants report it back.
+            // This replica has decided the epoch of a sweep that it missed. The participants report it back.
             host.Send(epoch.Members.Remove(state.Self), new EpochNotice(state.Self, epoch));
             return;
         }
@@ -89,7 +91,7 @@ internal sealed class EpochLearner(
         var before = state.Durable;
         state.MarkDurable();
 
-        // The driver of a sweep logs it.
+        // A sweep (the erasure of deleted keys) is already logged by the replica that drives it.
         var isSweep = epoch.Generation.SweptEpoch == epoch.Number && before?.Number == epoch.Number - 1;
         host.Log.Log(isSweep ? LogLevel.DebugLevel : LogLevel.InfoLevel, $"{epoch} begins at {state.Self}");
         if (before?.Level < epoch.Level && before.Identity is not null)
@@ -137,7 +139,7 @@ internal sealed class EpochLearner(
         ReportIfSynced();
     }
 
-    /// <summary>The lists of the sweeps up to that epoch are on disk.</summary>
+    /// <summary>Called when the key lists of the missed sweeps are on disk (see MissedSweeps.cs).</summary>
     public void OnListsCopied(ReplicaId from, Epoch epoch)
     {
         Learn(from, epoch);

@@ -223,7 +223,7 @@ public sealed record LeaseWanted(long Number) : INoSerializationVerificationNeed
 /// </summary>
 public sealed record LeaseExtended(TimeSpan Until) : INoSerializationVerificationNeeded;
 
-/// <summary>A role → epochs: that peer is in another epoch, so the one that is behind must learn the newer one.</summary>
+/// <summary>A role → epochs: that peer is in another epoch, so whichever replica is behind must catch up.</summary>
 public sealed record OtherEpoch(ReplicaId Peer, long Number) : INoSerializationVerificationNeeded;
 
 /// <summary>Links → epochs: the sender has other settings, voters or another cluster ID, so it is ignored.</summary>

@@ -2,22 +2,22 @@ using Akka.Configuration;
 
 namespace Paxi.Actors.Epochs;
 
-/// <summary>How the epochs behave; from the section <c>paxi</c>.</summary>
+/// <summary>The settings of membership changes and their heartbeats, read from the section <c>paxi</c>.</summary>
 public sealed record EpochOptions
 {
-    /// <summary>A ballot with a counter from here on comes from no correct peer.</summary>
+    /// <summary>No correct peer sends a ballot with this counter or a higher one.</summary>
     internal const uint LargestCounter = uint.MaxValue / 2;
 
     /// <summary>While nothing depends on heartbeats, one is sent in this many heartbeat intervals.</summary>
     internal const int IdleHeartbeatIntervals = 20;
 
-    /// <summary>Members tell each other what they know this often.</summary>
+    /// <summary>The interval of the heartbeats in which members report their epochs.</summary>
     public TimeSpan BeatInterval { get; init; } = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>A proposal that was not decided is made again after once to twice this time.</summary>
+    /// <summary>The initial timeout of a proposal, which is multiplied by a random factor from 1 to 2.</summary>
     public TimeSpan RetransmitInterval { get; init; } = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>A change that is not in force after this time is taken back.</summary>
+    /// <summary>The timeout after which an incomplete membership change is rolled back.</summary>
     public TimeSpan ChangeTimeout { get; init; } = TimeSpan.FromSeconds(60);
 
     /// <summary>Whether a replica with an empty journal may bootstrap a cluster with other empty replicas.</summary>
@@ -26,27 +26,28 @@ public sealed record EpochOptions
     /// <summary>The highest <see cref="Epoch.Level"/> that this replica supports; 0 if its protocol has none.</summary>
     internal int SupportedLevel { get; init; }
 
-    /// <summary>Whether replicas may ask for votes, for themselves.</summary>
+    /// <summary>Whether a replica that has lost its journal may request a new vote for itself.</summary>
     public bool TakesRequests { get; init; } = true;
 
-    /// <summary>Whether a voter that most have not heard for <see cref="UnreachableAfter"/> is removed without an operator.</summary>
+    /// <summary>Whether a voter is removed automatically after <see cref="UnreachableAfter"/>.</summary>
     public bool RemovesUnreachable { get; init; }
 
-    /// <summary>At least ten beats.</summary>
+    /// <summary>How long a majority must not have heard a voter; at least ten heartbeat intervals.</summary>
     public TimeSpan UnreachableAfter { get; init; } = TimeSpan.FromSeconds(60);
 
     /// <summary>
-    /// Where the protocol decides only with all who take part: a voter that is silent for this time is left out (<see cref="Replicas.IProtocol.LeavesOutAfter"/>). Zero elsewhere.
+    /// The timeout after which a silent voter is dropped from the in-sync set
+    /// (<see cref="Replicas.IProtocol.LeavesOutAfter"/>). It is zero in a protocol without such a set.
     /// </summary>
     public TimeSpan LeavesOutAfter { get; init; }
 
-    /// <summary>How long a voter stands by a lease, on its own clock; zero: no leases. Only with <see cref="LeavesOutAfter"/>.</summary>
+    /// <summary>How long a voter honors a read lease of an in-sync replica. Zero disables leases.</summary>
     public TimeSpan LeaseDuration { get; init; }
 
-    /// <summary>How long the holder may count on it, on its own clock, from when it asked: less by twice the drift.</summary>
+    /// <summary>How long the holder may use a lease after requesting it: the duration less twice the drift.</summary>
     public TimeSpan LeaseTerm { get; init; }
 
-    /// <summary>Leases are asked for this often.</summary>
+    /// <summary>The interval at which leases are renewed.</summary>
     public TimeSpan LeaseInterval { get; init; }
 
     /// <summary>How long an idle voter may be silent. This tolerates the loss of one idle heartbeat.</summary>
@@ -55,10 +56,10 @@ public sealed record EpochOptions
     /// <summary>Whether the epochs maintain an in-sync set (<see cref="Lineup"/>) for the protocol.</summary>
     internal bool HasInSyncSet => LeavesOutAfter > TimeSpan.Zero;
 
-    /// <summary>With what the protocol wants of the epochs.</summary>
-    /// <param name="leavesOutAfter">By <see cref="Replicas.IProtocol.LeavesOutAfter"/>.</param>
-    /// <exception cref="ConfigurationException">A value is no time.</exception>
-    /// <exception cref="ArgumentException">A value is out of range: the one line to show.</exception>
+    /// <summary>Reads the settings, including those of an in-sync set if the protocol has one.</summary>
+    /// <param name="leavesOutAfter">The value of <see cref="Replicas.IProtocol.LeavesOutAfter"/>.</param>
+    /// <exception cref="ConfigurationException">A value is not a duration.</exception>
+    /// <exception cref="ArgumentException">A value is out of range. The message is one line for the user.</exception>
     public static EpochOptions Create(Config paxi, TimeSpan? leavesOutAfter)
     {
         const int FewestBeats = 4;
@@ -80,8 +81,8 @@ public sealed record EpochOptions
         };
     }
 
-    /// <exception cref="ConfigurationException">A value is no time.</exception>
-    /// <exception cref="ArgumentException">The voters would be removed too soon: the one line to show.</exception>
+    /// <exception cref="ConfigurationException">A value is not a duration.</exception>
+    /// <exception cref="ArgumentException"><c>epochs.unreachable-after</c> is too short.</exception>
     public static EpochOptions Create(Config paxi)
     {
         const int FewestBeats = 10;

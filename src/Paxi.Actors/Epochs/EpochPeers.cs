@@ -2,7 +2,7 @@ using Paxi.Actors.Quorums;
 
 namespace Paxi.Actors.Epochs;
 
-/// <summary>Which epoch each replica knows, as its last beat said, and of which one it was last told from here.</summary>
+/// <summary>Tracks the epoch in each replica's last heartbeat, and the last epoch that was sent to it.</summary>
 internal sealed class EpochPeers
 {
     private readonly SortedDictionary<ReplicaId, (long Number, bool IsSynced)> _known = [];
@@ -10,7 +10,7 @@ internal sealed class EpochPeers
     private readonly Dictionary<ReplicaId, (long Number, TimeSpan At)> _told = [];
     private readonly HashSet<ReplicaId> _repairing = [];
 
-    /// <summary>A beat of another replica, or of this one.</summary>
+    /// <summary>Records a heartbeat of a peer or of this replica. EpochMessages.cs defines "synced".</summary>
     public void Note(ReplicaId replica, long number, bool isSynced, TimeSpan now)
     {
         (_known[replica], _beatAt[replica]) = ((number, isSynced), now);
@@ -22,20 +22,20 @@ internal sealed class EpochPeers
 
     public void NoteRepairing(ReplicaId replica) => _repairing.Add(replica);
 
-    /// <summary>It has reported a repair of its journal, and has not been synced since.</summary>
+    /// <summary>Whether the replica has reported a repair of its journal, and has not been synced since.</summary>
     public bool IsRepairing(ReplicaId replica) => _repairing.Contains(replica);
 
-    /// <summary>0 for a replica that knows no epoch; null for one that was not heard.</summary>
+    /// <summary>The replica's epoch number; 0 if it knows no epoch, and null if it was never heard.</summary>
     public long? NumberOf(ReplicaId replica) => _known.TryGetValue(replica, out var known) ? known.Number : null;
 
     public bool IsSynced(ReplicaId replica, long number) => _known.TryGetValue(replica, out var known) && known == (number, true);
 
-    /// <summary>Null for a replica that was not heard, or that runs without an epoch.</summary>
+    /// <summary>The time of the replica's last heartbeat; null if there is none, or it has no epoch.</summary>
     public TimeSpan? HeardAt(ReplicaId replica) => NumberOf(replica) > 0 ? _beatAt[replica] : null;
 
     public bool IsHeardSince(ReplicaId replica, TimeSpan since) => _beatAt.TryGetValue(replica, out var at) && at >= since;
 
-    /// <summary>The members that know that epoch, or that are synced in it, as indexes of <paramref name="system"/>.</summary>
+    /// <summary>The members of <paramref name="system"/> that are in that epoch and, if requested, synced.</summary>
     public VoteSet Those(QuorumSystem system, long number, bool synced)
     {
         var members = VoteSet.Empty;
@@ -51,7 +51,7 @@ internal sealed class EpochPeers
         return members;
     }
 
-    /// <summary>False when it was told of that epoch less than <paramref name="pause"/> ago; else it counts as told now.</summary>
+    /// <summary>Rate-limits notices: false if the peer got that epoch within <paramref name="pause"/>.</summary>
     public bool TryTell(ReplicaId peer, long number, TimeSpan now, TimeSpan pause)
     {
         if (_told.TryGetValue(peer, out var told) && told.Number == number && now - told.At < pause)

@@ -1,6 +1,6 @@
 namespace Paxi.Actors.Epochs;
 
-/// <summary>Decides which epoch this replica proposes next, and when.</summary>
+/// <summary>Decides which epoch this replica proposes next, and when. EpochMessages.cs describes epochs.</summary>
 /// <remarks>
 /// For each kind of epoch, one replica proposes at once. The others propose after a delay, in case that one has failed.
 /// </remarks>
@@ -10,8 +10,8 @@ internal sealed class EpochPlanner(
     ClusterBootstrap bootstrap, SweepEnding sweep, UpgradeFinisher upgrade, FloorRaising floors)
 {
     /// <summary>
-    /// A replica that has voted for an epoch grants no leases to the replicas that it drops, so it must be decided.
-    /// So must an epoch with a placement or a new level, or a sweep could complete a forgotten change days later.
+    /// An accepted epoch that must not stay undecided. A replica that has accepted one grants no leases to the replicas
+    /// that it drops. And a sweep could complete a forgotten change of the placement or the level days later.
     /// </summary>
     private Epoch? Undecided =>
         options.HasInSyncSet || acceptor.Vote.Epoch?.Placement is not null
@@ -81,7 +81,7 @@ internal sealed class EpochPlanner(
     {
         changer.BeforeProposal();
 
-        // Frozen keys wait for the end of their sweep, so it does not wait for a membership change.
+        // Keys that are being erased serve no requests, so ending their sweep precedes a membership change.
         if ((sweep.NextEpoch() ?? NextEpoch()) is { } wanted)
         {
             proposer.Propose(wanted);

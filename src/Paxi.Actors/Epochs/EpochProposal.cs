@@ -2,10 +2,13 @@ using Paxi.Actors.Quorums;
 
 namespace Paxi.Actors.Epochs;
 
-/// <summary>One try of this replica to get an epoch decided: a ballot of the Synod protocol, both phases.</summary>
-/// <param name="ballot">Above every one that was seen in this slot.</param>
-/// <param name="wanted">What to propose when no vote binds.</param>
-/// <param name="majority">Of the members of the epoch before. The proposer is one of them, and its own promise must be there: so a replica that restarts never uses a ballot twice.</param>
+/// <summary>One attempt to get an epoch decided: both phases of single-decree Paxos in one ballot.</summary>
+/// <param name="ballot">A ballot above all that this replica has seen in the slot.</param>
+/// <param name="wanted">The epoch to propose if no acceptor reports a vote.</param>
+/// <param name="majority">
+/// The quorums of the previous epoch. Phase 1 also needs the proposer's own promise, so that it never reuses a ballot
+/// after a restart.
+/// </param>
 internal sealed class EpochProposal(Ballot ballot, Epoch wanted, QuorumSystem majority)
 {
     private VoteSet _promises;
@@ -16,12 +19,12 @@ internal sealed class EpochProposal(Ballot ballot, Epoch wanted, QuorumSystem ma
 
     public long Number => Value.Number;
 
-    /// <summary>What is proposed: the vote of the highest ballot that was reported, else what was wanted.</summary>
+    /// <summary>The reported vote with the highest ballot, or the wanted epoch if there is none.</summary>
     public Epoch Value { get; private set; } = wanted;
 
     public bool IsAccepting { get; private set; }
 
-    /// <returns>True when this promise completes phase 1: now the accept goes out.</returns>
+    /// <returns>True if this promise completes phase 1, so that the caller must begin phase 2.</returns>
     public bool Promise(EpochPromise promise)
     {
         var member = majority.IndexOf(promise.From);
@@ -39,7 +42,7 @@ internal sealed class EpochProposal(Ballot ballot, Epoch wanted, QuorumSystem ma
         return IsAccepting = _promises.Contains(majority.IndexOf(ballot.Owner)) && majority.IsPhase1Quorum(_promises);
     }
 
-    /// <returns>True when this vote decides.</returns>
+    /// <returns>True if this vote completes the quorum that decides the epoch.</returns>
     public bool Accepted(EpochAccepted accepted)
     {
         var member = majority.IndexOf(accepted.From);

@@ -2,7 +2,9 @@ using Akka.Actor;
 
 namespace Paxi.Actors.Epochs;
 
-/// <summary>The proposer of the Synod protocol for the next epoch: it chooses ballots and times the retries.</summary>
+/// <summary>
+/// The Paxos proposer for the next epoch (see EpochMessages.cs). It chooses ballots and times retries.
+/// </summary>
 /// <param name="diskAllowance">How much longer one phase takes while disks are slow.</param>
 internal sealed class EpochProposer(
     IEpochHost host, IEpochState state, EpochOptions options, EpochAcceptor acceptor, Random random,
@@ -10,7 +12,7 @@ internal sealed class EpochProposer(
 {
     private const string Timer = "propose";
 
-    /// <summary>Four times the timeout is enough for both phases over any link that the other settings suit.</summary>
+    /// <summary>Four times the timeout covers both phases on any link for which the settings are suitable.</summary>
     private const int MaxDoublings = 2;
 
     private EpochProposal? _proposal;

@@ -3,7 +3,7 @@ using Paxi.Actors.Replicas;
 
 namespace Paxi.Actors.Epochs;
 
-/// <summary>The epoch that this replica knows. Only <see cref="EpochLearner"/> changes it.</summary>
+/// <summary>This replica's epoch (membership configuration). Only <see cref="EpochLearner"/> changes it.</summary>
 internal sealed class EpochState : IEpochState
 {
     private readonly RepairFlag _repair;

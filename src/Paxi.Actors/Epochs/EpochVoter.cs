@@ -3,8 +3,8 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Epochs;
 
 /// <summary>
-/// Decides which requests of the Synod protocol reach the <see cref="EpochAcceptor"/>, and stores its state before an
-/// answer is sent.
+/// Decides which Paxos requests for the next epoch reach the <see cref="EpochAcceptor"/>, and stores its state before
+/// an answer is sent. EpochMessages.cs describes the protocol.
 /// </summary>
 internal sealed class EpochVoter(
     IEpochHost host, IEpochState state, EpochAcceptor acceptor, EpochProposer proposer, EpochPeers peers,

@@ -3,12 +3,12 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Epochs;
 
-/// <summary>The wire messages of the epochs; every protocol has them. The sender is not written: the envelope has it.</summary>
+/// <summary>The wire format of EpochMessages.cs, in every protocol. The sender is taken from the envelope.</summary>
 public static class EpochWire
 {
     private const byte FirstTag = 16;
 
-    /// <summary>Registers them with the role <c>epochs</c>, under the tags 16 to 30.</summary>
+    /// <summary>Registers the messages with the role <c>epochs</c>, under the tags 16 to 30.</summary>
     public static void Register(WireRegistry registry)
     {
         ArgumentNullException.ThrowIfNull(registry);

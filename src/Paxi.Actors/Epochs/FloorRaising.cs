@@ -3,9 +3,9 @@ using Akka.Actor;
 namespace Paxi.Actors.Epochs;
 
 /// <summary>
-/// Requests an epoch whose <see cref="KeyGeneration"/> has at least these floors, before a restore. It is idempotent,
-/// so the sender repeats it until the epoch shows the floors. The immediate answer is a <see cref="ChangeEnded"/>,
-/// which is a refusal while the reachable voters do not suffice.
+/// Requests lower bounds ("floors") for new revisions and fencing tokens, before a restore. It is idempotent, so the
+/// sender repeats it until the epoch's <see cref="KeyGeneration"/> shows them. The immediate answer is a
+/// <see cref="ChangeEnded"/>, which is a refusal while too few voters are reachable.
 /// </summary>
 internal sealed record RaiseFloors(long Revision, long Fence) : INoSerializationVerificationNeeded
 {
@@ -14,9 +14,9 @@ internal sealed record RaiseFloors(long Revision, long Fence) : INoSerialization
 }
 
 /// <summary>
-/// The epoch that this replica proposes to raise the floors. It changes no quorum and no stored key, so one step is
-/// enough, and replicas of release 0.4.0 apply it alike. Owners keep their keys (KeptOwners.cs), but those of 0.4.0
-/// must win phase 1 again, so it needs the probe.
+/// Plans the epoch that raises the floors. It changes no quorum and no stored key, so it needs no joint epoch, and
+/// release 0.4.0 applies it in the same way. Owners keep their keys (KeptOwners.cs), but those of 0.4.0 must win phase
+/// 1 again, so a probe first checks that the quorums are reachable.
 /// </summary>
 internal sealed class FloorRaising(IEpochHost host, IEpochState state, QuorumProbe probe)
 {

@@ -2,7 +2,7 @@ using Paxi.Actors.Detector;
 
 namespace Paxi.Actors.Epochs;
 
-/// <summary>Determines when a voter was last alive, where there is an in-sync set.</summary>
+/// <summary>Determines when a voter was last alive, in a protocol with an in-sync set (InSyncSet.cs).</summary>
 /// <remarks>
 /// A heartbeat alone does not show that: it may have been in transit for seconds, and its sender may be dead. So each
 /// replica numbers its heartbeats, and echoes the last number that it received from the recipient. A replica that gets

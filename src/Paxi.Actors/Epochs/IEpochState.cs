@@ -3,7 +3,7 @@ using Paxi.Actors.Replicas;
 
 namespace Paxi.Actors.Epochs;
 
-/// <summary>A read-only view of the epoch that this replica knows, and of its own part in it.</summary>
+/// <summary>A read-only view of this replica's epoch (membership configuration), and of its own part in it.</summary>
 internal interface IEpochState
 {
     ReplicaId Self { get; }
@@ -17,7 +17,7 @@ internal interface IEpochState
     /// <summary>The quorums of <see cref="Current"/> that decide the next epoch.</summary>
     QuorumSystem Majority { get; }
 
-    /// <summary>What a new replica is allowed to do; null once it takes part in an epoch.</summary>
+    /// <summary>Whether a new replica may bootstrap or request a vote; null once it is in an epoch.</summary>
     FirstStart? FirstStart { get; }
 
     /// <summary>An epoch of an existing cluster that a new replica knows of but cannot adopt.</summary>

@@ -26,7 +26,7 @@ internal sealed class InSyncSet(
             ? null
             : $"none of the in-sync replicas ({Current}) that would remain is caught up and reachable";
 
-    /// <summary>A member reports itself as synced. Since the epoch began, nothing was decided without it.</summary>
+    /// <summary>A member that reports itself as synced is complete: nothing was since decided without it.</summary>
     public bool IsComplete(ReplicaId member) => Current.IsWhole(member) || (Current.Has(member) && IsSynced(member));
 
     /// <summary>

@@ -4,8 +4,8 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Epochs;
 
 /// <summary>
-/// The highest <see cref="Epoch.Level"/> that the sender supports. It precedes each <see cref="EpochIdentity"/>, unless
-/// the sender already votes at that level. Releases up to 0.4.0 ignore it.
+/// The highest format version (<see cref="Epoch.Level"/>) that the sender supports. It precedes each
+/// <see cref="EpochIdentity"/>, unless the sender already votes at that level. Releases up to 0.4.0 ignore it.
 /// </summary>
 internal sealed record LevelSupported(ReplicaId From, byte Level) : IWireMessage
 {

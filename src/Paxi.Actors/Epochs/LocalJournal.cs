@@ -17,7 +17,7 @@ internal sealed class LocalJournal(IEpochHost host, IEpochState state, IJournalS
     public bool IsDurable { get; private set; }
 
     /// <summary>Reads the ID from the journal, or generates and stores one.</summary>
-    /// <param name="supported">What this replica offers to a cluster that it bootstraps.</param>
+    /// <param name="supported">The features that this replica offers to a cluster that it bootstraps.</param>
     public void Start(BootstrapFeatures supported = default)
     {
         Id = EpochJournal.FindId(store);

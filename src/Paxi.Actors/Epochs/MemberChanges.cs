@@ -6,29 +6,28 @@ using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
 namespace Paxi.Actors.Epochs;
 
-/// <summary>Who may ask for another set of voters: that replicas are replaced, join, leave or are removed.</summary>
+/// <summary>Specifies who may request a membership change, which adds, replaces or removes voters.</summary>
 public enum MemberChangeAccess
 {
-    /// <summary>Nobody.</summary>
+    /// <summary>All requests are refused.</summary>
     Off,
 
-    /// <summary>Whoever asks from the machine of the replica that is asked.</summary>
+    /// <summary>Only requests from the replica's own machine are accepted.</summary>
     Local,
 
-    /// <summary>Everybody who reaches the replica.</summary>
+    /// <summary>Requests from any machine are accepted.</summary>
     On,
 }
 
 /// <summary>
-/// The setting <c>paxi.epochs.changes</c>, and who is let through by it. It keeps mistakes and strangers' requests
-/// away, and is no authentication: the host in an address of Akka is the asker's own word, and a proxy on the replica's
-/// machine makes all that it passes on local, unless it adds a forwarding header.
+/// Reads and enforces the setting <c>paxi.epochs.changes</c>. It guards against mistakes and stray requests, but is not
+/// authentication: a sender chooses the host in its own Akka address, and a proxy on the replica's machine makes every
+/// request look local, unless it adds a forwarding header.
 /// </summary>
 public static class MemberChanges
 {
-    /// <param name="paxi">The section <c>paxi</c>. With <c>admin = on</c> everybody may change the members, whatever
-    /// <c>epochs.changes</c> says.</param>
-    /// <exception cref="ConfigurationException">It is neither off, local nor on.</exception>
+    /// <param name="paxi">The section <c>paxi</c>. Its <c>admin = on</c> implies <c>epochs.changes = on</c>.</param>
+    /// <exception cref="ConfigurationException">The setting is not off, local or on.</exception>
     public static MemberChangeAccess Read(Config paxi)
     {
         ArgumentNullException.ThrowIfNull(paxi);
@@ -46,25 +45,25 @@ public static class MemberChanges
         };
     }
 
-    /// <summary>Whether somebody at the other end of a connection may change the members.</summary>
-    /// <param name="access">By <see cref="Read"/>.</param>
-    /// <param name="asker">The connection's remote address; null when it is not known, which is no local one.</param>
+    /// <summary>Whether the client of a connection may change the members.</summary>
+    /// <param name="access">The result of <see cref="Read"/>.</param>
+    /// <param name="asker">The connection's remote address; null if it is unknown, which counts as remote.</param>
     public static bool Allows(this MemberChangeAccess access, IPAddress? asker) =>
         access == MemberChangeAccess.On
         || (access == MemberChangeAccess.Local && asker is not null && IsOfThisMachine(asker));
 
     /// <summary>Whether an actor may change the members.</summary>
-    /// <param name="access">By <see cref="Read"/>.</param>
+    /// <param name="access">The result of <see cref="Read"/>.</param>
     /// <param name="host">
-    /// The host in the address of the asking actor; null for an actor of this process. A message from elsewhere that
-    /// names no sender arrives with a local one, Akka's dead letters: whoever calls this refuses those first.
+    /// The host in the sender's address; null for an actor of this process. A remote message without a sender appears
+    /// to come from Akka's local dead letters, so the caller must refuse such messages first.
     /// </param>
-    /// <param name="ownHost">The host by which the replica itself is known to others.</param>
+    /// <param name="ownHost">The host name or address that the replica advertises.</param>
     public static bool Allows(this MemberChangeAccess access, string? host, string? ownHost) =>
         access == MemberChangeAccess.On
         || (access == MemberChangeAccess.Local && (host is null || IsOfThisMachine(host, ownHost)));
 
-    /// <summary>The line for somebody who was not let through: what would have to be written where.</summary>
+    /// <summary>The error message for a refused request, which names the setting to change.</summary>
     public static string Refusal(this MemberChangeAccess access) => access == MemberChangeAccess.Off
         ? "changes of the members are switched off here; set paxi.epochs.changes = local or on to allow them"
         : "membership changes are accepted only from this replica's own machine; run the command there, "
@@ -81,8 +80,7 @@ public static class MemberChanges
         || (!sender.IsNobody() && sender is not DeadLetterActorRef
             && access.Allows(sender.Path.Address.Host, own.Host));
 
-    /// <summary>Names are compared and never looked up: that would wait for a network, and let whoever answers for it
-    /// decide.</summary>
+    /// <summary>Names are never resolved, because that would block, and would let a DNS server decide.</summary>
     private static bool IsOfThisMachine(string host, string? ownHost) =>
         host.Equals(ownHost, StringComparison.OrdinalIgnoreCase)
         || host.Equals("localhost", StringComparison.OrdinalIgnoreCase)
@@ -98,14 +96,14 @@ public static class MemberChanges
 
         try
         {
-            // Asked each time, since they come and go; changes are rare.
+            // The addresses can change, and requests are rare, so nothing is cached.
             return NetworkInterface.GetAllNetworkInterfaces()
                 .SelectMany(static one => one.GetIPProperties().UnicastAddresses)
                 .Any(own => own.Address.Equals(plain));
         }
         catch (NetworkInformationException)
         {
-            // A sandbox that does not show them: then only loopback is known to be here.
+            // A sandbox may hide the interfaces. Only loopback then counts as local.
             return false;
         }
     }

@@ -2,7 +2,7 @@ using Paxi.Actors.Replicas;
 
 namespace Paxi.Actors.Epochs;
 
-/// <summary>Tracks which journal each replica runs with, and compares that with what the epochs list.</summary>
+/// <summary>Compares the journal ID that each replica reports with the epoch's, which reveals a lost disk.</summary>
 internal sealed class MemberJournals(
     IEpochHost host, IEpochState state, EpochOptions options, LocalJournal own, EpochPeers peers, Random random)
 {

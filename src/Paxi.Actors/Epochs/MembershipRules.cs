@@ -170,7 +170,7 @@ internal sealed class MembershipRules(
     /// <summary>The keys whose state must be transferred.</summary>
     private KeyGroup[] ChangingGroups(Epoch joint) => Array.FindAll(Groups(joint), static group => group.Changes);
 
-    /// <summary>With an in-sync set there are none: it has enough complete members, and new ones join later.</summary>
+    /// <summary>The groups of keys that share quorums. An in-sync set needs none: new members join it later.</summary>
     private KeyGroup[] Groups(Epoch joint)
     {
         // Every heartbeat asks for the same groups, which take long to create.

@@ -4,10 +4,11 @@ using Paxi.Shared;
 namespace Paxi.Actors.Epochs;
 
 /// <summary>
-/// Copies the lists of the sweeps that this replica has missed, before it adopts a later epoch as a member. Its roles
-/// keep serving meanwhile. Peers repeat that epoch while this replica is behind, which causes the retries. A non-member
-/// copies the lists that are kept for absent voters before it reports that it is synced, because the joint epoch may
-/// serve nothing without it. So every member that reports an epoch can provide its lists.
+/// A sweep erases a list of deleted keys between two epochs (SweepMessages.cs). This class copies the lists that the
+/// replica has missed, before it adopts a later epoch as a member. Its roles keep serving meanwhile. Peers repeat that
+/// epoch while this replica is behind, which causes the retries. A non-member copies the lists that are kept for absent
+/// voters before it reports that it is synced, because the joint epoch may serve nothing without it. So every member
+/// that reports an epoch can provide its lists.
 /// </summary>
 internal sealed class MissedSweeps(
     IEpochHost host, IEpochState state, EpochOptions options, IJournalStore store, RoleControl roles)

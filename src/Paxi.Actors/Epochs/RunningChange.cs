@@ -2,7 +2,9 @@ using System.Collections.Immutable;
 
 namespace Paxi.Actors.Epochs;
 
-/// <summary>A change that this replica drives: its goal, its phase and the requests that wait for it.</summary>
+/// <summary>
+/// A change of the voters or placement that this replica drives: its goal, phase and waiting requests.
+/// </summary>
 /// <param name="before">The epoch for which the change was planned.</param>
 internal class RunningChange(
     Action<ChangeEnded> reply, Epoch before, ImmutableArray<ReplicaId> voters, Placement? placement)

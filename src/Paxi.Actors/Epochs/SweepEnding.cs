@@ -3,15 +3,15 @@ using Akka.Actor;
 
 namespace Paxi.Actors.Epochs;
 
-/// <summary>A role → epochs: decide one more epoch with the same voters, unless another comes first.</summary>
+/// <summary>A role → epochs: end a sweep with an epoch that has the same voters, unless another comes first.</summary>
 /// <param name="Number">The role's epoch.</param>
-/// <param name="Generation">The next generation commits the sweep, and the current one aborts it.</param>
+/// <param name="Generation">The next generation to commit the sweep, or the current one to abort it.</param>
 /// <param name="Placement">Must give the current quorums, and every voter must support it.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record EndSweep(long Number, KeyGeneration Generation, Placement? Placement)
     : INoSerializationVerificationNeeded;
 
-/// <summary>The epoch that this replica proposes to end a sweep of deleted keys.</summary>
+/// <summary>Plans the epoch that ends a sweep, which erases deleted keys. SweepMessages.cs has the protocol.</summary>
 internal sealed class SweepEnding(IEpochState state)
 {
     private EndSweep? _request;

@@ -4,8 +4,11 @@ using Paxi.Shared;
 
 namespace Paxi.Actors.Epochs;
 
-/// <summary>Asks for the lists of the sweeps after that epoch. The answer is a <see cref="HistoryPage"/>.</summary>
-/// <param name="Needed">A replica whose journal does not reflect this sweep yet does not answer.</param>
+/// <summary>
+/// Requests the lists of the keys that sweeps have erased after the epoch <c>After</c>. The answer is a
+/// <see cref="HistoryPage"/>. MissedSweeps.cs explains when a replica needs them.
+/// </summary>
+/// <param name="Needed">The epoch of a sweep. A replica that has not applied it yet does not answer.</param>
 internal sealed record HistoryRequest(ReplicaId From, long After, long Needed) : IWireMessage
 {
     public static void Register(WireRegistry registry, byte tag) => registry.Register<HistoryRequest>(

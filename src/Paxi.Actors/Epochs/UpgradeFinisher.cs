@@ -8,7 +8,7 @@ internal sealed record FinishUpgrade : INoSerializationVerificationNeeded
     public static readonly FinishUpgrade Instance = new();
 }
 
-/// <summary>Raises <see cref="Epoch.Level"/> at an operator's request, once every voter has confirmed it.</summary>
+/// <summary>Raises the format version (<see cref="Epoch.Level"/>) on request, once every voter supports it.</summary>
 /// <remarks>
 /// Only answers after the request count, because a voter may have been rolled back. One epoch is enough, because the
 /// quorums stay the same.

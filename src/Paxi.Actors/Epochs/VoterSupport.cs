@@ -4,8 +4,8 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Epochs;
 
 /// <summary>
-/// Finds out whether every voter can read an epoch with a placement. Releases up to 0.3.0 cannot, and would lose their
-/// vote in such an epoch. They ignore the question.
+/// Finds out whether every voter can read an epoch with placement rules (quorums by key prefix). Releases up to 0.3.0
+/// cannot, and would lose their vote in such an epoch. They ignore the question.
 /// </summary>
 internal sealed class VoterSupport(IEpochHost host, IEpochState state, EpochOptions options)
 {

@@ -2,7 +2,7 @@ using Akka.Actor;
 
 namespace Paxi.Actors.Replicas;
 
-/// <summary>The role that a <see cref="LeaderHandover"/> runs in.</summary>
+/// <summary>The operations that leadership transfer (<see cref="LeaderHandover"/>) needs from the proposer.</summary>
 public interface IHandoverHost : IWithTimers
 {
     /// <summary>The ballot of the leader that this replica knows, which may be itself; zero if it knows none.</summary>

@@ -14,7 +14,7 @@ public sealed class LeaderHandover
     /// <summary>Before a stop, the probe, the slots in flight and the election must share the time.</summary>
     private static readonly TimeSpan s_stopStepTimeout = HandOver.Timeout / 2;
 
-    /// <summary>Those who request a transfer get the refusal before their own timeouts.</summary>
+    /// <summary>Short enough that a requester gets the refusal before its own timeout.</summary>
     private static readonly TimeSpan s_maxProbeTimeout = TimeSpan.FromSeconds(2);
 
     private readonly IHandoverHost _host;
@@ -26,7 +26,7 @@ public sealed class LeaderHandover
     private readonly ZonePreference _preference;
     private readonly ILoggingAdapter _log;
 
-    /// <summary>Those who wait for <see cref="HandedOver"/>.</summary>
+    /// <summary>The actors that wait for <see cref="HandedOver"/>.</summary>
     private readonly List<IActorRef> _stoppers = [];
     private TransferState? _transfer;
     private bool _hasTriedBeforeStop;

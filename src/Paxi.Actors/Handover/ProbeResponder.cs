@@ -5,9 +5,9 @@ using Paxi.Actors.Logs;
 namespace Paxi.Actors.Replicas;
 
 /// <summary>
-/// Answers a leader's probes. The answer waits for the journal, the learner and a quorum of voters, so that a replica
-/// is not selected if its disk hangs, its execution lags or it could not win an election. Only the latest probe is
-/// kept.
+/// Answers a leader's probes for a successor (see HandoverNote.cs). The answer waits for the journal, the learner and a
+/// quorum of voters, so that a replica is not selected if its disk hangs, its execution lags or it could not win an
+/// election. Only the latest probe is kept.
 /// </summary>
 internal sealed class ProbeResponder(
     IHandoverHost host, ReplicaContext context, LogRoles roles, HandoverOptions options, IActorRef self)

@@ -2,10 +2,10 @@ using Paxi.Actors.Detector;
 
 namespace Paxi.Actors.Replicas;
 
-/// <summary>Sends a leader's probes, and determines how far a voter must be to count as caught up.</summary>
+/// <summary>Sends a leader's probes for a successor (see HandoverNote.cs), with the slot that it must reach.</summary>
 internal sealed class ProbeSender(IHandoverHost host, ReplicaContext context, HandoverOptions options)
 {
-    /// <summary>A follower learns of decisions a pipeline later than the leader.</summary>
+    /// <summary>In slots. A follower learns of decisions about one pipeline depth after the leader.</summary>
     private const int AllowedLag = 48;
 
     private readonly SentTimes _sent = new();
@@ -14,7 +14,7 @@ internal sealed class ProbeSender(IHandoverHost host, ReplicaContext context, Ha
 
     public void Send(HandoverStep step, IEnumerable<ReplicaId> voters, TimeSpan now)
     {
-        // Under heavy load a healthy follower can be many slots behind, but it has what the previous probe saw.
+        // Under heavy load a healthy follower lags further, but has all that was decided at the previous probe.
         var slot = host.Decided - AllowedLag;
         slot = now - _lastSentAt <= options.ElectionTimeout ? Math.Min(slot, _lastDecided) : slot;
         (_lastDecided, _lastSentAt) = (host.Decided, now);

@@ -14,7 +14,9 @@ using Paxi.Remoting.Security;
 
 namespace Paxi.Actors.Hosting;
 
-/// <summary>Follows the epochs of an embedded replica, to keep its address book and to ask for its vote.</summary>
+/// <summary>
+/// Observes the epochs of a replica in an application, to update its address book and request its vote.
+/// </summary>
 internal sealed class EmbeddedMember : IReplicaObserver
 {
     private readonly ActorSystem _system;
@@ -56,7 +58,7 @@ internal sealed class EmbeddedMember : IReplicaObserver
         }
     }
 
-    /// <summary>What a joining replica is waiting for. Null once it votes, and for every other replica.</summary>
+    /// <summary>Why a joining replica has no vote yet; null once it votes, or if it is not joining.</summary>
     public string? WhyNotJoined => _whyNotJoined;
 
     public bool Watches => false;
@@ -84,7 +86,7 @@ internal sealed class EmbeddedMember : IReplicaObserver
         _transport.SetOtherVoters(epoch.Members.Remove(Self));
         _addressBookActor.Tell(epoch, ActorRefs.NoSender);
 
-        // Only a start asks for a vote, or an operator could not remove a running replica.
+        // A replica requests a vote only at startup. Otherwise an operator could not remove it while it runs.
         if (previous is null && _options.Joins)
         {
             var (hasVote, isReplacement) = (Settled(epoch).Voters.Contains(Self), HasLostJournal());

@@ -21,13 +21,13 @@ public sealed partial class PaxiExtension : IEmbeddedPaxi
         WhyNotReady(await StatusAsync(cancellation).ConfigureAwait(false));
 
     /// <summary>
-    /// Ends when the replica is ready. That needs other replicas, so wait for it after the host has started, not in its
-    /// start: a deployment that starts one process after the other would wait for ever.
+    /// Completes when the replica is ready. That needs other replicas, so await it after the host has started, and not
+    /// during startup: a deployment that starts one process after the other would wait forever.
     /// </summary>
     /// <exception cref="InvalidOperationException">
-    /// It will never be: the system hosts no replica or has ended, or the replica has failed.
+    /// The system hosts no replica or has terminated, or the replica has failed.
     /// </exception>
-    /// <exception cref="OperationCanceledException">The waiting was cancelled.</exception>
+    /// <exception cref="OperationCanceledException">The wait was cancelled.</exception>
     public async Task WhenReadyAsync(CancellationToken cancellation = default)
     {
         while (true)

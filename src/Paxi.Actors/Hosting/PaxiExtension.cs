@@ -20,10 +20,11 @@ using Paxi.Shared;
 namespace Paxi.Actors.Hosting;
 
 /// <summary>
-/// Paxi in an actor system of the user's: <c>PaxiExtension.Get(system).Client</c>. The replicas are those of the section <c>paxi</c> of
-/// the system's configuration. In a system that hosts a replica the client asks that one first. Loaded at start by <c>akka.extensions =
-/// ["Paxi.Actors.Hosting.PaxiExtensionProvider, Paxi.Actors"]</c>. What the system's own actors send, keep and deploy
-/// stays as it is; Paxi's actors are below <c>/user/paxi</c>.
+/// The Akka extension that runs a Paxi client, and optionally a replica, in an application's actor system:
+/// <c>PaxiExtension.Get(system).Client</c>. The section <c>paxi</c> of the configuration lists the replicas, and the
+/// client tries a local one first. To load the extension at startup, set <c>akka.extensions =
+/// ["Paxi.Actors.Hosting.PaxiExtensionProvider, Paxi.Actors"]</c>. Paxi's actors run under <c>/user/paxi</c>, and do
+/// not affect the application's serialization, persistence or deployment.
 /// </summary>
 public sealed partial class PaxiExtension : IExtension
 {
@@ -47,21 +48,21 @@ public sealed partial class PaxiExtension : IExtension
     {
         (_system, _actors) = (system, new EmbeddedActors(system));
         _self = system.Settings.Setup.Get<ReplicaSetup>() is { HasValue: true } setup ? setup.Value.Self : null;
-        // Not the section akka: what the system runs with is settled, and must be seen as it is.
+        // The section akka is not injected, because it must keep showing the values that the system started with.
         system.Settings.InjectTopLevelFallback(Reference.Under("paxi", Reference.Section()));
         _settings = new(() => ReadSettings(system));
         _transport = new(() => new AkkaTransport(system, _settings.Value));
         if (system.Serialization.FindSerializerForType(typeof(IWireMessage)) is not PaxiSerializer)
         {
-            // The reference configuration came too late for the serializers.
+            // Akka created its serializers before Paxi's reference configuration was added.
             Bind(system, "paxi", new PaxiSerializer(system), typeof(IWireMessage));
             Bind(system, "paxi-hyperion", new HyperionSerializer(system), typeof(IColdMessage));
         }
     }
 
-    /// <summary>A client for the whole process, started when it is first asked for.</summary>
+    /// <summary>A client for the whole process, which starts on first use.</summary>
     /// <exception cref="ConfigurationException">
-    /// The section <c>paxi</c> is wrong, or names no replica; or the frames of Akka.Remote are too small.
+    /// The section <c>paxi</c> is invalid or lists no replica, or the frames of Akka.Remote are too small.
     /// </exception>
     public PaxiClient Client
     {
@@ -88,7 +89,7 @@ public sealed partial class PaxiExtension : IExtension
 
     private Akka.Event.ILoggingAdapter Log => Akka.Event.Logging.GetLogger(_system, this);
 
-    /// <summary>The extension of a system, which is made when it is first asked for.</summary>
+    /// <summary>Returns the extension of a system, and creates it on first use.</summary>
     public static PaxiExtension Get(ActorSystem system)
     {
         ArgumentNullException.ThrowIfNull(system);
@@ -96,15 +97,16 @@ public sealed partial class PaxiExtension : IExtension
     }
 
     /// <summary>
-    /// Starts a replica in this system. Its <see cref="PaxiClientOptions.Addresses"/> and settings must be in the system's configuration
-    /// already. <c>/user/links</c> and <c>/user/replica</c> forward to it, unless the application has those by now.
+    /// Starts a replica in this system. Its <see cref="PaxiClientOptions.Addresses"/> and settings must be in the
+    /// system's configuration already. <c>/user/links</c> and <c>/user/replica</c> forward to it, unless the
+    /// application already uses those paths.
     /// </summary>
     /// <exception cref="ConfigurationException">
-    /// The section <c>paxi</c> is wrong, or this system listens elsewhere than it says; the frames of Akka.Remote are
-    /// too small; the application has actors at both places where the others look for the replica.
+    /// The section <c>paxi</c> is invalid, this system does not listen at the replica's address, the frames of
+    /// Akka.Remote are too small, or the application uses both actor paths at which peers look for the replica.
     /// </exception>
-    /// <exception cref="JournalException">The journal cannot be opened: one line that says why.</exception>
-    /// <exception cref="InvalidOperationException">The system hosts a replica already, or its client was started before.</exception>
+    /// <exception cref="JournalException">The journal cannot be opened. The message says why.</exception>
+    /// <exception cref="InvalidOperationException">The system has already started a replica or a client.</exception>
     public ReplicaHandle StartReplica(PaxiOptions options)
     {
         var replica = StartWithoutForwards(options);
@@ -176,7 +178,7 @@ public sealed partial class PaxiExtension : IExtension
     }
 
     /// <summary>
-    /// It runs in the first phase of the shutdown, so the application can still use its client in the later ones.
+    /// The handover runs in the first phase of the shutdown, so the application can still use its client in later ones.
     /// </summary>
     private void HandOverOnShutdown(ReplicaHandle replica) => CoordinatedShutdown.Get(_system).AddTask(
         CoordinatedShutdown.PhaseBeforeServiceUnbind, "paxi-hand-over", async () =>
@@ -325,7 +327,7 @@ public sealed partial class PaxiExtension : IExtension
     }
 }
 
-/// <summary>Names <see cref="PaxiExtension"/> to Akka.</summary>
+/// <summary>Registers <see cref="PaxiExtension"/> with Akka.</summary>
 public sealed class PaxiExtensionProvider : ExtensionIdProvider<PaxiExtension>
 {
     public override PaxiExtension CreateExtension(ExtendedActorSystem system) => new(system);

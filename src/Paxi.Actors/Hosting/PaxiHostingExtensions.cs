@@ -7,15 +7,16 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Hosting;
 
 /// <summary>
-/// Paxi for Akka.Hosting. The application's own serializers, persistence and remote deployment stay as they are. The
-/// frames of Akka.Remote get the size that Paxi needs; where the application sets
-/// <c>akka.remote.dot-netty.tcp.maximum-frame-size</c> itself, that holds, and the start fails when it is too small.
+/// Adds Paxi to Akka.Hosting, without changing the application's serializers, persistence or remote deployment. It sets
+/// the frame size of Akka.Remote to what Paxi needs. If the application sets
+/// <c>akka.remote.dot-netty.tcp.maximum-frame-size</c> itself, that value applies, and startup fails if it is too
+/// small.
 /// </summary>
 public static class PaxiHostingExtensions
 {
     /// <summary>
-    /// A client of replicas that run elsewhere. The system needs Akka.Remote, as by <c>WithRemoting</c>. The client is
-    /// <c>PaxiExtension.Get(system).Client</c>; its actor is registered as <c>IRequiredActor&lt;PaxiClient&gt;</c>.
+    /// Adds a client of remote replicas. The system needs Akka.Remote, for example from <c>WithRemoting</c>. The client
+    /// is <c>PaxiExtension.Get(system).Client</c>; its actor is registered as <c>IRequiredActor&lt;PaxiClient&gt;</c>.
     /// </summary>
     public static AkkaConfigurationBuilder WithPaxiClient(this AkkaConfigurationBuilder builder, PaxiClientOptions options)
     {
@@ -25,9 +26,10 @@ public static class PaxiHostingExtensions
     }
 
     /// <summary>
-    /// A replica in this system, and a client that asks it first. The system needs Akka.Remote, as by <c>WithRemoting</c>, or
-    /// Akka.Cluster with the roles of <see cref="Membership.NodeRoles.Of"/>, and listens where the addresses say. The replica's actor is
-    /// registered as <c>IRequiredActor&lt;PaxiExtension&gt;</c>, the client's as <c>IRequiredActor&lt;PaxiClient&gt;</c>.
+    /// Adds a replica, and a client that tries it first. The system must listen at the replica's address. It needs
+    /// Akka.Remote (<c>WithRemoting</c>), or Akka.Cluster with the roles of <see cref="Membership.NodeRoles.Of"/>. The
+    /// replica's actor is registered as <c>IRequiredActor&lt;PaxiExtension&gt;</c>, and the client's as
+    /// <c>IRequiredActor&lt;PaxiClient&gt;</c>.
     /// </summary>
     public static AkkaConfigurationBuilder WithPaxi(this AkkaConfigurationBuilder builder, PaxiOptions options)
     {
@@ -41,7 +43,7 @@ public static class PaxiHostingExtensions
             registry.Register<PaxiClient>(paxi.Client.Actor);
         }).AddStartup((system, _) =>
         {
-            // Behind all of the application's actors, which have the first claim to a name.
+            // This runs after the application has started its actors, so that their names take precedence.
             var paxi = PaxiExtension.Get(system);
             paxi.Forward(paxi.Replica!);
         });
@@ -52,7 +54,7 @@ public static class PaxiHostingExtensions
         var own = options.ToHocon();
         if (own.HasPath("paxi") && Security.TlsFiles.Of(own.GetConfig("paxi")) is { } tls)
         {
-            // For Akka's own transport; Paxi's reads the section itself.
+            // Only Akka's own transport needs this. Paxi's transport reads the TLS settings itself.
             builder.AddSetup(tls.ForAkkasTransport()).AddHocon($"{TransportCheck.Section}.enable-ssl = on", HoconAddMode.Prepend);
         }
 

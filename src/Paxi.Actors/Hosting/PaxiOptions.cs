@@ -8,16 +8,19 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.Actors.Hosting;
 
-/// <summary>A client in a hosted actor system. What is null is left to the section <c>paxi</c> of the configuration.</summary>
+/// <summary>The options of a client in Akka.Hosting. Null properties fall back to the section <c>paxi</c>.</summary>
 public class PaxiClientOptions
 {
-    /// <summary>Every replica and where its actor system listens, as <c>akka.tcp://NAME@HOST:PORT</c>, with TLS <c>akka.ssl.tcp</c>; the same everywhere.</summary>
+    /// <summary>
+    /// The address of each replica's actor system, as <c>akka.tcp://NAME@HOST:PORT</c>, or <c>akka.ssl.tcp</c> with
+    /// TLS. The list must be the same in all processes.
+    /// </summary>
     public IReadOnlyList<KeyValuePair<ReplicaId, Address>>? Addresses { get; init; }
 
-    /// <summary>Goes in front of the section <c>paxi</c>: its content, not the section itself.</summary>
+    /// <summary>Settings that override the section <c>paxi</c>. Write their keys without that prefix.</summary>
     public Config? Settings { get; init; }
 
-    /// <summary>Turns TLS on for the system's whole remoting. Not for an application that has set up Akka's TLS itself: Paxi uses that.</summary>
+    /// <summary>Enables TLS for all remoting. Leave it null if Akka's TLS is already set up; Paxi uses that.</summary>
     public PaxiTlsOptions? Tls { get; init; }
 
     /// <summary>
@@ -26,7 +29,7 @@ public class PaxiClientOptions
     /// </summary>
     public string? Token { get; init; }
 
-    /// <summary>Null unless that value of the variable replaces <see cref="Token"/> with another token.</summary>
+    /// <summary>A warning if the environment variable overrides <see cref="Token"/>; otherwise null.</summary>
     internal string? TokenWarning(string? variable) =>
         string.IsNullOrEmpty(Token) || string.IsNullOrWhiteSpace(variable) || variable.Trim() == Token ? null
             : $"Paxi authenticates with the environment variable {Security.AccessRules.TokenVariable}, which overrides "
@@ -52,16 +55,18 @@ public class PaxiClientOptions
     }
 }
 
-/// <summary>A replica in a hosted actor system, whose remoting (or cluster) is set up already and listens where the addresses say.</summary>
+/// <summary>
+/// The options of a replica. Its actor system must have remoting, and listen at the replica's address.
+/// </summary>
 public sealed class PaxiOptions : PaxiClientOptions
 {
-    /// <summary>Which replica this system hosts.</summary>
+    /// <summary>The ID of the replica that this system hosts.</summary>
     public required ReplicaId Self { get; init; }
 
-    /// <summary>The same on every replica.</summary>
+    /// <summary>The replication protocol, which must be the same on every replica.</summary>
     public required IProtocol Protocol { get; init; }
 
-    /// <summary>Makes the empty state machine that is replicated; null for the key-value store.</summary>
+    /// <summary>Creates an empty custom state machine; null for the key-value store.</summary>
     public Func<IStateMachine>? StateMachine { get; init; }
 
     /// <summary>
@@ -74,6 +79,9 @@ public sealed class PaxiOptions : PaxiClientOptions
     /// </remarks>
     public bool Joins { get; init; }
 
-    /// <summary>Opens the journal, which is closed with the actor system; null for what <c>paxi.journal</c> and <c>paxi.data</c> say.</summary>
+    /// <summary>
+    /// Opens the journal, which is closed with the actor system. If it is null, the settings <c>paxi.journal</c> and
+    /// <c>paxi.data</c> apply.
+    /// </summary>
     public Func<IJournalStore>? Store { get; init; }
 }

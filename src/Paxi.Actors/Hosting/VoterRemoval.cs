@@ -2,7 +2,7 @@ using Paxi.Actors.Epochs;
 
 namespace Paxi.Actors.Hosting;
 
-/// <summary>Computes the result of <see cref="PaxiExtension.RemoveVoterAsync"/>.</summary>
+/// <summary>Implements <see cref="PaxiExtension.RemoveVoterAsync"/>, and retries while another change runs.</summary>
 internal static class VoterRemoval
 {
     private static readonly TimeSpan s_interval = TimeSpan.FromMilliseconds(250);

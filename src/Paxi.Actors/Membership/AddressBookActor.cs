@@ -14,10 +14,10 @@ namespace Paxi.Actors.Membership;
 /// </summary>
 internal sealed class AddressBookActor : ReceiveActor
 {
-    /// <summary>Its name under <c>/user</c>, or under <c>/user/paxi</c> in an application.</summary>
+    /// <summary>The actor's name under <c>/user</c>, or under <c>/user/paxi</c> in an application.</summary>
     public const string Name = ClusterInfo.ActorName;
 
-    /// <summary>Answered with the JSON of a <see cref="ClusterInfo"/>.</summary>
+    /// <summary>The request that is answered with the JSON of a <see cref="ClusterInfo"/>.</summary>
     public const string Question = ClusterInfo.Question;
 
     private readonly AddressBook _book;

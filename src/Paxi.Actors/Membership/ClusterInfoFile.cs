@@ -6,8 +6,8 @@ using Paxi.Remoting.Discovery;
 namespace Paxi.Actors.Membership;
 
 /// <summary>
-/// A node's own <see cref="ClusterInfo"/>, in the directory of its journal, with which it comes and goes. The journal
-/// knows who votes; this knows where they are, when nobody runs who could be asked.
+/// Saves a node's <see cref="ClusterInfo"/> in its journal's directory, so that both are moved or lost together. The
+/// journal lists the voters, and this file has their addresses for a restart at which no peer can be asked.
 /// </summary>
 internal sealed class ClusterInfoFile(PaxiSettings settings, ReplicaAddress self, Action<string> warn)
 {

@@ -21,10 +21,10 @@ namespace Paxi.Actors.Membership;
 /// </summary>
 public sealed class EntryActor : ReceiveActor, IWithTimers
 {
-    /// <summary>Its name under <c>/user</c>.</summary>
+    /// <summary>The actor's name under <c>/user</c>.</summary>
     public const string Name = "entry";
 
-    /// <summary>So many refusals in a row: a process that is just starting listens soon.</summary>
+    /// <summary>A node is gone after this many refused connections in a row; a starting one listens soon.</summary>
     private const int Refusals = 3;
 
     private static readonly TimeSpan s_interval = TimeSpan.FromMilliseconds(500);
@@ -36,7 +36,7 @@ public sealed class EntryActor : ReceiveActor, IWithTimers
     private ImmutableArray<Address> _asked = [];
     private bool _wasMember;
 
-    /// <param name="seeds">Of the configuration, if this node is to found the cluster where there is none; else empty.</param>
+    /// <param name="seeds">The configured seed nodes if this node may form the Akka cluster; otherwise empty.</param>
     public EntryActor(ImmutableArray<Address> seeds)
     {
         _seeds = seeds;
@@ -46,12 +46,15 @@ public sealed class EntryActor : ReceiveActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    /// <summary>For the node that may found the cluster: Akka would do so after this time, whoever may be in one.</summary>
+    /// <summary>Keeps Akka from forming a cluster at the first seed just because the others are silent.</summary>
     public static Config Founder { get; } = ConfigurationFactory.ParseString("akka.cluster.seed-node-timeout = 3650d");
 
     public static Props Props(ImmutableArray<Address> seeds) => Akka.Actor.Props.Create(() => new EntryActor(seeds));
 
-    /// <summary>Whether the node at that address founds the cluster, and so is given no seeds but starts this actor with them. One that is alone founds at once.</summary>
+    /// <summary>
+    /// Whether this node is the first of several seeds. It then passes the seeds to this actor instead of to Akka. A
+    /// single seed forms its cluster immediately.
+    /// </summary>
     public static bool Founds(Address self, ImmutableArray<Address> seeds) => seeds.Length > 1 && seeds[0].Equals(self);
 
     protected override void PreStart()
@@ -89,8 +92,9 @@ public sealed class EntryActor : ReceiveActor, IWithTimers
     }
 
     /// <summary>
-    /// Akka's watcher of remote actors quarantines whoever was downed, and a replica that is alive would never be heard again.
-    /// A node watches no remote actor, so it need not hear of members. It subscribes as the system starts, at no known moment.
+    /// Unsubscribes Akka's remote watcher from cluster events, because it quarantines a downed member, which would cut
+    /// off a live replica permanently. A node watches no remote actor, so nothing is lost. The call is repeated,
+    /// because the watcher subscribes at an unknown moment during startup.
     /// </summary>
     private void KeepFromQuarantine()
     {
@@ -120,7 +124,7 @@ public sealed class EntryActor : ReceiveActor, IWithTimers
         }
     }
 
-    /// <summary>Akka asks the seeds it is given until one is in a cluster, or all of them are in none.</summary>
+    /// <summary>Joins through the remaining seeds. Akka asks until one is in a cluster, or all are in none.</summary>
     private void Look()
     {
         if (_seeds.IsEmpty)
@@ -136,7 +140,7 @@ public sealed class EntryActor : ReceiveActor, IWithTimers
         }
     }
 
-    /// <summary>The members that keep a node from joining or leaving. Only the cluster's leader has any.</summary>
+    /// <summary>The members that block a join or a leave. The list is empty except at Akka's cluster leader.</summary>
     private IEnumerable<Member> InTheWay(ClusterEvent.CurrentClusterState state) =>
         _cluster.SelfAddress.Equals(state.Leader) && state.Members.Any(static one => one.Status != MemberStatus.Up)
             ? state.Unreachable.Where(static member => member.Status is not (MemberStatus.Down or MemberStatus.Exiting))

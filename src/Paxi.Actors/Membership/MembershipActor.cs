@@ -7,10 +7,10 @@ using Paxi.Actors.Remoting;
 
 namespace Paxi.Actors.Membership;
 
-/// <summary>The roles by which a node tells the cluster who it is.</summary>
+/// <summary>The Akka.Cluster roles with which a node advertises its replica ID and its endpoints.</summary>
 public static class NodeRoles
 {
-    /// <summary>What every replica has.</summary>
+    /// <summary>The role that every replica has.</summary>
     public const string Replica = "replica";
     private const string ZonePrefix = "zone-";
     private const string IdPrefix = "id-";
@@ -20,10 +20,10 @@ public static class NodeRoles
     /// <summary>The roles of a replica: <c>replica</c>, <c>zone-1</c>, <c>id-1.1</c>.</summary>
     public static IReadOnlyList<string> Of(ReplicaId id) => [Replica, $"{ZonePrefix}{id.Zone}", $"{IdPrefix}{id}"];
 
-    /// <summary>The role by which a node tells where it serves REST; null for nowhere. Escaped: Akka.Hosting writes roles without quotes.</summary>
+    /// <summary>The role with the REST address, if any. It is escaped: Akka.Hosting does not quote roles.</summary>
     public static string OfRest(Uri? rest) => RestPrefix + Uri.EscapeDataString(rest?.GetLeftPart(UriPartial.Authority) ?? "");
 
-    /// <summary>The roles by which a node tells where it serves the interface of etcd: one, or none for null.</summary>
+    /// <summary>The role with the address of the etcd API, or an empty list if the address is null.</summary>
     public static IReadOnlyList<string> OfEtcd(Uri? etcd) =>
         etcd is null ? [] : [EtcdPrefix + Uri.EscapeDataString(etcd.GetLeftPart(UriPartial.Authority))];
 
@@ -36,7 +36,7 @@ public static class NodeRoles
             ? Uri.UnescapeDataString(found[prefix.Length..])
             : null;
 
-    /// <summary>Which replica a member is, by its roles; null for a member that is none, or says so wrongly.</summary>
+    /// <summary>The replica ID in a member's roles; null if it has none, or its roles are inconsistent.</summary>
     public static ReplicaId? Find(Member member)
     {
         foreach (var role in member.Roles)
@@ -58,10 +58,10 @@ public static class NodeRoles
 /// </summary>
 public sealed class MembershipActor : ReceiveActor
 {
-    /// <summary>Its name under <c>/user</c>.</summary>
+    /// <summary>The actor's name under <c>/user</c>.</summary>
     public const string Name = "membership";
 
-    /// <summary>All members of the cluster, the one that was heard of last at the end. Several may have one id.</summary>
+    /// <summary>The members, with the most recently updated one last. Several may have the same ID.</summary>
     private readonly List<MemberView> _members = [];
 
     /// <summary>Members that are replicas of another Paxi cluster. They are not among the other members.</summary>
@@ -72,8 +72,8 @@ public sealed class MembershipActor : ReceiveActor
     private readonly Cluster _cluster = Cluster.Get(Context.System);
 
     /// <param name="links">
-    /// Told of every replica that is seen. Where there is no replica, pass nobody: the transport then follows the
-    /// reachable members.
+    /// The actor that is notified of each replica. In a process without a replica, pass <c>Nobody</c>; the transport
+    /// then uses the addresses of the reachable members.
     /// </param>
     public MembershipActor(AkkaTransport transport, IActorRef links)
     {
@@ -185,18 +185,18 @@ public sealed class MembershipActor : ReceiveActor
             Foreign = [.. _foreign],
         };
 
-    /// <summary>Of exactly this incarnation; -1 when it is not known.</summary>
+    /// <summary>The index of exactly this incarnation of the member; -1 if it is unknown.</summary>
     private int IndexOf(Member member) => _members.FindIndex(known => known.Address.Equals(member.UniqueAddress));
 }
 
-/// <summary>Asks for who is in the cluster; answered with <see cref="MembershipView"/>.</summary>
+/// <summary>Requests the members of the Akka cluster. The answer is a <see cref="MembershipView"/>.</summary>
 public sealed record MembershipQuery : INoSerializationVerificationNeeded
 {
     public static readonly MembershipQuery Instance = new();
 }
 
-/// <summary>Who is in the cluster, as this node sees it.</summary>
-/// <param name="Members">In the order of their ids.</param>
+/// <summary>The members of the Akka cluster, as this node sees them.</summary>
+/// <param name="Members">The members, sorted by replica ID.</param>
 public sealed record MembershipView(IReadOnlyList<MemberView> Members) : INoSerializationVerificationNeeded
 {
     /// <summary>Nodes in this Akka.Cluster that have another cluster ID. Do not use their addresses.</summary>
@@ -204,13 +204,13 @@ public sealed record MembershipView(IReadOnlyList<MemberView> Members) : INoSeri
 }
 
 /// <summary>One incarnation of a replica's process.</summary>
-/// <param name="Address">Of its actor system, with the number of the incarnation.</param>
-/// <param name="Status">The cluster's word for it: Joining, Up, Leaving, ...</param>
+/// <param name="Address">The address of its actor system, with the UID of the incarnation.</param>
+/// <param name="Status">Its status in Akka.Cluster, such as Joining, Up or Leaving.</param>
 public sealed record MemberView(ReplicaId Id, UniqueAddress Address, string Status, bool Reachable)
 {
-    /// <summary>Where it says that it serves REST, unchecked: empty for nowhere, null when it does not say.</summary>
+    /// <summary>The advertised REST address, not validated; empty if it has none, and null if unreported.</summary>
     public string? Rest { get; init; }
 
-    /// <summary>Where it says that it serves the interface of etcd, unchecked; null for nowhere.</summary>
+    /// <summary>The advertised address of the etcd API, not validated; null if it has none.</summary>
     public string? Etcd { get; init; }
 }

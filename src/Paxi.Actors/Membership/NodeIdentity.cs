@@ -25,7 +25,7 @@ internal static class NodeIdentity
     }
 
     /// <summary>The cluster ID that a connected replica has reported in its handshake; 0 if it reported none.</summary>
-    /// <param name="system">Has just received an answer from the replica.</param>
+    /// <param name="system">An actor system that has just received an answer from the replica.</param>
     /// <param name="replica">The address of the replica's actor system.</param>
     public static ulong ReportedBy(ActorSystem system, Address replica) =>
         ClusterIds.Find(system)?.ReportedBy(replica) ?? 0;

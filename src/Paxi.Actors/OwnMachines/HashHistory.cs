@@ -1,6 +1,8 @@
 namespace Paxi.Actors.OwnMachines;
 
-/// <summary>The latest hashes of one replica, and where those of its peers differ from them. Thread-safe.</summary>
+/// <summary>
+/// A replica's latest hashes of its custom state machine, and its mismatches with peers. Thread-safe.
+/// </summary>
 internal sealed class HashHistory
 {
     /// <summary>The number of hashes that are kept for lagging peers.</summary>
@@ -86,7 +88,7 @@ internal sealed class HashHistory
         return (compared, found);
     }
 
-    /// <summary>Those of the peers that differ, each with one place where it does.</summary>
+    /// <summary>The given peers that have a mismatch, each with the position of one.</summary>
     public List<(ReplicaId Peer, HashPoint Point)> Differing(IEnumerable<ReplicaId> peers)
     {
         lock (_lock)

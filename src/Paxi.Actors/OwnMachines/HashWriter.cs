@@ -4,7 +4,7 @@ using System.Security.Cryptography;
 
 namespace Paxi.Actors.OwnMachines;
 
-/// <summary>Hashes what is written, and keeps none of it: the first 64 bits of its SHA-256.</summary>
+/// <summary>Computes the first 64 bits of the SHA-256 of the written bytes, without keeping them.</summary>
 /// <param name="maxBytes">Writing more than this throws <see cref="InvalidOperationException"/>.</param>
 internal sealed class HashWriter(long maxBytes) : IBufferWriter<byte>, IDisposable
 {

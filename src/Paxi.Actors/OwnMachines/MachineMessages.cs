@@ -31,7 +31,7 @@ internal readonly record struct HashPoint(bool IsObject, string Name, long Numbe
         IsObject ? Subject : Digest == 0 ? $"{Subject} at slot {Number}" : $"{Subject} after {Number} instances";
 }
 
-/// <summary>What a replica held at a point.</summary>
+/// <summary>The hash of a replica's state at one position.</summary>
 internal readonly record struct StateHash(HashPoint Point, ulong Hash);
 
 /// <param name="Start">

@@ -6,13 +6,13 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Actors.OwnMachines;
 
 /// <summary>
-/// What a replica knows about the custom state machine, locally and on its peers. The gateway, the executing roles and
-/// <see cref="MachineActor"/> share it. It survives epoch changes, and is recreated when the roles start from the
-/// journal.
+/// Tracks the versions, hashes and repairs of the custom state machine (see MachineMessages.cs). The gateway, the
+/// executing roles and <see cref="MachineActor"/> share it. It survives epoch changes, and is recreated when the roles
+/// start from the journal.
 /// </summary>
 /// <param name="inspector">An instance that only inspects commands and never executes them.</param>
-/// <param name="compareInterval">Zero: no hashes are made.</param>
-/// <param name="start">Tells this start of the replica from others.</param>
+/// <param name="compareInterval">The interval between state hashes. Zero disables hashing.</param>
+/// <param name="start">A number that identifies this start of the replica.</param>
 /// <param name="clock">The replica's monotonic clock.</param>
 internal sealed class MachineMonitor(
     IStateMachine inspector, TimeSpan compareInterval, ulong start, Func<TimeSpan> clock)
@@ -28,9 +28,7 @@ internal sealed class MachineMonitor(
 
     public int Version { get; } = Math.Max(1, (inspector as IVersionedStateMachine)?.Version ?? 1);
 
-    /// <summary>
-    /// The highest version of which a command is known to have been in the log anywhere. All voters had it then.
-    /// </summary>
+    /// <summary>The highest version of any command known to be logged. All voters supported it then.</summary>
     public int InUse { get; private set; } = 1;
 
     public TimeSpan CompareInterval => compareInterval;
@@ -42,7 +40,7 @@ internal sealed class MachineMonitor(
     /// </summary>
     public bool ComparesRefusals => !IsVersioned;
 
-    /// <summary>As in <see cref="MachineBeat"/>.</summary>
+    /// <summary>The identifier of this start that is sent in a <see cref="MachineBeat"/>.</summary>
     public ulong Start => ComparesRefusals
         ? ((ulong)MachineBeat.ReportsMark << 32) | unchecked((uint)start + (uint)Volatile.Read(ref _withdrawals))
         : start;
@@ -59,7 +57,7 @@ internal sealed class MachineMonitor(
     /// <summary>The <see cref="MachineActor"/> of the present epoch.</summary>
     public IActorRef Role { get; set; } = ActorRefs.Nobody;
 
-    /// <param name="command">Without a stamp.</param>
+    /// <param name="command">The command without its version stamp.</param>
     /// <param name="fault">The state machine's error message if the bytes are not a valid command.</param>
     public int VersionOf(ReadOnlySpan<byte> command, out string? fault)
     {
@@ -139,7 +137,7 @@ internal sealed class MachineMonitor(
     /// </summary>
     public void ForgetFull() => _full.Clear();
 
-    /// <summary>Null when there is room for the command.</summary>
+    /// <summary>Explains why a full state refuses the command; null if there is room for it.</summary>
     public string? WhyNoRoom(ReadOnlySpan<byte> command) =>
         !_full.IsEmpty && !inspector.IsReadOnly(command) && inspector is IPartedStateMachine parted
         && parted.MayGrow(command)

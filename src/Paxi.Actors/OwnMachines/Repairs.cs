@@ -3,8 +3,8 @@ using Akka.Actor;
 namespace Paxi.Actors.OwnMachines;
 
 /// <summary>
-/// How often a replica has replaced the state of a log with a peer's, and when it may do so again. It survives epoch
-/// changes. The log's learner writes it, and the <see cref="MachineActor"/> reads it.
+/// Counts and rate-limits the repairs of one log, which replace a diverged state with a peer's (RefusalMessages.cs). It
+/// survives epoch changes. The learner writes it, and <see cref="MachineActor"/> reads it.
 /// </summary>
 internal sealed class Repairs
 {

@@ -8,8 +8,8 @@ using Paxi.Actors.Store;
 namespace Paxi.Actors.Telemetry;
 
 /// <summary>
-/// Makes a gateway's <see cref="ClientTraffic"/>. It times a sample and not every command, so that looking does not change what
-/// is seen; a command is picked whether or not earlier ones are answered, or slow ones would be too few among them.
+/// Measures a gateway's <see cref="ClientTraffic"/>. It times only a sample of the commands, to keep the overhead low.
+/// Sampling does not wait for earlier samples to be answered, which would underrepresent slow commands.
 /// </summary>
 internal sealed class ClientSampler(ITimeProvider time)
 {
@@ -17,7 +17,7 @@ internal sealed class ClientSampler(ITimeProvider time)
 
     private static readonly TimeSpan s_gap = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>For the next query, and for the answer to a command: its client may have gone elsewhere.</summary>
+    /// <summary>How long to wait for the next query, or for a reply whose client may have gone elsewhere.</summary>
     private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(10);
 
     private readonly TimeSpan _since = time.HighResMonotonicClock;
@@ -37,8 +37,8 @@ internal sealed class ClientSampler(ITimeProvider time)
         return new ClientTraffic(_since, _answered, _refused, _timed, [.. _latencies]) { Failed = _failed };
     }
 
-    /// <summary>A client's well-formed block has come.</summary>
-    /// <returns>False when nobody asks any more.</returns>
+    /// <summary>Samples the first command of a client's well-formed block, if a sample is due.</summary>
+    /// <returns>False if no report was requested recently, so that sampling can stop.</returns>
     public bool TrySample(Batch block)
     {
         var now = time.HighResMonotonicClock;
@@ -48,7 +48,7 @@ internal sealed class ClientSampler(ITimeProvider time)
             _nextAt = now + s_gap;
             if (_open.Count == MaxSamples)
             {
-                // Not the oldest: they tell how long an outage was.
+                // The oldest samples are kept, because they show how long an outage lasted.
                 _open.RemoveAt(MaxSamples / 2);
             }
 
@@ -58,7 +58,7 @@ internal sealed class ClientSampler(ITimeProvider time)
         return now - _askedAt <= s_patience;
     }
 
-    /// <summary>An answer leaves for a client.</summary>
+    /// <summary>Records a reply that is being sent to a client.</summary>
     public void Answer(IClientReply reply)
     {
         if (reply is not ClientReplies replies)
@@ -91,7 +91,7 @@ internal sealed class ClientSampler(ITimeProvider time)
         }
         catch (Wire.WireFormatException)
         {
-            // Of a peer; the client is the one to complain.
+            // A peer has sent a malformed reply. The client reports that.
         }
     }
 
@@ -102,7 +102,7 @@ internal sealed class ClientSampler(ITimeProvider time)
             && StoreRefusals.Read(Encoding.UTF8.GetString(body), out _)?.Fault
                 is not (StoreFault.NoOrder or StoreFault.NotBegun));
 
-    /// <summary>Of a command that came twice, the first time counts.</summary>
+    /// <summary>Completes a sample. A command that arrived twice is timed from its first arrival.</summary>
     private void End(ulong session, long sequence, bool hasFailed)
     {
         var first = _open.FindIndex(IsIt);

@@ -4,12 +4,12 @@ using System.Diagnostics.Metrics;
 namespace Paxi.Actors.Telemetry;
 
 /// <summary>
-/// A span and a duration for each command at the replicas that it passes, named as OpenTelemetry names those of servers of
-/// remote calls. A command has spans only where the client's span is sampled. Keys and values are in neither.
+/// The spans and durations that replicas record for commands, named by OpenTelemetry's conventions for RPC servers. A
+/// command has spans only if the client's span is sampled. Keys and values are never recorded.
 /// </summary>
 public static class ReplicaTelemetry
 {
-    /// <summary>Of the activity source and of the meter: for <c>AddSource</c> and <c>AddMeter</c>.</summary>
+    /// <summary>The name of the activity source and the meter, for <c>AddSource</c> and <c>AddMeter</c>.</summary>
     public const string Name = "Paxi.Replica";
 
     internal static readonly ActivitySource Source = new(Name);

@@ -5,15 +5,15 @@ using Paxi.Actors.Commands;
 namespace Paxi.Actors.Telemetry;
 
 /// <summary>
-/// The commands that a gateway has taken and not answered, as far as somebody listens to <see cref="ReplicaTelemetry"/>.
-/// While nobody does, it holds nothing and looks into no block. It decides nothing, so it may read the machine's clock.
+/// Tracks a gateway's unanswered commands for <see cref="ReplicaTelemetry"/>. Without a listener, it stores and parses
+/// nothing. It affects no decision, so it may read the system clock even in a simulation.
 /// </summary>
 internal sealed class ServedCommands(ReplicaId self)
 {
-    /// <summary>Further commands go unobserved.</summary>
+    /// <summary>Commands beyond this number are not tracked.</summary>
     private const int MaxCommands = 1 << 16;
 
-    /// <summary>A command without an answer ends when the next one comes after this time: its client has gone elsewhere.</summary>
+    /// <summary>A later arrival drops commands older than this, whose clients have gone elsewhere.</summary>
     private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(30);
 
     private readonly string _self = self.ToString();
@@ -21,7 +21,7 @@ internal sealed class ServedCommands(ReplicaId self)
     private int _count;
     private long _sweptAt = Stopwatch.GetTimestamp();
 
-    /// <summary>Those commands are about to come.</summary>
+    /// <summary>Records the trace contexts that are sent ahead of their commands.</summary>
     public void Expect(CommandTraces traces)
     {
         if (!ReplicaTelemetry.Source.HasListeners())
@@ -39,7 +39,7 @@ internal sealed class ServedCommands(ReplicaId self)
         }
     }
 
-    /// <summary>A well-formed batch has come. Of a command that comes twice, the first time counts.</summary>
+    /// <summary>Starts timing a well-formed batch. A repeated command is timed from its first arrival.</summary>
     public void RecordArrival(Batch batch, ReadMode mode)
     {
         var isMeasured = ReplicaTelemetry.Duration.Enabled;
@@ -64,7 +64,9 @@ internal sealed class ServedCommands(ReplicaId self)
         }
     }
 
-    /// <summary>What is to go ahead of a batch that is passed on, so that the next replica's spans stand below these.</summary>
+    /// <summary>
+    /// The trace contexts to send ahead of a forwarded batch, as parents of the next replica's spans.
+    /// </summary>
     public IReadOnlyList<CommandTraces> TracesOf(Batch batch)
     {
         if (_count == 0)
@@ -93,7 +95,7 @@ internal sealed class ServedCommands(ReplicaId self)
         return all;
     }
 
-    /// <summary>An answer leaves.</summary>
+    /// <summary>Ends the spans and timings of the commands in a reply.</summary>
     public void Answer(IClientReply reply)
     {
         if (_count == 0 || reply is not ClientReplies replies || !_sessions.ContainsKey(replies.Session))
@@ -112,11 +114,11 @@ internal sealed class ServedCommands(ReplicaId self)
         }
         catch (Wire.WireFormatException)
         {
-            // Of a peer; the client is the one to complain.
+            // A peer has sent a malformed reply. The client reports that.
         }
     }
 
-    /// <summary>The commands of a well-formed block were not taken.</summary>
+    /// <summary>Records that the commands of a well-formed block were refused.</summary>
     public void Refuse(Batch block, RefusalReason reason)
     {
         for (var reader = new BatchReader(block); _count > 0 && reader.NextBlock();)
@@ -128,7 +130,7 @@ internal sealed class ServedCommands(ReplicaId self)
         }
     }
 
-    /// <summary>The gateway stops.</summary>
+    /// <summary>Ends all spans and timings, because the gateway is stopping.</summary>
     public void Interrupt() => EndBefore(long.MaxValue, "interrupted");
 
     private Served? Find(ulong session, long sequence) => _sessions.GetValueOrDefault(session)?.GetValueOrDefault(sequence);
@@ -162,7 +164,7 @@ internal sealed class ServedCommands(ReplicaId self)
         };
         if (served.Parent != default)
         {
-            // Starting and stopping a span changes the current one, which belongs to whoever lends the roles this thread.
+            // Starting a span changes Activity.Current, which belongs to the caller on whose thread the roles run.
             var current = Activity.Current;
             served.Span = ReplicaTelemetry.Source.StartActivity(served.Method, ActivityKind.Server, served.Parent, Tags(served));
             Activity.Current = current is { IsStopped: false } ? current : null;
@@ -231,7 +233,7 @@ internal sealed class ServedCommands(ReplicaId self)
         /// <summary>A timestamp of <see cref="Stopwatch"/>.</summary>
         public long Since { get; set; }
 
-        /// <summary>Null while only its trace has come.</summary>
+        /// <summary>The RPC method name; null while only the trace context has arrived.</summary>
         public string? Method { get; set; }
 
         public ActivityContext Parent { get; set; }

@@ -4,34 +4,34 @@ using Akka.Actor;
 namespace Paxi.Actors.Telemetry;
 
 /// <summary>
-/// To a replica's links, from its own process; answered with a <see cref="TrafficReport"/>. The replica counts and times what it
-/// answers to clients from the first of these on, until none has come for ten seconds.
+/// Requests a <see cref="TrafficReport"/> from the links of a replica in this process. The replica starts counting and
+/// timing its replies to clients at the first query, and stops ten seconds after the last.
 /// </summary>
 public sealed record TrafficQuery : INoSerializationVerificationNeeded
 {
-    /// <summary>The only one.</summary>
+    /// <summary>The singleton instance.</summary>
     public static readonly TrafficQuery Instance = new();
 }
 
-/// <summary>What passes through a replica.</summary>
-/// <param name="Links">One for each peer, in the order of their ids.</param>
-/// <param name="Clients">Null while its roles are down.</param>
+/// <summary>A replica's traffic with its peers and clients.</summary>
+/// <param name="Links">One entry for each peer, sorted by ID.</param>
+/// <param name="Clients">The client traffic; null while the replica's roles are not running.</param>
 public sealed record TrafficReport(ImmutableArray<LinkTraffic> Links, ClientTraffic? Clients) : INoSerializationVerificationNeeded;
 
-/// <summary>The way from a replica to one peer.</summary>
-/// <param name="Peer">Where it leads.</param>
-/// <param name="Sent">Messages that roles gave it since the process began.</param>
-/// <param name="Dropped">Those of them that a fault took, or that were too much for the peer.</param>
-/// <param name="Delay">Of a fault in force; else zero.</param>
-/// <param name="Loss">The share that faults in force take, 0 to 1.</param>
+/// <summary>The traffic on the link from a replica to one peer.</summary>
+/// <param name="Peer">The receiving replica.</param>
+/// <param name="Sent">The number of messages that the roles have sent since the process started.</param>
+/// <param name="Dropped">How many of them were dropped by an injected fault or a full queue.</param>
+/// <param name="Delay">The delay that injected faults currently add; zero without any.</param>
+/// <param name="Loss">The fraction of messages that injected faults currently drop, from 0 to 1.</param>
 public sealed record LinkTraffic(ReplicaId Peer, long Sent, long Dropped, TimeSpan Delay, double Loss);
 
-/// <summary>What a replica has answered to the clients that asked it, whoever decided.</summary>
+/// <summary>Statistics of a replica's replies to its own clients, including those to forwarded commands.</summary>
 /// <param name="Since">When the counts began, by the monotonic clock of the replica's scheduler.</param>
-/// <param name="Answered">Commands.</param>
-/// <param name="Refused">Requests, of one command or many.</param>
+/// <param name="Answered">The number of answered commands.</param>
+/// <param name="Refused">The number of refused requests, each of which has one or more commands.</param>
 /// <param name="Timed">How many of the commands were timed: at most one in 10 ms.</param>
-/// <param name="Latencies">Of the last 128 of those, from arrival to answer; the oldest first.</param>
+/// <param name="Latencies">The times from arrival to reply of the last 128 timed commands, oldest first.</param>
 public sealed record ClientTraffic(TimeSpan Since, long Answered, long Refused, long Timed, ImmutableArray<TimeSpan> Latencies)
 {
     /// <summary>The commands among <see cref="Answered"/> that got an error. They are not timed.</summary>
@@ -39,10 +39,10 @@ public sealed record ClientTraffic(TimeSpan Since, long Answered, long Refused, 
 }
 
 /// <summary>
-/// To a replica's links, from its own process: a message that is no role's is lost or delayed as an envelope for that peer would
-/// be, and else sent without a sender. One that would wait for more than ten seconds is lost.
+/// Asks the links of a replica in this process to send an arbitrary message, subject to the loss and delay that are
+/// injected for a peer. The message has no sender, and is dropped if its delay would exceed ten seconds.
 /// </summary>
-/// <param name="Peer">Whose link it takes.</param>
+/// <param name="Peer">The peer whose link faults apply.</param>
 /// <param name="Recipient">An actor of that peer.</param>
-/// <param name="Message">Small, and fit for Akka.Remote.</param>
+/// <param name="Message">A small message that Akka.Remote can serialize.</param>
 public sealed record LinkProbe(ReplicaId Peer, IActorRef Recipient, object Message) : INoSerializationVerificationNeeded;

@@ -5,7 +5,7 @@ using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Versioning;
 
-/// <summary>Keeps one state within the version of its replica and within its bound in bytes.</summary>
+/// <summary>Enforces the supported version (see MachineMessages.cs) and size limit of a custom state machine.</summary>
 /// <param name="bounded">Null if the state machine reports no size.</param>
 /// <param name="monitor">Null outside a replica.</param>
 /// <param name="hasTotalOrder">Whether there is a total order, so that all replicas see the same size.</param>
@@ -24,9 +24,7 @@ internal sealed class MachineGuard(IPartedStateMachine? bounded, MachineMonitor?
         $"{FailureMarkers.MachineFull}, {bounded!.MaxStateBytes}; "
         + $"it takes only commands that do not grow it");
 
-    /// <summary>
-    /// Null where there is nothing to guard: the key-value store has no versions, and keeps its bound itself.
-    /// </summary>
+    /// <summary>Returns null if no guard is needed, as for the key-value store, which has its own quota.</summary>
     public static MachineGuard? Of(IStateMachine machine, MachineMonitor? monitor, bool hasTotalOrder)
     {
         var bounded = machine is KeyValueStore ? null : machine as IPartedStateMachine;
@@ -34,7 +32,7 @@ internal sealed class MachineGuard(IPartedStateMachine? bounded, MachineMonitor?
     }
 
     /// <summary>Checks the version of a command before the state machine sees it.</summary>
-    /// <exception cref="OutdatedMachineException">It is newer than this replica.</exception>
+    /// <exception cref="OutdatedMachineException">The command needs a newer state machine.</exception>
     public void Meet(ReadOnlySpan<byte> body) => monitor?.Require("a read", VersionStamp.VersionOf(body));
 
     /// <summary>
@@ -49,7 +47,7 @@ internal sealed class MachineGuard(IPartedStateMachine? bounded, MachineMonitor?
         }
     }
 
-    /// <exception cref="InvalidCommandException">There is no room for it.</exception>
+    /// <exception cref="InvalidCommandException">The state is full, and the command may grow it.</exception>
     public void BeforeWrite(ReadOnlySpan<byte> body)
     {
         if (monitor is not null && VersionStamp.VersionOf(body) is var version && version > Version)
@@ -76,8 +74,8 @@ internal sealed class MachineGuard(IPartedStateMachine? bounded, MachineMonitor?
         }
     }
 
-    /// <summary>The state has that version now.</summary>
-    /// <exception cref="OutdatedMachineException">This replica has an earlier one.</exception>
+    /// <summary>Sets the state's version. <c>found</c> names its source, for the error message.</summary>
+    /// <exception cref="OutdatedMachineException">This replica has an earlier version.</exception>
     public void Restore(string found, int version)
     {
         monitor?.Use(found, version);

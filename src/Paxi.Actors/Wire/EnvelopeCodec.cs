@@ -3,9 +3,11 @@ using Paxi.Actors.Links;
 namespace Paxi.Actors.Wire;
 
 /// <summary>
-/// The binary form of an envelope: <c>from u32, settings u32, epoch varint, { tag u8, length u32, body{length} }*</c>. Tag 0 is a cold message, its body Hyperion's. A tag that nobody registered
-/// is passed over, so that a peer with more message types is understood as far as possible; a body that its type does not read spoils the envelope.
-/// The stamp has the form of a message, with <see cref="WireRegistry.StampTag"/>, so releases without stamps skip it.
+/// Encodes an envelope, which carries messages to one peer, as <c>from u32, settings u32, epoch varint, { tag u8,
+/// length u32, body{length} }*</c>. Tag 0 marks a control ("cold") message, which Hyperion serializes. Unknown tags are
+/// skipped, so that a peer may have more message types, but a malformed body invalidates the whole envelope. The stamp
+/// (see DivergenceGuard.cs) is encoded like a message with <see cref="WireRegistry.StampTag"/>, so releases without
+/// stamps skip it.
 /// </summary>
 internal static class EnvelopeCodec
 {
@@ -96,7 +98,7 @@ internal static class EnvelopeCodec
             : throw new WireFormatException($"{message.GetType().Name} is not registered as a cold message");
     }
 
-    /// <summary>Walks from length to length, so that a forged count never allocates.</summary>
+    /// <summary>Counts the messages by their lengths, so that no forged count can cause a large allocation.</summary>
     private static int Count(WireReader reader)
     {
         var count = 0;

@@ -1,6 +1,6 @@
 namespace Paxi.Actors.Wire;
 
-/// <summary>The message that a replica means by a wire tag.</summary>
+/// <summary>A wire tag and its message type. Replicas exchange these to detect conflicting registrations.</summary>
 /// <param name="Name">The name of the message's type, without its namespace.</param>
 internal readonly record struct TagName(byte Tag, string Name)
 {

@@ -16,18 +16,18 @@ public sealed partial class WireRegistry : IEnvelopeCodec
 
     internal sealed record Entry(Type Type, byte Tag, string Role, Action<IWireMessage, WireWriter>? Encode, Decode? Decode);
 
-    /// <summary>The types that travel by Hyperion, in the order of their registration.</summary>
+    /// <summary>The control ("cold") message types, which Hyperion serializes, in order of registration.</summary>
     public IReadOnlyList<Type> ColdTypes => _cold;
 
     /// <summary>Every registered type, with its tag; 0 for a cold one.</summary>
     public IEnumerable<(Type Type, byte Tag)> Types => _byType.Values.Select(entry => (entry.Type, entry.Tag));
 
-    /// <summary>The codec of the cold types; made at its first use, after which none is added.</summary>
+    /// <summary>The codec of the cold types. It is created on first use, after which no type can be added.</summary>
     internal HyperionCodec Cold => _codec.Value;
 
     /// <summary>
-    /// The tag of an envelope's stamp: the highest below 255 that no message has, because the kernel's own are all
-    /// taken. 0 if there is none.
+    /// The tag of an envelope's stamp (see DivergenceGuard.cs). All tags that are reserved for the shared roles are
+    /// taken, so this is the highest free tag below 255, or 0 if there is none.
     /// </summary>
     internal byte StampTag => (byte)Array.LastIndexOf(_byTag, null, byte.MaxValue - 1);
 
@@ -37,11 +37,11 @@ public sealed partial class WireRegistry : IEnvelopeCodec
     /// </summary>
     internal IReadOnlyList<TagName> AnnouncedTags { get; set; } = [];
 
-    /// <summary>The role that takes this type on arrival, or null when the type is not registered.</summary>
+    /// <summary>The role that receives this type, or null if the type is not registered.</summary>
     public string? RoleOf(Type type) => _byType.TryGetValue(type, out var entry) ? entry.Role : null;
 
-    /// <summary>Writes a message that another one carries: <c>tag u8, body</c>. Its end is not written; nothing may follow.</summary>
-    /// <exception cref="WireFormatException">Not registered, or cold.</exception>
+    /// <summary>Writes a nested message as <c>tag u8, body</c>. It has no length, so nothing may follow it.</summary>
+    /// <exception cref="WireFormatException">The type is not registered, or is a cold type.</exception>
     public void WriteCarried(IWireMessage message, WireWriter writer)
     {
         ArgumentNullException.ThrowIfNull(message);
@@ -55,7 +55,7 @@ public sealed partial class WireRegistry : IEnvelopeCodec
     }
 
     /// <summary>Reads what <see cref="WriteCarried"/> wrote.</summary>
-    /// <exception cref="WireFormatException">Of a tag that nobody registered, or malformed.</exception>
+    /// <exception cref="WireFormatException">The tag is not registered, or the message is malformed.</exception>
     public IWireMessage ReadCarried(ref WireReader reader, ReplicaId from)
     {
         var tag = reader.Byte();

@@ -13,21 +13,23 @@ public delegate T WireDecoder<out T>(ref WireReader reader, ReplicaId from) wher
 /// </summary>
 public sealed partial class WireRegistry
 {
-    /// <summary>A type with a binary form of its own.</summary>
-    /// <param name="tag">1 to 255, unique in the registry: below 32 the kernel's, from 32 on the protocol's.
-    /// The kernel also takes the highest one that the protocol leaves free, so count upwards.</param>
-    /// <param name="role">The role actor that takes it on arrival.</param>
+    /// <summary>Registers a message type with its own encoder and decoder.</summary>
+    /// <param name="tag">
+    /// A unique tag from 32 to 255; those from 1 to 31 belong to the roles that all protocols share. The replica also
+    /// uses the highest free tag, so count upwards.
+    /// </param>
+    /// <param name="role">The role that receives the message.</param>
     public void Register<T>(byte tag, string role, WireEncoder<T> encode, WireDecoder<T> decode)
         where T : class, IWireMessage =>
         Add(new Entry(typeof(T), tag, role, (message, writer) => encode((T)message, writer),
             (ref WireReader reader, ReplicaId from) => decode(ref reader, from)));
 
     /// <summary>
-    /// A type whose binary form is derived from its fields. Unlike with <see cref="RegisterCold"/>, they may hold
-    /// batches and log entries; such a type must also implement <see cref="IWireMessage.SizeHint"/>.
+    /// Registers a type whose binary form is derived from its fields. Unlike with <see cref="RegisterCold"/>, they may
+    /// hold batches and log entries; such a type must also implement <see cref="IWireMessage.SizeHint"/>.
     /// </summary>
     /// <param name="tag">As for <see cref="Register"/>.</param>
-    /// <param name="role">The role actor that takes it on arrival.</param>
+    /// <param name="role">The role that receives the message.</param>
     /// <exception cref="ArgumentException">The type, or one inside it, is not plain data.</exception>
     public void RegisterPlain<T>(byte tag, string role) where T : class, IWireMessage =>
         RegisterPlain(typeof(T), tag, role, static (message, _) => message);
@@ -44,7 +46,7 @@ public sealed partial class WireRegistry
     /// Registers a control-plane message, which Hyperion serializes inside an envelope. It must be a public or internal
     /// sealed record of plain data.
     /// </summary>
-    /// <param name="role">The role actor that takes it on arrival.</param>
+    /// <param name="role">The role that receives the message.</param>
     /// <param name="parts">The types that its fields of an abstract type may hold.</param>
     /// <exception cref="ArgumentException">The type, or one inside it, is not plain data.</exception>
     public void RegisterCold<T>(string role, params ReadOnlySpan<Type> parts) where T : class, IWireMessage

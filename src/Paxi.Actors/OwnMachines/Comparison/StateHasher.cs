@@ -11,8 +11,8 @@ namespace Paxi.Actors.OwnMachines;
 /// Periodically hashes the custom state machine of an executing role, so that replicas can compare their states. The
 /// replicas choose the same positions without coordination. Under load, a replica hashes at the multiples of a power of
 /// two that is close to the progress of one period, so one replica's positions are a subset of another's. It also
-/// hashes after a whole period without progress. A snapshot takes precedence, because a state machine is frozen for
-/// only one reader at a time.
+/// hashes after a whole period without progress. A snapshot takes precedence, because a state machine supports only one
+/// point-in-time reader at once.
 /// </summary>
 public sealed class StateHasher : IDisposable
 {
@@ -41,7 +41,7 @@ public sealed class StateHasher : IDisposable
     private long _positionAtTick;
     private long _hashed;
 
-    /// <summary>0 in the first period, because a starting replica has more urgent work.</summary>
+    /// <summary>The distance between hashed positions; 0 in the first period, to keep startup fast.</summary>
     private long _stride;
 
     private StateHasher(

@@ -4,7 +4,7 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.OwnMachines;
 
-/// <summary>Results that were computed from a state that may have diverged, in their order.</summary>
+/// <summary>A queue of results that are withheld while the state may have diverged (see RefusalMessages.cs).</summary>
 internal sealed class HeldAnswers() : BoundedQueue<Executed>(maxBytes: 64 << 20)
 {
     /// <summary>The approximate size of a block without its results.</summary>

@@ -4,8 +4,9 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Actors.OwnMachines;
 
 /// <summary>
-/// All that the learner knows about the automatic repair of a custom state machine. The default implementations apply
-/// where nothing is repaired: to the key-value store, and to state machines that declare a version.
+/// The learner's interface to the automatic repair of a custom state machine (see RefusalMessages.cs). The default
+/// implementations apply where nothing is repaired: to the key-value store, and to state machines that declare a
+/// version.
 /// </summary>
 internal interface IDivergenceRepair
 {
@@ -47,7 +48,7 @@ internal interface IDivergenceRepair
 
 internal sealed class NoRepair : IDivergenceRepair;
 
-/// <summary>What the repair needs from the learner.</summary>
+/// <summary>The operations that the repair needs from the learner.</summary>
 internal interface IRepairedLearner
 {
     /// <summary>The last slot that was executed.</summary>

@@ -1,7 +1,7 @@
 namespace Paxi.Actors.OwnMachines;
 
-/// <summary>The commands of a log that a replica has refused recently, since it last restored a snapshot.</summary>
-/// <param name="begin">The slot of that snapshot.</param>
+/// <summary>The commands that the state machine has recently refused as invalid (see RefusalMessages.cs).</summary>
+/// <param name="begin">The slot of the last restored snapshot, after which the history begins.</param>
 /// <param name="source">The replica that sent the snapshot; null if it came from the local journal.</param>
 internal sealed class RefusalHistory(ulong id, long begin, ReplicaId? source)
 {

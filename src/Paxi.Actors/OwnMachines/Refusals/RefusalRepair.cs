@@ -218,7 +218,7 @@ internal sealed class RefusalRepair(
         }
     }
 
-    /// <summary>Until then the learner keeps executing, because that is how its log gets missing entries.</summary>
+    /// <summary>The learner keeps executing until this is due, because that fills the gaps in its log.</summary>
     private void ReplaceStateWhenDue()
     {
         if (_refusals.Diverged is not var (_, executors) || learner.IsReplacingState || learner.IsWritingSnapshot

@@ -29,7 +29,7 @@ namespace Paxi.Actors.OwnMachines;
 /// <param name="source">The sender of that snapshot; null if it came from the local journal.</param>
 internal sealed class UnconfirmedRefusals(MachineMonitor monitor, long begin, ReplicaId? source = null)
 {
-    /// <summary>Refused commands that may wait for their verdict.</summary>
+    /// <summary>The maximum number of refused commands that wait for a verdict (see RefusalMessages.cs).</summary>
     public const int MaxCommands = 1 << 18;
 
     /// <summary>A silent voter is waited for this many timeouts before a state is fetched without its report.</summary>
@@ -284,7 +284,7 @@ internal sealed class UnconfirmedRefusals(MachineMonitor monitor, long begin, Re
     {
         public ulong? Book { get; set; }
 
-        /// <summary>It has reported up to this slot.</summary>
+        /// <summary>The last slot that the voter's reports have covered.</summary>
         public long Compared { get; set; }
 
         /// <summary>The last slot of the last query.</summary>
@@ -300,7 +300,7 @@ internal sealed class UnconfirmedRefusals(MachineMonitor monitor, long begin, Re
         /// <summary>Null while no difference is known.</summary>
         public bool? RefusedFirst { get; set; }
 
-        /// <summary>Whether it may be one of those whose state this replica takes.</summary>
+        /// <summary>Whether this replica may copy the voter's state.</summary>
         public bool Counts => !IsDiverged && RefusedFirst != true;
     }
 }
