@@ -28,11 +28,12 @@ public sealed class ResultBlocks(int commands)
     private const int UsualResultBytes = 24;
     private const int MaxResultOverhead = 16;
 
-    private readonly List<(ulong Session, int Count, int End)> _cuts = [];
-    private readonly WireWriter _writer = new(Math.Clamp(commands, 1, 65_536) * UsualResultBytes);
+    private readonly List<(ulong Session, int Count, WireWriter Writer, Range Bytes)> _cuts = [];
+    private WireWriter _writer = new(Math.Clamp(commands, 1, 65_536) * UsualResultBytes);
     private ulong _session;
     private int _count;
     private int _start;
+    private int _earlierBytes;
 
     /// <summary>Some result was left out; all further ones will be.</summary>
     public bool IsFull { get; private set; }
@@ -66,7 +67,7 @@ public sealed class ResultBlocks(int commands)
         }
 
         var size = result.Length + MaxResultOverhead;
-        if (IsFull || size > MaxBytes - _writer.Length)
+        if (IsFull || size > MaxBytes - _earlierBytes - _writer.Length)
         {
             IsFull = true;
             return;
@@ -75,6 +76,12 @@ public sealed class ResultBlocks(int commands)
         if (_writer.Length - _start + size > MaxBlockBytes)
         {
             Cut();
+        }
+
+        if (_count == 0 && _writer.Length > 0 && _writer.Length + size > MaxBlockBytes)
+        {
+            // In one buffer, a single result that waits for a slow client would keep all the others in memory.
+            (_earlierBytes, _writer, _start) = (_earlierBytes + _writer.Length, new WireWriter(size), 0);
         }
 
         _writer.VarInt(sequence);
@@ -88,12 +95,10 @@ public sealed class ResultBlocks(int commands)
     {
         Cut();
         var blocks = new ResultBlock[_cuts.Count];
-        var start = 0;
         for (var index = 0; index < blocks.Length; index++)
         {
-            var (session, count, end) = _cuts[index];
-            blocks[index] = new ResultBlock(session, count, _writer.WrittenMemory[start..end]);
-            start = end;
+            var (session, count, writer, bytes) = _cuts[index];
+            blocks[index] = new ResultBlock(session, count, writer.WrittenMemory[bytes]);
         }
 
         return blocks;
@@ -103,7 +108,7 @@ public sealed class ResultBlocks(int commands)
     {
         if (_count > 0)
         {
-            _cuts.Add((_session, _count, _writer.Length));
+            _cuts.Add((_session, _count, _writer, _start.._writer.Length));
         }
 
         (_count, _start) = (0, _writer.Length);

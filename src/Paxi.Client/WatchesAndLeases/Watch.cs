@@ -252,6 +252,9 @@ internal sealed class Watch
             {
                 watch._delivered = batch.Revision;
                 yield return batch;
+
+                // Otherwise every waiting watch would keep its last page in memory.
+                batch = null;
                 batch = await watch.NextAsync(cancellation).ConfigureAwait(false);
             }
         }

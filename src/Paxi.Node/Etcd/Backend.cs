@@ -4,6 +4,7 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
+using Paxi.Node.Budgets;
 using Paxi.Node.Configuration;
 using Paxi.Node.Etcd.Messages;
 using Paxi.Node.Export;
@@ -19,7 +20,7 @@ namespace Paxi.Node.Etcd;
 /// <param name="roster">Who is where now.</param>
 internal sealed class Backend(
     PaxiClient client, IPaxiClient local, ReplicaAccess access, Deployment deployment, Func<ClusterInfo> roster,
-    ReplicaPosition position)
+    ReplicaPosition position, NodeMemory memory)
     : IDisposable
 {
     private const int MaxInlineEntries = 16;
@@ -41,6 +42,8 @@ internal sealed class Backend(
     public IPaxiClient Local => local;
 
     public ReplicaAccess Access => access;
+
+    public NodeMemory Memory => memory;
 
     public ClusterInfo Roster => roster();
 
@@ -74,7 +77,7 @@ internal sealed class Backend(
     /// <summary>Writes that timed out or found no leader. As in etcd, a refusal by the store does not count.</summary>
     public long FailedProposals => Volatile.Read(ref _failedProposals);
 
-    public LargeResponses Large { get; } = new();
+    public LargeResponses Large { get; } = new(memory.Heap.Of(LargeResponses.FullBytes));
 
     public ReturnedRevision Returned { get; } = new(position);
 

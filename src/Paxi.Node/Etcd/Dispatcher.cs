@@ -7,6 +7,7 @@ using Microsoft.Extensions.Logging;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
+using Paxi.Node.Budgets;
 using Paxi.Node.Etcd.Messages;
 using Paxi.Node.Monitoring;
 using Paxi.Node.Rest;
@@ -17,23 +18,18 @@ namespace Paxi.Node.Etcd;
 /// <summary>
 /// What gRPC and the JSON gateway share: the methods, their permissions, the memory budgets, and the status of a call.
 /// </summary>
-internal sealed partial class Dispatcher : IDisposable
+internal sealed partial class Dispatcher
 {
     /// <summary>The bytes of a request that the server accepts before the call reads them.</summary>
     public const int StreamWindowBytes = 256 << 10;
-
-    /// <summary>For the unread bytes of all requests that wait for memory.</summary>
-    public const int WaitingRequestBytes = 96 << 20;
 
     private const string Range = "/etcdserverpb.KV/Range";
     private const string MemberList = "/etcdserverpb.Cluster/MemberList";
     private const string MoveLeader = "/etcdserverpb.Maintenance/MoveLeader";
 
     private readonly FrozenDictionary<string, (EtcdMethod Method, MethodAccess Access)> _methods;
-    private readonly MemoryBudget _requests = new(64 << 20, WaitingRequestBytes);
-    private readonly MemoryBudget _responses = new(128 << 20, 256 << 20);
+    private readonly NodeMemory _memory;
     private readonly RequestTimes.Series _reads, _writes;
-    private readonly ElectionService _elections;
     private readonly LeaderProbe _leader;
     private readonly CallGuard _guard;
     private readonly MemberChangeAccess _changes;
@@ -44,17 +40,17 @@ internal sealed partial class Dispatcher : IDisposable
     public Dispatcher(Backend backend, CallGuard guard, RequestTimes times, ILogger log, CancellationToken givingUp)
     {
         (_leader, _guard, _log, _givingUp) = (backend.Leader, guard, log, givingUp);
-        _changes = backend.Changes;
+        (_changes, _memory) = (backend.Changes, backend.Memory);
         (_reads, _writes) = (times.SeriesOf("etcd", "read"), times.SeriesOf("etcd", "write"));
         var locks = new LockService(backend);
-        _elections = new ElectionService(backend, locks);
+        var elections = new ElectionService(backend, locks);
         Methods =
         [
             .. Of(KV.Descriptor, LargeRequestBytes, to => KV.BindService(to, new KvService(backend))),
             .. Of(Watch.Descriptor, SmallRequestBytes, to => Watch.BindService(to, new WatchService(backend, guard))),
             .. Of(Lease.Descriptor, SmallRequestBytes, to => Lease.BindService(to, new LeaseService(backend))),
             .. Of(Messages.Locks.Lock.Descriptor, SmallRequestBytes, to => Messages.Locks.Lock.BindService(to, locks)),
-            .. Of(Election.Descriptor, LargeRequestBytes, to => Election.BindService(to, _elections)),
+            .. Of(Election.Descriptor, LargeRequestBytes, to => Election.BindService(to, elections)),
             .. Of(Cluster.Descriptor, PublicRequestBytes, to => Cluster.BindService(to, new ClusterService(backend))),
             .. Of(Maintenance.Descriptor, SmallRequestBytes,
                 to => Maintenance.BindService(to, new MaintenanceService(backend))),
@@ -100,9 +96,10 @@ internal sealed partial class Dispatcher : IDisposable
     {
         try
         {
-            if (bytes > MemoryBudget.UncountedBytes && call.Target.MaxRequestBytes > MemoryBudget.UncountedBytes)
+            if (bytes > SmallRequestBytes && call.Target.MaxRequestBytes > SmallRequestBytes)
             {
-                call.RequestMemory = await _requests.ReserveAsync(call, bytes, Math.Min(sentBytes, StreamWindowBytes))
+                var heldBytes = Math.Min(sentBytes, StreamWindowBytes);
+                call.RequestMemory = await ReserveAsync(_memory.Requests, call, bytes, heldBytes)
                     ?? throw Errors.TooManyRequests;
             }
         }
@@ -135,7 +132,7 @@ internal sealed partial class Dispatcher : IDisposable
             var response = method.ResponseOf?.Invoke(serving);
 
             // A response that was assembled from pages holds its share of another budget.
-            if (!call.HoldsResources && response?.CalculateSize() is int bytes and > MemoryBudget.UncountedBytes)
+            if (!call.HoldsResources && response?.CalculateSize() is int bytes and > SmallRequestBytes)
             {
                 call.Hold(await ReserveResponseAsync(call, bytes));
             }
@@ -151,15 +148,16 @@ internal sealed partial class Dispatcher : IDisposable
         }
     }
 
-    public void Dispose()
-    {
-        _requests.Dispose();
-        _responses.Dispose();
-        _elections.Dispose();
-    }
-
     [LoggerMessage(Level = LogLevel.Error, Message = "a call to {Method} failed")]
     private static partial void LogFault(ILogger log, string method, Exception fault);
+
+    private static async ValueTask<MemoryBudget.Reservation?> ReserveAsync(
+        MemoryBudget budget, EtcdCall call, long bytes, long heldBytes)
+    {
+        var share = budget.ShareOf(call.Caller?.Name);
+        var reservation = share.TryReserve(bytes) ?? await share.ReserveAsync(bytes, heldBytes, call.CancellationToken);
+        return reservation?.BeginTransfer(call.Abort);
+    }
 
     private async ValueTask BeginAsync(EtcdCall call)
     {
@@ -175,7 +173,7 @@ internal sealed partial class Dispatcher : IDisposable
     {
         try
         {
-            return await _responses.ReserveAsync(call, bytes, bytes)
+            return await ReserveAsync(_memory.Responses, call, bytes, bytes)
                 ?? throw (call.Method == Range ? Errors.TooManyRequests : Errors.Undecided);
         }
         catch (OperationCanceledException) when (call.Method != Range)

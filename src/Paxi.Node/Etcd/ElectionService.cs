@@ -1,22 +1,24 @@
 using Grpc.Core;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
+using Paxi.Node.Budgets;
 using Paxi.Node.Etcd.Messages;
 
 namespace Paxi.Node.Etcd;
 
 /// <summary>The service Election: a lock whose key has a value.</summary>
-internal sealed class ElectionService(Backend backend, LockService locks)
-    : Election.ElectionBase, IDisposable
+internal sealed class ElectionService(Backend backend, LockService locks) : Election.ElectionBase
 {
     /// <summary>For the large values that waiting candidates hold, and again for those that observers hold.</summary>
     private const int MaxHeldBytes = 64 << 20;
 
     /// <summary>These calls may last indefinitely, so no call waits for their memory.</summary>
-    private readonly MemoryBudget _candidates = new(MaxHeldBytes, 0), _observers = new(MaxHeldBytes, 0);
+    private readonly MemoryBudget _candidates = new(backend.Memory.Heap.Of(MaxHeldBytes), 0);
+    private readonly MemoryBudget _observers = new(backend.Memory.Heap.Of(MaxHeldBytes), 0);
 
     public override async Task<CampaignResponse> Campaign(CampaignRequest request, ServerCallContext context)
     {
+        // A waiting Lock or Campaign also keeps a copy of its key's existing value, which no limit counts.
         using var memory = Reserve(_candidates, request.CalculateSize(), context);
         memory?.EndTransfer();
         var (entry, _, _) = await locks.WaitAsync(
@@ -90,20 +92,16 @@ internal sealed class ElectionService(Backend backend, LockService locks)
             }
         });
 
-    public void Dispose()
-    {
-        _candidates.Dispose();
-        _observers.Dispose();
-    }
-
     /// <returns>Null for a size that is not counted.</returns>
     /// <exception cref="RpcException">The budget is used up.</exception>
-    private static MemoryBudget.Reservation? Reserve(MemoryBudget budget, int bytes, ServerCallContext call) =>
-        bytes <= MemoryBudget.UncountedBytes
+    private MemoryBudget.Reservation? Reserve(MemoryBudget budget, int bytes, ServerCallContext call) =>
+        bytes <= EtcdMethod.SmallRequestBytes
             ? null
-            : budget.TryReserve(EtcdCall.Of(call), bytes) ?? throw Errors.Of(StatusCode.ResourceExhausted,
-                $"paxi: the candidates or observers of elections at this node hold {MaxHeldBytes >> 20} MiB; "
-                + $"retry later, or use values of less than {MemoryBudget.UncountedBytes >> 10} KiB");
+            : budget.TryReserve(bytes)?.BeginTransfer(EtcdCall.Of(call).Abort) ?? throw Errors.Of(
+                StatusCode.ResourceExhausted,
+                "paxi: the candidates or observers of elections at this node hold "
+                + $"{backend.Memory.Heap.Of(MaxHeldBytes) >> 20} MiB; "
+                + $"retry later, or use values of less than {EtcdMethod.SmallRequestBytes >> 10} KiB");
 
     private Task<ConditionalResult> AsLeaderAsync(LeaderKey? leader, Func<string, StoreOperation> operation, ServerCallContext call)
     {

@@ -4,6 +4,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Security;
+using Paxi.Node.Budgets;
 using Paxi.Node.Rest;
 using Paxi.Remoting.Security;
 

@@ -14,8 +14,8 @@ internal sealed record EtcdMethod(
     /// <summary>For requests that carry values; the same as in etcd.</summary>
     public const int LargeRequestBytes = 2 << 20;
 
-    /// <summary>For requests that carry at most a range of keys.</summary>
-    public const int SmallRequestBytes = MemoryBudget.UncountedBytes;
+    /// <summary>For requests that carry at most a range of keys. No budget counts smaller messages.</summary>
+    public const int SmallRequestBytes = 32 << 10;
 
     /// <summary>For services that unauthenticated clients may call. It fits a name and the longest token.</summary>
     public const int PublicRequestBytes = 4 << 10;

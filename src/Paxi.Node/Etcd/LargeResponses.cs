@@ -7,8 +7,12 @@ namespace Paxi.Node.Etcd;
 /// Bounds the memory of responses that are assembled from pages. A response reserves <see cref="MaxBytes"/> while its
 /// size is unknown, so that growing responses cannot deadlock. It then keeps only its size until it is sent.
 /// </summary>
-internal sealed class LargeResponses
+/// <param name="totalBytes">For all responses. There is always room for two.</param>
+internal sealed class LargeResponses(int totalBytes = LargeResponses.FullBytes)
 {
+    /// <summary>The total with a large heap.</summary>
+    public const int FullBytes = 256 << 20;
+
     /// <summary>Of the keys and values in one. Only one response at a time may be larger.</summary>
     public const long MaxBytes = 64 << 20;
 
@@ -17,7 +21,6 @@ internal sealed class LargeResponses
 
     private const int UnitBytes = 1 << 20;
     private const int UnitsAtEntry = (int)(MaxBytes / UnitBytes);
-    private const int TotalUnits = 4 * UnitsAtEntry;
 
     /// <summary>For the first and the current page, which a call holds in addition to what it has assembled.</summary>
     private const int UnitsOfPages = 6;
@@ -28,7 +31,9 @@ internal sealed class LargeResponses
     /// <summary>Then the call is reset, so that one who does not read keeps nobody else waiting.</summary>
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(30);
 
-    private readonly Channel<bool> _units = Channel.CreateBounded<bool>(TotalUnits);
+    private readonly Channel<bool> _units =
+        Channel.CreateBounded<bool>(Math.Max(totalBytes / UnitBytes, 2 * UnitsAtEntry));
+
     private readonly Channel<bool> _entering = Channel.CreateBounded<bool>(1);
     private readonly Channel<bool> _largest = Channel.CreateBounded<bool>(1);
 

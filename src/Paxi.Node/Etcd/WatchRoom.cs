@@ -1,17 +1,17 @@
 using System.Threading.RateLimiting;
+using Paxi.Node.Budgets;
 
 namespace Paxi.Node.Etcd;
 
 /// <summary>
 /// Bounds the events that the watchers of one stream have read and not sent yet: a share of what those of the whole node may hold.
 /// </summary>
-/// <param name="node">Made by <see cref="OfNode"/>.</param>
+/// <param name="node">The units of <see cref="NodeMemory.Events"/>.</param>
 internal sealed class WatchRoom(ConcurrencyLimiter node) : IDisposable
 {
     /// <summary>Less than one is not counted: a watcher itself takes about as much.</summary>
-    private const int UnitBytes = 4 << 10;
+    private const int UnitBytes = MemoryBudget.UnitBytes;
 
-    private const int NodeUnits = (256 << 20) / UnitBytes;
     private const int StreamUnits = (32 << 20) / UnitBytes;
 
     private readonly ConcurrencyLimiter _share = Limiter(StreamUnits);
@@ -19,8 +19,6 @@ internal sealed class WatchRoom(ConcurrencyLimiter node) : IDisposable
     /// <summary>Whether it holds some, while watchers wait for the node's.</summary>
     public bool IsInTheWay =>
         _share.GetStatistics()!.CurrentAvailablePermits < StreamUnits && node.GetStatistics()!.CurrentQueuedCount > 0;
-
-    public static ConcurrencyLimiter OfNode() => Limiter(NodeUnits);
 
     public static bool IsCounted(long bytes) => bytes >= UnitBytes;
 

@@ -13,7 +13,7 @@ internal sealed class WatchService(Backend backend, CallGuard guard) : Watch.Wat
     private int _watchers;
 
     /// <summary>For the events that wait to be sent, in all streams.</summary>
-    public ConcurrencyLimiter Room { get; } = WatchRoom.OfNode();
+    public ConcurrencyLimiter Room => backend.Memory.Events.Units;
 
     public override Task Watch(
         IAsyncStreamReader<WatchRequest> requestStream, IServerStreamWriter<WatchResponse> responseStream,

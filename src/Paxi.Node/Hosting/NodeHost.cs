@@ -74,7 +74,10 @@ public static class NodeHost
         await using var watch = CertificateWatch.Start(deployment.Settings.Tls, replicas, line => output.Error($"warning: {line}"));
         await using var supervisor = new Supervisor(output);
         cancellation = supervisor.Until(cancellation);
-        var budget = new ConnectionBudget(OpenFileLimit.Read(), replicas.Count);
+        var budget = new ConnectionBudget(OpenFileLimit.Read(), replicas.Count)
+        {
+            Heap = new(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / replicas.Count),
+        };
         if (OpenFileLimit.WarningFor(budget) is { } warning)
         {
             output.Error(warning);

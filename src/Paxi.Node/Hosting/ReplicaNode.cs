@@ -23,6 +23,7 @@ using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 using Paxi.Node.Backups;
+using Paxi.Node.Budgets;
 using Paxi.Node.Configuration;
 using Paxi.Node.Etcd;
 using Paxi.Node.Export;
@@ -116,7 +117,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
 
         _security = RestSecurity
             .Of(deployment.Settings, Access, self, line => output.Error($"{self.Id} warning: {line}"))
-            .Within(_budget);
+            .Within(_budget, new NodeMemory(_budget.Heap));
         if (PortCheck.RemotingPort(deployment.Settings, self) is var port && port != self.Remote.Port)
         {
             output.Line(
@@ -135,6 +136,8 @@ internal sealed class ReplicaNode : IAsyncDisposable
     public ReplicaId Id => _self.Id;
 
     public AccessControl Access { get; }
+
+    public NodeMemory Memory => _security.Memory;
 
     /// <summary>How many replicas share the memory of this process.</summary>
     public int ReplicasInProcess { get; init; } = 1;
@@ -259,7 +262,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
             // Behind Akka: it starts when the client is there, and stops while that still answers.
             var security = RestSecurity
                 .OfEtcd(_deployment.Settings, Access, _self, line => output.Error($"{_self.Id} warning: {line}"))
-                .Within(_budget);
+                .Within(_budget, Memory);
             builder.Services.AddHostedService(_ => new EtcdServer(PortCheck.RestEndPoint(etcd), security, log, _requests, () => _etcd!));
         }
 
@@ -397,7 +400,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
             system, handle, access, () => _roster.Now, local.SendAsync, _deployment.Regions?.Names ?? [],
             settings.Section);
         _etcd = _self.Etcd is null ? null : new Backend(
-            client, local, access, _deployment, () => _roster.Now, _position)
+            client, local, access, _deployment, () => _roster.Now, _position, Memory)
         {
             Frozen = frozen.ReadAsync,
             AskVoters = cancellation => Compactions.AskVotersAsync(

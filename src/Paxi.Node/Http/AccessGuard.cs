@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Paxi.Actors.Security;
+using Paxi.Node.Budgets;
 using Paxi.Remoting.Security;
 
 namespace Paxi.Node.Rest;
@@ -25,6 +26,7 @@ internal sealed class AccessGuard(AccessControl access, Refused refused)
     public void Admit(HttpContext context, Caller caller)
     {
         var credential = CredentialOf(context);
+        ConnectionMemory.Of(context)?.User = caller.Name;
         context.Features.GetRequiredFeature<ConnectionGuard.Peer>().Admit(access, credential, caller);
         context.Response.RegisterForDispose(access.Track(credential, caller, needsExactRules: false, context.Abort));
     }

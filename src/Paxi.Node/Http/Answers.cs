@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Microsoft.AspNetCore.Http;
+using Paxi.Node.Budgets;
 using Paxi.Node.Http;
 
 namespace Paxi.Node.Rest;
@@ -39,6 +40,18 @@ internal static class Answers
         context.Response.ContentType = PlainText;
         context.Response.ContentLength = body.Length;
         return context.Response.Body.WriteAsync(body, context.RequestAborted).AsTask();
+    }
+
+    /// <summary>Answers 503 and closes the connection, which other callers may need.</summary>
+    public static Task OverloadedAsync(HttpContext context, OverloadedException fault)
+    {
+        var problem = Problem.Of(fault);
+        (context.Response.Headers.Connection, context.Response.Headers.RetryAfter) = ("close", "1");
+        context.Response.Headers.ETag = default;
+        problem.SetHeaders(context.Response);
+        return ApiVersion.IsConfirmed(context.Response)
+            ? problem.SendAsync(context)
+            : TextAsync(context, problem.Status, $"not done, without effect: {problem.Detail}");
     }
 
     public static string Number(long value) => value.ToString(CultureInfo.InvariantCulture);

@@ -2,13 +2,14 @@ using System.Buffers;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
+using Paxi.Node.Budgets;
 
 namespace Paxi.Node.Http;
 
 /// <summary>Writes a JSON object on one line. Control characters and line separators are always escaped.</summary>
 internal static class JsonBody
 {
-    private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    public static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     public static void Write(IBufferWriter<byte> output, Action<Utf8JsonWriter> writeProperties)
     {
@@ -22,12 +23,14 @@ internal static class JsonBody
         output.Write("\n"u8);
     }
 
+    /// <inheritdoc cref="ResponseBody.SendAsync"/>
     public static Task SendAsync(
-        HttpContext context, Action<Utf8JsonWriter> writeProperties, string contentType = "application/json")
+        HttpContext context, Action<Utf8JsonWriter> writeProperties, string contentType = "application/json",
+        Func<HttpContext, Task>? withoutRoom = null)
     {
         var body = new ArrayBufferWriter<byte>();
         Write(body, writeProperties);
-        (context.Response.ContentType, context.Response.ContentLength) = (contentType, body.WrittenCount);
-        return context.Response.Body.WriteAsync(body.WrittenMemory, context.RequestAborted).AsTask();
+        context.Response.ContentType = contentType;
+        return ResponseBody.SendAsync(context, body.WrittenMemory, withoutRoom);
     }
 }

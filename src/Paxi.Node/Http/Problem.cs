@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.WebUtilities;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
+using Paxi.Node.Budgets;
 using Paxi.Node.Common;
 using static Microsoft.AspNetCore.Http.StatusCodes;
 
@@ -24,12 +25,20 @@ internal sealed record Problem(int Status, FailureKind Kind, string Detail)
         reply.FailureKind,
         reply.Error ?? "");
 
+    public static Problem Of(OverloadedException fault) =>
+        new(Status503ServiceUnavailable, FailureKind.Overloaded, fault.Message);
+
     public Task SendAsync(HttpContext context)
     {
-        context.Response.StatusCode = Status;
-        context.Response.Headers["Outcome"] = OutcomeName;
-        context.Response.Headers["Paxi-Failure"] = FailureNames.Of(Kind);
+        SetHeaders(context.Response);
         return JsonBody.SendAsync(context, Write, "application/problem+json");
+    }
+
+    public void SetHeaders(HttpResponse response)
+    {
+        response.StatusCode = Status;
+        response.Headers["Outcome"] = OutcomeName;
+        response.Headers["Paxi-Failure"] = FailureNames.Of(Kind);
     }
 
     public void Write(Utf8JsonWriter json)

@@ -1,7 +1,9 @@
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Remoting;
 using Paxi.Actors.Security;
+using Paxi.Node.Budgets;
 using Paxi.Remoting.Security;
+using Paxi.Remoting.Transport;
 
 namespace Paxi.Node.Rest;
 
@@ -13,6 +15,8 @@ internal sealed record RestSecurity(AccessControl Access, TlsFiles? Tls, Refused
     public RestLimits Limits { get; init; } = RestLimits.Default;
 
     public ConnectionBudget Budget { get; private init; } = ConnectionBudget.Unlimited;
+
+    public NodeMemory Memory { get; private init; } = new(HeapScale.Unlimited);
 
     /// <summary>Null if access control is off.</summary>
     public AccessGuard? Guard => Access.IsOn ? new AccessGuard(Access, Refused) : null;
@@ -28,9 +32,10 @@ internal sealed record RestSecurity(AccessControl Access, TlsFiles? Tls, Refused
         new(access, IsHttps(self.Etcd) ? settings.Tls : null, new Refused("etcd", warn));
 
     /// <summary>Applies the process's budget, which unauthenticated connections must not be able to use up.</summary>
-    public RestSecurity Within(ConnectionBudget budget) => this with
+    public RestSecurity Within(ConnectionBudget budget, NodeMemory memory) => this with
     {
         Budget = budget,
+        Memory = memory,
         Limits = Limits with { MaxUnauthenticated = Math.Min(Limits.MaxUnauthenticated, budget.MaxClients / 4) },
     };
 

@@ -6,6 +6,7 @@ using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Client.Locks;
 using Paxi.Core.Commands;
+using Paxi.Node.Budgets;
 using Paxi.Node.Common;
 using Paxi.Node.Rest;
 using Paxi.Remoting.Security;
@@ -95,6 +96,10 @@ internal sealed class ApiRequest(HttpContext context, RestPath path, ApiRoute ro
     /// <summary>Returns null after it has answered that the body is too large.</summary>
     public ValueTask<byte[]?> ReadBodyAsync(int limit, string what) =>
         KeyValueEndpoint.ReadBodyAsync(context, limit, what);
+
+    /// <summary>Waits for memory if the last response to this path and query was large.</summary>
+    public ValueTask ExpectResultAsync(int unknownBytes = 0) =>
+        ConnectionMemory.ExpectResultAsync(context, path.Segment + path.Query, unknownBytes);
 
     /// <summary>Answers with an error that is an ordinary result, such as an absent key.</summary>
     public Task RefuseAsync(int status, string detail) => Answers.TextAsync(context, status, detail);

@@ -1,8 +1,12 @@
 using System.Buffers;
+using System.Buffers.Text;
 using System.Text;
 using System.Text.Json;
+using System.Text.Unicode;
 using Microsoft.AspNetCore.Http;
+using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
+using Paxi.Node.Budgets;
 using Paxi.Node.Common;
 using Paxi.Node.Http;
 
@@ -14,9 +18,21 @@ namespace Paxi.Node.HttpApi;
 /// </summary>
 internal sealed class EventStream(HttpResponse response, Func<long> clock, CancellationToken cancellation)
 {
-    private const int FlushBytes = 32 << 10;
+    private const int FlushBytes = ConnectionMemory.UncountedBytes;
+
+    /// <summary>The longest encoding of one character is an escaped surrogate pair.</summary>
+    private const int MaxCharacterBytes = 12;
+
+    private const string MediaType = "text/event-stream";
 
     private long _changedAt = clock();
+    private bool _isInEvent;
+
+    /// <summary>Null if the events count against no budget.</summary>
+    public EventMemory? Memory { get; init; }
+
+    /// <summary>The ID of the last event, or null before the first.</summary>
+    public string? LastId { get; private set; }
 
     /// <summary>When the last change was written, or the stream was created. Thread-safe.</summary>
     public long ChangedAt => Volatile.Read(ref _changedAt);
@@ -25,54 +41,138 @@ internal sealed class EventStream(HttpResponse response, Func<long> clock, Cance
     public async Task SendAsync(string name, string id)
     {
         await WriteAsync(name, id, static _ => { });
-        await FlushAsync();
+        await response.BodyWriter.FlushAsync(cancellation);
+
+        // A watch that has waited for memory sends reset or ready before the batch that needs it.
+        if (name is "reset" or "ready")
+        {
+            Memory?.ReleaseIfUsed();
+        }
+        else
+        {
+            Memory?.Release();
+        }
     }
 
+    /// <summary>Encodes the value in slices, so that the connection never has a copy of all of it.</summary>
     public async ValueTask WriteAsync(KeyChange change, string id)
     {
-        await WriteAsync(change.Entry is null ? "delete" : "put", id, json =>
+        await BeginEventAsync(change.Entry is null ? "delete" : "put", id);
+        var (output, value) = (response.BodyWriter, change.Entry?.Value ?? default);
+        var isText = Utf8.IsValid(value.Span);
+        WriteUpToValue(change, isText);
+        if (change.Entry is not null)
         {
-            json.WriteKey("key", change.Key);
-            json.WriteNumber("revision", change.Revision);
-            if (change.Entry is { } entry)
+            output.Write("\""u8);
+            while (!value.IsEmpty)
             {
-                EntryJson.WriteValue(json, entry.Value.Span);
+                await FlushIfFullAsync();
+                value = value[WriteSlice(value.Span, isText)..];
             }
 
-            if (change.HasGap)
-            {
-                json.WriteBoolean("gap", true);
-            }
-        });
-        if (response.BodyWriter.UnflushedBytes >= FlushBytes)
-        {
-            await FlushAsync();
+            output.Write("\""u8);
         }
 
+        output.Write(change.HasGap ? ",\"gap\":true}\n"u8 : "}\n"u8);
+        EndEvent();
+        await FlushIfFullAsync();
         Volatile.Write(ref _changedAt, clock());
     }
 
-    public async ValueTask FlushAsync() => await response.BodyWriter.FlushAsync(cancellation);
+    /// <summary>Ends a batch, and releases its memory.</summary>
+    public async ValueTask FlushAsync()
+    {
+        await response.BodyWriter.FlushAsync(cancellation);
+        Memory?.Release();
+    }
 
-    /// <summary>Ends the response with the problem: as an event if it has begun, and otherwise as its status.</summary>
-    public Task FailAsync(Problem problem) => response.HasStarted
-        ? WriteAsync("error", id: null, problem.Write).AsTask()
-        : problem.SendAsync(response.HttpContext);
+    /// <summary>
+    /// Ends the response with the problem, as an event or as its status. An <c>EventSource</c> never reconnects after
+    /// a status other than 200, so a caller that asks for events gets every temporary failure as an event.
+    /// </summary>
+    public Task FailAsync(Problem problem)
+    {
+        if (_isInEvent)
+        {
+            // The blank line of another event would make the reader accept the truncated one and its ID.
+            response.HttpContext.Abort();
+            return Task.CompletedTask;
+        }
+
+        if (!response.HasStarted && problem.Kind == FailureKind.Overloaded)
+        {
+            response.Headers.Connection = "close";
+        }
+
+        return response.HasStarted || (problem.Status == StatusCodes.Status503ServiceUnavailable && AcceptsEvents())
+            ? WriteAsync("error", id: null, problem.Write).AsTask()
+            : problem.SendAsync(response.HttpContext);
+    }
+
+    private bool AcceptsEvents() => response.HttpContext.Request.GetTypedHeaders().Accept.Any(static type =>
+        type.Quality != 0 && type.MediaType.Equals(MediaType, StringComparison.OrdinalIgnoreCase));
 
     private async ValueTask WriteAsync(string name, string? id, Action<Utf8JsonWriter> writeData)
     {
+        await BeginEventAsync(name, id);
+        JsonBody.Write(response.BodyWriter, writeData);
+        EndEvent();
+    }
+
+    private async ValueTask BeginEventAsync(string name, string? id)
+    {
         if (!response.HasStarted)
         {
-            response.ContentType = "text/event-stream";
+            response.ContentType = MediaType;
 
             // Otherwise nginx holds the events back.
             response.Headers["X-Accel-Buffering"] = "no";
-            await response.StartAsync(cancellation);
+
+            // An error is sent after the watch has been cancelled.
+            await response.StartAsync(CancellationToken.None);
         }
 
-        var output = response.BodyWriter;
-        Encoding.ASCII.GetBytes(id is null ? $"event: {name}\ndata: " : $"event: {name}\nid: {id}\ndata: ", output);
-        JsonBody.Write(output, writeData);
-        output.Write("\n"u8);
+        (_isInEvent, LastId) = (true, id ?? LastId);
+        Encoding.ASCII.GetBytes(
+            id is null ? $"event: {name}\ndata: " : $"event: {name}\nid: {id}\ndata: ", response.BodyWriter);
+    }
+
+    private void EndEvent()
+    {
+        response.BodyWriter.Write("\n"u8);
+        _isInEvent = false;
+    }
+
+    private void WriteUpToValue(KeyChange change, bool isText)
+    {
+        using var json = new Utf8JsonWriter(response.BodyWriter, JsonBody.Options);
+        json.WriteStartObject();
+        json.WriteKey("key", change.Key);
+        json.WriteNumber("revision", change.Revision);
+        if (change.Entry is not null)
+        {
+            json.WritePropertyName(isText ? EntryJson.Text : EntryJson.Binary);
+        }
+    }
+
+    /// <summary>Fills one buffer of the connection, and returns how many bytes of the value that took.</summary>
+    private int WriteSlice(ReadOnlySpan<byte> value, bool isText)
+    {
+        var buffer = response.BodyWriter.GetSpan(MaxCharacterBytes);
+        var slice = value[..Math.Min(value.Length, buffer.Length)];
+        var isLast = slice.Length == value.Length;
+        _ = isText
+            ? JsonBody.Options.Encoder!.EncodeUtf8(slice, buffer, out var consumed, out var written, isLast)
+            : Base64.EncodeToUtf8(slice, buffer, out consumed, out written, isLast);
+        response.BodyWriter.Advance(written);
+        return consumed;
+    }
+
+    private async ValueTask FlushIfFullAsync()
+    {
+        if (response.BodyWriter.UnflushedBytes >= FlushBytes)
+        {
+            await response.BodyWriter.FlushAsync(cancellation);
+        }
     }
 }

@@ -5,6 +5,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
 using Paxi.Client.Locks;
+using Paxi.Node.Budgets;
 using Paxi.Node.Common;
 using Paxi.Node.Http;
 
@@ -29,6 +30,7 @@ internal sealed class LockRoutes(
     {
         var name = NameOf(request);
         request.Authorize(new Scan(KeysOf(name)));
+        await request.ExpectResultAsync();
         await (await ClientLocks.LeaderAsync(store, name, request.Aborted) is { } holder
             ? JsonBody.SendAsync(request.Context, json =>
             {
@@ -45,6 +47,11 @@ internal sealed class LockRoutes(
         if (!Durations.TryParse(request.Parameter("wait") ?? "0", 0, MaxWaitSeconds, out var wait))
         {
             throw ApiException.Invalid($"wait must be 0 to {MaxWaitSeconds} seconds, or a duration such as 30s or 5m");
+        }
+
+        if (wait > 0)
+        {
+            ConnectionMemory.Of(request.Context)?.BeginWait(WaitKind.Lock);
         }
 
         if (await request.ReadBodyAsync(MaxValueBytes, "the value of a lock") is not { } value)

@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
+using Paxi.Node.Budgets;
 using Paxi.Node.Common;
 using Paxi.Node.Http;
 using Paxi.Node.Rest;
@@ -19,6 +20,7 @@ internal sealed class ReadRoutes(StoreClient store, ReadMode clusterMode)
         var (key, isStale) = (request.Key(), request.Flag("stale"));
         var scan = new Scan(KeyRange.Of(key)) { Mode = isStale ? ReadMode.Any : _linearizable };
         request.Authorize(scan);
+        await request.ExpectResultAsync();
         var entry = (await store.DoAsync<ScanResult>(scan, request.Aborted)).Entries.SingleOrDefault();
         if (entry is { ModRevision: 0 } && !isStale && request.May(StoreClient.StartingRevisions(scan)))
         {
@@ -34,8 +36,8 @@ internal sealed class ReadRoutes(StoreClient store, ReadMode clusterMode)
 
         var response = request.Context.Response;
         EntityTags.Set(request, entry.ModRevision);
-        (response.ContentType, response.ContentLength) = (Answers.PlainText, entry.Value.Length);
-        await response.Body.WriteAsync(entry.Value, request.Aborted);
+        response.ContentType = Answers.PlainText;
+        await ResponseBody.SendAsync(request.Context, entry.Value);
     }
 
     public async Task ListAsync(ApiRequest request)
@@ -54,6 +56,7 @@ internal sealed class ReadRoutes(StoreClient store, ReadMode clusterMode)
                 : throw ApiException.Invalid("after must be a key with the prefix");
         }
 
+        await request.ExpectResultAsync(ConnectionMemory.UnknownPageBytes);
         var page = await store.ScanPageAsync(scan, request.Aborted);
         await JsonBody.SendAsync(request.Context, json =>
         {

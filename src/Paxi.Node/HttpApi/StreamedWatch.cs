@@ -12,7 +12,7 @@ namespace Paxi.Node.HttpApi;
 /// reconnects still sends one and gets a reset.
 /// </summary>
 internal sealed class StreamedWatch(
-    StoreClient store, KeyRange range, EventStream events, bool hasTotalOrder, ulong clusterId, NameBudget names)
+    StoreClient store, KeyRange range, EventStream events, bool hasTotalOrder, ulong clusterId, NameBudget? names)
 {
     private const string NoPosition = "none";
 
@@ -82,6 +82,7 @@ internal sealed class StreamedWatch(
                 continue;
             }
 
+            events.Memory?.Hold(changes);
             for (var index = 0; index < changes.Count; index++)
             {
                 var complete = index + 1 < changes.Count ? changes[index + 1].Revision - 1 : revision;
@@ -111,11 +112,8 @@ internal sealed class StreamedWatch(
             return scan;
         }
 
-        foreach (var entry in page.Entries)
-        {
-            await events.WriteAsync(new KeyChange(entry.Key, entry.ModRevision, entry, null), NoPosition);
-        }
-
+        await SendStateAsync(new WatchBatch(
+            [.. page.Entries.Select(static entry => new KeyChange(entry.Key, entry.ModRevision, entry, null))], 0));
         return page.HasMore ? scan with { Range = scan.Range.After(page.Entries[^1].Key) } : null;
     }
 
@@ -126,6 +124,7 @@ internal sealed class StreamedWatch(
             await ResetAsync();
         }
 
+        events.Memory?.Hold(state.Changes);
         foreach (var change in state.Changes)
         {
             await events.WriteAsync(change, NoPosition);

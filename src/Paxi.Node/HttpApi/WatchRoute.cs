@@ -1,7 +1,7 @@
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
-using Paxi.Client.WatchesAndLeases;
+using Paxi.Node.Budgets;
 using Paxi.Node.Http;
 
 namespace Paxi.Node.HttpApi;
@@ -15,19 +15,28 @@ internal sealed class WatchRoute(
     /// <summary>The client would retry forever, although the reader may be able to reach a better replica.</summary>
     private static readonly TimeSpan SilenceTimeout = TimeSpan.FromSeconds(10);
 
-    private readonly NameBudget _names = new(256 << 20);
-
     public async Task HandleAsync(ApiRequest request)
     {
         var range = request.Flag("prefix") ? KeyRange.Prefix(request.Prefix()) : KeyRange.Of(request.Key());
         request.Authorize(new Scan(range));
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(request.Aborted, stopping);
-        var events = new EventStream(request.Context.Response, () => store.Now, ended.Token);
-        var watch = new StreamedWatch(store, range, events, hasTotalOrder, clusterId(), _names);
+        var (connection, wantsState) = (ConnectionMemory.Of(request.Context), request.Flag("state"));
+        using var memory = connection is null ? null : new EventMemory(connection);
+        var events = new EventStream(request.Context.Response, () => store.Now, ended.Token) { Memory = memory };
+        var watch = new StreamedWatch(store, range, events, hasTotalOrder, clusterId(), connection?.Node.Names);
         await using var timer = store.Time.CreateTimer(EndIfSilent, null, SilenceTimeout, SilenceTimeout / 5);
         try
         {
-            await watch.RunAsync(request.Header(Header), request.Flag("state"), ended.Token);
+            connection?.BeginWait(WaitKind.Watch);
+            while (true)
+            {
+                await RunWhileRoomAsync();
+                await memory!.WaitAsync(ended.Token);
+            }
+        }
+        catch (OverloadedException fault)
+        {
+            await events.FailAsync(Problem.Of(fault));
         }
         catch (PaxiException fault)
         {
@@ -38,6 +47,19 @@ internal sealed class WatchRoute(
             await events.FailAsync(Problem.Of(StatusCodes.Status503ServiceUnavailable, stopping.IsCancellationRequested
                 ? ApiException.Stopping
                 : $"the watch has made no progress for {SilenceTimeout.TotalSeconds} s; use another replica"));
+        }
+
+        async Task RunWhileRoomAsync()
+        {
+            try
+            {
+                await watch.RunAsync(events.LastId ?? request.Header(Header), wantsState, ended.Token);
+            }
+            catch (OverloadedException)
+            {
+                // The watch has dropped its changes, and will continue as if its reader had reconnected.
+                await events.FlushAsync();
+            }
         }
 
         void EndIfSilent(object? state)

@@ -1,7 +1,9 @@
 using Microsoft.AspNetCore.Http;
+using Paxi.Actors.Clients;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
 using Paxi.Core.Commands;
+using Paxi.Node.Budgets;
 using Paxi.Node.Http;
 
 namespace Paxi.Node.HttpApi;
@@ -11,6 +13,10 @@ internal sealed class WriteRoutes(StoreClient store, IDetachedLocks locks, bool 
 {
     /// <summary>Enough for the largest command in base64.</summary>
     private const int MaxTransactionBytes = 2 * StoreLimits.PageBytes;
+
+    /// <summary>Any other status would tell the caller that the transaction had no effect.</summary>
+    private static readonly Problem ResultsDropped = new(StatusCodes.Status504GatewayTimeout, FailureKind.Overloaded,
+        "a branch of the transaction was executed, but the replica has no memory for its results; read the keys again");
 
     public async Task PutAsync(ApiRequest request)
     {
@@ -38,8 +44,11 @@ internal sealed class WriteRoutes(StoreClient store, IDetachedLocks locks, bool 
         if (await request.ReadBodyAsync(MaxTransactionBytes, "a transaction") is { } body)
         {
             var transaction = TransactionJson.Parse(body, request.CheckKey);
+            var reads = transaction.Then.Concat(transaction.Else).OfType<Scan>().Select(static scan => scan.Range);
+            await ConnectionMemory.ExpectResultAsync(request.Context, string.Join(' ', reads));
             var result = await ExecuteAsync(request, transaction);
-            await JsonBody.SendAsync(request.Context, json => TransactionJson.Write(json, result));
+            await JsonBody.SendAsync(
+                request.Context, json => TransactionJson.Write(json, result), withoutRoom: ResultsDropped.SendAsync);
         }
     }
 

@@ -4,6 +4,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.Security;
 using Paxi.Actors.Store;
+using Paxi.Node.Budgets;
 using Paxi.Node.Common;
 using Paxi.Node.Rest;
 
@@ -43,6 +44,12 @@ internal sealed class BrowseEndpoint(ReplicaAccess access, SendCommand send)
             return;
         }
 
+        if (ConnectionMemory.Of(context) is { } memory)
+        {
+            // The response is short, but the pages from which it is made have whole values.
+            await memory.ReserveResultAsync(2 * StoreLimits.PageBytes, context.RequestAborted);
+        }
+
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
         deadline.CancelAfter(s_timeout);
         try
@@ -51,9 +58,9 @@ internal sealed class BrowseEndpoint(ReplicaAccess access, SendCommand send)
             var reader = new KeyRowReader(access, _store, caller, deadline.Token);
             var rows = await Task.WhenAll(entries.Select(reader.ReadAsync));
             context.Response.Headers.CacheControl = "no-store";
-            await context.Response.WriteAsJsonAsync(
-                new { Keys = rows, Next = last is null ? null : KeyText.ForUrl(last) },
-                JsonSerializerOptions.Web, context.RequestAborted);
+            context.Response.ContentType = "application/json; charset=utf-8";
+            await ResponseBody.SendAsync(context, JsonSerializer.SerializeToUtf8Bytes(
+                new { Keys = rows, Next = last is null ? null : KeyText.ForUrl(last) }, JsonSerializerOptions.Web));
         }
         catch (Exception fault) when (fault is PaxiException or OperationCanceledException)
         {

@@ -4,6 +4,7 @@ using Akka.Configuration;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
+using Paxi.Node.Budgets;
 using Paxi.Node.Configuration;
 using Paxi.Node.Rest;
 using Paxi.Remoting.Discovery;
@@ -88,7 +89,7 @@ internal sealed class PageEndpoint(IActorRef survey, Func<ReplicaId, Task<AdminE
             var state = (await SharedState().WaitAsync(context.RequestAborted)).Json;
             context.Response.Headers.CacheControl = "no-store";
             (context.Response.ContentType, context.Response.ContentLength) = ("application/json", state.Length);
-            await context.Response.Body.WriteAsync(state, context.RequestAborted);
+            await ResponseBody.WriteSlicesAsync(context, state);
         }
         catch (AskTimeoutException)
         {

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using Microsoft.AspNetCore.Http;
+using Paxi.Node.Budgets;
 using Paxi.Node.Rest;
 
 namespace Paxi.Node.Live;
@@ -46,7 +47,7 @@ internal static class PageFiles
         }
 
         (response.ContentType, response.ContentLength) = (file.Type, file.Bytes.Length);
-        return response.Body.WriteAsync(file.Bytes, context.RequestAborted).AsTask();
+        return ResponseBody.WriteSlicesAsync(context, file.Bytes);
     }
 
     private static PageFile Read(string name, string type)

@@ -7,6 +7,7 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Links;
+using Paxi.Node.Budgets;
 
 namespace Paxi.Node.Rest;
 
@@ -85,6 +86,7 @@ internal sealed class AdminEndpoint(ReplicaAccess access, SendCommand send)
             return;
         }
 
+        await ConnectionMemory.ExpectResultAsync(context, key, ConnectionMemory.UnknownPageBytes);
         var reply = await send(new GetHistory(key) { Mode = ReadMode.Any }, context.RequestAborted);
         if (reply.Outcome != Outcome.Done)
         {
@@ -94,8 +96,8 @@ internal sealed class AdminEndpoint(ReplicaAccess access, SendCommand send)
 
         context.Response.Headers["Id"] = access.Self.ToString();
         context.Response.ContentType = "application/json";
-        await JsonSerializer.SerializeAsync(
-            context.Response.Body, (reply.Versions ?? []).Select(static version => Convert.ToBase64String(version.Span)), AsInPaxi, context.RequestAborted);
+        var versions = (reply.Versions ?? []).Select(static version => Convert.ToBase64String(version.Span));
+        await ResponseBody.SendAsync(context, JsonSerializer.SerializeToUtf8Bytes(versions, AsInPaxi));
     }
 
     private bool TryParse(RestPath path, out IReadOnlyList<Fault> faults, out string error)

@@ -7,6 +7,7 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Security;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
+using Paxi.Node.Budgets;
 using Paxi.Node.Common;
 using Paxi.Remoting.Security;
 
@@ -166,6 +167,7 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
             return;
         }
 
+        await ConnectionMemory.ExpectResultAsync(context, command.Key);
         using var traced = TraceHeaders.Continue(context.Request.Headers);
         var reply = await send(meant, context.RequestAborted);
         reply = mayRead ? KeyWriteOptions.WithPrevious(reply) : reply with { Value = null, Siblings = null };
@@ -197,7 +199,6 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
 
                 context.Response.ContentType = Answers.PlainText;
                 var value = reply.Value.GetValueOrDefault();
-                context.Response.ContentLength = value.Length;
                 if (value.IsEmpty)
                 {
                     // Paxi's body is the same for all three.
@@ -205,11 +206,8 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
                         : reply.Value is null ? "absent"
                         : "empty";
                 }
-                else
-                {
-                    await context.Response.BodyWriter.WriteAsync(value, context.RequestAborted);
-                }
 
+                await ResponseBody.SendAsync(context, value, command is Get ? null : OmitPreviousAsync);
                 break;
             case Outcome.Failed:
                 headers["Outcome"] = "failed";
@@ -229,7 +227,15 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
         }
     }
 
+    /// <summary>The write has taken effect, so it succeeds even without room for the previous value.</summary>
+    private static Task OmitPreviousAsync(HttpContext context)
+    {
+        (context.Response.ContentLength, context.Response.Headers["Paxi-Value"]) = (0, "unknown");
+        return Task.CompletedTask;
+    }
+
     /// <summary>The whole body, or null after an answer of 413.</summary>
+    /// <exception cref="OverloadedException">The memory budget has no room for it.</exception>
     public static async ValueTask<byte[]?> ReadBodyAsync(HttpContext context, int limit, string what)
     {
         if (context.Request.ContentLength is { } announced && announced > limit)
@@ -238,11 +244,19 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
             return null;
         }
 
-        var reader = context.Request.BodyReader;
+        var (reader, memory) = (context.Request.BodyReader, ConnectionMemory.Of(context));
+        var (length, received) = (context.Request.ContentLength, 0L);
+        memory?.BeginBody();
         while (true)
         {
+            if (memory is not null && (length ?? received) > ConnectionMemory.UncountedBytes)
+            {
+                await memory.ReserveBodyAsync(length ?? limit, context.RequestAborted);
+            }
+
             var read = await reader.ReadAsync(context.RequestAborted);
-            if (read.Buffer.Length > limit)
+            received = read.Buffer.Length;
+            if (received > limit)
             {
                 reader.AdvanceTo(read.Buffer.End);
                 await RefuseLengthAsync(context, what, limit, null);
@@ -253,6 +267,7 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
             {
                 var body = read.Buffer.ToArray();
                 reader.AdvanceTo(read.Buffer.End);
+                memory?.EndBody();
                 return body;
             }
 

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Clients;
+using Paxi.Node.Budgets;
 
 namespace Paxi.Node.Rest;
 
@@ -56,7 +57,6 @@ internal static class SiblingHeaders
         http.Response.Headers[Siblings] = Answers.Number(siblings.Values.Count);
         http.Response.Headers[Context] = siblings.Context;
         http.Response.ContentType = "application/json";
-        http.Response.ContentLength = body.WrittenCount;
-        return http.Response.Body.WriteAsync(body.WrittenMemory, http.RequestAborted).AsTask();
+        return ResponseBody.SendAsync(http, body.WrittenMemory);
     }
 }

@@ -6,6 +6,7 @@ using Paxi.Actors.Epochs;
 using Paxi.Actors.Security;
 using Paxi.Actors.StateMachines;
 using Paxi.Node.Backups;
+using Paxi.Node.Budgets;
 using Paxi.Node.Http;
 using Paxi.Node.HttpApi;
 using Paxi.Node.Live;
@@ -67,9 +68,16 @@ internal sealed class RestHandler(
     public async Task HandleAsync(HttpContext context)
     {
         Answers.Protect(context);
+        var memory = ConnectionMemory.Of(context);
+        memory?.BeginRequest(context.Request);
         try
         {
             await DispatchAsync(context);
+            await ResponseBody.CompleteAsync(context);
+        }
+        catch (OverloadedException fault)
+        {
+            await Answers.OverloadedAsync(context, fault);
         }
         catch (Exception fault) when (fault is OperationCanceledException or ConnectionResetException or IOException
             && context.RequestAborted.IsCancellationRequested)
@@ -83,6 +91,11 @@ internal sealed class RestHandler(
             await Answers.TextAsync(context, fault.StatusCode, fault.StatusCode == StatusCodes.Status408RequestTimeout
                 ? "the request body arrived too slowly; nothing was done"
                 : "the request body does not match its headers; nothing was done");
+        }
+        finally
+        {
+            memory?.EndRequest(isRefused: context.Response.Headers.Connection == "close"
+                && context.Response.ContentLength is not > ConnectionMemory.UncountedBytes);
         }
     }
 

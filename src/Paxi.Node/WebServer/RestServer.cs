@@ -8,6 +8,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Paxi.Actors.Security;
+using Paxi.Node.Budgets;
 using Paxi.Remoting.Security;
 
 namespace Paxi.Node.Rest;
@@ -18,24 +19,14 @@ namespace Paxi.Node.Rest;
 /// </summary>
 internal static class RestServer
 {
-    public const int MaxConnections = 10_000;
-
-    /// <summary>
-    /// The read buffer of a socket if access control is on, which limits the memory that unauthenticated clients can
-    /// use. Kestrel's default is 1 MiB.
-    /// </summary>
-    public const int GuardedReadAheadBytes = 64 << 10;
-
     /// <summary>Adds Kestrel on that address.</summary>
     public static void Configure(WebApplicationBuilder builder, IPEndPoint address, RestSecurity security)
     {
         builder.Services.TryAddSingleton(new ConnectionDrain(ConnectionDrain.DefaultDelay));
-        if (security.Access.IsOn)
-        {
-            builder.Services.Configure<SocketTransportOptions>(
-                static sockets => sockets.MaxReadBufferSize = GuardedReadAheadBytes);
-        }
 
+        // Kestrel's defaults would let each connection buffer more than 1 MiB.
+        builder.Services.Configure<SocketTransportOptions>(
+            static sockets => sockets.MaxReadBufferSize = sockets.MaxWriteBufferSize = ConnectionMemory.UncountedBytes);
         BudgetedSockets.Add(builder.Services, security);
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
         {
@@ -45,12 +36,14 @@ internal static class RestServer
             kestrel.Limits.MaxRequestBodySize = null;
             // A key has up to 4,096 bytes, which may all be percent-encoded; the handler rejects a longer key.
             kestrel.Limits.MaxRequestLineSize = 64 << 10;
-            kestrel.Limits.MaxConcurrentConnections = MaxConnections;
             kestrel.Listen(address, endpoint =>
             {
                 var drain = kestrel.ApplicationServices.GetRequiredService<ConnectionDrain>();
+                var admission = new ConnectionAdmission(security);
+                endpoint.Use(next => connection => admission.AdmitAsync(connection, next));
                 endpoint.Use(next => connection => drain.ServeAsync(connection, next));
                 Listen(endpoint, HttpProtocols.Http1, security);
+                endpoint.Use(next => connection => admission.MeterHeadersAsync(connection, next));
             });
         });
     }

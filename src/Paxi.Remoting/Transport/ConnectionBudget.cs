@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Actor.Setup;
+using Paxi.Remoting.Transport;
 
 namespace Paxi.Actors.Remoting;
 
@@ -39,6 +40,12 @@ internal sealed class ConnectionBudget : Setup
 
     public int MaxClients { get; }
 
+    /// <summary>One port gets at most three quarters, so that a leak there leaves the other ports usable.</summary>
+    public int MaxClientsOfPort => MaxClients - (MaxClients / 4);
+
+    /// <summary>The heap of each replica in the process.</summary>
+    public HeapScale Heap { get; init; } = HeapScale.Unlimited;
+
     /// <summary>
     /// The limit of unfinished handshakes at each Akka.Remote port. They do not count as clients, because only the
     /// handshake shows whether a connection comes from a replica.
@@ -49,17 +56,24 @@ internal sealed class ConnectionBudget : Setup
     public static ConnectionBudget Of(ActorSystem system) =>
         system.Settings.Setup.Get<ConnectionBudget>().GetOrElse(Unlimited);
 
-    /// <summary>One port gets at most three quarters, so that a leak there leaves the other ports usable.</summary>
-    public Port NewPort() => new(this, MaxClients - (MaxClients / 4));
+    public Port NewPort() => new(this, MaxClientsOfPort);
+
+    /// <summary>Creates a port that the heap limits too.</summary>
+    public Port NewPortWithinHeap() => new(this, Math.Min(MaxClientsOfPort, Heap.AffordableConnections));
+
+    /// <summary>Returns null in an application's own actor system, whose frames may not be Paxi's.</summary>
+    public FrameBudget? NewFrameBudget(int fullBytes) => Heap == HeapScale.Unlimited ? null : new(Heap.Of(fullBytes));
 
     /// <summary>The client connections of one port.</summary>
     public sealed class Port(ConnectionBudget budget, int maxClients)
     {
         private int _used;
 
-        public string Refusal => FormattableString.Invariant(
-            $"too many client connections for the limit of {budget.OpenFiles} open files; ")
-            + "close unused connections, or raise the replica's limit (ulimit -n)";
+        public string Refusal => maxClients < budget.MaxClientsOfPort && _used >= maxClients
+            ? budget.Heap.ConnectionRefusal
+            : FormattableString.Invariant(
+                $"too many client connections for the limit of {budget.OpenFiles} open files; ")
+                + "close unused connections, or raise the replica's limit (ulimit -n)";
 
         /// <returns>Null if there is no room. Disposing of the result more than once is harmless.</returns>
         public IDisposable? TryTake(int sockets = 1) => TryAdd(sockets) ? new Slot(this, sockets) : null;

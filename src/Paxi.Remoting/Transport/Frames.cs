@@ -23,6 +23,9 @@ internal sealed class FrameReader(int maxFrameBytes)
     /// <summary>Whether every received byte belonged to a frame that was taken.</summary>
     public bool IsEmpty => _to == _from;
 
+    /// <summary>The length of an incomplete frame that needs more than the usual buffer; otherwise 0.</summary>
+    public long LargeFrameBytes => _to - _from >= UsualBytes ? HeaderBytes + NextLength : 0;
+
     /// <summary>The length of the next frame, once its length prefix has arrived.</summary>
     private uint NextLength => BinaryPrimitives.ReadUInt32LittleEndian(_buffer.AsSpan(_from));
 
@@ -30,14 +33,15 @@ internal sealed class FrameReader(int maxFrameBytes)
     /// Where the next bytes are to be put; never empty. Only while there is no whole frame. The memory is valid until
     /// the next call.
     /// </summary>
-    public Memory<byte> Room()
+    /// <param name="endsWithFrame">Whether a large buffer takes no bytes of the following frames.</param>
+    public Memory<byte> Room(bool endsWithFrame = false)
     {
         var held = _to - _from;
         // The buffer grows with the bytes received, not with the declared length, so four bytes cannot make it allocate
         // the largest frame.
         var earned = held < UsualBytes ? UsualBytes : held < LargeBytes ? LargeBytes : int.MaxValue;
         var needed = Math.Clamp(held >= HeaderBytes ? HeaderBytes + (int)NextLength : 0, UsualBytes, earned);
-        if (_buffer.Length < needed || (_buffer.Length > UsualBytes && needed == UsualBytes && held <= UsualBytes / 2))
+        if (_buffer.Length < needed || (_buffer.Length > UsualBytes && needed == UsualBytes && held < UsualBytes))
         {
             // Large frames are rare, so the room for one is given back.
             var other = FrameArrays.Take(needed);
@@ -51,7 +55,7 @@ internal sealed class FrameReader(int maxFrameBytes)
             (_from, _to) = (0, held);
         }
 
-        return _buffer.AsMemory(_to);
+        return endsWithFrame ? _buffer.AsMemory(_to..needed) : _buffer.AsMemory(_to);
     }
 
     /// <summary>Records that bytes were received. Returns false if a frame exceeds the maximum length.</summary>

@@ -48,7 +48,11 @@ internal sealed class InboundAuthenticator(ActorSystem system, TrustPolicy trust
     public ConnectionLimit Unauthenticated { get; } =
         new(ConnectionBudget.Of(system).MaxHandshakes, MaxUnauthenticatedPerAddress);
 
-    public ConnectionBudget.Port Clients { get; } = ConnectionBudget.Of(system).NewPort();
+    public ConnectionBudget.Port Clients { get; } = ConnectionBudget.Of(system).NewPortWithinHeap();
+
+    public FrameBudget? ClientRequests { get; } = ConnectionBudget.Of(system).NewFrameBudget(128 << 20);
+
+    public FrameBudget? ClientReplies { get; } = ConnectionBudget.Of(system).NewFrameBudget(256 << 20);
 
     /// <summary>Whether the sender of this handshake says that it is a replica. It only selects a message.</summary>
     public static bool IsFromReplica(ReadOnlyMemory<byte> frame, Address own) =>

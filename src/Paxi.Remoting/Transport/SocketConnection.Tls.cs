@@ -27,12 +27,12 @@ internal sealed partial class SocketConnection
         {
             for (var run = 0; ;)
             {
-                while (_backlog.IsTooMuch() && !Volatile.Read(ref _isClosed))
+                while (NextPause() is { } pause && !IsClosed)
                 {
-                    await Task.Delay(BacklogPause).ConfigureAwait(false);
+                    await Task.Delay(pause).ConfigureAwait(false);
                 }
 
-                var reading = tls.ReadAsync(_frames.Room());
+                var reading = tls.ReadAsync(Room());
                 run = reading.IsCompleted ? run + 1 : 0;
                 var bytes = await reading.ConfigureAwait(false);
                 if (bytes == 0)

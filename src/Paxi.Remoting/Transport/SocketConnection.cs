@@ -8,6 +8,7 @@ using Akka.Remote.Transport;
 using Google.Protobuf;
 using Paxi.Actors.Links;
 using Paxi.Actors.Scheduling;
+using Paxi.Remoting.Transport;
 
 namespace Paxi.Actors.Remoting;
 
@@ -39,6 +40,9 @@ internal sealed partial class SocketConnection : AssociationHandle
 
     /// <summary>How long to pause reading while the roles have a backlog.</summary>
     private static readonly TimeSpan BacklogPause = TimeSpan.FromMilliseconds(5);
+
+    /// <summary>How long to pause reading while a large frame has no room. Thousands may be waiting.</summary>
+    private static readonly TimeSpan BudgetPause = TimeSpan.FromMilliseconds(50);
 
     /// <summary>How long a graceful close waits for unsent frames.</summary>
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(5);
@@ -121,6 +125,15 @@ internal sealed partial class SocketConnection : AssociationHandle
     /// <summary>Reports when Akka no longer reads this connection; null if that cannot happen.</summary>
     public ReadHandoffs.Entry? Handoffs { get; init; }
 
+    /// <summary>A client's share for a large frame that is arriving. Without room, reading pauses.</summary>
+    public FrameBudget.Share? Received { get; init; }
+
+    /// <summary>
+    /// A client's share for unsent frames. Without room, a frame is dropped and the client repeats its request, because
+    /// Akka would keep refused frames without any limit.
+    /// </summary>
+    public FrameBudget.Share? Unsent { get; init; }
+
     public bool IsClosed => Volatile.Read(ref _isClosed);
 
     /// <returns>False when it is closed, or too much waits, or a client is still choosing its cluster.</returns>
@@ -134,9 +147,15 @@ internal sealed partial class SocketConnection : AssociationHandle
         LinkBytes.Attach(_unsent);
         lock (_gate)
         {
-            if (_isEnding || _waiting.Length >= MaxWaitingBytes)
+            if (_isEnding || (Unsent is null && _waiting.Length >= MaxWaitingBytes))
             {
                 return false;
+            }
+
+            var unsent = _waiting.Length + _leaving.Length + FrameReader.HeaderBytes + payload.Length;
+            if (Unsent?.TryResize(unsent) == false)
+            {
+                return true;
             }
 
             _waiting.Add(payload);
@@ -191,6 +210,8 @@ internal sealed partial class SocketConnection : AssociationHandle
             CountUnsent();
         }
 
+        Received?.Close();
+        Unsent?.Close();
         _closed(this);
         ShutDownSocket();
         _socket.Dispose();
@@ -222,6 +243,15 @@ internal sealed partial class SocketConnection : AssociationHandle
         var (sentAgain, probes) = (info[2], info[3]);
         _silentChecks = sentAgain > 0 || probes > 1 ? _silentChecks + 1 : 0;
         if (_silentChecks >= MaxSilentChecks)
+        {
+            Close(DisassociateInfo.Unknown);
+        }
+    }
+
+    /// <summary>Closes the connection of a stalled client whose memory is needed for other frames.</summary>
+    public void EndIfStalled()
+    {
+        if (Received?.CheckStalled() == true || Unsent?.CheckStalled() == true)
         {
             Close(DisassociateInfo.Unknown);
         }
@@ -281,19 +311,26 @@ internal sealed partial class SocketConnection : AssociationHandle
         }
     }
 
+    /// <summary>How long reading must pause, or null if it may continue.</summary>
+    private TimeSpan? NextPause() => Received?.TryResize(_frames.LargeFrameBytes) == false ? BudgetPause
+        : _backlog.IsTooMuch() ? BacklogPause
+        : null;
+
+    private Memory<byte> Room() => _frames.Room(endsWithFrame: Received is not null);
+
     private void Receive()
     {
         try
         {
             for (var run = 0; run < LongestRun; run++)
             {
-                if (_backlog.IsTooMuch())
+                if (NextPause() is { } pause && !IsClosed)
                 {
-                    _scheduler.ScheduleOnce(BacklogPause, Receive);
+                    _scheduler.ScheduleOnce(pause, Receive);
                     return;
                 }
 
-                _receiving.SetBuffer(_frames.Room());
+                _receiving.SetBuffer(Room());
                 if (_socket.ReceiveAsync(_receiving) || !Take())
                 {
                     return;
@@ -369,6 +406,11 @@ internal sealed partial class SocketConnection : AssociationHandle
         if (_frames.HasFrame)
         {
             InlineExecution.Run(_reading);
+            if (Received is not null)
+            {
+                // This frees a large buffer, which would not be counted during a pause.
+                _ = Room();
+            }
         }
 
         if (Handoffs is { Peer: var peer } && _arrivals.OnRead(endsInFrame: !_frames.IsEmpty, _system.Scheduler))
@@ -416,6 +458,7 @@ internal sealed partial class SocketConnection : AssociationHandle
         {
             _leaving.Clear();
             (_waiting, _leaving) = (_leaving, _waiting);
+            Unsent?.TryResize(_leaving.Length);
             CountUnsent();
             if (_leaving.Length > 0 && !_isClosed)
             {

@@ -77,6 +77,10 @@ public sealed partial class SocketTransport
         {
             Tls = admitted.Tls,
             ReadAhead = admitted.Frame,
+            Received = admitted.Slot is not null && InboundAuthenticator.ClientRequests is { } requests
+                ? new(requests)
+                : null,
+            Unsent = hasAlias && InboundAuthenticator.ClientReplies is { } replies ? new(replies) : null,
             Cluster = new ClusterGate(System, admitted.Handshake.Origin, isDialled: false, ProbeAsync, _warnings)
             {
                 IsTrusted = !hasAlias,

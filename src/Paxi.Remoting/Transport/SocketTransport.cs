@@ -118,11 +118,8 @@ public sealed partial class SocketTransport : Transport
             task => AcceptAsync(listener, task.Result), CancellationToken.None,
             TaskContinuationOptions.OnlyOnRanToCompletion, TaskScheduler.Default));
         RetryGates.Watch(System);
-        if (OperatingSystem.IsLinux())
-        {
-            _silenceChecks = System.Scheduler.Advanced.ScheduleRepeatedlyCancelable(
-                SilenceCheckInterval, SilenceCheckInterval, EndSilent);
-        }
+        _silenceChecks = System.Scheduler.Advanced.ScheduleRepeatedlyCancelable(
+            SilenceCheckInterval, SilenceCheckInterval, EndSilent);
 
         _trust.Access.Changed += _clusters.Refresh;
         _trust.Access.Replicas.Changed += _clusters.Refresh;
@@ -232,7 +229,11 @@ public sealed partial class SocketTransport : Transport
     {
         foreach (var connection in _connections.Keys)
         {
-            connection.EndIfSilent();
+            connection.EndIfStalled();
+            if (OperatingSystem.IsLinux())
+            {
+                connection.EndIfSilent();
+            }
         }
     }
 

@@ -1,18 +1,19 @@
 using System.Net.ServerSentEvents;
 using System.Text.Json.Nodes;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Remoting;
 using Paxi.Node.Tests.Hosting;
 using Xunit;
 
 namespace Paxi.Node.Tests.HttpApi;
 
 /// <summary>One replica in this process, with an HTTP client and a .NET client.</summary>
-internal sealed class ApiReplica(string settings) : IAsyncDisposable
+internal sealed class ApiReplica(string settings, ConnectionBudget? budget = null) : IAsyncDisposable
 {
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false, MaxResponseDrainSize = 0 });
     private PaxiClient? _client;
 
-    public TestCluster Cluster { get; } = new(1, $"{settings}, journal = memory, client.timeout = 60s");
+    public TestCluster Cluster { get; } = new(1, $"{settings}, journal = memory, client.timeout = 60s") { Budget = budget };
 
     public PaxiClient Client => _client ??= PaxiClient.Connect(Cluster.Settings);
 

@@ -34,8 +34,8 @@ public sealed class OperatorTests(RestFixture server) : IClassFixture<RestFixtur
         var answer = await server.SendAsync("GET", "/history?key=201");
 
         Assert.Equal((200, "application/json"), (answer.Code, answer.Headers["Content-Type"]));
-        Assert.Equal("[\"b25l\",\"w7vDv8O+\"]", Unchunk(answer));
-        Assert.Equal("[]", Unchunk(await server.SendAsync("GET", "/history?key=never")));
+        Assert.Equal("[\"b25l\",\"w7vDv8O+\"]", answer.Body);
+        Assert.Equal("[]", (await server.SendAsync("GET", "/history?key=never")).Body);
         Assert.Equal(400, (await server.SendAsync("GET", "/history")).Code);
         Assert.Equal(500, (await server.SendAsync("GET", "/history?key=fails")).Code);
     }

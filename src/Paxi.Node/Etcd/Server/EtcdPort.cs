@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
+using Paxi.Node.Budgets;
 using Paxi.Node.Rest;
 
 namespace Paxi.Node.Etcd;
@@ -18,16 +19,19 @@ internal static class EtcdPort
     /// Kestrel renews a window when half of it was read. Requests that wait for memory must never fill the other half,
     /// or they would block the requests that they wait for.
     /// </summary>
-    private const int ConnectionWindowBytes = (2 * Dispatcher.WaitingRequestBytes) + (64 << 20);
+    private const int ConnectionWindowBytes = (2 * NodeMemory.MaxWaitingRequestBytes) + (64 << 20);
 
     private const int MaxHeaderBytes = 64 << 10;
+
+    /// <summary>The read buffer of a socket. Kestrel's default is 1 MiB.</summary>
+    private const int ReadAheadBytes = 64 << 10;
 
     /// <summary>A peer that is silent for this long is probed, and has the same time to answer.</summary>
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(30);
 
     public static void Tune(SocketTransportOptions sockets)
     {
-        sockets.MaxReadBufferSize = RestServer.GuardedReadAheadBytes;
+        sockets.MaxReadBufferSize = ReadAheadBytes;
 
         // Otherwise an empty read precedes each read of 4 KiB. In return, an idle connection holds one such buffer.
         sockets.WaitForDataBeforeAllocatingBuffer = false;
@@ -41,7 +45,7 @@ internal static class EtcdPort
         // Kestrel takes every HTTP/2 connection for one with TLS; see ProtocolSelection.
         kestrel.AllowAlternateSchemes = true;
         var limits = kestrel.Limits;
-        limits.MaxConcurrentConnections = RestServer.MaxConnections;
+        limits.MaxConcurrentConnections = security.Memory.Heap.MaxConnections;
         limits.KeepAliveTimeout = TimeSpan.FromHours(1);
 
         // Each message has a limit, and a stream has none.

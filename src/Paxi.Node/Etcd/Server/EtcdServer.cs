@@ -24,7 +24,7 @@ internal sealed class EtcdServer(IPEndPoint place, RestSecurity security, ILogge
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(1.5);
 
     private readonly CancellationTokenSource _givingUp = new();
-    private (WebApplication Host, Backend Backend, Dispatcher Dispatcher, EtcdMetrics Metrics)? _running;
+    private (WebApplication Host, Backend Backend, EtcdMetrics Metrics)? _running;
 
     /// <summary>
     /// The section <c>paxi</c> for a replica that serves clients of etcd: revisions begin as soon as they can, so that a voter
@@ -54,14 +54,14 @@ internal sealed class EtcdServer(IPEndPoint place, RestSecurity security, ILogge
             new MonitoringPaths(backend, guard, metrics));
         host.Use(router.HandleAsync);
         GrpcServices.Map(host);
-        _running = (host, backend, dispatcher, metrics);
+        _running = (host, backend, metrics);
         _ = backend.Leader.StartAsync(host.Lifetime.ApplicationStopping);
         return host.StartAsync(cancellationToken);
     }
 
     public async Task StopAsync(CancellationToken cancellationToken)
     {
-        if (_running is var (host, backend, _, _))
+        if (_running is var (host, backend, _))
         {
             using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             timeout.CancelAfter(StopTimeout);
@@ -72,11 +72,10 @@ internal sealed class EtcdServer(IPEndPoint place, RestSecurity security, ILogge
 
     public async ValueTask DisposeAsync()
     {
-        if (_running is var (host, backend, dispatcher, metrics))
+        if (_running is var (host, backend, metrics))
         {
             _running = null;
             await host.DisposeAsync();
-            dispatcher.Dispose();
             metrics.Dispose();
             backend.Dispose();
             _givingUp.Dispose();

@@ -32,7 +32,7 @@ internal sealed class GrpcAdmission(Dispatcher dispatcher)
             var maxBytes = call.Target.MaxRequestBytes;
 
             // The server rejects a request that is cut off or too large by itself.
-            if (maxBytes > MemoryBudget.UncountedBytes
+            if (maxBytes > EtcdMethod.SmallRequestBytes
                 && await http.Request.BodyReader.PeekAsync(PrefixBytes, CancellationToken.None) is { } prefix
                 && BinaryPrimitives.ReadUInt32BigEndian(prefix.AsSpan(1)) is var length && length <= maxBytes)
             {
