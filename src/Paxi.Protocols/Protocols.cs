@@ -15,7 +15,7 @@ using Paxi.Protocols.WPaxos;
 
 namespace Paxi.Protocols;
 
-/// <summary>Every protocol there is; one line each.</summary>
+/// <summary>The built-in protocols, which the setting <c>algorithm</c> selects by name.</summary>
 public static class ProtocolList
 {
     public static IReadOnlyList<IProtocol> All { get; } =
@@ -37,7 +37,7 @@ public static class ProtocolList
         new RaftProtocol(),
     ];
 
-    /// <exception cref="ArgumentException">No protocol has that name; the message lists those there are.</exception>
+    /// <exception cref="ArgumentException">No protocol has that name. The message lists the valid names.</exception>
     public static IProtocol Find(string name)
     {
         foreach (var protocol in All)

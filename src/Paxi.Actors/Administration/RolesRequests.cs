@@ -3,6 +3,7 @@ using Paxi.Actors.Roles;
 
 namespace Paxi.Actors.Administration;
 
+/// <summary>Queries a replica's roles, and retries if they restart for a new epoch.</summary>
 internal static class RolesRequests
 {
     /// <summary>Sends a <see cref="RolesRequest"/> until the roles of some epoch have answered.</summary>

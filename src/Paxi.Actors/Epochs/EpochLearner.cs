@@ -3,9 +3,7 @@ using Paxi.Actors.Journal;
 
 namespace Paxi.Actors.Epochs;
 
-/// <summary>
-/// The Paxos learner (see EpochMessages.cs): it adopts decided epochs, stores them and starts the roles.
-/// </summary>
+/// <summary>The Paxos learner (see EpochMessages.cs): it adopts and stores epochs, and starts the roles.</summary>
 /// <param name="changesMembers">Whether the protocol supports membership changes.</param>
 internal sealed class EpochLearner(
     IEpochHost host, EpochState state, IJournalStore store, bool changesMembers, LocalJournal journal,

@@ -2,9 +2,7 @@ using Akka.Actor;
 
 namespace Paxi.Actors.Epochs;
 
-/// <summary>
-/// The Paxos proposer for the next epoch (see EpochMessages.cs). It chooses ballots and times retries.
-/// </summary>
+/// <summary>The Paxos proposer for the next epoch (see EpochMessages.cs). It picks ballots and times retries.</summary>
 /// <param name="diskAllowance">How much longer one phase takes while disks are slow.</param>
 internal sealed class EpochProposer(
     IEpochHost host, IEpochState state, EpochOptions options, EpochAcceptor acceptor, Random random,

@@ -3,9 +3,7 @@ namespace Paxi.Actors.Epochs;
 // A voter that was removed before it first started cannot stop the new cluster. A cluster that has stopped because it
 // is smaller resumes when enough voters return, or when the other cluster has been silent for 35 s.
 
-/// <summary>
-/// Tracks the peers that have another cluster ID, and decides whether this replica must stop serving.
-/// </summary>
+/// <summary>Tracks the peers with another cluster ID, and decides whether this replica must stop serving.</summary>
 /// <remarks>
 /// <para>
 /// The links pass on only the peers that share replicas with this cluster (UnrelatedClusters.cs).

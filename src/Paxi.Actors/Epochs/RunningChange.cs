@@ -2,9 +2,7 @@ using System.Collections.Immutable;
 
 namespace Paxi.Actors.Epochs;
 
-/// <summary>
-/// A change of the voters or placement that this replica drives: its goal, phase and waiting requests.
-/// </summary>
+/// <summary>A membership or placement change that this replica drives: its goal, phase and waiting requests.</summary>
 /// <param name="before">The epoch for which the change was planned.</param>
 internal class RunningChange(
     Action<ChangeEnded> reply, Epoch before, ImmutableArray<ReplicaId> voters, Placement? placement)

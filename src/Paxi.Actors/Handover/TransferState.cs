@@ -2,6 +2,7 @@ using Akka.Actor;
 
 namespace Paxi.Actors.Replicas;
 
+/// <summary>The phases of a leadership transfer. HandoverNote.cs describes the protocol.</summary>
 internal enum TransferPhase
 {
     /// <summary>The leader serves requests, and waits for a candidate to answer its probes.</summary>

@@ -14,9 +14,7 @@ using Paxi.Remoting.Security;
 
 namespace Paxi.Actors.Hosting;
 
-/// <summary>
-/// Observes the epochs of a replica in an application, to update its address book and request its vote.
-/// </summary>
+/// <summary>Observes the epochs of an embedded replica, to update its address book and request its vote.</summary>
 internal sealed class EmbeddedMember : IReplicaObserver
 {
     private readonly ActorSystem _system;

@@ -55,9 +55,7 @@ public class PaxiClientOptions
     }
 }
 
-/// <summary>
-/// The options of a replica. Its actor system must have remoting, and listen at the replica's address.
-/// </summary>
+/// <summary>The options of a replica. Its actor system must use remoting at the replica's address.</summary>
 public sealed class PaxiOptions : PaxiClientOptions
 {
     /// <summary>The ID of the replica that this system hosts.</summary>

@@ -1,8 +1,6 @@
 namespace Paxi.Actors.OwnMachines;
 
-/// <summary>
-/// A replica's latest hashes of its custom state machine, and its mismatches with peers. Thread-safe.
-/// </summary>
+/// <summary>The latest hashes of a custom state machine, and the mismatches with peers. Thread-safe.</summary>
 internal sealed class HashHistory
 {
     /// <summary>The number of hashes that are kept for lagging peers.</summary>

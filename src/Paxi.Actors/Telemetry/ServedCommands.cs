@@ -64,9 +64,7 @@ internal sealed class ServedCommands(ReplicaId self)
         }
     }
 
-    /// <summary>
-    /// The trace contexts to send ahead of a forwarded batch, as parents of the next replica's spans.
-    /// </summary>
+    /// <summary>The trace contexts to send before a forwarded batch, as parents of the next replica's spans.</summary>
     public IReadOnlyList<CommandTraces> TracesOf(Batch batch)
     {
         if (_count == 0)

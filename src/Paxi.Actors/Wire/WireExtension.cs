@@ -2,9 +2,7 @@ using Akka.Actor;
 
 namespace Paxi.Actors.Wire;
 
-/// <summary>
-/// The Akka extension that gives the message registry to the serializers, and counts refused messages.
-/// </summary>
+/// <summary>Gives the message registry to the serializers, and counts refused messages.</summary>
 public sealed class WireExtension : IExtension
 {
     private readonly WireState _state;

@@ -2,6 +2,7 @@ using Paxi.Actors.Links;
 
 namespace Paxi.Actors.Wire;
 
+/// <content>Looks up the registered message types by type or wire tag.</content>
 public sealed partial class WireRegistry : IEnvelopeCodec
 {
     private readonly Dictionary<Type, Entry> _byType = [];

@@ -6,12 +6,13 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.Abd;
 
-// Atomic registers that any replica reads and writes [1], with many writers [2]. Each object is a register of its own; nothing is ordered, and nobody leads. Of two versions the greater one counts.
+// ABD: atomic registers [1] with multiple writers [2]. Each object is a register that any replica can read and write.
+// There is no log and no leader, and the highest version of an object wins.
 //
-//   Client        Any replica              All replicas, itself among them
+//   Client        Any replica              All replicas, including itself
 //     | write ------> | Ask ----------------> |
 //     |               | <------------- Answer |    a phase-1 quorum: the write's version is greater than all of theirs
-//     | <--- Continue |                       |    the client has the version now, and sends it along from here on
+//     | <--- Continue |                       |    the client includes this version in every further attempt
 //     | again ------> | Store --------------> |
 //     |               |                       | sync
 //     |               | <------------- Stored |    a phase-2 quorum
@@ -19,91 +20,108 @@ namespace Paxi.Protocols.Abd;
 //     |               |                       |
 //     | read -------> | Ask ----------------> |
 //     |               | <------------- Answer |    a phase-1 quorum: the greatest version counts
-//     | <------- done |                       |    at once, when a phase-2 quorum has it; else it is stored first, so that no later read finds less
+//     | <------- done |                       |    if a phase-2 quorum has that version
 //
-// A write that its client repeats at another replica brings its version along, so it is the same write; and storing a version twice is storing it once.
+// Otherwise a read first writes the version back, so that no later read finds an older one. A write that is retried at
+// another replica keeps its version, and storing a version is idempotent.
 //
-// Generations. A deleted object leaves a version without a command, which may go when no earlier version of the object can come any more. Clocks do not tell that; a number does that all replicas move on together.
-// Each has it on disk, from 1 on, and it never falls; 0 is that of a replica that has not begun.
-//   G1. The upper half of a version's number is the generation in which it was chosen, and who stores it is in that generation or a later one.
-//   G2. A Store says of which generation its versions are: where a write's was chosen, where a read's was found. Who is more than one generation further refuses it. Then the client of a write learns that its outcome is unknown, and
-//       a read begins anew.
-// One replica, whichever comes first, forgets what was deleted:
+// Generations. A deletion leaves a tombstone, which may be removed only when no older version of the object can still
+// be stored. Clocks cannot establish that, so the replicas advance a durable counter together, the generation. It
+// starts at 1 and never falls; a replica that has not started voting has 0.
+//   G1. The upper half of a version number is the generation in which it was chosen. A replica that stores the version
+//       is in that generation or a later one.
+//   G2. A Store carries the generation in which a write chose its version, or in which a read found it. A replica that
+//       is more than one generation ahead refuses it. The outcome of a write is then unknown, and a read restarts.
+// The replica whose timer fires first removes the tombstones:
 //
 //   One replica              All members
-//     | Store ----------------> |    its deleted versions; all must answer. Let g be the greatest generation that they tell
+//     | Store ----------------> |    its tombstones; all must answer. Let g be the highest generation reported
 //     | Ask (generation g + 1)  |    a while later; all must answer
 //     | Ask (generation g + 2)  |    a while later; all must answer
 //     | Forget ---------------> |    exactly these versions
 //
-// Let d be such a version, and w an earlier one of the same object.
-//   1. Nobody who has forgotten d takes w again. A write chose w in a generation not above that of d (the order of the numbers), which is g at most (G1); a read that found w at a member found it there before that member had d, so in
-//      generation g at most. All members are in g + 2.
-//   2. What is written afterwards is greater than d, though some have forgotten it and others have not: its number begins with g + 2.
-//   3. A read may have asked one member before it had d, and another one after it had forgotten it. It answers by w only when a phase-2 quorum had w, as ever, or when it has stored w, which all refuse.
+// Let d be such a tombstone, and w an older version of the same object.
+//   1. No replica stores w after it has removed d. If w comes from a write, its generation is at most that of d, which
+//      is at most g by G1. If it comes from a read, the read found it at a member that did not have d yet, and so in
+//      generation g at most. All members have reached g + 2, so they refuse w by G2.
+//   2. A later write is newer than d even if its quorum has removed d, because its generation is at least g + 2.
+//   3. A read may ask one member before it stores d, and another after it has removed d. The read returns w only if a
+//      phase-2 quorum had w, as usual, or after it has written w back, which all members refuse.
 //
-// Members. A replica without a vote holds nothing: what it has is perhaps forgotten elsewhere. In a joint epoch each new voter takes the generation of one that has voted before, in which it begins, and then lists the objects of a phase-1 quorum of
-// the voters before and reads every one of them. A read in a joint epoch leaves the version that it finds with a phase-2 quorum of the new voters, and the replica that asks has it too: then it is synced. Nothing is forgotten meanwhile.
+// Membership changes. A non-voter holds no registers, because the voters may have removed their tombstones. In a joint
+// epoch, each new voter starts in the generation of an old voter, lists the objects of a phase-1 quorum of the old
+// voters, and reads each one. Such a read leaves its version on a phase-2 quorum of the new voters and on the reader,
+// which is then synced. No tombstone is removed during a joint epoch.
 //
 // Restarts and duplicates. A replica reports only what is on its disk, so a majority has on disk whatever a client was
 // told. Round numbers are never reused, and each member counts once. A read skips its write if a majority has the
 // version, because every later majority overlaps with that one.
 //
-// [1] Attiya, Bar-Noy and Dolev: Sharing Memory Robustly in Message-Passing Systems. Journal of the ACM 42(1), 1995, section 4.
-// [2] Lynch and Shvartsman: Robust Emulation of Shared Memory Using Dynamic Quorum-Acknowledged Broadcasts. FTCS 1997, section 4.
+// [1] Attiya, Bar-Noy, Dolev: Sharing Memory Robustly in Message-Passing Systems. JACM 42(1), 1995, section 4.
+// [2] Lynch, Shvartsman: Robust Emulation of Shared Memory Using Dynamic Quorum-Acknowledged Broadcasts. FTCS 1997,
+//     section 4.
 
-/// <summary>Every message has this form.</summary>
-/// <param name="Round">Of the one who asks; the answer brings it back.</param>
-/// <param name="Generation">In which the sender is, where nothing else is said.</param>
-/// <param name="Registers">What it is about; without a command where only the object or its version matters.</param>
+/// <summary>The fields that all ABD messages share.</summary>
+/// <param name="Round">The requester's round number, which the reply repeats.</param>
+/// <param name="Generation">The sender's generation, except in a <see cref="Store"/>.</param>
+/// <param name="Registers">The registers concerned, without commands if only keys or versions matter.</param>
 public abstract record AbdMessage(ReplicaId From, long Round, long Generation, IReadOnlyList<Register> Registers) : IWireMessage
 {
     public int SizeHint { get; } = 32 + Registers.Sum(static register => register.Size);
 }
 
-/// <summary>To all: what do you have of these objects? With the versions that the sender has. Who is in an earlier generation moves on before it answers.</summary>
+/// <summary>
+/// The query phase: requests these registers, and gives the sender's versions of them. A receiver in an earlier
+/// generation advances before it answers.
+/// </summary>
 public sealed record Ask(ReplicaId From, long Round, long Generation, IReadOnlyList<Register> Registers) : AbdMessage(From, Round, Generation, Registers);
 
-/// <summary>What is on the disk, in the order of the question. A command is left out where the asker has as late a version, and where the answer was full.</summary>
+/// <summary>
+/// The durable registers, in the order of the query. A command is omitted if the requester's version is at least as
+/// high, or if the answer is full.
+/// </summary>
 public sealed record Answer(ReplicaId From, long Round, long Generation, IReadOnlyList<Register> Registers) : AbdMessage(From, Round, Generation, Registers);
 
-/// <summary>To all: keep these, unless you have later ones.</summary>
-/// <param name="Generation">The earliest in which one of them was chosen or found.</param>
+/// <summary>The propagation phase: the receiver stores each register unless it has a higher version.</summary>
+/// <param name="Generation">The earliest generation in which one of the versions was chosen or read.</param>
 public sealed record Store(ReplicaId From, long Round, long Generation, IReadOnlyList<Register> Registers) : AbdMessage(From, Round, Generation, Registers);
 
-/// <summary>All of them, or later ones, are on the disk; or none was taken, because the sender is more than one generation further than they are.</summary>
+/// <summary>
+/// Confirms that the versions of a <see cref="Store"/>, or higher ones, are durable. If the sender is more than one
+/// generation ahead of that request, this is a refusal instead, and nothing was stored.
+/// </summary>
 public sealed record Stored(ReplicaId From, long Round, long Generation) : AbdMessage(From, Round, Generation, []);
 
-/// <summary>To all: nobody needs these deletions any more.</summary>
+/// <summary>Tells all members to remove these tombstones.</summary>
 public sealed record Forget(ReplicaId From, long Round, long Generation, IReadOnlyList<Register> Registers) : AbdMessage(From, Round, Generation, Registers);
 
-/// <summary>A new voter to those that have voted before: which objects do you have behind this one? Without any for the first ones.</summary>
+/// <summary>Requests the keys after the given one, or the first keys if none is given, to catch up.</summary>
 public sealed record List(ReplicaId From, long Round, long Generation, IReadOnlyList<Register> Registers) : AbdMessage(From, Round, Generation, Registers);
 
-/// <summary>The next ones, in the order of their names; none when there is none behind it.</summary>
+/// <summary>The next page of keys, in ascending order. It is empty if there are no more.</summary>
 public sealed record Listed(ReplicaId From, long Round, long Generation, IReadOnlyList<Register> Registers) : AbdMessage(From, Round, Generation, Registers);
 
-/// <summary>A version of an object, and the command that wrote it, all of it.</summary>
+/// <summary>A version of an object, with the command that overwrote the whole object.</summary>
 /// <param name="Version">Zero for an object that was never written.</param>
-/// <param name="Command">Empty when the object was deleted, or never written; null when it is not told.</param>
+/// <param name="Command">Empty if the object was deleted or never written; null if a message omits it.</param>
 public readonly record struct Register(ObjectKey Object, RegisterVersion Version, ReadOnlyMemory<byte>? Command)
 {
-    /// <summary>Whether its version says that there is nothing.</summary>
+    /// <summary>Whether this is a tombstone.</summary>
     public bool IsDeleted => Version.Number > 0 && Command is { IsEmpty: true };
 
-    /// <summary>About how many bytes it takes.</summary>
+    /// <summary>The approximate size in bytes.</summary>
     public int Size => 28 + Object.Length + Command.GetValueOrDefault().Length;
 }
 
 // Between the roles of a replica.
 
-/// <summary>Sync → registers: this new voter may begin, in this generation; what it has from before does not count.</summary>
+/// <summary>Sync → registers: this new voter discards its old registers, and starts in this generation.</summary>
 internal sealed record Admit(long Generation) : INoSerializationVerificationNeeded;
 
-/// <summary>Sync → registers: read these objects, so that this replica and a quorum have what is found; answered with <see cref="Refreshed"/>.</summary>
+/// <summary>Sync → registers: copy these objects here and to a quorum, and reply <see cref="Refreshed"/>.</summary>
 internal sealed record Refresh(IReadOnlyList<Register> Objects) : INoSerializationVerificationNeeded;
 
-/// <summary>Registers → sync: all of them were read.</summary>
+/// <summary>Registers → sync: all objects of the <see cref="Refresh"/> were read.</summary>
 internal sealed record Refreshed : INoSerializationVerificationNeeded
 {
     public static readonly Refreshed Instance = new();

@@ -4,7 +4,7 @@ using static Paxi.Actors.Configuration.OptionReader;
 
 namespace Paxi.Protocols.Abd;
 
-/// <summary>The settings of the registers, from the section <c>paxi</c> and its <c>protocol.abd</c>.</summary>
+/// <summary>The settings of ABD, from the sections <c>paxi</c> and <c>paxi.protocol.abd</c>.</summary>
 public sealed record AbdOptions : ProtocolOptions
 {
     private AbdOptions(Config paxi)
@@ -18,22 +18,22 @@ public sealed record AbdOptions : ProtocolOptions
         }
     }
 
-    /// <summary>Questions of a kind under way at a time.</summary>
+    /// <summary>The maximum number of rounds in flight, for each of the two phases.</summary>
     public int Pipeline { get; init; }
 
-    /// <summary>While questions are under way, another is put no sooner than this after the last one, unless a full batch waits.</summary>
+    /// <summary>The minimum time between rounds while others are in flight, unless a full batch waits.</summary>
     public TimeSpan Pace { get; init; }
 
-    /// <summary>Between the steps in which deleted objects are forgotten.</summary>
+    /// <summary>The minimum time between the steps that remove tombstones.</summary>
     public TimeSpan ForgetInterval { get; init; }
 
-    /// <summary>A question without enough answers is given up after this time: its clients have asked another replica by then.</summary>
+    /// <summary>The timeout of a round without a quorum. Its clients have tried another replica by then.</summary>
     public TimeSpan Patience { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <exception cref="ArgumentException">A value is out of range: the one line to show.</exception>
+    /// <exception cref="ArgumentException">A value is out of range.</exception>
     public static AbdOptions Create(Config paxi) => new(paxi);
 
-    /// <summary>The names in a question, in bytes: its answer repeats them, and has room for the longest command beside them.</summary>
+    /// <summary>Limits the keys of a query, so that its answer has room for them and the largest command.</summary>
     private const int MaxAskedBytes = 256 << 10;
 
     internal RoundQueue<T> CreateAskingQueue<T>() => new(Pipeline, Pace, MaxBatchCommands, Math.Min(MaxBatchBytes, MaxAskedBytes));

@@ -8,13 +8,13 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.Abd;
 
-/// <summary>Multi-writer atomic registers; <see cref="AbdMessage"/>'s file has the protocol.</summary>
+/// <summary>ABD: multi-writer atomic registers without consensus. AbdMessages.cs describes the protocol.</summary>
 public sealed class AbdProtocol : IProtocol
 {
     /// <summary>The role that holds the registers of its replica and serves clients.</summary>
     internal const string Registers = "registers";
 
-    /// <summary>The role that gets a new voter to hold what the voters before it hold.</summary>
+    /// <summary>The role that copies the registers of the other voters to a new or restarted one.</summary>
     internal const string Sync = "sync";
 
     internal static readonly ProtocolSettings OwnSettings = new("abd", """

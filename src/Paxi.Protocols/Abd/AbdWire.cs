@@ -5,10 +5,10 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.Abd;
 
-/// <summary>The binary form of the messages: one for all.</summary>
+/// <summary>The wire format, which is the same for all messages of AbdMessages.cs.</summary>
 internal static class AbdWire
 {
-    /// <summary>Of a register, at least.</summary>
+    /// <summary>The minimum size of an encoded register.</summary>
     private const int LeastBytes = 12;
 
     public static void Register<T>(WireRegistry registry, byte tag, string role, Func<ReplicaId, long, long, Register[], T> make)

@@ -29,8 +29,8 @@ internal sealed class OperationCoordinator(
     private const long MaxRequestBytes = 64 << 20;
 
     /// <summary>
-    /// A version that is more generations ahead is left to another replica, so that a client cannot advance the
-    /// generation with a number that it made up.
+    /// A write that is more generations (see AbdMessages.cs) ahead than this is left to another replica, so that a
+    /// client cannot advance the generation with a number that it made up.
     /// </summary>
     private const long MaxGenerationsAhead = 1_024;
 
@@ -121,7 +121,7 @@ internal sealed class OperationCoordinator(
         _desk.Send();
     }
 
-    /// <summary>A member's first answer in an open round.</summary>
+    /// <summary>Handles a member's first answer in an open round.</summary>
     public void OnAnswer(Round round, AbdMessage answer)
     {
         switch (round)
@@ -326,7 +326,7 @@ internal sealed class OperationCoordinator(
         _desk.Answer(request, status, _objects.Result);
     }
 
-    /// <summary>A client retries by itself, but a refresh has none.</summary>
+    /// <summary>Drops a client's operation, because the client retries. A refresh is retried here.</summary>
     private void Abandon(Operation operation)
     {
         if (operation.Kind == Kind.Refresh)

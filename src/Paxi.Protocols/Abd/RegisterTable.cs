@@ -7,21 +7,22 @@ using Paxi.Shared;
 namespace Paxi.Protocols.Abd;
 
 /// <summary>
-/// The registers of one replica, and the generation in which it is. What it tells is on the disk; of what is on its way there it knows the version alone. So each change comes in two steps: the writes for the journal, and, when
-/// they are durable, the change itself.
+/// The durable registers and generation of one replica (see AbdMessages.cs). Each change has two steps: one method
+/// produces the journal writes, and another applies the change when they are durable. Until then, only the version of a
+/// pending write is known.
 /// </summary>
 internal sealed class RegisterTable
 {
     private const byte RegisterRows = 1;
     private const byte StateRows = 2;
 
-    /// <summary>Of a version, at most.</summary>
+    /// <summary>The maximum size of an encoded version.</summary>
     private const int VersionBytes = 28;
 
-    /// <summary>About what a register takes in memory beside its name and its command.</summary>
+    /// <summary>The approximate memory overhead of a register, without its key and command.</summary>
     private const int RowBytes = 192;
 
-    /// <summary>Behind every name of an object.</summary>
+    /// <summary>A key that sorts after every object key.</summary>
     private static readonly byte[] End = [.. Enumerable.Repeat(byte.MaxValue, 4096)];
 
     private static readonly byte[] GenerationKey = [0];
@@ -31,7 +32,7 @@ internal sealed class RegisterTable
     private readonly SortedSet<ObjectKey> _deleted = [];
     private readonly IJournalStore _store;
 
-    /// <summary>The latest that is on its way to the disk, or there.</summary>
+    /// <summary>The highest generation that is durable or being written.</summary>
     private long _next;
 
     public RegisterTable(IJournalStore store)
@@ -45,21 +46,21 @@ internal sealed class RegisterTable
         }
     }
 
-    /// <summary>Durable; it never falls. 0 until this replica has begun: a new voter must know the others' first.</summary>
+    /// <summary>The durable generation, which never falls. It is 0 until a new voter learns it from peers.</summary>
     public long Generation { get; private set; }
 
-    /// <summary>All registers in the order of their names, deletions among them.</summary>
+    /// <summary>All registers, including tombstones, sorted by key.</summary>
     public IEnumerable<Register> All => _registers.Values.OrderBy(static register => register.Object);
 
-    /// <summary>Of all registers, in no order.</summary>
+    /// <summary>The keys of all registers, unsorted.</summary>
     public IEnumerable<ObjectKey> Keys => _registers.Keys;
 
     public int Count => _registers.Count;
 
-    /// <summary>About what all registers take in memory.</summary>
+    /// <summary>The approximate memory use of all registers.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>Those whose last version is a deletion, in the order of their names.</summary>
+    /// <summary>The tombstones, sorted by key.</summary>
     public IEnumerable<Register> Deleted => _deleted.Select(Find);
 
     public int DeletedCount => _deleted.Count;
@@ -69,7 +70,7 @@ internal sealed class RegisterTable
 
     public Register Find(ObjectKey key) => _registers.TryGetValue(key, out var found) ? found : new Register(key, default, ReadOnlyMemory<byte>.Empty);
 
-    /// <summary>Begins anew, with nothing. <see cref="Reach"/> follows.</summary>
+    /// <summary>Discards all registers. Call <see cref="Reach"/> when the returned writes are durable.</summary>
     /// <param name="generation">0 for a replica without a vote.</param>
     public JournalWrite[] Begin(long generation)
     {
@@ -86,7 +87,7 @@ internal sealed class RegisterTable
         return [JournalWrite.DeleteRange(RegisterRows, default, End), JournalWrite.Put(StateRows, GenerationKey, JournalKey.Of(generation))];
     }
 
-    /// <summary>Adds what moves this replica on to that generation; nothing when it is there, or on its way. <see cref="Reach"/> follows.</summary>
+    /// <summary>Adds a write that advances the generation, if needed. Call <see cref="Reach"/> afterwards.</summary>
     public void MoveOn(long generation, List<JournalWrite> writes)
     {
         if (generation > _next && Generation > 0)
@@ -96,11 +97,11 @@ internal sealed class RegisterTable
         }
     }
 
-    /// <summary>That generation is durable.</summary>
+    /// <summary>Applies a generation that has become durable.</summary>
     public void Reach(long generation) => Generation = Math.Max(Generation, generation);
 
-    /// <summary>Adds what stores the register, unless as late a version is here or on its way.</summary>
-    /// <returns>What <see cref="Set"/> gets when it is durable; null when there is nothing to store.</returns>
+    /// <summary>Adds a write of the register, unless an equal or higher version is stored or pending.</summary>
+    /// <returns>The register to pass to <see cref="Set"/> when it is durable; null if nothing was added.</returns>
     public Register? Store(in Register register, List<JournalWrite> writes)
     {
         if (register.Version <= (_underWay.TryGetValue(register.Object, out var newest) ? newest : Find(register.Object).Version))
@@ -108,7 +109,7 @@ internal sealed class RegisterTable
             return null;
         }
 
-        // What came in a message is copied: it would hold the whole frame.
+        // The command is copied, because a slice would keep the whole network frame in memory.
         var command = register.Command.GetValueOrDefault();
         var row = new WireWriter(VersionBytes + command.Length);
         AbdWire.WriteVersion(register.Version, row);
@@ -119,7 +120,7 @@ internal sealed class RegisterTable
         return register with { Command = row.WrittenMemory[start..] };
     }
 
-    /// <summary>This version is durable.</summary>
+    /// <summary>Applies a version that has become durable.</summary>
     public void Set(in Register register)
     {
         var isKnown = _registers.TryGetValue(register.Object, out var before);
@@ -146,7 +147,7 @@ internal sealed class RegisterTable
         }
     }
 
-    /// <summary>Adds what forgets this deletion, if it is the last version here; <see cref="Remove"/> follows when that is durable.</summary>
+    /// <summary>Adds the deletion of a tombstone that is still current. Call <see cref="Remove"/> afterwards.</summary>
     public bool Forget(in Register deleted, List<JournalWrite> writes)
     {
         var isLast = IsLast(deleted);
@@ -158,7 +159,7 @@ internal sealed class RegisterTable
         return isLast;
     }
 
-    /// <summary>It is gone from the disk. A version that came meanwhile follows there, and here.</summary>
+    /// <summary>Applies a tombstone's durable deletion, unless a newer version has arrived meanwhile.</summary>
     public void Remove(in Register deleted)
     {
         if (IsLast(deleted))
@@ -168,7 +169,10 @@ internal sealed class RegisterTable
         }
     }
 
-    /// <summary>The objects behind that one, by their names alone and in their order; all when it is null. With each the bytes that were read for it, which are those of its value too.</summary>
+    /// <summary>
+    /// The keys after the given one, or all keys if it is null, in ascending order. Each comes with the number of bytes
+    /// that were read for it, including its value.
+    /// </summary>
     public IEnumerable<(Register Name, int Read)> NamesAfter(ObjectKey? after) =>
         _store.ReadDurable(RegisterRows, after.GetValueOrDefault().Bytes)
             .Select(static row => (Name: new Register(new ObjectKey(row.Key), default, null), Read: row.Key.Length + row.Value.Length)).SkipWhile(row => row.Name.Object == after);
@@ -176,16 +180,16 @@ internal sealed class RegisterTable
     private bool IsLast(in Register deleted) => Find(deleted.Object) is { IsDeleted: true } last && last.Version == deleted.Version && !_underWay.ContainsKey(deleted.Object);
 }
 
-/// <summary>A version's number says in its upper half in which generation it was chosen.</summary>
+/// <summary>Generations. The upper half of a version number is the generation in which it was chosen.</summary>
 internal static class Generations
 {
     private const int CounterBits = 32;
 
     public static long Of(RegisterVersion version) => version.Number >> CounterBits;
 
-    /// <summary>The number of a version that is later than the one that was found, chosen in that generation.</summary>
+    /// <summary>A version number above the one that was found, in at least the given generation.</summary>
     public static long Next(RegisterVersion found, long generation) => Math.Max(found.Number, generation << CounterBits) + 1;
 
-    /// <summary>Whether a replica in the one generation refuses to store what is of the other.</summary>
+    /// <summary>Whether a replica in the generation <c>own</c> refuses versions of <c>generation</c>.</summary>
     public static bool IsRefused(long generation, long own) => generation < own - 1;
 }

@@ -57,7 +57,7 @@ internal sealed class RegistersActor : RoleActor
     {
         if (!_context.Epoch.Members.Contains(_context.Self))
         {
-            // The voters may have forgotten deletions of what it holds. It gets a vote only when that is erased.
+            // The voters may have removed tombstones of its registers, so it must erase them before it gets a vote.
             Persist(_table.Begin(0), new Synced(_context.Epoch.Number));
         }
         else if (_context.Epoch.Number == 1 && IsNew)

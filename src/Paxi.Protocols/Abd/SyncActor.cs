@@ -9,8 +9,9 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.Abd;
 
 /// <summary>
-/// Has every object read that a phase-1 quorum holds, once after each start: so a replica that was away, or that is new, comes to hold what the others do. While the members change the quorum is one of the voters before, and the epochs
-/// are told when that is done; <see cref="AbdMessage"/>'s file has the protocol, and why that is enough. A new voter begins in the generation of the first of them that has one.
+/// Catches up a new or restarted voter: once after each start, it has the registers role read every object that a
+/// phase-1 quorum holds. In a joint epoch, it lists a quorum of the old voters, and reports to the epochs when it is
+/// done. A new voter starts in the first nonzero generation that they report. AbdMessages.cs has the safety argument.
 /// </summary>
 internal sealed class SyncActor : RoleActor
 {
@@ -20,7 +21,7 @@ internal sealed class SyncActor : RoleActor
     private readonly QuorumSystem _old;
     private bool _hasBegun;
 
-    /// <summary>The last one that was listed; null before the first.</summary>
+    /// <summary>The last key that was listed; null before the first page.</summary>
     private ObjectKey? _after;
     private bool _isLast;
     private long _objects;
@@ -33,7 +34,7 @@ internal sealed class SyncActor : RoleActor
         _hasBegun = RegisterTable.FindGeneration(context.Store) > 0;
     }
 
-    /// <summary>It votes, or will after the joint epoch; at the very first start there is nothing.</summary>
+    /// <summary>Whether this replica is or becomes a voter. A cluster's first start has nothing to copy.</summary>
     private bool IsNeeded => _context.Epoch.Voters.Contains(_context.Self) && (_hasBegun || _context.Epoch.Number > 1);
 
     public static Props Props(ReplicaContext context, AbdOptions options) => Akka.Actor.Props.Create(() => new SyncActor(context, options));
@@ -52,7 +53,7 @@ internal sealed class SyncActor : RoleActor
                 GoOn();
                 break;
             case Refreshed:
-                // Nobody waits for it, and clients shall not.
+                // No membership change waits for this copy, so it pauses to leave capacity for clients.
                 Timers.StartSingleTimer(NextDue.Instance, NextDue.Instance, _options.RetransmitInterval);
                 break;
             case NextDue:
@@ -76,7 +77,7 @@ internal sealed class SyncActor : RoleActor
     protected override RoleStatus Status() =>
         StatusOf(AbdProtocol.Sync, ("synced", _isSynced ? "yes" : "no"), ("read", _objects));
 
-    /// <summary>All voters before, for those behind the last one.</summary>
+    /// <summary>Requests the next page of keys from the old voters.</summary>
     private void AskForObjects()
     {
         var others = VoteSet.All(_context.Members.Length);
@@ -104,11 +105,11 @@ internal sealed class SyncActor : RoleActor
         _rounds.End(round);
         if (!_hasBegun)
         {
-            // None of them has: nothing was ever stored.
+            // No member of the quorum has a generation, so nothing was ever stored.
             Begin(1);
         }
 
-        // Behind the last name of a list its sender may have more.
+        // A sender may have more keys after its page, so the union is complete only up to the lowest last key.
         Register[] objects = [.. round.Objects.Where(key => round.End is not { } end || key <= end).Select(static key => new Register(key, default, null))];
         (_after, _isLast, _objects) = (round.End, round.End is null, _objects + objects.Length);
         if (objects.Length > 0)
@@ -149,12 +150,12 @@ internal sealed class SyncActor : RoleActor
 
     private sealed class ListRound(List list) : Round(list.Round, list)
     {
-        /// <summary>Of the voters before, by their own indexes.</summary>
+        /// <summary>The old voters that have answered, by their indexes in the old quorum system.</summary>
         public VoteSet Listed { get; private set; }
 
         public SortedSet<ObjectKey> Objects { get; } = [];
 
-        /// <summary>The smallest last name of those who had any; null when nobody had.</summary>
+        /// <summary>The lowest last key of all pages; null if all pages were empty.</summary>
         public ObjectKey? End { get; private set; }
 
         public void Take(int member, IReadOnlyList<Register> registers)

@@ -6,13 +6,13 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.Blockchain;
 
-/// <summary>Names a block and the chain that ends in it; the default is the genesis block.</summary>
+/// <summary>Identifies a block and the chain that ends in it. The default is the genesis block.</summary>
 /// <param name="Work">How many hashes the whole chain is expected to have cost.</param>
 internal readonly record struct BlockId(long Height, long Work, UInt128 Hash) : IFormattable
 {
     /// <summary>
-    /// Lighter chains first. Of equal ones the lower hash wins, not the one seen first: mining stops when there is
-    /// nothing to do, so no later block may come to break a tie.
+    /// Sorts chains by ascending work. In a tie, the lower hash wins instead of the first one seen, because idle miners
+    /// stop, so no later block may come to break the tie.
     /// </summary>
     public static readonly Comparer<BlockId> ByWeight = Comparer<BlockId>.Create(static (left, right) =>
         (left.Work, right.Hash, left.Height).CompareTo((right.Work, left.Hash, right.Height)));
@@ -24,17 +24,17 @@ internal readonly record struct BlockId(long Height, long Work, UInt128 Hash) : 
     public string ToString(string? format, IFormatProvider? formatProvider) => ToString();
 }
 
-/// <summary>Requests with a proof of work (Nakamoto, section 4).</summary>
-/// <param name="Bits">The target: the hash begins with so many zero bits.</param>
+/// <summary>A block of requests with a proof of work (Nakamoto, section 4). See BlockchainMessages.cs.</summary>
+/// <param name="Bits">The difficulty: the number of leading zero bits that the hash must have.</param>
 internal sealed record Block(
     BlockId Id, BlockId Parent, ReplicaId Miner, byte Bits, long Nonce, IReadOnlyList<Request> Requests)
 {
     public const byte MostBits = 16;
 
-    /// <summary>Bytes, for all bounds; an empty one counts for enough to keep their number small.</summary>
+    /// <summary>The size in bytes for memory limits. The large overhead also limits the number of blocks.</summary>
     public int Size { get; } = 4096 + Requests.Sum(static request => request.SizeHint);
 
-    /// <summary>Its commands, as the log takes them.</summary>
+    /// <summary>The block's commands as one batch for the log.</summary>
     public Batch ToBatch() =>
         Requests.Count == 0 ? Batch.NoOp : BatchWriter.Join([.. Requests.Select(static request => request.Batch)]);
 
@@ -59,12 +59,12 @@ internal sealed record Block(
         return BinaryPrimitives.ReadUInt128BigEndian(hash);
     }
 
-    /// <summary>Whether hash, height and work are what it claims, and its requests well formed.</summary>
+    /// <summary>Whether the block's hash, height and work are correct, and its requests are well formed.</summary>
     public bool IsValid(int leastBits) => Bits >= leastBits && Bits <= MostBits
         && Try(Content(Parent, Miner, Bits, Requests), Nonce, Parent, Bits) == Id
         && Requests.All(static request => BatchReader.TryValidateBlocks(request.Batch, out _));
 
-    /// <summary>All but the nonce, hashed once, so that a try costs the same whatever the block holds.</summary>
+    /// <summary>Hashes everything except the nonce once, so that the cost of an attempt is constant.</summary>
     private static UInt128 Content(BlockId parent, ReplicaId miner, byte bits, IReadOnlyList<Request> requests)
     {
         var writer = new WireWriter();

@@ -2,28 +2,28 @@ using Paxi.Shared;
 
 namespace Paxi.Protocols.Blockchain;
 
-/// <summary>The blocks above the last final one: the branches that grow from it, and orphans without a parent.</summary>
+/// <summary>The blocks above the last final one: its branches, and orphans whose parent is missing.</summary>
 /// <param name="root">The last final block.</param>
-/// <param name="orphanBytes">Beyond this the lightest orphans go.</param>
+/// <param name="orphanBytes">The size limit of the orphans. Those with the least work are dropped first.</param>
 internal sealed class BlockTree(BlockId root, long orphanBytes)
 {
-    // By weight, so a parent comes before its children.
+    // Both are sorted by total work, so a parent comes before its children.
     private readonly SortedList<BlockId, Block> _blocks = new(BlockId.ByWeight);
     private readonly SortedList<BlockId, Block> _orphans = new(BlockId.ByWeight);
 
     public BlockId Root { get; private set; } = root;
 
-    /// <summary>Of the branches.</summary>
+    /// <summary>The size of the blocks on the branches.</summary>
     public long Bytes { get; private set; }
 
     public long OrphanBytes { get; private set; }
 
-    /// <summary>Whether it is the root or on a branch.</summary>
+    /// <summary>Whether the block is the root or on a branch.</summary>
     public bool Has(BlockId id) => id == Root || _blocks.ContainsKey(id);
 
     public bool IsNew(BlockId id) => id.Height > Root.Height && !Has(id) && !_orphans.ContainsKey(id);
 
-    /// <summary>That block and those below it, without the root; nothing when it is on no branch.</summary>
+    /// <summary>The block and its ancestors, excluding the root; empty if it is on no branch.</summary>
     public IEnumerable<Block> Down(BlockId id)
     {
         for (; _blocks.TryGetValue(id, out var block); id = block.Parent)
@@ -32,7 +32,7 @@ internal sealed class BlockTree(BlockId root, long orphanBytes)
         }
     }
 
-    /// <summary>The block of that chain at that height, or the nearest that there is.</summary>
+    /// <summary>The block's ancestor at that height, or the nearest one that is known.</summary>
     public BlockId At(BlockId id, long height)
     {
         while (id.Height > height && _blocks.TryGetValue(id, out var block))
@@ -45,14 +45,14 @@ internal sealed class BlockTree(BlockId root, long orphanBytes)
 
     public bool Extends(BlockId id, BlockId ancestor) => At(id, ancestor.Height) == ancestor;
 
-    /// <summary>The end of the chain with the most work among those through that block.</summary>
+    /// <summary>The tip of the chain with the most work among those that contain the given block.</summary>
     public BlockId Heaviest(BlockId through) => _blocks.Keys.LastOrDefault(id => Extends(id, through), through);
 
     /// <summary>The hashes of the requests on that branch.</summary>
     public HashSet<UInt128> Requests(BlockId tip) =>
         [.. Down(tip).SelectMany(static block => block.Requests).Select(static request => request.Hash)];
 
-    /// <summary>The highest block of that chain that is no orphan.</summary>
+    /// <summary>The highest block of that chain that is not a stored orphan.</summary>
     public BlockId BelowOrphans(BlockId id)
     {
         while (_orphans.TryGetValue(id, out var orphan))
@@ -63,19 +63,19 @@ internal sealed class BlockTree(BlockId root, long orphanBytes)
         return id;
     }
 
-    /// <summary>At how many heights up to this one there is more than one block.</summary>
+    /// <summary>The number of heights up to this one that have more than one block.</summary>
     public int Forks(long height) => _blocks.Keys.Concat(_orphans.Keys).Where(id => id.Height <= height)
         .CountBy(static id => id.Height).Count(static blocks => blocks.Value > 1);
 
-    /// <summary>Takes a block that <see cref="IsNew"/>; it is an orphan until <see cref="Connect"/>.</summary>
+    /// <summary>Adds a new block. It is an orphan until <see cref="Connect"/> is called.</summary>
     public void Add(Block block)
     {
         _orphans.Add(block.Id, block);
         OrphanBytes += block.Size;
     }
 
-    /// <summary>Puts orphans on their parents; one that repeats a request of its branch goes.</summary>
-    /// <returns>The blocks that are on a branch now.</returns>
+    /// <summary>Attaches orphans to their parents, and drops any that repeats a request of its branch.</summary>
+    /// <returns>The blocks that were attached.</returns>
     public List<Block> Connect()
     {
         var connected = new List<Block>();
@@ -99,8 +99,8 @@ internal sealed class BlockTree(BlockId root, long orphanBytes)
         return connected;
     }
 
-    /// <summary>That block is final, whether it is here or not.</summary>
-    /// <returns>The blocks that go: all that do not grow from it.</returns>
+    /// <summary>Makes a final block the root, even if the tree does not have it.</summary>
+    /// <returns>The removed blocks, which are all except the descendants of the new root.</returns>
     public List<Block> MoveRoot(BlockId final)
     {
         if (final.Height <= Root.Height)
@@ -112,7 +112,7 @@ internal sealed class BlockTree(BlockId root, long orphanBytes)
         return Remove(block => !Has(block.Parent));
     }
 
-    /// <returns>The blocks that go: all that are on none of these chains.</returns>
+    /// <returns>The removed blocks, which are those on none of these chains.</returns>
     public List<Block> KeepOnly(IEnumerable<BlockId> tips)
     {
         var kept = tips.SelectMany(Down).Select(static block => block.Id).ToHashSet();

@@ -4,10 +4,10 @@ using Paxi.Actors.Wire;
 namespace Paxi.Protocols.Blockchain;
 
 /// <summary>
-/// What a miner has on disk beside the log.
+/// A miner's journal tables in addition to the log. BlockchainMessages.cs describes the protocol.
 /// <code>
-/// table 4   id       block    those that are not final
-/// table 5   height   id       of the last final blocks; none where the log came from another replica
+/// table 4   id       block    the blocks that are not final
+/// table 5   height   id       the IDs of recent final blocks, except those fetched from a peer's log
 /// table 6   0        votes
 /// </code>
 /// </summary>
@@ -17,7 +17,7 @@ internal static class BlockchainJournal
     public const byte FinalTable = 5;
     public const byte VoteTable = 6;
 
-    /// <summary>Ids of final blocks stay for this many heights at least, and for twice as many at most.</summary>
+    /// <summary>The IDs of final blocks are kept for at least this many heights, and at most twice as many.</summary>
     private const int Remembered = 1 << 16;
 
     public static JournalWrite Put(Block block) =>
@@ -30,7 +30,7 @@ internal static class BlockchainJournal
 
     public static JournalWrite Final(BlockId id) => JournalWrite.Put(FinalTable, JournalKey.Of(id.Height), Bytes(id));
 
-    /// <summary>What may go when the final height moves on.</summary>
+    /// <summary>The writes that delete old IDs when the final height advances.</summary>
     public static JournalWrite[] Forget(long from, long to) => from / Remembered == to / Remembered ? []
         : [JournalWrite.DeleteRange(FinalTable, JournalKey.Of(0), JournalKey.Of(to - Remembered + 1))];
 

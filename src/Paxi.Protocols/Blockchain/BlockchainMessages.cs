@@ -1,6 +1,6 @@
-// A proof-of-work chain [1], for teaching. Every replica mines on the heaviest chain that it knows. Two blocks on one
-// parent are a fork; a replica that learns of a heavier branch goes over to it, and the requests of the branch that it
-// leaves are mined again. A block is deep when it and those on top of it are `confirmations` many.
+// A proof-of-work chain [1], for teaching. Every replica mines on the heaviest chain that it knows. Two blocks with one
+// parent are a fork. A replica that learns of a heavier branch switches to it, and mines the requests of the abandoned
+// branch again. A block is "deep" when it has `confirmations` confirmations, counting itself.
 //
 //   Client      Miner A                     Miner B
 //     | ---------> | Request -----------------> |
@@ -10,11 +10,11 @@
 //     |            | <--- View: precommit ----> |  "a majority says so"
 //     | <--------- | executes                   |  executes
 //
-// Depth alone makes nothing final: both sides of a partition bury their own blocks. So by default a deep block is
-// final only after two votes of a majority, as in [2] but for crashes alone; Finality.cs has the rules. With
-// `finality = depth` there are no votes, and a partition can undo what was answered.
+// Depth alone makes nothing final, because both sides of a partition confirm their own blocks. So by default a deep
+// block is final only after two votes of a majority, as in [2] but for crash faults only (Finality.cs). With `finality
+// = depth` there are no votes, and a partition can undo acknowledged writes.
 //
-// Final blocks are the slots of the kernel's log, which executes them and hands them to whoever was away:
+// Final blocks become the slots of the shared log component, which executes them and serves them to lagging replicas:
 //
 //   Miner A                     Miner B
 //     | <--------- Blocks or View |  names a block that A lacks
@@ -43,23 +43,23 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.Blockchain;
 
-/// <summary>The commands that a client sent together: for everybody's pool, and then in a block.</summary>
+/// <summary>The commands that a client sent together. They are broadcast to all pools, and then mined.</summary>
 internal sealed record Request(Batch Batch) : IWireMessage
 {
-    /// <summary>The same for a request that comes again.</summary>
+    /// <summary>Identifies the request, so that duplicates are recognized.</summary>
     public UInt128 Hash { get; } = Block.HashOf(Batch.Payload.Span);
 
-    /// <summary>With what it takes to keep it, so that a bound in bytes bounds the number too.</summary>
+    /// <summary>Includes the memory overhead, so that a limit in bytes also limits the number of requests.</summary>
     public int SizeHint => 256 + Batch.Payload.Length;
 }
 
-/// <summary>A block that was just mined, or those that were asked for; parents first.</summary>
+/// <summary>A newly mined block, or the answer to a <see cref="Fetch"/>. Parents come first.</summary>
 internal sealed record Blocks(ReplicaId From, IReadOnlyList<Block> Chain) : IWireMessage
 {
     public int SizeHint => 8 + Chain.Sum(static block => block.Size);
 }
 
-/// <summary>Where a replica stands. All of it is on its disk, with the blocks that it names.</summary>
+/// <summary>A replica's best chain and votes. They are durable, as are the blocks that they name.</summary>
 /// <param name="Tip">The end of its best chain.</param>
 /// <param name="Final">Its last final block.</param>
 internal sealed record View(ReplicaId From, BlockId Tip, BlockId Final, Votes Votes) : IWireMessage
@@ -69,20 +69,20 @@ internal sealed record View(ReplicaId From, BlockId Tip, BlockId Final, Votes Vo
     public BlockId[] Named() => [Tip, Votes.Lock, Votes.Prevote ?? Final, Votes.Precommit ?? Final];
 }
 
-/// <summary>What a replica says in a round. A vote for a block is one for all below it too.</summary>
-/// <param name="Lock">Whatever became final in an earlier round is this block or below it.</param>
+/// <summary>A replica's votes in a round. A vote for a block also counts for its ancestors.</summary>
+/// <param name="Lock">Every block that became final in an earlier round is this one or an ancestor.</param>
 internal sealed record Votes(long Round, BlockId Lock, BlockId? Prevote = null, BlockId? Precommit = null)
 {
-    /// <summary>Grows with each step of a replica.</summary>
+    /// <summary>A number that grows with each vote and round, and so orders a replica's views.</summary>
     public long Step => (3 * Round) + (Precommit is not null ? 2 : Prevote is not null ? 1 : 0);
 }
 
-/// <summary>Asks for a block and those below it, as far as they are not below <paramref name="Tip"/> too.</summary>
+/// <summary>Requests a block and its ancestors, except those on the chain of <paramref name="Tip"/>.</summary>
 internal sealed record Fetch(ReplicaId From, BlockId Wanted, BlockId Tip, BlockId Final) : IWireMessage
 {
     public int SizeHint => 120;
 }
 
-/// <summary>The answer to a <see cref="Fetch"/> for a height that is final here, and so in the log alone.</summary>
-/// <param name="IsRival">Another block than the asker's last final one is known to be final at that height.</param>
+/// <summary>Answers a <see cref="Fetch"/> for a height that is final, and therefore only in the log.</summary>
+/// <param name="IsRival">Whether the sender has a different final block at the requester's final height.</param>
 internal sealed record Behind(ReplicaId From, BlockId Final, bool IsRival) : IWireMessage;

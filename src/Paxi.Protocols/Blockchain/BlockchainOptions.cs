@@ -8,7 +8,7 @@ namespace Paxi.Protocols.Blockchain;
 /// <summary>The settings that all protocols have, and the section <c>paxi.protocol.blockchain</c>.</summary>
 internal sealed record BlockchainOptions : ProtocolOptions
 {
-    /// <summary>A miner raises its difficulty by up to so many bits while deep blocks do not become final.</summary>
+    /// <summary>The most bits that a miner adds to its difficulty while confirmed blocks wait for votes.</summary>
     public const int MostExtraBits = 4;
 
     private const string Defaults = """
@@ -37,7 +37,7 @@ internal sealed record BlockchainOptions : ProtocolOptions
 
     private static readonly Config s_defaults = ConfigurationFactory.ParseString($"protocol.blockchain {{\n{Defaults}\n}}");
 
-    /// <exception cref="ArgumentException">A value is out of range: the one line to show.</exception>
+    /// <exception cref="ArgumentException">A value is out of range.</exception>
     public BlockchainOptions(Config paxi)
         : base(paxi)
     {

@@ -18,7 +18,7 @@ public sealed class BlockchainProtocol : IProtocol
 
     public string Name => "blockchain";
 
-    /// <summary>With <c>finality = depth</c> it is judged by the same promises, and a partition breaks them.</summary>
+    /// <summary>The guarantees are also checked with <c>finality = depth</c>, where partitions break them.</summary>
     public ProtocolPromises Promises { get; } =
         new(Linearizable: true, [ReadMode.Log, ReadMode.Any], Transactions: true)
         {

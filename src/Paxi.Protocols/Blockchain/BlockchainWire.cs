@@ -5,7 +5,7 @@ using static Paxi.Protocols.Blockchain.BlockchainProtocol;
 
 namespace Paxi.Protocols.Blockchain;
 
-/// <summary>The binary forms, in messages and in the journal.</summary>
+/// <summary>The binary format of the types in BlockchainMessages.cs, on the wire and in the journal.</summary>
 internal static class BlockchainWire
 {
     public static void Register(WireRegistry registry)
@@ -96,7 +96,7 @@ internal static class BlockchainWire
         return new Block(id, parent, miner, bits, nonce, requests);
     }
 
-    /// <summary>With bytes of its own: a slice would keep the whole frame that it came in.</summary>
+    /// <summary>Copies the payload, because a slice would keep the whole network frame in memory.</summary>
     public static Request ToRequest(this Batch batch) => new(new Batch(batch.Count, batch.Payload.ToArray()));
 
     private static Request Request(this ref WireReader reader) => BatchWire.ReadBatch(ref reader).ToRequest();

@@ -3,19 +3,19 @@ using Paxi.Actors.Quorums;
 namespace Paxi.Protocols.Blockchain;
 
 /// <summary>
-/// Makes deep blocks final, in rounds without a leader or a clock. In each round a replica
+/// Makes deep blocks (see BlockchainMessages.cs) final, without a leader or a clock. In each round a replica
 /// <list type="number">
 /// <item>prevotes the highest deep block of its best chain, or its lock if that is higher;</item>
 /// <item>with the prevotes of a majority, precommits the highest block that a majority has prevoted;</item>
 /// <item>with the precommits of a majority, takes the highest block that a majority has precommitted as final, and
-/// the highest that anybody has as its lock for the next round. Its best chain goes through its lock.</item>
+/// the highest single precommit as its lock for the next round. Its best chain must contain its lock.</item>
 /// </list>
-/// Majorities meet, so the precommits of a round lie on one chain, and whoever leaves the round has seen one at or
-/// above each block that became final in it. From then on all locks, and so all votes, are at or above that block.
+/// Majorities intersect, so a round's precommits lie on one chain, and a replica that leaves the round has seen one at
+/// or above each block that became final in it. All later locks, and so all votes, are at or above that block.
 /// </summary>
 internal sealed class Finality(BlockTree tree, QuorumSystem quorums, Votes stored)
 {
-    /// <summary>The last word of each member; this replica's too, once it is durable.</summary>
+    /// <summary>The latest view of each member. This replica's own is included once it is durable.</summary>
     private readonly View?[] _views = new View?[quorums.Members.Length];
 
     public Votes Own { get; private set; } = stored;
@@ -29,8 +29,8 @@ internal sealed class Finality(BlockTree tree, QuorumSystem quorums, Votes store
     }
 
     /// <summary>
-    /// After the root has moved. An own vote that is below it or has lost becomes one for the root: that supports
-    /// nothing but what is final, and others can count it without blocks that nobody has any more.
+    /// Replaces this replica's votes for removed blocks with votes for the new root. Such a vote supports only final
+    /// blocks, and peers can count it without fetching blocks that no longer exist.
     /// </summary>
     public void Rebase()
     {
@@ -62,7 +62,7 @@ internal sealed class Finality(BlockTree tree, QuorumSystem quorums, Votes store
         }
     }
 
-    /// <summary>Step 3; or takes over round, lock and final block of a replica that is further.</summary>
+    /// <summary>Step 3. It also adopts the round, lock and final block of a replica that is ahead.</summary>
     /// <returns>The highest block of the tree that is known to be final.</returns>
     public BlockId Conclude()
     {
@@ -88,18 +88,19 @@ internal sealed class Finality(BlockTree tree, QuorumSystem quorums, Votes store
         return final;
     }
 
-    /// <summary>A vote counts when its chain is here: so a majority has each final block on disk.</summary>
+    /// <summary>A vote counts only if its chain is stored here, so a majority stores each final block.</summary>
     private BlockId? Find(BlockId? vote) =>
         vote is not { } id ? null : id.Height <= tree.Root.Height ? tree.Root : tree.Has(id) ? id : null;
 
-    /// <summary>Of this round's votes of one kind; null without those of a majority.</summary>
+    /// <summary>Counts this round's prevotes or precommits; null unless a majority has voted.</summary>
     private (BlockId Agreed, BlockId Highest)? Count(Func<Votes, BlockId?> kind)
     {
         Span<BlockId?> votes = stackalloc BlockId?[_views.Length];
         var (voters, highest) = (VoteSet.Empty, tree.Root);
         for (var member = 0; member < votes.Length; member++)
         {
-            // A vote that was rebased must not pass for one that was cast, so the voter's root must be final here.
+            // A vote that was rebased must not be mistaken for one that was cast, so the voter's root must be final
+            // here.
             votes[member] = _views[member] is { } view && view.Votes.Round == Own.Round
                 && view.Final.Height <= tree.Root.Height ? Find(kind(view.Votes)) : null;
             if (votes[member] is { } vote)

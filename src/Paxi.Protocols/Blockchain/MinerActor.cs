@@ -87,7 +87,7 @@ internal sealed class MinerActor : RoleActor
     /// <summary>Enough bytes for a full chain of each member. Beyond them, unused forks are pruned.</summary>
     private long TreeBytes => 2L * Mining.MaxOpenBytes * _context.Members.Length;
 
-    /// <summary>The view of a member names at most four chains.</summary>
+    /// <summary>The limit has a factor of four, because a member's view names up to four chains.</summary>
     private bool HasRoomForBlocks => _unwrittenBytes < LogKeeper.MostUnwrittenBytes && _tree.Bytes < 4 * TreeBytes;
 
     public static Props Props(ReplicaContext context) => Akka.Actor.Props.Create(() => new MinerActor(context));
@@ -431,7 +431,7 @@ internal sealed class MinerActor : RoleActor
         _log.Decide(entry.Slot, isAsked ? _context.Self : entry.Ballot.Owner);
     }
 
-    /// <summary>Repairs all loss: a view carries the votes, and makes other nodes fetch what they lack.</summary>
+    /// <summary>Recovers from lost messages: a view repeats the votes, and makes peers fetch missing blocks.</summary>
     private void OnTick()
     {
         _publisher.OnTick(OwnView);

@@ -4,10 +4,10 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Protocols.Blockchain;
 
 /// <summary>
-/// The proof of work (Nakamoto, section 4). A timer stands for the time that the search would take. The search has no
+/// The proof of work (Nakamoto, section 4). A timer simulates the time that the search would take. The search has no
 /// memory, so the timer keeps running when the tip changes.
 /// <code>
-/// Idle        --there are requests to mine or to bury--> Searching
+/// Idle        --there are requests to mine or confirm--> Searching
 /// Searching   --the difficulty changes-----------------> Searching, with a new timer
 /// Searching   --the timer fires (Found)----------------> Idle, with a block if there still are such requests
 /// </code>
@@ -65,7 +65,7 @@ internal sealed class Mining(
             ? Math.Max(0, DeepHeight(tip) - oldest.Parent.Height)
             : 0;
 
-    /// <summary>The requests of the next block; null if there is nothing to mine and nothing to bury.</summary>
+    /// <summary>The requests of the next block; null if there is nothing to mine or to confirm.</summary>
     private List<Request>? NextRequests(BlockId tip)
     {
         var hasRoom = Overdue(tip) < MaxOverdue && tree.Down(tip).Sum(static block => (long)block.Size) < MaxOpenBytes;

@@ -1,8 +1,8 @@
 namespace Paxi.Protocols.Blockchain;
 
 /// <summary>
-/// Requests in the order of their arrival. Each stays until it is in a final block, so a reorganization has nothing
-/// to put back.
+/// The mempool: pending requests in the order of their arrival. Each stays until it is in a final block, so nothing has
+/// to be put back when the miner switches to another branch.
 /// </summary>
 internal sealed class Pool
 {
@@ -15,7 +15,7 @@ internal sealed class Pool
 
     public long Bytes { get; private set; }
 
-    /// <returns>False when it is new and there is no room.</returns>
+    /// <returns>False if the request is new and the pool is full.</returns>
     public bool TryAdd(Request request, bool isAsked)
     {
         if (!_isAsked.TryGetValue(request.Hash, out var wasAsked))
@@ -35,14 +35,14 @@ internal sealed class Pool
 
     public bool IsAsked(Request request) => _isAsked.GetValueOrDefault(request.Hash);
 
-    /// <summary>The oldest that are not mined yet, up to so many bytes; a longer one goes alone.</summary>
+    /// <summary>The oldest unmined requests that fit the size limit. A larger one is returned alone.</summary>
     public List<Request> Next(HashSet<UInt128> mined, long bytes) =>
     [
         .. _requests.Where(request => !mined.Contains(request.Hash))
             .TakeWhile((request, index) => (bytes -= request.SizeHint) >= 0 || index == 0),
     ];
 
-    /// <returns>Those that went.</returns>
+    /// <returns>The removed requests.</returns>
     public List<Request> Remove(Predicate<Request> goes)
     {
         var gone = _requests.FindAll(goes);

@@ -5,7 +5,7 @@ using Paxi.Actors.Replicas;
 
 namespace Paxi.Protocols.Blockchain;
 
-/// <summary>Broadcasts this node's view, but only when it is durable, so that no crash retracts a vote.</summary>
+/// <summary>Broadcasts this node's tip and votes once they are durable, so that no crash retracts a vote.</summary>
 internal sealed class ViewPublisher(ReplicaContext context, BlockTree tree)
 {
     /// <summary>Whether <see cref="LastWritten"/> still waits for the disk. At most one view does.</summary>

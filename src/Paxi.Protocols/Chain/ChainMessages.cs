@@ -5,10 +5,11 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.Chain;
 
-// Chain replication [1], and CRAQ [2] by a setting.
+// Chain replication [1], optionally with CRAQ [2].
 //
-// The replicas that take part stand in a row. The head gives each batch of writes the next slot and writes it down; each replica that has it on its disk hands it to the next one. What the tail has on its disk all
-// have: it is decided. The tail says so, and the head, which knows who asked, answers; the others hear it with the next update.
+// The in-sync replicas form a chain. The head assigns the next slot to each batch of writes. Each replica stores the
+// batch, and then passes it to its successor. When the tail has stored it, all replicas have it, so it is decided. The
+// tail notifies the head, which answers the client. The others learn of the decision with the next update.
 //
 //   Client       Head           Middle          Tail
 //     | write --> |               |               |
@@ -23,19 +24,22 @@ namespace Paxi.Protocols.Chain;
 //     | read -----------------------------------> |
 //     | <---------------------------------------- |
 //
-// Reads that come together with writes go with them: the head answers them from the state after that slot. They take no place in it.
+// The head answers reads that arrive with writes from the state after that slot. They are not stored in the slot.
 //
-// CRAQ: every replica answers reads, and the tail says to all at once what is decided. One that has a write of the key which it does not know to be decided asks the tail how far that is, and answers with the state after that slot. It never waits for the
-// write itself: whatever the tail has decided is here.
+// With CRAQ, every replica answers reads, and the tail broadcasts each decision. A replica that has a possibly
+// undecided write of the key asks the tail for its last decided slot, and answers from the state after that slot. It
+// never waits for the write itself, because it already has everything that the tail has decided.
 //
-// A chain never decides by itself who is dead. Its epochs do, by a majority of the voters (Epochs/InSyncSet.cs): who is silent is left out, who has caught up is put behind the tail. In a new epoch the head, which has all
-// that was ever decided, writes what it has beyond that again, in the ballot of the epoch, and an empty batch behind it: the epoch's beginning. Who has that one has everything before it. No number of a
-// ballot goes over the wire, for a message is taken in its own epoch only.
+// A majority of the voters reconfigures the chain by deciding a new epoch (InSyncSet.cs). It drops a silent replica,
+// and appends one that has caught up. The new head has every decided update. It rewrites its undecided entries in the
+// epoch's ballot, and then appends an empty batch, the start marker. A replica that has the marker has everything
+// before it. Updates carry no ballot, because a message is accepted only in the epoch in which it was sent.
 //
 // When the only replica that had everything loses its disk, the head of the next epoch first gathers the log
 // from all the others (Gathering.cs).
 //
-// Who serves reads alone must know that nothing is decided without it, so it needs a lease (Epochs/ReadLeases.cs). Without one a read waits for a slot.
+// A replica that answers reads locally must know that nothing is decided without it, so it needs a lease
+// (ReadLeases.cs). Without one, a read waits for a slot.
 //
 // A repair needs no joint epoch: a decision needs every member of the chain, so each member has every write that was
 // decided in its epoch. This one rule replaces those of [1] for the head, the middle and the tail, and also covers
@@ -44,29 +48,32 @@ namespace Paxi.Protocols.Chain;
 // [1] van Renesse and Schneider: Chain Replication for Supporting High Throughput and Availability. OSDI 2004.
 // [2] Terrace and Freedman: Object Storage on CRAQ. USENIX ATC 2009.
 
-/// <summary>To the next one in the chain: this batch is in this slot, durably, at all before you.</summary>
+/// <summary>Passes a slot to the successor. It is durable at the sender and at all servers before it.</summary>
 /// <param name="Decided">Every slot up to this one is decided.</param>
-/// <param name="Begins">The slot that is the epoch's beginning; 0 while the sender does not know.</param>
+/// <param name="Begins">The slot of the epoch's start marker; 0 if the sender does not know it.</param>
 public sealed record Update(ReplicaId From, long Slot, long Decided, long Begins, Batch Batch) : IWireMessage
 {
     public int SizeHint => 40 + Batch.Payload.Length;
 }
 
-/// <summary>Every slot up to <paramref name="Decided"/> is decided: at once from the tail to the head, with CRAQ to all; and now and then from the tail to all, and from each to the next one.</summary>
+/// <summary>
+/// Reports the last decided slot. The tail sends it immediately to the head, or with CRAQ to all servers. Periodically,
+/// the tail sends it to all, and every other server to its successor.
+/// </summary>
 /// <param name="Begins">As in <see cref="Update"/>.</param>
 public sealed record Progress(ReplicaId From, long Decided, long Begins) : IWireMessage;
 
-/// <summary>Up to where is it decided? CRAQ asks the tail, and a replica that was left out anybody.</summary>
-/// <param name="Round">The asker's number for this question.</param>
+/// <summary>Requests the last decided slot. CRAQ asks the tail; a server outside the chain asks any.</summary>
+/// <param name="Round">The sender's number for this query.</param>
 public sealed record DecidedQuery(ReplicaId From, long Round) : IWireMessage;
 
-/// <summary>The answer. One that takes part gets it only of a replica that has all that was decided before the epoch.</summary>
+/// <summary>The last decided slot. Members of the chain get it only after the start marker is decided.</summary>
 public sealed record DecidedTo(ReplicaId From, long Round, long Decided) : IWireMessage;
 
-/// <summary>From the head of an epoch in which nobody has everything: what do you have from this slot on?</summary>
+/// <summary>Requests the entries from this slot on, for a head that may lack decided ones (Gathering.cs).</summary>
 public sealed record Gather(ReplicaId From, long Slot) : IWireMessage;
 
-/// <summary>The answer: the first of the entries from <paramref name="Slot"/> on that are not known to be decided, each with its ballot; none when there are no more.</summary>
+/// <summary>The next undecided entries from <paramref name="Slot"/> on; empty if there are no more.</summary>
 /// <param name="Decided">Every slot up to this one is decided, and can be fetched from the sender.</param>
 public sealed record Gathered(ReplicaId From, long Slot, long Decided, IReadOnlyList<LogEntry> Entries) : IWireMessage
 {

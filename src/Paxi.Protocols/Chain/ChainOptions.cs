@@ -31,32 +31,31 @@ public sealed record ChainOptions : ProtocolOptions
         Log = LogOptions.Create(paxi, ChainProtocol.Log);
     }
 
-    /// <summary>Slots under way at a time.</summary>
+    /// <summary>The maximum number of slots in flight.</summary>
     public int Pipeline { get; init; }
 
-    /// <summary>While slots are under way, another is opened no sooner than this after the last one, unless a full batch waits.</summary>
+    /// <summary>The minimum time between slots while others are in flight, unless a full batch waits.</summary>
     public TimeSpan Pace { get; init; }
 
-    /// <summary>Whether a replica may answer reads alone.</summary>
+    /// <summary>Whether leases are enabled, with which a replica answers reads locally.</summary>
     public bool HasLeases { get; init; }
 
     /// <summary>Whether every replica answers reads, and not the tail alone.</summary>
     public bool IsCraq { get; init; }
 
-    /// <summary>Who is silent for this time is left out.</summary>
+    /// <summary>The timeout after which a silent replica is removed from the chain.</summary>
     public TimeSpan LeavesOutAfter { get; init; }
 
-    /// <summary>A read that cannot be answered for this long is given up; its client asks again.</summary>
+    /// <summary>The timeout of a read. The read is then dropped, and its client retries.</summary>
     public TimeSpan ReadPatience => 4 * ElectionTimeout;
 
-    /// <summary>How the log is kept.</summary>
     internal LogOptions Log { get; }
 
-    /// <exception cref="ArgumentException">A value is out of range: the one line to show.</exception>
+    /// <exception cref="ArgumentException">A value is out of range.</exception>
     public static ChainOptions Create(Config paxi) => new(paxi);
 
-    /// <summary>Of <c>leave-out-after</c>.</summary>
-    /// <exception cref="ArgumentException">It is out of range: the one line to show.</exception>
+    /// <summary>Reads the setting <c>leave-out-after</c>.</summary>
+    /// <exception cref="ArgumentException">The value is out of range.</exception>
     internal static TimeSpan ReadSilence(Config paxi)
     {
         const int Least = 100;

@@ -9,10 +9,10 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.Chain;
 
-/// <summary>Chain replication, and CRAQ by a setting; <see cref="Update"/>'s file has the protocol.</summary>
+/// <summary>Chain replication, optionally with CRAQ. ChainMessages.cs describes the protocol.</summary>
 public sealed class ChainProtocol : IProtocol
 {
-    /// <summary>The role that has the log, and is the replica's place in the chain.</summary>
+    /// <summary>The role that stores the log, and acts as the head, a middle server or the tail.</summary>
     internal const string Role = "chain";
 
     private const byte FirstTag = 32;
@@ -35,7 +35,7 @@ public sealed class ChainProtocol : IProtocol
 
     public string ProposerRole => Role;
 
-    /// <summary>Reads have another place than writes, so each replica looks at what it is asked.</summary>
+    /// <summary>Writes go to the head and reads to the tail, so each replica routes its own requests.</summary>
     public bool ProposesAnywhere => true;
 
     public string ReaderRole => Role;
@@ -44,10 +44,10 @@ public sealed class ChainProtocol : IProtocol
 
     public TimeSpan? LeavesOutAfter(Config settings) => ChainOptions.ReadSilence(settings);
 
-    /// <summary>Without CRAQ only head and tail serve, and a client elsewhere pays two hops for everything.</summary>
+    /// <summary>True only with CRAQ. Otherwise a client of a middle server pays two hops for every request.</summary>
     public bool KeepsClients(Config settings) => ChainOptions.Create(settings).IsCraq;
 
-    /// <summary>What all have is decided, and any one of them knows it.</summary>
+    /// <summary>A decision needs every member, so any one member has all decided updates.</summary>
     public QuorumSystem CreateQuorums(ImmutableArray<ReplicaId> members, Config settings) => QuorumSystem.All(members);
 
     public void RegisterMessages(WireRegistry registry)

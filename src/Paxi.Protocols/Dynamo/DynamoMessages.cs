@@ -4,11 +4,11 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.Dynamo;
 
-// Dynamo [1]: nothing is ordered and nobody leads. The ring gives each object a preference list of all voters; the
-// first N are its owners. Replicas exchange all that they know of an object (Versions) and merge it. A merge may be
-// repeated and reordered, so owners that go on exchanging come to hold the same. Reads are not linearizable.
+// Dynamo [1] has no log and no leader. The ring gives each object a preference list of all voters, of which the first N
+// are its owners. Replicas exchange and merge their versions of an object (Versions.cs). Merging is idempotent and
+// commutative, so owners that keep exchanging converge. Reads are not linearizable.
 //
-//   Client       Coordinator            Owners; for each silent one the next of the list, a stand-in
+//   Client       Coordinator            Owners; the next node of the list is a "stand-in" for a silent one
 //     | write -----> | Store ------------> |
 //     |              |                     | merge, sync
 //     | <------ done | <----------- Stored |    W of them
@@ -17,14 +17,14 @@ namespace Paxi.Protocols.Dynamo;
 //     | <----- value | <---------- Fetched |    R of them, merged
 //     |              | Store ------------> |    read repair: when the rest have answered, to owners that lack something
 //
-// A plain write replaces every version of an earlier time, and whoever is asked coordinates it. A write with a context
-// replaces what its client had read, and no more [2]. An entry (writer, time) of a vector stands for all versions of
-// that writer up to the time, so a writer must have all its earlier versions of the object. Therefore such a write is
-// passed to an owner, is on that one's disk before anybody hears of it, and the writer's name lives and dies with the
-// object's row there.
+// A plain write replaces every version with an earlier timestamp, and any replica can coordinate it. A write with a
+// context (the version vector of an earlier read) replaces only the versions that its client has read [2]. A vector
+// entry (writer, time) covers all versions of that writer up to that time, so a writer must have all its earlier
+// versions of the object. Such a write is therefore forwarded to an owner, which stores it before it replicates it, and
+// a writer ID is used only as long as the object's row exists at that owner.
 //
-// In the background a replica pushes partitions to another. When a push has ended, the other has on disk all that the
-// one had of them at its beginning.
+// In the background, a replica "pushes" partitions to a peer. When a push is complete, the peer has stored everything
+// that the sender had in those partitions when it began.
 //
 //   Replica                     Another
 //     | Compare -----------------> |    nodes of the Merkle trees, from the roots down
@@ -34,11 +34,11 @@ namespace Paxi.Protocols.Dynamo;
 //     | Transfer ----------------> | merge, sync
 //     | <------------------- Lacks |    nothing
 //
-//   Anti-entropy: an owner pushes to each other owner in turn.
-//   Hinted hand-off: what a replica holds and does not own is a hint. It is dropped when all owners have had it pushed.
-//   Members: in a joint epoch reads and writes need R and W on the old ring and on the new one, and each old voter
-//     pushes all that it holds to the new ring. A new voter is synced when all old ones that answer, a majority at
-//     least, have done so. What a replica no longer owns afterwards is a hint, also where it has no vote any more.
+// Anti-entropy: an owner pushes to each other owner in turn.
+// Hinted handoff: a row that a replica holds but does not own is a hint. It is dropped after a push to every owner.
+// Membership changes: in a joint epoch, reads and writes need R and W answers on both the old and the new ring, and
+// each old voter pushes all its rows to the new ring. A new voter is synced when all reachable old voters, and at least
+// a majority, have done so. Rows that a replica no longer owns become hints, even if it has lost its vote.
 //
 // The differences from [1]:
 //
@@ -56,10 +56,10 @@ internal abstract record DynamoMessage(ReplicaId From) : IWireMessage
     public virtual int SizeHint => 32;
 }
 
-/// <summary>What a message says of one object.</summary>
-/// <param name="Request">The coordinator's number, which the answer brings back; null where none is wanted.</param>
-/// <param name="Digest">Of what the sender has, in a question.</param>
-/// <param name="Versions">Null in a question, and in an answer of somebody who has the same.</param>
+/// <summary>The part of a message that concerns one object.</summary>
+/// <param name="Request">The coordinator's request number, which the reply repeats; null for no reply.</param>
+/// <param name="Digest">In a query, the hash of the sender's versions.</param>
+/// <param name="Versions">Null in a query, and in the reply of a node whose digest is equal.</param>
 internal readonly record struct Entry(long? Request, ObjectKey Object, Digest? Digest, Versions? Versions)
 {
     public int Size => 24 + Object.Length + (Versions?.Size ?? 0);
@@ -70,47 +70,47 @@ internal abstract record EntriesMessage(ReplicaId From, IReadOnlyList<Entry> Ent
     public override int SizeHint { get; } = 32 + Entries.Sum(static entry => entry.Size);
 }
 
-/// <summary>Merge these with what you have.</summary>
+/// <summary>Asks the receiver to merge these versions with its own.</summary>
 internal sealed record Store(ReplicaId From, IReadOnlyList<Entry> Entries) : EntriesMessage(From, Entries);
 
-/// <summary>These are on the disk. A stand-in leaves out those that it has no room for.</summary>
+/// <summary>Confirms that these requests are durable. A stand-in omits those for which it has no room.</summary>
 internal sealed record Stored(ReplicaId From, IReadOnlyList<long> Requests) : DynamoMessage(From)
 {
     public override int SizeHint => 32 + (9 * Requests.Count);
 }
 
-/// <summary>What do you have of these?</summary>
+/// <summary>Requests the receiver's versions of these objects.</summary>
 internal sealed record Fetch(ReplicaId From, IReadOnlyList<Entry> Entries) : EntriesMessage(From, Entries);
 
-/// <summary>What is on the disk.</summary>
+/// <summary>Answers a <see cref="Fetch"/> with the durable versions.</summary>
 internal sealed record Fetched(ReplicaId From, IReadOnlyList<Entry> Entries) : EntriesMessage(From, Entries);
 
-/// <summary>A node of a <see cref="MerkleTrees"/>, and the digest of all below it.</summary>
+/// <summary>A node of the <see cref="MerkleTrees"/>, and the digest of its subtree.</summary>
 internal readonly record struct Branch(int Node, Digest Digest);
 
-/// <summary>Which of these nodes differ from yours?</summary>
+/// <summary>Asks which of these Merkle tree nodes differ at the receiver.</summary>
 internal sealed record Compare(ReplicaId From, long Round, IReadOnlyList<Branch> Branches) : DynamoMessage(From)
 {
     public override int SizeHint => 32 + (12 * Branches.Count);
 }
 
-/// <summary>Which of these objects differ from yours?</summary>
+/// <summary>Asks which of these objects differ at the receiver.</summary>
 internal sealed record Offer(ReplicaId From, long Round, IReadOnlyList<Entry> Entries) : EntriesMessage(From, Entries);
 
-/// <summary>As <see cref="Store"/>, in a push.</summary>
+/// <summary>Sends versions to merge, like <see cref="Store"/>, as the last step of a push.</summary>
 internal sealed record Transfer(ReplicaId From, long Round, IReadOnlyList<Entry> Entries)
     : EntriesMessage(From, Entries);
 
-/// <summary>Those of the question, counted from 0, that differ on the disk; or for which there was no room.</summary>
+/// <summary>The zero-based indexes of the request's items that differ, or for which there was no room.</summary>
 internal sealed record Lacks(ReplicaId From, long Round, IReadOnlyList<long> Places) : DynamoMessage(From)
 {
     public override int SizeHint => 32 + (3 * Places.Count);
 }
 
-/// <summary>To a member that owes an answer: are you there?</summary>
+/// <summary>Checks whether a member from which a reply is expected is alive.</summary>
 internal sealed record Ping(ReplicaId From) : DynamoMessage(From);
 
-/// <param name="HasHandedOver">In a joint epoch: the new ring has what the sender held when that began.</param>
+/// <param name="HasHandedOver">In a joint epoch, whether the sender has pushed its data to the new ring.</param>
 internal sealed record Pong(ReplicaId From, bool HasHandedOver) : DynamoMessage(From);
 
 /// <summary>A hash of versions; 0 for none.</summary>

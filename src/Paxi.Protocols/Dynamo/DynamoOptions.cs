@@ -6,7 +6,7 @@ using static Paxi.Actors.Configuration.OptionReader;
 
 namespace Paxi.Protocols.Dynamo;
 
-/// <summary>The section <c>paxi</c> and its <c>protocol.dynamo</c>; the defaults say what each key means.</summary>
+/// <summary>The settings of Dynamo, from <c>paxi.protocol.dynamo</c>. The defaults describe each key.</summary>
 internal sealed record DynamoOptions : ProtocolOptions
 {
     private const string Defaults = """
@@ -39,7 +39,7 @@ internal sealed record DynamoOptions : ProtocolOptions
 
     private static readonly Config s_defaults = ConfigurationFactory.ParseString($"protocol.dynamo {{\n{Defaults}\n}}");
 
-    /// <exception cref="ArgumentException">A value is out of range: the one line to show.</exception>
+    /// <exception cref="ArgumentException">A value is out of range.</exception>
     public DynamoOptions(Config paxi)
         : base(paxi)
     {
@@ -56,7 +56,7 @@ internal sealed record DynamoOptions : ProtocolOptions
         RingOf = voters => new Ring(voters, virtualNodes);
     }
 
-    /// <summary>A request or a push without answers is given up after this time.</summary>
+    /// <summary>The timeout of a request, or of a step of anti-entropy or hinted handoff.</summary>
     public static TimeSpan Patience => TimeSpan.FromSeconds(5);
 
     public int N { get; }

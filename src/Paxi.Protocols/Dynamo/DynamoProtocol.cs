@@ -14,7 +14,7 @@ namespace Paxi.Protocols.Dynamo;
 /// </summary>
 public sealed class DynamoProtocol : IProtocol
 {
-    /// <summary>The one role.</summary>
+    /// <summary>The name of the protocol's only role.</summary>
     internal const string Registers = "registers";
 
     public string Name => "dynamo";
@@ -43,7 +43,7 @@ public sealed class DynamoProtocol : IProtocol
 
     public string KeysRole => Registers;
 
-    /// <summary>Those by which the members change; reads and writes count R and W.</summary>
+    /// <summary>The quorums of membership changes. Reads and writes count R and W answers instead.</summary>
     public QuorumSystem CreateQuorums(ImmutableArray<ReplicaId> members, Config settings) => QuorumSystem.Majority(members);
 
     /// <summary>Any R replicas can serve a read and any W a write, since they stand in for the owners.</summary>

@@ -4,7 +4,7 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.Dynamo;
 
-/// <summary>The binary form of the messages.</summary>
+/// <summary>The wire format of the messages in DynamoMessages.cs.</summary>
 internal static class DynamoWire
 {
     public static void Register(WireRegistry registry, string role)

@@ -1,9 +1,9 @@
 namespace Paxi.Protocols.Dynamo;
 
 /// <summary>
-/// A tree for each partition over what is on the disk (Dynamo, section 4.7): a root, 16 branches, 256 leaves. A node's
-/// number is a 1 and then the bits with which the hashes of its objects begin. Its digest is the sum of its children's,
-/// so that a write changes three numbers and nothing is ever built anew.
+/// A Merkle tree of the durable rows for each partition (Dynamo, section 4.7), with a root, 16 branches and 256 leaves.
+/// A node's number is a 1 bit followed by the common prefix of its keys' hashes. Its digest is the sum of its
+/// children's digests, so a write updates three numbers, and no tree is ever rebuilt.
 /// </summary>
 internal sealed class MerkleTrees
 {
@@ -12,7 +12,7 @@ internal sealed class MerkleTrees
 
     private readonly Dictionary<int, Node> _nodes = [];
 
-    /// <summary>Those that have rows.</summary>
+    /// <summary>The partitions that have rows.</summary>
     public IEnumerable<int> Partitions => Enumerable.Range(0, Ring.Partitions).Where(one => Count(RootOf(one)) > 0);
 
     public static int RootOf(int partition) => Ring.Partitions | partition;
@@ -23,15 +23,15 @@ internal sealed class MerkleTrees
 
     public int Count(int node) => _nodes.GetValueOrDefault(node)?.Count ?? 0;
 
-    /// <summary>Those that have rows.</summary>
+    /// <summary>The children of a node that have rows.</summary>
     public IEnumerable<int> Children(int node) =>
         Enumerable.Range(node << LevelBits, 1 << LevelBits).Where(child => Count(child) > 0);
 
     public IEnumerable<Row> Rows(int node) =>
         IsLeaf(node) ? _nodes.GetValueOrDefault(node)?.Rows ?? [] : Children(node).SelectMany(Rows);
 
-    /// <param name="before">Null when the row is new.</param>
-    /// <param name="after">Null when it goes.</param>
+    /// <param name="before">The row's old versions; null if it is new.</param>
+    /// <param name="after">The row's new versions; null if it is removed.</param>
     public void Change(Row row, Versions? before, Versions? after)
     {
         ulong Share(Versions? versions) => versions is null ? 0 : StableHash.Mix(row.Hash ^ versions.Digest.Bits);

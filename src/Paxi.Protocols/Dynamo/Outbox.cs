@@ -3,7 +3,7 @@ using Paxi.Actors.Links;
 
 namespace Paxi.Protocols.Dynamo;
 
-/// <summary>The entries of a turn leave in one message for each replica, or in as many as their size needs.</summary>
+/// <summary>Batches outgoing entries into one message per replica, or several if they exceed <c>maxBytes</c>.</summary>
 internal sealed class Outbox(ILinks links, long maxBytes, Func<List<Entry>, DynamoMessage> wrap)
 {
     private readonly SortedList<ReplicaId, Parcel> _parcels = [];

@@ -4,8 +4,8 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Protocols.Dynamo;
 
 /// <summary>
-/// Who answers, as this replica alone sees it (Dynamo, section 4.8.3). Only answers count, so a link that works one
-/// way is a broken one. Silence is counted in ticks: a pause of this process says nothing of the others.
+/// The local failure detector (Dynamo, section 4.8.3). Only replies count, so a one-way link counts as broken. Silence
+/// is measured in timer ticks, so that a pause of this process does not make it suspect its peers.
 /// </summary>
 internal sealed class Peers(ReplicaContext context)
 {
@@ -16,18 +16,18 @@ internal sealed class Peers(ReplicaContext context)
     private const int MostSlack = 3 * TicksToSuspect;
 
     /// <summary>
-    /// Ticks that a member's answers have lately taken; it gets so many more. Else one behind a long link would be
-    /// suspected with each question, and stand-ins that know nothing would answer for it.
+    /// Each member's recent reply time in ticks, which is added to its timeout. Otherwise a distant member would be
+    /// suspected on every request, and stand-ins without the data would answer for it.
     /// </summary>
     private readonly double[] _slack = new double[context.Members.Length];
 
     private readonly int[] _ticks = new int[context.Members.Length];
     private VoteSet _owing;
 
-    /// <summary>They get stand-ins.</summary>
+    /// <summary>The members that have timed out. The next nodes on the ring stand in for them.</summary>
     public VoteSet Suspected { get; private set; }
 
-    /// <summary>Silent for so long that a change of the members does not wait for them.</summary>
+    /// <summary>The members that have been silent so long that a membership change does not wait for them.</summary>
     public VoteSet Gone { get; private set; }
 
     public void Expect(int member) => _owing = _owing.With(member);

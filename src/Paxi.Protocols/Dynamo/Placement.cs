@@ -3,14 +3,14 @@ using Paxi.Actors.Replicas;
 
 namespace Paxi.Protocols.Dynamo;
 
-/// <summary>A partition's voters on one ring, by their indexes among the members of the epoch.</summary>
+/// <summary>A partition's preference list, as member indexes. The first N voters own the partition.</summary>
 internal sealed class PreferenceList(int[] members, int n)
 {
     public int[] Members => members;
 
     public VoteSet Owners { get; } = members.Take(n).Aggregate(VoteSet.Empty, static (set, one) => set.With(one));
 
-    /// <summary>The first that are not passed over; fewer where there are no more.</summary>
+    /// <summary>The first <c>count</c> members that are not in <c>passedOver</c>, or as many as there are.</summary>
     public VoteSet First(int count, VoteSet passedOver)
     {
         var first = VoteSet.Empty;
@@ -22,11 +22,11 @@ internal sealed class PreferenceList(int[] members, int n)
         return first;
     }
 
-    /// <summary>Whether they are so many, or all that there are.</summary>
+    /// <summary>Whether the set has the needed number of members, or all members if there are fewer.</summary>
     public bool AreEnough(VoteSet those, int needed) => those.Count >= Math.Min(needed, members.Length);
 }
 
-/// <summary>Who holds what in this epoch. In a joint one there are two rings, else the old one is the new one.</summary>
+/// <summary>Maps partitions to owners. The old and the new ring differ only during a membership change.</summary>
 internal sealed class Placement(ReplicaContext context, DynamoOptions options)
 {
     private readonly Ring _new = options.RingOf(context.Epoch.Voters);
@@ -34,7 +34,7 @@ internal sealed class Placement(ReplicaContext context, DynamoOptions options)
     private readonly PreferenceList?[] _newLists = new PreferenceList?[Ring.Partitions];
     private readonly PreferenceList?[] _oldLists = new PreferenceList?[Ring.Partitions];
 
-    /// <summary>This replica among the members; -1 when it has no vote.</summary>
+    /// <summary>This replica's index among the members; -1 if it has no vote.</summary>
     public int Self { get; } = context.Quorums.IndexOf(context.Self);
 
     public PreferenceList New(int partition) => _newLists[partition] ??= Find(_new, partition);

@@ -3,12 +3,15 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.Dynamo;
 
-/// <summary>Gets another replica to hold what this one holds of some partitions, one question at a time.</summary>
+/// <summary>
+/// Copies partitions to another replica for anti-entropy or hinted handoff, one request at a time. It compares Merkle
+/// trees, then offers the digests of rows, and transfers the rows that differ (see DynamoMessages.cs).
+/// </summary>
 internal sealed class Push(RowTable table, long maxBytes)
 {
     private const int MaxEntries = 1_024;
 
-    /// <summary>So few rows are offered at once: their names cost no more than the next level of the tree.</summary>
+    /// <summary>A subtree with at most this many rows is listed, which costs no more than comparing it.</summary>
     private const int FewRows = 16;
 
     private readonly Stack<int> _toCompare = new();
@@ -18,25 +21,25 @@ internal sealed class Push(RowTable table, long maxBytes)
 
     public List<int> Partitions { get; } = [];
 
-    /// <summary>The table's count of changes at the beginning: up to there the other has everything at the end.</summary>
+    /// <summary>The table's change counter at the start. A complete push has copied all changes up to it.</summary>
     public long Covers { get; } = table.Changed;
 
-    /// <summary>A partition of which the other should have the same.</summary>
+    /// <summary>Adds a partition that both replicas own, so that their trees should be equal.</summary>
     public void AddTree(int partition)
     {
         Partitions.Add(partition);
         _toCompare.Push(MerkleTrees.RootOf(partition));
     }
 
-    /// <summary>A partition of which the other has more, so that trees would tell nothing.</summary>
-    /// <param name="after">Rows that have not changed since were pushed before.</param>
+    /// <summary>Adds the hints of a partition. Its owner has more rows, so the trees would always differ.</summary>
+    /// <param name="after">The change counter up to which the rows were pushed before.</param>
     public void AddHints(int partition, long after)
     {
         Partitions.Add(partition);
         _toList.Enqueue((MerkleTrees.RootOf(partition), after));
     }
 
-    /// <summary>The next question; null at the end.</summary>
+    /// <summary>The next request; null when the push is complete.</summary>
     public DynamoMessage? Next(ReplicaId self, long round)
     {
         if (_toTransfer.Count > 0)
@@ -66,7 +69,7 @@ internal sealed class Push(RowTable table, long maxBytes)
         return branches.Count == 0 ? null : new Compare(self, round, branches);
     }
 
-    /// <returns>False when the push cannot end: the other has no room, or answers what was not asked.</returns>
+    /// <returns>False if the push must be abandoned: the peer has no room, or its reply is invalid.</returns>
     public bool TryApply(object question, Lacks answer)
     {
         foreach (var place in answer.Places)

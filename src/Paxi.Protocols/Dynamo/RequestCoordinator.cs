@@ -33,10 +33,10 @@ internal sealed class RequestCoordinator
     private readonly OverwrittenObjects _objects;
     private readonly RequestDesk _desk;
 
-    /// <summary>It starts at random, so that answers from before a restart match no new request.</summary>
+    /// <summary>The last request number. It starts at random, so that no reply from before a restart matches.</summary>
     private long _lastRequest;
 
-    /// <summary>It starts at random, so that a writer's name from before a restart is not used again.</summary>
+    /// <summary>The last writer ID. It starts at random, so that no ID from before a restart is reused.</summary>
     private uint _lastWriter;
 
     /// <summary>The last timestamp, in microseconds.</summary>

@@ -5,8 +5,8 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.Dynamo;
 
 /// <summary>
-/// Consistent hashing: each voter stands at several points of a ring, its virtual nodes, and the ring is cut into equal
-/// partitions (Dynamo, section 4.2, and the second strategy of 6.2).
+/// Consistent hashing: each voter has several positions on a ring, its virtual nodes, and the ring is divided into
+/// equal partitions (Dynamo, section 4.2, and the second strategy of 6.2).
 /// </summary>
 internal class Ring
 {
@@ -36,14 +36,14 @@ internal class Ring
 
     public static int PartitionOf(ulong hash) => (int)(hash >> PartitionShift);
 
-    /// <summary>Each voter once, clockwise; but a zone's second one comes after the first of every zone.</summary>
+    /// <summary>All voters in clockwise order, but with one voter of every zone before any zone's second.</summary>
     public virtual ReplicaId[] PreferenceList(int partition)
     {
         ReplicaId[] met = [.. Clockwise(partition).Distinct().Take(Voters)];
         return [.. met.OrderBy(voter => met.TakeWhile(other => other != voter).Count(other => other.Zone == voter.Zone))];
     }
 
-    /// <summary>The virtual nodes from the beginning of the partition on, once round.</summary>
+    /// <summary>The voters of all virtual nodes, clockwise from the start of the partition.</summary>
     protected IEnumerable<ReplicaId> Clockwise(int partition)
     {
         var found = Array.BinarySearch(_points, (ulong)partition << PartitionShift);

@@ -6,7 +6,7 @@ using Paxi.Shared;
 
 namespace Paxi.Protocols.Dynamo;
 
-/// <summary>An object at one replica.</summary>
+/// <summary>The versions of one object at this replica.</summary>
 internal sealed class Row(ObjectKey key)
 {
     public ObjectKey Key => key;
@@ -15,20 +15,20 @@ internal sealed class Row(ObjectKey key)
 
     public int Partition => Ring.PartitionOf(Hash);
 
-    /// <summary>All that others are told of; null until the first write is synced, and when the row is gone.</summary>
+    /// <summary>The versions on disk, the only ones peers see; null before the first sync or once dropped.</summary>
     public Versions? Durable { get; set; }
 
-    /// <summary>With what is on its way to the disk.</summary>
+    /// <summary>The versions including those that are still being written.</summary>
     public Versions Latest { get; set; } = Versions.None;
 
-    /// <summary>Under which this replica coordinates writes with a context; 0 before the first.</summary>
+    /// <summary>This replica's writer ID in the row's vector; 0 before its first write with a context.</summary>
     public ulong Writer { get; set; }
 
-    /// <summary>The table's count of changes when it changed last.</summary>
+    /// <summary>The value of the table's change counter at the row's last change.</summary>
     public long Changed { get; set; }
 }
 
-/// <summary>Writes for the journal, and what holds once they are durable.</summary>
+/// <summary>A group of journal writes, and the row versions to apply when they are durable.</summary>
 internal sealed class Changes
 {
     public List<JournalWrite> Writes { get; } = [];
@@ -38,12 +38,12 @@ internal sealed class Changes
     public long Bytes { get; set; }
 }
 
-/// <summary>The objects of one replica, own ones and hints, in memory and in the journal.</summary>
+/// <summary>A replica's rows in memory and in the journal: those it owns, and hints held for other owners.</summary>
 internal sealed class RowTable
 {
     public const byte Table = 1;
 
-    /// <summary>About what a row takes in memory beside its name and versions.</summary>
+    /// <summary>The approximate memory overhead of a row, without its key and versions.</summary>
     private const int RowBytes = 256;
 
     private readonly ReplicaContext _context;
@@ -63,26 +63,26 @@ internal sealed class RowTable
 
     public MerkleTrees Trees { get; } = new();
 
-    /// <summary>How often a row has changed on the disk; those found at the start count.</summary>
+    /// <summary>The change counter: the number of durable row changes, including the rows loaded at startup.</summary>
     public long Changed { get; private set; }
 
-    /// <summary>Own objects that have a value.</summary>
+    /// <summary>The number of owned objects that have a value.</summary>
     public int Objects { get; private set; }
 
-    /// <summary>Own objects that have only deletions.</summary>
+    /// <summary>The number of owned objects that have only tombstones.</summary>
     public int Deleted { get; private set; }
 
-    /// <summary>Own objects with more than one sibling.</summary>
+    /// <summary>The number of owned objects that have concurrent versions (siblings).</summary>
     public int Conflicts { get; private set; }
 
     public int Hints { get; private set; }
 
     public long HintBytes { get; private set; }
 
-    /// <summary>About what all rows take in memory, hints included.</summary>
+    /// <summary>The approximate memory use of all rows, including hints.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>Of all rows, hints too, in no order.</summary>
+    /// <summary>The keys of all rows, including hints, unsorted.</summary>
     public IEnumerable<ObjectKey> Keys => _rows.Keys;
 
     /// <summary>The rows in the journal, hints included.</summary>
@@ -97,7 +97,7 @@ internal sealed class RowTable
 
     public Versions Durable(ObjectKey key) => Find(key)?.Durable ?? Versions.None;
 
-    /// <summary>The greatest <see cref="Row.Changed"/> in it.</summary>
+    /// <summary>The highest <see cref="Row.Changed"/> in the partition.</summary>
     public long LastChangeOf(int partition) => _changed[partition];
 
     public bool HasRoomFor(ObjectKey key) => HintBytes < _maxHintBytes || _placement.IsOwn(Ring.PartitionOf(key));
@@ -130,10 +130,10 @@ internal sealed class RowTable
         changes.Bytes += RowBytes + key.Length + value.Length;
     }
 
-    /// <summary>They are durable.</summary>
+    /// <summary>Applies changes that have become durable.</summary>
     public void Apply(Changes changes) => changes.Rows.ForEach(change => SetDurable(change.Row, change.Versions));
 
-    /// <summary>Drops rows that have not changed since. One that a crash brings back is handed off again.</summary>
+    /// <summary>Drops the hints unchanged since <c>upTo</c>. One that a crash restores is handed off again.</summary>
     public void Drop(int partition, long upTo, Changes changes)
     {
         if (_placement.IsOwn(partition))

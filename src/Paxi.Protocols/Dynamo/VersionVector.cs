@@ -7,15 +7,15 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.Dynamo;
 
-/// <summary>The name of one write of an object.</summary>
-/// <param name="Time">Microseconds by the coordinator's clock, but above all that it knew of the object.</param>
-/// <param name="Writer">The coordinator in the upper half; the lower one tells its writers apart.</param>
+/// <summary>Identifies one write of an object in a dotted version vector (see DynamoMessages.cs).</summary>
+/// <param name="Time">The coordinator's clock in microseconds, raised above the object's known writes.</param>
+/// <param name="Writer">The coordinator's ID in the upper half, and its writer number in the lower half.</param>
 internal readonly record struct Dot(long Time, ulong Writer) : IComparable<Dot>
 {
     public const int LeastBytes = 9;
     public const int MostBytes = 17;
 
-    /// <summary>So that there is always a later one.</summary>
+    /// <summary>The highest valid time, which leaves room to increment it without overflow.</summary>
     private const long LastTime = 1L << 62;
 
     public RegisterVersion Version => new(Time, Writer);
@@ -34,22 +34,22 @@ internal readonly record struct Dot(long Time, ulong Writer) : IComparable<Dot>
 
     public ulong MixInto(ulong hash) => StableHash.Mix(StableHash.Mix(hash + (ulong)Time) + Writer);
 
-    /// <summary>The time within its hour, and the coordinator.</summary>
+    /// <summary>Formats the time within its hour, and the coordinator.</summary>
     public override string ToString() =>
         $"{Time % TimeSpan.MicrosecondsPerHour}@{ReplicaId.FromPacked((uint)(Writer >> 32))}";
 }
 
-/// <summary>The writes of an object that somebody has seen, or seen replaced.</summary>
-/// <param name="Floor">The last plain write: it stands for itself and all earlier writes of anybody.</param>
-/// <param name="Entries">Above the floor the last write of each writer, in the order of the writers.</param>
+/// <summary>A version vector: the writes of an object that are known, including the replaced ones.</summary>
+/// <param name="Floor">The last write without a context. It covers all earlier writes of every writer.</param>
+/// <param name="Entries">The last write of each writer above the floor, sorted by writer.</param>
 internal sealed record VersionVector(Dot Floor, Dot[] Entries)
 {
     public static readonly VersionVector Empty = new(default, []);
 
     public long LastTime => Entries.Length == 0 ? Floor.Time : Entries.Max().Time;
 
-    /// <summary>Reads what <see cref="ToContext"/> gave for this object; the empty text has seen nothing.</summary>
-    /// <param name="context">From a user: anything.</param>
+    /// <summary>Parses the result of <see cref="ToContext"/>. An empty string is the empty vector.</summary>
+    /// <param name="context">Untrusted input from a client.</param>
     public static bool TryParse(string context, ObjectKey key, [NotNullWhen(true)] out VersionVector? vector)
     {
         vector = context.Length == 0 ? Empty : null;
@@ -95,7 +95,10 @@ internal sealed record VersionVector(Dot Floor, Dot[] Entries)
         }
     }
 
-    /// <summary>With a checksum over the object's name too: another's context would replace what nobody read.</summary>
+    /// <summary>
+    /// Encodes the vector as the context that a client passes from a read to a write. Its checksum includes the key,
+    /// because the context of another key would replace versions that nobody has read.
+    /// </summary>
     public string ToContext(ObjectKey key)
     {
         var writer = new WireWriter();

@@ -4,27 +4,28 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.Dynamo;
 
-/// <summary>A write that no other has replaced.</summary>
-/// <param name="Command">An array of its own, never a slice of a frame; empty for a deletion.</param>
+/// <summary>One of an object's concurrent versions: a write that no other has replaced.</summary>
+/// <param name="Command">A copy of the command, never a slice of a network frame; empty for a deletion.</param>
 internal readonly record struct Sibling(Dot Dot, byte[] Command);
 
 /// <summary>
-/// All that somebody knows of an object: the writes that were seen, and those among them that still count. Immutable.
+/// The immutable state of an object: a version vector of the known writes, and the siblings among them.
+/// DynamoMessages.cs explains plain writes and writes with a context.
 /// </summary>
 internal sealed class Versions : IFormattable
 {
-    /// <summary>A coordinator refuses a write with a context that would leave more siblings.</summary>
+    /// <summary>The maximum number of siblings after a write with a context. Further writes are refused.</summary>
     public const int MaxWritten = 32;
 
-    /// <summary>Or more bytes in them.</summary>
+    /// <summary>The maximum total size of the siblings after such a write.</summary>
     public const int MaxWrittenBytes = 256 << 10;
 
-    /// <summary>Entries of a vector whose writers have no sibling; the oldest go (Dynamo, section 4.4).</summary>
+    /// <summary>The most vector entries without a sibling. The oldest are pruned (Dynamo, section 4.4).</summary>
     public const int MaxIdleWriters = 64;
 
     /// <summary>
-    /// A merge cannot refuse, and must fit a frame: beyond these the earliest siblings go. There is room for a plain
-    /// value and for all that seven coordinators take who hear nothing of each other.
+    /// A merge cannot be refused but must fit a network frame, so it drops the oldest siblings beyond these limits.
+    /// They leave room for a plain value and for all writes that seven isolated coordinators can accept.
     /// </summary>
     public const int MaxMerged = 256, MaxMergedBytes = (3 << 20) - (64 << 10);
 
@@ -45,23 +46,23 @@ internal sealed class Versions : IFormattable
 
     public VersionVector Seen { get; }
 
-    /// <summary>The latest first.</summary>
+    /// <summary>The concurrent versions, newest first.</summary>
     public Sibling[] Siblings { get; }
 
     public Digest Digest { get; }
 
     public int CommandBytes { get; }
 
-    /// <summary>On the wire, at most.</summary>
+    /// <summary>An upper bound of the encoded size in bytes.</summary>
     public int Size => CommandBytes + ((Dot.MostBytes + 4) * (1 + Seen.Entries.Length + Siblings.Length));
 
-    /// <summary>The command of the last writer; empty when that deleted, or there is none.</summary>
+    /// <summary>The newest sibling's command; empty if it is a deletion, or if there is no sibling.</summary>
     public byte[] Winner => Siblings.Length == 0 ? [] : Siblings[0].Command;
 
-    /// <summary>For the observer.</summary>
+    /// <summary>The siblings' version IDs, for the simulator's checks.</summary>
     public RegisterVersion[] Names => Array.ConvertAll(Siblings, static sibling => sibling.Dot.Version);
 
-    /// <summary>A write that replaces all earlier ones.</summary>
+    /// <summary>The state after a plain write, which replaces all earlier writes.</summary>
     public static Versions Plain(Sibling write) => new(new VersionVector(write.Dot, []), [write]);
 
     public static Versions Read(ref WireReader reader)
@@ -92,13 +93,15 @@ internal sealed class Versions : IFormattable
         }
     }
 
-    /// <summary>With a write that replaces what the context covers.</summary>
-    /// <param name="write">Later than all that is here or in the context; all its writer's earlier ones are here.</param>
+    /// <summary>Adds a write that replaces the siblings that the context covers.</summary>
+    /// <param name="write">
+    /// A write that is newer than this state and the context. This state must include its writer's earlier writes.
+    /// </param>
     public Versions With(Sibling write, VersionVector context) => Pruned(
         Seen.Union(context).Union(new VersionVector(default, [write.Dot])),
         [write, .. Siblings.Where(sibling => !context.Covers(sibling.Dot))]);
 
-    /// <summary>A sibling stays unless the other side has seen it and has it no more.</summary>
+    /// <summary>Merges two states. A sibling is kept unless the other side has seen and replaced it.</summary>
     public Versions Merge(Versions other)
     {
         if (Digest == other.Digest || Seen.Floor.Time > other.Seen.LastTime)
@@ -129,7 +132,7 @@ internal sealed class Versions : IFormattable
         return $"[{string.Join(", ", siblings)}]{seen}";
     }
 
-    /// <summary>Without its entry a replaced version may come back as a sibling; none is lost.</summary>
+    /// <summary>Prunes the vector. A replaced version may then return as a sibling, but none is lost.</summary>
     private static Versions Pruned(VersionVector seen, Sibling[] siblings)
     {
         if (seen.Entries.Length > MaxIdleWriters)

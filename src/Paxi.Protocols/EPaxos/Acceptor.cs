@@ -6,16 +6,16 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.EPaxos;
 
-/// <summary>A replica's votes: what the paper's figures 3 and 5 have it do when it is asked.</summary>
+/// <summary>The acceptor of figures 3 and 5 in the EPaxos* paper. EPaxosMessages.cs defines the terms.</summary>
 internal sealed class Acceptor(ReplicaContext context, InstanceTable table, Outbox outbox, Voters voters, ITimeProvider clock)
 {
-    /// <summary>Of one owner. What lies further back counts as conflicting, which is always safe.</summary>
+    /// <summary>The most instances of one owner to compare. Older ones count as conflicts, which is safe.</summary>
     private const int MostCompared = 4 * EPaxosOptions.Window;
 
     private readonly IStateMachine _machine = context.OwnStateMachine;
 
-    /// <summary>What the proposal depends on, the floor, and the conflicts that are known here.</summary>
-    /// <param name="coordinator">Has ordered its own instances already.</param>
+    /// <summary>The union of the proposal's dependencies, the floor and the locally known conflicts.</summary>
+    /// <param name="coordinator">The replica whose instances are skipped, because it has ordered them.</param>
     public Frontier DependenciesOf(Proposal proposal, ReplicaId? coordinator)
     {
         var dependencies = proposal.After;
@@ -42,7 +42,7 @@ internal sealed class Acceptor(ReplicaContext context, InstanceTable table, Outb
         }
     }
 
-    /// <summary>Takes no part in lower ballots from now on.</summary>
+    /// <summary>Promises to take no part in lower ballots of this instance.</summary>
     public void Join(InstanceState state, Ballot ballot)
     {
         if (ballot > state.Promised && !state.IsCommitted)
@@ -95,8 +95,8 @@ internal sealed class Acceptor(ReplicaContext context, InstanceTable table, Outb
     }
 
     /// <summary>
-    /// Joins the ballot. Null when the asker is told something else instead, or nothing: of an instance that was cut
-    /// any answer would be a lie, and beats lead the asker to a snapshot.
+    /// Joins the ballot, or returns null after replying with a commit or a refusal. A truncated instance gets no reply,
+    /// because its votes are no longer known; heartbeats lead the sender to a snapshot instead.
     /// </summary>
     private InstanceState? Admit(Instance id, Ballot ballot, ReplicaId asker)
     {
@@ -129,7 +129,7 @@ internal sealed class Acceptor(ReplicaContext context, InstanceTable table, Outb
         return known;
     }
 
-    /// <summary>Whether the column proves that the proposal was not committed as it stands; else adds its rivals there.</summary>
+    /// <summary>Whether the column proves that the proposal missed the fast path. If not, adds its rivals.</summary>
     private bool Refutes(Column column, Instance id, Proposal proposal, List<Rival> rivals)
     {
         var known = proposal.After[column.Owner];

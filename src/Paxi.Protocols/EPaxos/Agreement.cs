@@ -7,12 +7,13 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.EPaxos;
 
-/// <summary>The parts of <see cref="InstancesActor"/> around their one table, and which of them takes which message.</summary>
+/// <summary>Creates the parts of <see cref="InstancesActor"/> and routes messages (see EPaxosMessages.cs).</summary>
 internal sealed class Agreement
 {
     /// <summary>
-    /// A replica that no majority hears may be unable to get what it misses, so all that it takes may stay unexecuted.
-    /// Past this it takes instances only from those that hear it: they may need its votes, and it can fetch from them.
+    /// A replica that no majority hears may be unable to fetch missing instances, so later ones pile up unexecuted.
+    /// After this many bytes, it accepts instances only from peers that hear it: they may need its votes, and it can
+    /// fetch from them.
     /// </summary>
     private const long MostBytesUnheard = 64 << 20;
 
@@ -56,7 +57,7 @@ internal sealed class Agreement
 
     public Checkpointer Checkpointer { get; }
 
-    /// <returns>False for a message that is none of the protocol's.</returns>
+    /// <returns>False if the message is not an EPaxos message.</returns>
     public bool Take(IWireMessage message)
     {
         _bytesUnheard = _context.Quorums.IsPhase1Quorum(_peers.InTouch) ? 0 : _bytesUnheard + message.SizeHint;
@@ -150,7 +151,7 @@ internal sealed class Agreement
     private bool IsPassedOver(ReplicaId sender) =>
         _bytesUnheard > MostBytesUnheard && !_peers.InTouch.Contains(_context.Quorums.IndexOf(sender));
 
-    /// <summary>A replica without a vote is sent nothing unasked; it follows by the answers to its own beats.</summary>
+    /// <summary>A non-voter gets no broadcasts, so a voter answers each of its heartbeats with its own.</summary>
     private void OnBeat(Beat beat)
     {
         Table.See(beat.Seen);

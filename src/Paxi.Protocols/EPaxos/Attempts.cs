@@ -7,34 +7,34 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.EPaxos;
 
-/// <summary>A question about an instance in one ballot. The two tell its answers from others, so it needs no number.</summary>
+/// <summary>A request to the acceptors. Replies are matched by instance and ballot, without a round number.</summary>
 internal abstract class Attempt(InstanceState state, Ballot ballot, IWireMessage question) : Round(0, question)
 {
     public InstanceState State { get; } = state;
 
     public Ballot Ballot { get; } = ballot;
 
-    /// <summary>Who was sent the question.</summary>
+    /// <summary>The members to which the request was sent.</summary>
     public VoteSet Asked { get; set; }
 
-    /// <summary>The instance is committed, cut, or somebody else's business.</summary>
+    /// <summary>Whether the instance is committed or truncated, or a higher ballot has taken it over.</summary>
     public bool IsOver => State.IsCommitted || State.IsCut || State.Promised > Ballot;
 }
 
-/// <summary>What this replica is asking, as a coordinator or a recoverer: at most one question for an instance.</summary>
+/// <summary>The open requests of this replica's coordinator and recoverer, at most one per instance.</summary>
 internal sealed class Attempts(ReplicaContext context, EPaxosOptions options, Outbox outbox, ITimeProvider clock)
 {
     private readonly SortedDictionary<Instance, Attempt> _open = [];
 
     public int Count => _open.Count;
 
-    /// <summary>A copy, so that attempts may begin and end meanwhile.</summary>
+    /// <summary>Returns a copy, so that the caller may begin and end attempts while it iterates.</summary>
     public T[] All<T>()
         where T : Attempt => [.. _open.Values.OfType<T>().Where(static attempt => !attempt.IsOver)];
 
     public Attempt? Find(Instance instance) => _open.GetValueOrDefault(instance) is { IsOver: false } attempt ? attempt : null;
 
-    /// <summary>Asks, instead of what was being asked about that instance.</summary>
+    /// <summary>Sends a request, which replaces any open one for the same instance.</summary>
     public void Begin(Attempt attempt)
     {
         _open[attempt.State.Id] = attempt;
@@ -44,7 +44,7 @@ internal sealed class Attempts(ReplicaContext context, EPaxosOptions options, Ou
     public void End(Instance instance) => _open.Remove(instance);
 
     /// <summary>Counts an answer.</summary>
-    /// <returns>Null when it is no member's, a member's second one, or for a question that is over.</returns>
+    /// <returns>The attempt; null if it is over, or the answer is a duplicate or from a non-member.</returns>
     public T? Take<T>(Instance instance, Ballot ballot, ReplicaId from)
         where T : Attempt
     {
@@ -60,7 +60,7 @@ internal sealed class Attempts(ReplicaContext context, EPaxosOptions options, Ou
 
     public bool IsOverdue(Attempt attempt) => clock.MonotonicClock - attempt.SentAt >= options.RetransmitInterval;
 
-    /// <summary>Drops what is over, and asks the silent again.</summary>
+    /// <summary>Removes the finished attempts, and retransmits overdue ones to the silent members.</summary>
     public void Repeat()
     {
         foreach (var (instance, attempt) in _open.ToArray())
@@ -78,7 +78,7 @@ internal sealed class Attempts(ReplicaContext context, EPaxosOptions options, Ou
 
     private void Ask(Attempt attempt, VoteSet members)
     {
-        // What waits for a slow disk is not overdue.
+        // The timeout starts only when the request is sent, which may wait for a slow disk.
         (attempt.SentAt, attempt.Asked) = (TimeSpan.MaxValue, attempt.Asked.Union(members));
         outbox.Then(() =>
         {

@@ -6,16 +6,17 @@ using Paxi.Actors.Rounds;
 namespace Paxi.Protocols.EPaxos;
 
 /// <summary>
-/// Forgets the instances that a snapshot covers. That takes a round, since validation asks about executed instances
-/// too, and either wrong answer is fatal. A majority raises its floor to the cut and tells what it has seen; when all
-/// of that is committed here, the cut is made. Whatever is open here after it got that majority's votes above the
-/// floor: if its proposal lacks a part of the cut, it has not taken the fast path, and may become a no-op.
+/// Truncates the instances that a snapshot covers; EPaxosMessages.cs defines the terms. Recovery also validates against
+/// executed instances, and neither answer would be safe for a truncated one. So a majority first raises its floor to
+/// the cut, and reports the instances that it has seen. This replica truncates when it has committed all of those. In
+/// any instance that is still open, that majority's votes depend on the whole cut. A proposal that lacks a part of the
+/// cut therefore cannot have taken the fast path, and may become a no-op.
 /// <para>
-/// The same round makes a replica fit to vote in a new epoch: it then has all that the voters may have committed or
-/// accepted before, and their floors.
+/// The same round prepares a replica to vote in a new epoch: it then has every instance that the voters may have
+/// committed or accepted before, and their floors.
 /// </para>
 /// </summary>
-/// <param name="asked">Told when the table knows what a majority has seen.</param>
+/// <param name="asked">Called when the table includes the instances that a majority has seen.</param>
 internal sealed class Checkpointer(
     ReplicaContext context, EPaxosOptions options, InstanceTable table, Outbox outbox, ITimeProvider clock, Action asked)
 {
@@ -35,7 +36,7 @@ internal sealed class Checkpointer(
         _wanted = table.Collect(column => Retain(column, snapshot.Oldest[column.Owner]));
         if (_current is not null && !_current.Cut.Covers(table.Gone))
         {
-            // It would take instances for committed here that a snapshot has skipped.
+            // The running round would count instances as committed here that the snapshot has only skipped.
             _rounds.End(_current);
             _current = null;
         }
@@ -71,8 +72,8 @@ internal sealed class Checkpointer(
     }
 
     /// <summary>
-    /// While no majority answers, a peer's checkpoint serves: the floors cover its cut, and it has committed what its
-    /// majority had seen. Else a replica that gets commits and reaches few would keep them all.
+    /// Adopts a peer's cut while no majority answers. The floors already cover that cut, and the peer has committed
+    /// what its majority had seen. Otherwise a replica that receives commits but reaches few peers would keep them all.
     /// </summary>
     public void On(Beat beat)
     {
@@ -91,7 +92,7 @@ internal sealed class Checkpointer(
 
     public void OnTick() => _rounds.AskAgain(clock.MonotonicClock, options.RetransmitInterval);
 
-    /// <summary>After a commit.</summary>
+    /// <summary>Truncates if all reported instances are committed. Call it after each commit.</summary>
     public void CutIfReady()
     {
         if (_current is null || _rounds.Count > 0 || !table.Committed.Covers(_current.Seen))
@@ -119,7 +120,7 @@ internal sealed class Checkpointer(
         _rounds.Ask(_current);
     }
 
-    /// <summary>Where to cut: each owner has its share of what is kept for replicas that lag a little.</summary>
+    /// <summary>The index at which to truncate. Each owner keeps an equal share for lagging replicas.</summary>
     private long Retain(Column column, long covered)
     {
         var least = Math.Max(column.Gone, covered - (options.Snapshots.RetainSlots / context.Members.Length));

@@ -2,26 +2,26 @@ using Paxi.Actors;
 
 namespace Paxi.Protocols.EPaxos;
 
-/// <summary>The instances of one owner at this replica, by index.</summary>
+/// <summary>The local state of the EPaxos instances that one replica, their owner, coordinates, by index.</summary>
 internal sealed class Column(ReplicaId owner)
 {
     private readonly Dictionary<long, InstanceState> _states = [];
 
     public ReplicaId Owner { get; } = owner;
 
-    /// <summary>All up to here are forgotten.</summary>
+    /// <summary>The instances up to this index are truncated.</summary>
     public long Cut { get; private set; }
 
-    /// <summary>Up to here some are known from a snapshot only; not below <see cref="Cut"/>.</summary>
+    /// <summary>Some instances up to this index exist only in a snapshot. It is at least <see cref="Cut"/>.</summary>
     public long Gone { get; private set; }
 
-    /// <summary>All from <see cref="Gone"/> up to here are committed here.</summary>
+    /// <summary>The instances above <see cref="Gone"/> and up to this index are committed here.</summary>
     public long Committed { get; private set; }
 
-    /// <summary>None above has a state.</summary>
+    /// <summary>The highest index for which a state was added.</summary>
     public long Top { get; private set; }
 
-    /// <summary>All up to here must be committed some day, as no-ops if need be.</summary>
+    /// <summary>The highest known index. All instances up to it must eventually commit, possibly as no-ops.</summary>
     public long Seen { get; private set; }
 
     /// <summary>The size of the states above <see cref="Committed"/>.</summary>
@@ -29,7 +29,7 @@ internal sealed class Column(ReplicaId owner)
 
     public int Count => _states.Count;
 
-    /// <summary>In no order.</summary>
+    /// <summary>All states, unsorted.</summary>
     public IEnumerable<InstanceState> States => _states.Values;
 
     public InstanceState? this[long index] => _states.GetValueOrDefault(index);
@@ -45,14 +45,14 @@ internal sealed class Column(ReplicaId owner)
         return state;
     }
 
-    /// <summary>For a state that has none.</summary>
+    /// <summary>Sets the proposal of a state that has none yet.</summary>
     public void SetProposal(InstanceState state, Proposal proposal)
     {
         state.Proposal = proposal;
         BytesAhead += state.Id.Index > Committed ? proposal.Size : 0;
     }
 
-    /// <summary>After a commit.</summary>
+    /// <summary>Advances <see cref="Committed"/>. Call it after each commit.</summary>
     public void Advance()
     {
         for (; this[Committed + 1] is { IsCommitted: true } next; Committed++)
@@ -61,7 +61,7 @@ internal sealed class Column(ReplicaId owner)
         }
     }
 
-    /// <summary>A durable snapshot has all up to here.</summary>
+    /// <summary>Records that a durable snapshot covers the instances up to this index.</summary>
     public void SkipTo(long index)
     {
         if (index > Committed)

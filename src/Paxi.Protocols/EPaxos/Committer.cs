@@ -5,14 +5,14 @@ using Paxi.Actors.Replicas;
 
 namespace Paxi.Protocols.EPaxos;
 
-/// <summary>What coordinators and recoverers end with: phase 2 of Paxos, and the commit.</summary>
-/// <param name="committed">Told each instance that is committed here, once; gives what the learner is told.</param>
+/// <summary>Runs the Accept and Commit phases for the coordinator and the recoverer (EPaxosMessages.cs).</summary>
+/// <param name="committed">Called once for each committed instance. Returns the message for the learner.</param>
 internal sealed class Committer(
     ReplicaContext context, InstanceTable table, Outbox outbox, Attempts attempts, Func<InstanceState, Execute> committed)
 {
-    /// <summary>Goes on to phase 2, in the same ballot.</summary>
+    /// <summary>Starts phase 2 in the ballot of the previous attempt.</summary>
     /// <param name="proposal">Null for a no-op.</param>
-    /// <param name="first">Whom to ask at first; null for all.</param>
+    /// <param name="first">The members to ask first; null for all.</param>
     public void Accept(Attempt before, Proposal? proposal, Frontier dependencies, VoteSet? first = null) => attempts.Begin(
         new Accepting(before.State, new Accept(context.Self, before.State.Id, before.Ballot, proposal, dependencies)) { First = first });
 
@@ -26,8 +26,8 @@ internal sealed class Committer(
     }
 
     /// <summary>
-    /// The attempt has its quorum. Nobody hears so before it is durable: a recovery takes the coordinator's word that
-    /// it has not committed.
+    /// Commits an attempt that has its quorum. The commit is announced only when it is durable, because a recovery
+    /// relies on a coordinator's report that it has not committed.
     /// </summary>
     public void Decide(Attempt attempt, Proposal? proposal, Frontier dependencies)
     {
@@ -46,8 +46,8 @@ internal sealed class Committer(
         });
     }
 
-    /// <summary>Takes it whatever ballot was joined, and executes it before it is durable here: it is so elsewhere.</summary>
-    /// <returns>False when its proposal has not come.</returns>
+    /// <summary>Applies a peer's commit in any ballot. It is durable there, so execution needs no sync.</summary>
+    /// <returns>False if the proposal is missing, and must be fetched.</returns>
     public bool TryTake(Commit commit)
     {
         if (table.Open(commit.Instance) is not { IsCommitted: false } state)
@@ -65,7 +65,7 @@ internal sealed class Committer(
         return true;
     }
 
-    /// <summary>To the learner.</summary>
+    /// <summary>Passes a committed instance to the learner.</summary>
     public void Hand(Execute execute)
     {
         if (context.Observer.Watches)

@@ -9,8 +9,8 @@ using Paxi.Actors.Rounds;
 namespace Paxi.Protocols.EPaxos;
 
 /// <summary>
-/// Proposes what this replica's clients ask for, and chooses the fast path or the slow one (the paper's figure 3).
-/// What it had under way before a restart, or in the epoch before, it leaves to recovery.
+/// Proposes the requests of this replica's clients, and chooses the fast or the slow path (figure 3 of the paper; see
+/// EPaxosMessages.cs). Instances from before a restart or an epoch change are left to recovery.
 /// </summary>
 internal sealed class Coordinator(
     ReplicaContext context, EPaxosOptions options, InstanceTable table, Outbox outbox, Voters voters, Peers peers,
@@ -22,7 +22,7 @@ internal sealed class Coordinator(
         : null;
     private readonly Column _own = table[context.Self];
 
-    /// <summary>Proposed by this start of the role, and not executed.</summary>
+    /// <summary>The indexes that were proposed since this role started, and are not executed yet.</summary>
     private readonly HashSet<long> _asked = [];
 
     private TimeSpan _proposedAt;
@@ -44,8 +44,8 @@ internal sealed class Coordinator(
         && _own.Seen < _own.Committed + EPaxosOptions.Window && !table.IsFull(context.Self) && peers.HasQuorum;
 
     /// <summary>
-    /// Settles where the instances of a new journal begin. Past the first epoch it may follow one that was lost, whose
-    /// last proposals only a minority has. They lie within a window of what a majority has seen, so that is left out.
+    /// Chooses the first index for a new journal. After the first epoch, it may replace a lost journal whose last
+    /// proposals reached only a minority. Those are within one window of what a majority has seen, so that is skipped.
     /// </summary>
     /// <param name="hasAskedMajority">Whether the table knows what a majority had seen in this epoch.</param>
     public void Begin(bool hasAskedMajority)
@@ -71,8 +71,8 @@ internal sealed class Coordinator(
         RelayWaiting();
     }
 
-    /// <summary>Proposes what waits, as far as there is room.</summary>
-    /// <returns>How long the rest waits for company; zero when nothing does.</returns>
+    /// <summary>Proposes the waiting requests while the pipeline has room.</summary>
+    /// <returns>How long the remaining requests should wait to form a larger batch; zero if they need not.</returns>
     public TimeSpan Fill()
     {
         while (CanPropose)
@@ -101,7 +101,7 @@ internal sealed class Coordinator(
         }
     }
 
-    /// <summary>Stops waiting for fast quorums that do not come.</summary>
+    /// <summary>Falls back to the slow path for instances whose fast quorum is overdue.</summary>
     public void OnTick()
     {
         RelayWaiting();
@@ -131,7 +131,7 @@ internal sealed class Coordinator(
 
     public void On(Answered answered) => _asked.Remove(answered.Index);
 
-    /// <summary>What came executed in a snapshot has no results here; its clients ask again.</summary>
+    /// <summary>Forgets the instances in a snapshot. It has no results for them, so their clients retry.</summary>
     public void OnExecuted(Frontier executed) => _asked.RemoveWhere(index => index <= executed[context.Self]);
 
     /// <summary>Without a quorum, hands the waiting requests to a peer that has one.</summary>
@@ -148,8 +148,8 @@ internal sealed class Coordinator(
     }
 
     /// <summary>
-    /// The proposal depends on all that is committed here. That costs nothing, and acceptors need compare it only
-    /// with what is under way.
+    /// Makes the proposal depend on all instances that are committed here. That costs nothing, and acceptors then need
+    /// to compare it only with the instances in flight.
     /// </summary>
     private void Submit(Batch batch)
     {
@@ -171,7 +171,7 @@ internal sealed class Coordinator(
         }
     }
 
-    /// <summary>A sole voter's vote counts like any other: when it is durable.</summary>
+    /// <summary>Commits in a cluster of one voter, as soon as its vote is durable.</summary>
     private void CommitAlone(PreAccepting attempt) => outbox.Then(() =>
     {
         if (!attempt.State.IsCommitted)
@@ -200,7 +200,7 @@ internal sealed class Coordinator(
     {
         public Proposal Proposal { get; } = proposal;
 
-        /// <summary>Answers that have added nothing, the coordinator's own among them.</summary>
+        /// <summary>The number of votes that added no dependency, including the coordinator's own.</summary>
         public int Unchanged { get; set; } = 1;
 
         public Frontier Union { get; set; } = proposal.After;

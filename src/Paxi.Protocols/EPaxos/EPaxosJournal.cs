@@ -7,7 +7,7 @@ using Paxi.Actors.Wire;
 namespace Paxi.Protocols.EPaxos;
 
 /// <summary>
-/// The instances on disk; tables 1 and 3 have the snapshots.
+/// The disk format of instances. Tables 1 and 3 hold the snapshots. EPaxosMessages.cs defines the terms.
 /// <code>
 /// table 4   owner u32, index u64   the proposal, written once
 /// table 5   owner u32, index u64   phase, no-op, ballot joined, ballot voted, dependencies
@@ -30,7 +30,7 @@ internal static class EPaxosJournal
     public static JournalWrite Marks(Frontier floor, Frontier cut, long firstOwn) =>
         JournalWrite.Put(MarksTable, "marks"u8.ToArray(), new WireWriter().Put(floor).Put(cut).Put(firstOwn).WrittenMemory);
 
-    /// <summary>Drops the owner's instances from <paramref name="first"/> up to and with <paramref name="last"/>.</summary>
+    /// <summary>Deletes one owner's instances from <c>first</c> to <c>last</c>, inclusive.</summary>
     public static JournalWrite Drop(byte table, long first, Instance last) =>
         JournalWrite.DeleteRange(table, Key(last with { Index = first }), Key(last with { Index = last.Index + 1 }));
 

@@ -6,22 +6,29 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.EPaxos;
 
-// EPaxos* [1], which is Egalitarian Paxos [2] with a recovery that is proved. Nobody leads. The replica that a client
-// asks coordinates an instance of its own, and the replicas agree on its batch and on its dependencies: of two batches
-// that conflict, at least one depends on the other. The order follows from that graph (ExecutionGraph.cs).
+// EPaxos* [1] is Egalitarian Paxos [2] with a proven recovery. There is no leader. The replica that receives a request
+// coordinates a new instance, and the replicas agree on its batch and its dependencies (D). If two batches conflict, at
+// least one depends on the other. The execution order follows from that graph (ExecutionGraph.cs).
+//
+//   instance   one consensus decision, identified by its coordinator (the "owner") and an index
+//   column     all instances of one owner
+//   frontier   a set of instances that consists of a prefix of each column
+//   cut        the frontier up to which a replica has truncated its instances
+//   floor      the frontier on which all new votes of an acceptor depend; it includes the cut
+//   rival      an instance that conflicts with a recovered one, while neither depends on the other
 //
 //   Coordinator                      Acceptors
 //    (sync)
 //       | PreAccept (batch, D) ---------> |     each adds the conflicts that it knows
 //       | <----------------- PreAccepted (sync)
 //       |                                 |     fast path: a fast quorum has added nothing; on to Commit
-//       | Accept (all that they said) --> |     slow path: phase 2 of Paxos, in ballot zero
+//       | Accept (union of all D) ------> |     slow path: phase 2 of Paxos, in ballot zero
 //       | <-------------------- Accepted (sync)
 //    (sync)
 //       | Commit -----------------------> |
 //
-// An instance whose coordinator is silent is recovered in a higher ballot. Votes that look like a fast quorum's may be
-// none, and then a batch that conflicts may have been committed without seeing this one. So they are validated.
+// If a coordinator is silent, its instance is recovered in a higher ballot. Votes may suggest a fast quorum that never
+// formed, and a conflicting batch may then have been committed without this dependency. Validation checks for that.
 //
 //   Recoverer                        Acceptors
 //       | Recover ----------------------> |
@@ -53,7 +60,7 @@ namespace Paxi.Protocols.EPaxos;
 // [1] Ryabinin, Gotsman, Sutra: Making Democracy Work: Fixing and Simplifying Egalitarian Paxos. OPODIS 2025.
 // [2] Moraru, Andersen, Kaminsky: There Is More Consensus in Egalitarian Parliaments. SOSP 2013.
 
-/// <summary>How far an instance is at one replica.</summary>
+/// <summary>The progress of an instance at one replica.</summary>
 internal enum Phase : byte
 {
     None,
@@ -62,13 +69,13 @@ internal enum Phase : byte
     Committed,
 }
 
-/// <summary>Coordinator → acceptors: what do you know that conflicts with this?</summary>
+/// <summary>Coordinator → acceptors: requests the instances that conflict with this proposal.</summary>
 internal sealed record PreAccept(Instance Instance, Proposal Proposal) : IWireMessage
 {
     public int SizeHint => Proposal.Size;
 }
 
-/// <summary>The proposal's dependencies and what the acceptor has added; the same however often it is asked.</summary>
+/// <summary>The proposal's dependencies plus the acceptor's. A repeated request gets the same answer.</summary>
 internal sealed record PreAccepted(ReplicaId From, Instance Instance, Frontier Dependencies) : IWireMessage
 {
     public int SizeHint => 32 + Dependencies.Size;
@@ -88,7 +95,7 @@ internal sealed record Accepted(ReplicaId From, Instance Instance, Ballot Ballot
 /// <summary>The acceptor has joined a higher ballot than the one in which it was asked.</summary>
 internal sealed record Refused(Instance Instance, Ballot Promised) : IWireMessage;
 
-/// <summary>What the instance is for ever; durable at the sender.</summary>
+/// <summary>The final value and dependencies of an instance. They are durable at the sender.</summary>
 /// <param name="Proposal">Null for a no-op, and where the receiver was sent it before.</param>
 internal sealed record Commit(ReplicaId From, Instance Instance, bool IsNoOp, Proposal? Proposal, Frontier Dependencies)
     : IWireMessage
@@ -100,8 +107,8 @@ internal sealed record Commit(ReplicaId From, Instance Instance, bool IsNoOp, Pr
 internal sealed record Recover(Instance Instance, Ballot Ballot) : IWireMessage;
 
 /// <summary>Phase 1b.</summary>
-/// <param name="Voted">The ballot in which it has accepted; not the one that it had joined.</param>
-/// <param name="Proposal">Null where it has not voted, or for a no-op.</param>
+/// <param name="Voted">The ballot of the acceptor's last vote, which may be below its promise.</param>
+/// <param name="Proposal">Null if the acceptor has not voted, or has voted for a no-op.</param>
 internal sealed record Recovered(
     ReplicaId From, Instance Instance, Ballot Ballot, Phase Phase, Ballot Voted, Proposal? Proposal, Frontier Dependencies)
     : IWireMessage
@@ -109,69 +116,69 @@ internal sealed record Recovered(
     public int SizeHint => 48 + (Proposal?.Size ?? 0) + Dependencies.Size;
 }
 
-/// <summary>Keep this proposal, so that later conflicts depend on it, and name its rivals.</summary>
+/// <summary>Asks an acceptor to store the proposal, so that later conflicts depend on it, and list rivals.</summary>
 internal sealed record Validate(Instance Instance, Ballot Ballot, Proposal Proposal) : IWireMessage
 {
     public int SizeHint => Proposal.Size;
 }
 
-/// <summary>What stands against a proposal.</summary>
-/// <param name="IsRefuted">It cannot have been committed: a rival is, or it lacks what a checkpoint demands.</param>
-/// <param name="Rivals">Those that are not committed there.</param>
+/// <summary>An acceptor's evidence that a proposal did not take the fast path.</summary>
+/// <param name="IsRefuted">Whether that is certain: a rival is committed, or the proposal lacks the cut.</param>
+/// <param name="Rivals">The rivals that the sender has not committed.</param>
 internal sealed record Validated(ReplicaId From, Instance Instance, Ballot Ballot, bool IsRefuted, IReadOnlyList<Rival> Rivals)
     : IWireMessage
 {
     public int SizeHint => 32 + (16 * Rivals.Count);
 }
 
-/// <summary>An instance that conflicts with the one under validation, while neither's proposal depends on the other.</summary>
+/// <summary>An instance that conflicts with the one being validated, while neither depends on the other.</summary>
 /// <param name="IsOrphan">See <see cref="Voters.IsOrphan"/>.</param>
 internal readonly record struct Rival(Instance Instance, bool IsOrphan);
 
-/// <summary>The recovery of this instance waits for rivals, and has found so many votes for its proposal as it stands.</summary>
+/// <summary>Announces that a recovery waits for rivals, with its number of votes for the unchanged proposal.</summary>
 internal sealed record Waiting(Instance Instance, int Votes) : IWireMessage;
 
-/// <summary>Let every vote of yours depend on these instances from now on; they are committed.</summary>
+/// <summary>Raises the receiver's floor: all its later votes must depend on these committed instances.</summary>
 internal sealed record Checkpoint(ReplicaId From, long Round, Frontier Floor) : IWireMessage
 {
     public int SizeHint => 32 + Floor.Size;
 }
 
-/// <summary>The floor is durable.</summary>
-/// <param name="Floor">With what others have asked for.</param>
-/// <param name="Seen">Has every instance that the sender has voted in.</param>
+/// <summary>Confirms that the floor is durable.</summary>
+/// <param name="Floor">The sender's floor, which includes the checkpoints of other replicas.</param>
+/// <param name="Seen">A set that includes every instance in which the sender has voted.</param>
 internal sealed record Checkpointed(ReplicaId From, long Round, Frontier Floor, Frontier Seen) : IWireMessage
 {
     public int SizeHint => 32 + Floor.Size + Seen.Size;
 }
 
-/// <summary>To all members, twice in an election timeout.</summary>
+/// <summary>A heartbeat, which is sent to all members twice per election timeout.</summary>
 /// <param name="Hears">
 /// The members whose heartbeats reach the sender. It lists itself only while a quorum hears it and is heard by it; a
 /// replica of release 0.2.0 always does.
 /// </param>
-/// <param name="Committed">It has these instances.</param>
-/// <param name="Seen">It knows that these exist.</param>
-/// <param name="Cut">It has forgotten these, after a checkpoint.</param>
+/// <param name="Committed">The instances that the sender has committed.</param>
+/// <param name="Seen">The instances that the sender knows to exist.</param>
+/// <param name="Cut">The instances that the sender has truncated after a checkpoint.</param>
 internal sealed record Beat(ReplicaId From, VoteSet Hears, Frontier Committed, Frontier Seen, Frontier Cut) : IWireMessage
 {
     public int SizeHint => 16 + Committed.Size + Seen.Size + Cut.Size;
 }
 
-/// <summary>Send me what is committed beyond this.</summary>
+/// <summary>Requests the commits beyond those that the sender has.</summary>
 internal sealed record Fetch(ReplicaId From, Frontier Committed) : IWireMessage
 {
     public int SizeHint => 16 + Committed.Size;
 }
 
-/// <summary>Some of what was asked for, about in the order of execution.</summary>
-/// <param name="Gone">Of these the sender has a snapshot only; empty when the asker lacks none of them.</param>
+/// <summary>One page of the requested commits, roughly in execution order.</summary>
+/// <param name="Gone">The instances that the sender has only in a snapshot; empty if none is needed.</param>
 internal sealed record Fetched(ReplicaId From, IReadOnlyList<Commit> Commits, bool HasMore, Frontier Gone) : IWireMessage
 {
     public int SizeHint => 16 + Gone.Size + Commits.Sum(static commit => commit.SizeHint);
 }
 
-/// <summary>Learner → learner: send me a snapshot in which at least these are executed.</summary>
+/// <summary>Learner → learner: requests a snapshot that covers at least these instances.</summary>
 internal sealed record SnapshotQuery(ReplicaId From, Frontier Needed) : IWireMessage
 {
     public int SizeHint => 16 + Needed.Size;

@@ -3,7 +3,7 @@ using Paxi.Actors.Replicas;
 
 namespace Paxi.Protocols.EPaxos;
 
-/// <summary>What the roles count: instruments of the meter <c>Paxi</c>, tagged with the replica.</summary>
+/// <summary>The counters of EPaxos in the meter <c>Paxi</c>. They are tagged with the replica ID.</summary>
 internal static class EPaxosMetrics
 {
     private static readonly Meter Meter = new("Paxi");

@@ -8,12 +8,12 @@ namespace Paxi.Protocols.EPaxos;
 internal sealed record EPaxosOptions : ProtocolOptions
 {
     /// <summary>
-    /// A coordinator proposes no further than this beyond its first instance that is not committed. Safety rests on
-    /// it (<see cref="Coordinator.Begin"/>), so it is no setting.
+    /// The maximum number of instances that a coordinator proposes beyond its committed prefix. Safety depends on it
+    /// (<see cref="Coordinator.Begin"/>), so it is not configurable.
     /// </summary>
     public const int Window = 64;
 
-    /// <exception cref="ArgumentException">A value is out of range: the one line to show.</exception>
+    /// <exception cref="ArgumentException">A value is out of range.</exception>
     public EPaxosOptions(Config paxi)
         : base(paxi)
     {
@@ -23,18 +23,18 @@ internal sealed record EPaxosOptions : ProtocolOptions
         Sessions = Sessions with { ForgetsFirstOpened = true, IsProposedOnce = true };
     }
 
-    /// <summary>A replica's own instances that are not executed, at most.</summary>
+    /// <summary>The maximum number of a replica's own instances that are not executed yet.</summary>
     public int Pipeline { get; }
 
     /// <summary>See <see cref="Actors.Rounds.Pacing"/>.</summary>
     public TimeSpan Pace { get; }
 
-    /// <summary>Only the nearest fast quorum is asked at first.</summary>
+    /// <summary>Whether a proposal is first sent only to the nearest fast quorum.</summary>
     public bool IsThrifty { get; }
 
     public LogOptions Snapshots { get; }
 
-    /// <summary>Between two looks at what is overdue.</summary>
+    /// <summary>The interval at which timeouts are checked.</summary>
     public TimeSpan TickInterval => ElectionTimeout / 4;
 
     /// <summary>The longest wait for a replica that seems to work on an instance, while disks are fast.</summary>

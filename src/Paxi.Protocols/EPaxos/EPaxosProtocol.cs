@@ -8,7 +8,7 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.EPaxos;
 
-/// <summary>EPaxos*: no leader, and one round trip for what conflicts with nothing under way. EPaxosMessages.cs has the protocol.</summary>
+/// <summary>EPaxos*: leaderless consensus, in one round trip without conflicts. See EPaxosMessages.cs.</summary>
 public sealed class EPaxosProtocol : IProtocol
 {
     /// <summary>The role that coordinates, votes and recovers.</summary>

@@ -6,8 +6,8 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.EPaxos;
 
 /// <summary>
-/// Restores the snapshot, and executes the instances after it. A vote counts as a commit with the dependencies that it
-/// has here. An instance that depends on an unknown one is not executed.
+/// Rebuilds the store from a stopped replica's journal: it restores the snapshot, and executes the later instances. A
+/// vote counts as a commit with its local dependencies. An instance that depends on an unknown one is skipped.
 /// </summary>
 internal static class EPaxosReplay
 {

@@ -7,13 +7,13 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.EPaxos;
 
-/// <summary>The binary forms of the messages, field by field. The sender is not written: the envelope has it.</summary>
+/// <summary>The wire format of EPaxosMessages.cs. The sender is taken from the envelope.</summary>
 internal static class EPaxosWire
 {
     private const string Role = EPaxosProtocol.Instances;
     private const int LeastInstanceBytes = 5;
 
-    /// <summary>No index or clock gets there, and sums of them do not overflow.</summary>
+    /// <summary>No valid index or clock reaches this limit, and sums of smaller ones do not overflow.</summary>
     private const long LargestNumber = 1L << 56;
 
     private delegate T ItemReader<T>(ref WireReader reader, ReplicaId from);

@@ -3,7 +3,7 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.EPaxos;
 
-/// <summary>The instances that a state has executed: of each owner a prefix, and some beyond it. A snapshot's label.</summary>
+/// <summary>The executed instances: a prefix of each replica's, and some later ones. Snapshots store it.</summary>
 internal sealed class ExecutedSet
 {
     private readonly HashSet<Instance> _beyond = [];
@@ -12,7 +12,7 @@ internal sealed class ExecutedSet
 
     public long Count { get; private set; }
 
-    /// <exception cref="WireFormatException">The bytes are not what <see cref="ToBytes"/> gives.</exception>
+    /// <exception cref="WireFormatException">The bytes were not produced by <see cref="ToBytes"/>.</exception>
     public static ExecutedSet Read(byte[] bytes)
     {
         var reader = new WireReader(bytes);
@@ -28,7 +28,7 @@ internal sealed class ExecutedSet
 
     public bool Contains(Instance instance) => Prefix.Contains(instance) || _beyond.Contains(instance);
 
-    /// <summary>One that is not in it.</summary>
+    /// <summary>Adds an instance, which must not be in the set yet.</summary>
     public void Add(Instance instance)
     {
         Count++;

@@ -6,13 +6,14 @@ using Paxi.Shared;
 namespace Paxi.Protocols.EPaxos;
 
 /// <summary>
-/// Orders committed instances: strongly connected components, dependencies first, and inside one by clock and id
-/// (Tarjan 1972, without recursion). Of two instances that depend on each other the earlier does not wait for the
-/// later, which keeps components small under skew. That looks at the two commits alone, so all replicas prune alike.
+/// Executes committed instances in dependency order (see EPaxosMessages.cs). It finds strongly connected components
+/// (Tarjan 1972, without recursion), and sorts each by clock and ID. If two instances depend on each other, the earlier
+/// one's edge is pruned, which keeps components small under skew. That rule reads only the two commits, so all replicas
+/// prune the same edges.
 /// </summary>
-/// <param name="executed">Goes on growing.</param>
-/// <param name="machine">Says what conflicts.</param>
-/// <param name="execute">Called for each instance in its turn.</param>
+/// <param name="executed">The executed instances, to which this class adds.</param>
+/// <param name="machine">The state machine that decides which commands conflict.</param>
+/// <param name="execute">Called for each instance in execution order.</param>
 internal sealed class ExecutionGraph(ExecutedSet executed, IStateMachine machine, Action<Execute> execute)
 {
     private readonly Dictionary<ReplicaId, Owner> _owners = [];
@@ -22,10 +23,10 @@ internal sealed class ExecutionGraph(ExecutedSet executed, IStateMachine machine
 
     public ExecutedSet Executed => executed;
 
-    /// <summary>How many are committed and wait for others.</summary>
+    /// <summary>The number of committed instances that wait for dependencies.</summary>
     public int Pending { get; private set; }
 
-    /// <summary>Takes a commit, and executes whole components as far as it can; one that it has is passed over.</summary>
+    /// <summary>Adds a commit, and executes every component that is ready. A duplicate is ignored.</summary>
     public void Add(Execute commit)
     {
         var (owner, node) = (OwnerOf(commit.Instance.Owner), new Node(commit));
@@ -69,7 +70,7 @@ internal sealed class ExecutionGraph(ExecutedSet executed, IStateMachine machine
         }
     }
 
-    /// <returns>Null when the root is executed; else it waits until that owner's instances up to this one are committed.</returns>
+    /// <returns>Null if the root was executed; otherwise the end of a prefix that must be committed first.</returns>
     private Instance? Search(Node root)
     {
         var missing = Visit(root);
@@ -179,13 +180,13 @@ internal sealed class ExecutionGraph(ExecutedSet executed, IStateMachine machine
     {
         public ReplicaId Id { get; } = id;
 
-        /// <summary>Committed and not executed, by index.</summary>
+        /// <summary>The owner's instances that are committed but not executed, by index.</summary>
         public SortedDictionary<long, Node> Nodes { get; } = [];
 
-        /// <summary>All up to this index are committed.</summary>
+        /// <summary>All instances up to this index are committed.</summary>
         public long Known { get; set; }
 
-        /// <summary>Of any owner, by the index that <see cref="Known"/> must reach before they are looked at again.</summary>
+        /// <summary>Blocked nodes of any owner, by the index that <see cref="Known"/> must reach for them.</summary>
         public PriorityQueue<Node, long> Parked { get; } = new();
     }
 
@@ -196,21 +197,21 @@ internal sealed class ExecutionGraph(ExecutedSet executed, IStateMachine machine
         public (long Clock, Instance Id) Order { get; } = (commit.Proposal?.Clock ?? 0, commit.Instance);
 
         /// <summary>
-        /// Searches begin at what depends on least. A low clock may depend on a whole backlog, and a search from there
-        /// would compare all pairs in it.
+        /// The search priority: instances with the fewest dependencies come first. One with a low clock may depend on a
+        /// whole backlog, and a search from there would compare all pairs in it.
         /// </summary>
         public (long Dependencies, Instance Id) Turn { get; } = (commit.Dependencies.Count, commit.Instance);
 
         /// <summary>Null until all its dependencies are committed.</summary>
         public List<Node>? Edges { get; set; }
 
-        /// <summary>What stopped the last search through it.</summary>
+        /// <summary>The uncommitted dependency that stopped the last search through this node.</summary>
         public Instance? Missing { get; set; }
 
-        /// <summary>Among the visited of this search; negative when it is none of them.</summary>
+        /// <summary>Tarjan's index: the position on the stack of visited nodes, or -1 if it is not there.</summary>
         public int Place { get; set; } = -1;
 
-        /// <summary>The lowest place that it is known to reach.</summary>
+        /// <summary>Tarjan's lowlink: the lowest position that the node is known to reach.</summary>
         public int Low { get; set; }
 
         public int NextEdge { get; set; }

@@ -5,21 +5,21 @@ using Paxi.Actors.Replicas;
 
 namespace Paxi.Protocols.EPaxos;
 
-/// <summary>Gets the commits that this replica has missed, from one peer at a time, and hands out its own.</summary>
+/// <summary>Fetches missed commits from one peer at a time, and serves such requests (EPaxosMessages.cs).</summary>
 internal sealed class Fetcher(
     ReplicaContext context, EPaxosOptions options, InstanceTable table, Outbox outbox, Committer committer, ITimeProvider clock)
 {
-    /// <summary>An answer has so many chunks' worth of commits, and no more than an envelope takes; or a single one.</summary>
+    /// <summary>The size limit of a reply in chunks, capped at one envelope. A single commit may exceed it.</summary>
     private const int Chunks = 8;
 
     private readonly Random _random = context.Random("fetches");
 
-    /// <summary>When the question left that has brought nothing so far.</summary>
+    /// <summary>When the last request was sent; null if it has brought progress.</summary>
     private TimeSpan? _askedAt;
 
     /// <summary>
-    /// What the peer had a beat ago is not on its way any more, nor is what it has committed itself: that left before
-    /// the beat.
+    /// Fetches if a heartbeat reveals a lost commit. A commit can no longer be in transit if the peer's previous
+    /// heartbeat listed it, or if it is the peer's own, which was sent before this heartbeat.
     /// </summary>
     public void On(Beat beat, Beat? before)
     {
@@ -29,7 +29,7 @@ internal sealed class Fetcher(
         }
     }
 
-    /// <summary>After a question in vain chance decides, or a peer that cannot help might come first for ever.</summary>
+    /// <summary>Requests commits. Retries are random, or a peer that cannot help might always be asked.</summary>
     public void Ask(ReplicaId peer)
     {
         if (_askedAt is not { } askedAt
@@ -43,7 +43,7 @@ internal sealed class Fetcher(
 
     public void On(Fetch message)
     {
-        // By their clocks, so that the asker can execute them as they come.
+        // The commits are sorted by clock, so that the requester can execute them as they arrive.
         var next = new PriorityQueue<InstanceState, (long, Instance)>();
         void Offer(Column column, long index)
         {

@@ -4,13 +4,14 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.EPaxos;
 
 /// <summary>
-/// What a batch touches, sorted so that two are compared in one pass. Commands conflict when the state machine says
-/// so; it is not asked about two reads, nor about commands that name different objects. The session table is state
-/// too: writes of one session conflict, and opening a session, which may push out any other, conflicts with all writes.
+/// The objects that a batch reads and writes, sorted so that two batches are checked for conflicts in one pass. The
+/// state machine decides, except that two reads, or commands on different objects, never conflict. The session table is
+/// state too: writes of one session conflict, and opening a session, which may evict any other, conflicts with all
+/// writes.
 /// </summary>
 internal sealed class Footprint
 {
-    /// <summary>Two batches that would take more questions to the state machine count as conflicting.</summary>
+    /// <summary>Two batches count as conflicting if more pairs of commands than this must be compared.</summary>
     private const long MostPairs = 4096;
 
     private readonly List<Touch> _reads = [];
@@ -18,7 +19,7 @@ internal sealed class Footprint
     private readonly HashSet<ulong> _sessions = [];
     private readonly bool _opensSession;
 
-    /// <summary>Some command names no objects: it is compared with all.</summary>
+    /// <summary>Whether a command lists no objects, so that all pairs must be compared.</summary>
     private readonly bool _isUnnamed;
 
     public Footprint(Batch batch, IStateMachine machine)
@@ -111,7 +112,7 @@ internal sealed class Footprint
             return false;
         }
 
-        /// <summary>Both ways: replicas would diverge over a state machine that answers by the order of its arguments.</summary>
+        /// <summary>Checks both orders, because an asymmetric state machine would make replicas diverge.</summary>
         private readonly bool Conflict(ReadOnlySpan<byte> one, ReadOnlySpan<byte> other)
         {
             try
@@ -120,7 +121,7 @@ internal sealed class Footprint
             }
             catch (InvalidCommandException)
             {
-                // Execution refuses it, and tells its client why.
+                // Execution later rejects the invalid command, and reports the reason to its client.
                 return true;
             }
         }

@@ -4,14 +4,15 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Protocols.EPaxos;
 
 /// <summary>
-/// A set of instances: of each owner all up to an index. As dependencies it stands for every one of them that
-/// conflicts, not for the last alone: a no-op or a read would break a chain that led on to the others. Immutable.
+/// An immutable set of EPaxos instances that holds a prefix of each owner's (coordinator's) instances, like a vector
+/// clock. As dependencies, it means every conflicting instance in those prefixes. The last ones alone would not
+/// suffice, because a no-op or a read among them would not depend on the earlier ones.
 /// </summary>
 internal sealed class Frontier : IFormattable
 {
     public static readonly Frontier Empty = new([]);
 
-    /// <summary>Ascending by owner; no index is zero.</summary>
+    /// <summary>Sorted by owner. No index is zero.</summary>
     private readonly Instance[] _lasts;
 
     private Frontier(Instance[] lasts) => _lasts = lasts;
@@ -19,10 +20,10 @@ internal sealed class Frontier : IFormattable
     /// <summary>The last instance of each owner that has any.</summary>
     public ReadOnlySpan<Instance> Lasts => _lasts;
 
-    /// <summary>How many instances it has.</summary>
+    /// <summary>The number of instances in the set.</summary>
     public long Count => _lasts.Aggregate(0L, static (count, last) => count + last.Index);
 
-    /// <summary>At most so many bytes on the wire.</summary>
+    /// <summary>An upper bound of the encoded size in bytes.</summary>
     public int Size => 2 + (14 * _lasts.Length);
 
     /// <summary>The owner's last index; zero for none.</summary>
@@ -42,7 +43,7 @@ internal sealed class Frontier : IFormattable
         }
     }
 
-    /// <param name="lasts">Ascending by owner, and no index zero.</param>
+    /// <param name="lasts">The last instance of each owner, sorted by owner. No index may be zero.</param>
     public static Frontier Of(ReadOnlySpan<Instance> lasts) => new(lasts.ToArray());
 
     public bool Contains(Instance instance) => instance.Index <= this[instance.Owner];
@@ -60,7 +61,7 @@ internal sealed class Frontier : IFormattable
         return true;
     }
 
-    /// <summary>With that instance and all of its owner before it.</summary>
+    /// <summary>Returns the set extended by that instance and all earlier ones of its owner.</summary>
     public Frontier With(Instance last)
     {
         if (Contains(last))

@@ -3,8 +3,8 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Protocols.EPaxos;
 
 /// <summary>
-/// Sends this replica's heartbeats. What one says about instances must be durable, so it waits for the disk. While a
-/// slow disk holds it back, the previous one is repeated, so that the peers do not take the replica for dead.
+/// Sends this replica's heartbeats. A heartbeat reports only durable instances, so it waits for the disk. While a slow
+/// disk holds it back, the previous one is repeated, so that the peers do not take the replica for dead.
 /// </summary>
 internal sealed class Heartbeats(
     ReplicaContext context, EPaxosOptions options, InstanceTable table, Outbox outbox, Peers peers)

@@ -4,7 +4,7 @@ using Paxi.Shared;
 
 namespace Paxi.Protocols.EPaxos;
 
-/// <summary>What a replica knows of an instance; the paper's names stand in the comments.</summary>
+/// <summary>A replica's state for one instance (see EPaxosMessages.cs). Comments give the paper's names.</summary>
 internal sealed class InstanceState(Instance id)
 {
     public Instance Id { get; } = id;
@@ -29,23 +29,23 @@ internal sealed class InstanceState(Instance id)
     public Ballot Voted { get; set; }
 
     /// <summary>
-    /// <c>initCmd</c> and <c>initDep</c>. It stays when a no-op takes its place: recovery concludes from a vote that
-    /// the voter had never seen what the vote lacks.
+    /// <c>initCmd</c> and <c>initDep</c>. The proposal is kept even if a no-op replaces it, because recovery assumes
+    /// that a voter had never seen a conflicting instance that its vote does not list.
     /// </summary>
     public Proposal? Proposal { get; set; }
 
     public bool IsNoOp { get; set; }
 
-    /// <summary><c>dep</c>.</summary>
+    /// <summary><c>dep</c>: the dependencies of the last vote, or of the commit.</summary>
     public Frontier Dependencies { get; set; } = Frontier.Empty;
 
     /// <summary>When a recoverer's ballot was joined; not durable.</summary>
     public TimeSpan? JoinedAt { get; set; }
 
-    /// <summary>The most that a <see cref="Waiting"/> has told; not durable.</summary>
+    /// <summary>The highest vote count that a <see cref="Waiting"/> has reported; not durable.</summary>
     public int WaitsWithVotes { get; set; }
 
-    /// <summary>The table has forgotten it; it must not be saved again.</summary>
+    /// <summary>Whether the instance was truncated. It must then not be saved again.</summary>
     public bool IsCut { get; set; }
 
     public bool IsCommitted => Phase == Phase.Committed;
@@ -53,7 +53,7 @@ internal sealed class InstanceState(Instance id)
     /// <summary><c>cmd</c>: null for a no-op, and without a vote.</summary>
     public Proposal? Value => IsNoOp || Phase == Phase.None ? null : Proposal;
 
-    /// <summary>About how many bytes of memory it takes.</summary>
+    /// <summary>The approximate memory use in bytes.</summary>
     public int Size => 256 + (Proposal?.Size ?? 0);
 
     public Commit ToCommit(ReplicaId from) => new(from, Id, IsNoOp, Value, Dependencies);

@@ -5,13 +5,13 @@ using Paxi.Actors.Replicas;
 
 namespace Paxi.Protocols.EPaxos;
 
-/// <summary>The instances since the last checkpoint: in memory, and through the outbox in the journal.</summary>
+/// <summary>The instances since the last checkpoint, in memory and on disk. EPaxosMessages.cs has the terms.</summary>
 internal sealed class InstanceTable
 {
-    /// <summary>Of one owner. Reached only where snapshots fail.</summary>
+    /// <summary>The maximum number of instances of one owner. It is reached only if snapshots fail.</summary>
     private const int MostStates = 1 << 21;
 
-    /// <summary>What a replica that lags takes of one owner beyond a gap, and beyond two windows.</summary>
+    /// <summary>The most bytes of one owner to hold after a gap. The first two windows are always accepted.</summary>
     private const long MostBytesAhead = 16 << 20;
 
     private readonly Outbox _outbox;
@@ -42,16 +42,16 @@ internal sealed class InstanceTable
         _columns.ForEach(static column => column.Advance());
     }
 
-    /// <summary>Ascending by owner.</summary>
+    /// <summary>The instances of each owner, sorted by owner.</summary>
     public IReadOnlyList<Column> Columns => _columns;
 
-    /// <summary>Every new vote depends on these; see <see cref="Checkpointer"/>.</summary>
+    /// <summary>The instances on which every new vote depends; see <see cref="Checkpointer"/>.</summary>
     public Frontier Floor { get; private set; }
 
     /// <summary>The first index that this journal may propose in; zero while that is not known.</summary>
     public long FirstOwn { get; private set; }
 
-    /// <summary>The highest of the proposals here.</summary>
+    /// <summary>The highest logical clock of all known proposals.</summary>
     public long Clock { get; private set; }
 
     public Frontier Committed => Collect(static column => column.Committed);
@@ -83,7 +83,7 @@ internal sealed class InstanceTable
 
     public InstanceState? Find(Instance id) => this[id.Owner][id.Index];
 
-    /// <summary>Its state, new if need be; null when it was cut, or there is no room.</summary>
+    /// <summary>Finds or creates an instance's state; null if it was truncated, or there is no room.</summary>
     public InstanceState? Open(Instance id)
     {
         var column = this[id.Owner];
@@ -91,11 +91,11 @@ internal sealed class InstanceTable
         return column[id.Index] ?? (id.Index > column.Cut && hasRoom ? column.Add(new InstanceState(id)) : null);
     }
 
-    /// <summary>Whether that owner must propose no more until some are cut.</summary>
+    /// <summary>Whether that owner must stop proposing until some instances are truncated.</summary>
     public bool IsFull(ReplicaId owner) => this[owner].Count >= MostStates;
 
-    /// <summary>The state has changed.</summary>
-    /// <param name="proposal">Kept with it, where it has none.</param>
+    /// <summary>Writes a changed state to the journal.</summary>
+    /// <param name="proposal">The proposal to store, if the state has none yet.</param>
     public void Save(InstanceState state, Proposal? proposal = null)
     {
         if (proposal is not null && state.Proposal is null)
@@ -131,7 +131,7 @@ internal sealed class InstanceTable
         SaveMarks();
     }
 
-    /// <summary>Forgets these, which the floor covers.</summary>
+    /// <summary>Truncates these instances, which the floor must cover.</summary>
     public void CutTo(Frontier cut)
     {
         foreach (var last in cut.Lasts)
@@ -148,7 +148,7 @@ internal sealed class InstanceTable
         SaveMarks();
     }
 
-    /// <summary>Of each owner all up to the index that is given for its column.</summary>
+    /// <summary>Builds a frontier from one index of each column.</summary>
     public Frontier Collect(Func<Column, long> last)
     {
         var lasts = _columns.Count <= VoteSet.MaxMembers ? stackalloc Instance[_columns.Count] : new Instance[_columns.Count];

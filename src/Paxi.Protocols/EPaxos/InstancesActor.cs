@@ -8,8 +8,8 @@ using Paxi.Actors.Wire;
 namespace Paxi.Protocols.EPaxos;
 
 /// <summary>
-/// The role that agrees on instances. Coordinator, acceptor and recoverer are one actor because the proof has them
-/// share one state: a coordinator must not commit once its own acceptor has joined a recovery.
+/// The role that runs consensus on instances (see EPaxosMessages.cs). The coordinator, acceptor and recoverer share one
+/// actor, as the proof requires: a coordinator must not commit once its own acceptor has joined a recovery.
 /// </summary>
 internal sealed class InstancesActor : RoleActor
 {
@@ -77,7 +77,7 @@ internal sealed class InstancesActor : RoleActor
         }
     }
 
-    /// <summary>Before the learner does: an instance is forgotten here only when the state there has it.</summary>
+    /// <summary>Lists keys before the learner does, which has any instance that is truncated meanwhile.</summary>
     private void ListKeys(KeysQuery query)
     {
         foreach (var state in query.WantsVotes ? _parts.Table.Columns.SelectMany(static column => column.States) : [])

@@ -9,9 +9,9 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.EPaxos;
 
 /// <summary>
-/// Executes what is committed, answers the clients of this replica, and keeps snapshots. Another replica's snapshot
-/// may lack instances that were executed here; it is taken if it has all of the last own one, and the rest is
-/// executed again.
+/// Executes committed instances (see EPaxosMessages.cs), answers local clients, and takes snapshots. A peer's snapshot
+/// may lack instances that were executed here. It is installed if it covers the last local snapshot, and the missing
+/// instances are then executed again.
 /// </summary>
 internal sealed class LearnerActor : RoleActor, ILabelledState, IDisposable
 {
@@ -23,7 +23,7 @@ internal sealed class LearnerActor : RoleActor, ILabelledState, IDisposable
     private ExecutionGraph _graph;
     private StateHasher? _hasher;
 
-    /// <summary>What the newest durable snapshot has.</summary>
+    /// <summary>The instances that the newest durable snapshot covers.</summary>
     private Frontier _stored;
 
     private bool _isSnapshotDue;
@@ -137,7 +137,8 @@ internal sealed class LearnerActor : RoleActor, ILabelledState, IDisposable
         _graph.Add(commit);
         if (_isSnapshotDue)
         {
-            // Not before: half a component would be ordered differently by whoever starts from it.
+            // A snapshot must not split a dependency cycle, or a replica that restores it would order the rest
+            // differently.
             _isSnapshotDue = false;
             _snapshots.Write();
         }
@@ -175,7 +176,7 @@ internal sealed class LearnerActor : RoleActor, ILabelledState, IDisposable
         }
     }
 
-    /// <summary>A snapshot that is begun for the asker is offered when it asks again.</summary>
+    /// <summary>Offers a snapshot, or starts one that is offered when the peer asks again.</summary>
     private void OnQuery(SnapshotQuery query)
     {
         if (_stored.Covers(query.Needed))

@@ -7,22 +7,22 @@ using Paxi.Actors.Wire;
 namespace Paxi.Protocols.EPaxos;
 
 /// <summary>
-/// Sync, then speak: what is said through it leaves when all that was written before is durable. What nobody is told
-/// of, such as another replica's commit, costs no sync of its own and goes with the next.
+/// Batches journal writes, and holds each outgoing message until all earlier writes are durable. A write for which no
+/// message waits, such as a peer's commit, shares the next sync instead of causing one.
 /// </summary>
-/// <param name="self">Hands the journal's answers to <see cref="OnPersisted"/>.</param>
+/// <param name="self">The actor that passes the journal's replies to <see cref="OnPersisted"/>.</param>
 internal sealed class Outbox(ReplicaContext context, IActorRef self)
 {
     private const long MostUnwritten = 64 << 20;
     private const long MostUnflushed = 1 << 20;
 
-    /// <summary>About what a write or a message costs beside its bytes.</summary>
+    /// <summary>The approximate memory overhead of a write or a held message, in bytes.</summary>
     private const int Overhead = 128;
 
     private Turn _open = new();
     private long _unwritten;
 
-    /// <summary>The disk is so far behind that nothing more must be taken on.</summary>
+    /// <summary>Whether the disk is so far behind that the role must accept no more work.</summary>
     public bool IsFull => _unwritten + _open.Bytes > MostUnwritten;
 
     /// <summary>Whether <see cref="Flush"/> is due.</summary>
@@ -40,7 +40,7 @@ internal sealed class Outbox(ReplicaContext context, IActorRef self)
 
     public void Tell(string role, object message) => Then(() => context.Role(role).Tell(message, self));
 
-    /// <summary>Does it when everything is durable: at once where it is.</summary>
+    /// <summary>Runs the action when all earlier writes are durable, which may be immediately.</summary>
     public void Then(Action action)
     {
         if (_unwritten + _open.Bytes == 0)

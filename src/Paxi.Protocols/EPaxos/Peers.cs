@@ -5,7 +5,7 @@ using Paxi.Actors.Replicas;
 
 namespace Paxi.Protocols.EPaxos;
 
-/// <summary>Tracks who hears whom. It decides whom to wait for, never what is committed.</summary>
+/// <summary>The failure detector of EPaxos. It affects whom a replica waits for, but never safety.</summary>
 internal sealed class Peers
 {
     private readonly ReplicaContext _context;
@@ -27,7 +27,7 @@ internal sealed class Peers
     /// <summary>The members whose heartbeats arrive, and this one.</summary>
     public VoteSet Heard { get; private set; }
 
-    /// <summary>Those of them that hear this replica, so that answers may be expected.</summary>
+    /// <summary>The heard members that also hear this replica, so that replies can be expected.</summary>
     public VoteSet InTouch { get; private set; }
 
     /// <summary>Whether this replica exchanges messages with a quorum, so that it can finish an instance.</summary>
@@ -36,8 +36,8 @@ internal sealed class Peers
     /// <summary>The value of <see cref="Beat.Hears"/>.</summary>
     public VoteSet Reported => HasQuorum || _self < 0 ? Heard : Heard.Without(_self);
 
-    /// <summary>A member's heartbeat.</summary>
-    /// <returns>The one before it.</returns>
+    /// <summary>Records a member's heartbeat.</summary>
+    /// <returns>That member's previous heartbeat.</returns>
     public Beat? Take(int member, Beat beat)
     {
         var (before, _, ableAt) = _members[member];
@@ -49,7 +49,7 @@ internal sealed class Peers
         return before;
     }
 
-    /// <summary>Time has passed.</summary>
+    /// <summary>Recomputes the sets of reachable members for the current time.</summary>
     public void Update()
     {
         (Heard, InTouch) = (VoteSet.Empty, VoteSet.Empty);
@@ -65,7 +65,7 @@ internal sealed class Peers
         }
     }
 
-    /// <summary>For how long another replica has seemed unable to finish its instances; negative while it is able.</summary>
+    /// <summary>How long a peer has seemed unable to finish its instances; negative while it is able.</summary>
     public TimeSpan SuspectedFor(ReplicaId owner) => _context.Quorums.IndexOf(owner) is >= 0 and var member
         ? Silence(member) + (_members[member].HeardAt - _members[member].AbleAt) - _timeout
         : TimeSpan.MaxValue;
@@ -84,7 +84,7 @@ internal sealed class Peers
         return null;
     }
 
-    /// <summary>Whether it can be fetched.</summary>
+    /// <summary>Whether a reachable peer has committed the instance, so that it can be fetched.</summary>
     public bool HaveCommitted(Instance instance)
     {
         foreach (var member in InTouch)
@@ -98,7 +98,7 @@ internal sealed class Peers
         return false;
     }
 
-    /// <summary>How many have their turn to recover that owner's instances before this replica: the owner, then those behind it.</summary>
+    /// <summary>This replica's turn to recover an owner's instances, counting live members from the owner.</summary>
     public int Rank(ReplicaId owner)
     {
         var rank = 0;

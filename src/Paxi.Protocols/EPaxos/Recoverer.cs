@@ -5,8 +5,8 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Protocols.EPaxos;
 
 /// <summary>
-/// Finishes an instance in a ballot of this replica (the paper's figure 5): as it may have been committed, else as a
-/// no-op. <see cref="RecoveryTimes"/> says when.
+/// Recovers an instance in a new ballot (figure 5 of the paper; EPaxosMessages.cs has the terms). It commits the value
+/// that may have been committed already, or else a no-op. <see cref="RecoveryTimes"/> decides when.
 /// </summary>
 internal sealed class Recoverer(
     ReplicaContext context, InstanceTable table, Outbox outbox, Voters voters, Attempts attempts, Acceptor acceptor, Committer committer)
@@ -16,7 +16,7 @@ internal sealed class Recoverer(
 
     public RoleCounter Begun { get; } = new(EPaxosMetrics.Recoveries, context.Self);
 
-    /// <summary>The instances under validation, which hangs on others, each with its rivals.</summary>
+    /// <summary>The instances that are being validated, each with the rivals that it waits for.</summary>
     public IEnumerable<(InstanceState State, IEnumerable<Instance> Rivals)> Validations =>
         attempts.All<Validating>().Select(static attempt => (attempt.State, (IEnumerable<Instance>)attempt.Rivals));
 
@@ -51,7 +51,8 @@ internal sealed class Recoverer(
             return;
         }
 
-        // With no vote to spare, all outside the quorum were in the fast one; a rival's coordinator cannot have been.
+        // With exactly the minimum of votes, a fast quorum must have included every voter outside this quorum. But a
+        // rival's coordinator cannot have been in it, because it would have added its own instance as a dependency.
         var hasNoneToSpare = attempt.Votes == LeastVotes(attempt.Quorum);
         if (answer.IsRefuted || (hasNoneToSpare && answer.Rivals.Any(rival => !rival.IsOrphan && !Has(attempt.Quorum, rival.Instance.Owner))))
         {
@@ -78,7 +79,7 @@ internal sealed class Recoverer(
         }
     }
 
-    /// <summary>Something has become known that a recovery may have waited for.</summary>
+    /// <summary>Checks the waiting recoveries again, after a commit or a <see cref="Waiting"/> message.</summary>
     public void LookAtRivals()
     {
         if (!_mayWait)
@@ -94,8 +95,8 @@ internal sealed class Recoverer(
     }
 
     /// <summary>
-    /// A value that was accepted goes on, as in Paxos. A coordinator that has joined the ballot has not taken the fast
-    /// path, and never will.
+    /// Proposes the accepted value with the highest ballot, as in Paxos. Without one, it proposes a no-op if the
+    /// coordinator has joined this ballot, because that coordinator has not taken the fast path, and never will.
     /// </summary>
     private bool TryConclude(Attempt attempt, List<Recovered> answers)
     {
@@ -129,8 +130,8 @@ internal sealed class Recoverer(
     }
 
     /// <summary>
-    /// A rival that is committed without this instance refutes it. So does one with so many votes that, with its
-    /// coordinator, too few voters are left for a fast quorum; that is what keeps two from waiting for each other.
+    /// The instance missed the fast path if a rival is committed without depending on it, or if a rival's voters and
+    /// coordinator leave too few voters for a fast quorum. The second rule prevents two recoveries from deadlocking.
     /// </summary>
     private bool TryEndWaiting(Validating attempt)
     {
@@ -154,7 +155,7 @@ internal sealed class Recoverer(
 
     private void AcceptNoOp(Attempt attempt) => committer.Accept(attempt, null, Frontier.Empty);
 
-    /// <summary>|Q| − e: so many of these were in any fast quorum.</summary>
+    /// <summary>The paper's |Q| − e: the minimum overlap of this quorum with any fast quorum.</summary>
     private int LeastVotes(VoteSet quorum) => quorum.Intersect(voters.Counted).Count - voters.Spared;
 
     private bool Has(VoteSet members, ReplicaId replica) => members.Contains(context.Quorums.IndexOf(replica));
@@ -169,15 +170,15 @@ internal sealed class Recoverer(
     private sealed class Validating(Recovering before, Proposal proposal, int votes)
         : Attempt(before.State, before.Ballot, new Validate(before.State.Id, before.Ballot, proposal))
     {
-        /// <summary>Q: those that answered the recovery. The others are not asked, and count as having answered.</summary>
+        /// <summary>The paper's Q, which answered phase 1. Others are not asked, and count as answered.</summary>
         public VoteSet Quorum { get; } = before.Answered;
 
         public Proposal Proposal { get; } = proposal;
 
-        /// <summary>|R|: how many of them have voted for the proposal as it stands.</summary>
+        /// <summary>The paper's |R|: how many members of Q voted for the unchanged proposal.</summary>
         public int Votes { get; } = votes;
 
-        /// <summary>I.</summary>
+        /// <summary>The paper's I: the conflicting instances for which the recovery waits.</summary>
         public SortedSet<Instance> Rivals { get; } = [];
     }
 }

@@ -5,21 +5,21 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Protocols.EPaxos;
 
 /// <summary>
-/// When an instance is recovered. Too soon would turn a living coordinator's batch into a no-op, and two at once would
-/// take turns to spoil each other's ballots. So the replicas wait by rank, and longer with each ballot.
+/// Decides when to recover an instance (see EPaxosMessages.cs). An early recovery would turn a live coordinator's batch
+/// into a no-op, and two at once would preempt each other. So replicas take turns, and back off with each ballot.
 /// </summary>
 internal sealed class RecoveryTimes(
     ReplicaContext context, EPaxosOptions options, InstanceTable table, Peers peers, Attempts attempts, Recoverer recoverer, ITimeProvider clock)
 {
     private const int MostDoublings = 8;
 
-    /// <summary>By owner: its instances up to that index have been known since then, and some are not committed.</summary>
+    /// <summary>For each owner, an index that is not fully committed, and since when it has been known.</summary>
     private readonly Dictionary<ReplicaId, (long Index, TimeSpan Since)> _open = [];
 
     /// <summary>Finishing an instance takes up to three rounds that wait for disks, and then the commit.</summary>
     private TimeSpan DiskAllowance => 4 * context.DiskAllowance(options.ElectionTimeout);
 
-    /// <summary>Begins the recoveries that are due, a window of each owner's at most.</summary>
+    /// <summary>Begins the recoveries that are due, for at most one window of each owner's instances.</summary>
     public void BeginDue()
     {
         if (!context.Quorums.IsPhase1Quorum(peers.InTouch))
@@ -76,7 +76,7 @@ internal sealed class RecoveryTimes(
         }
     }
 
-    /// <summary>Whether the last recoverer has had its time.</summary>
+    /// <summary>Whether no recovery of the instance is known, or the last one has timed out.</summary>
     private bool IsQuiet(InstanceState state)
     {
         if (state.JoinedAt is not { } joinedAt)
@@ -87,7 +87,7 @@ internal sealed class RecoveryTimes(
         var doubled = options.ElectionTimeout * (1 << (int)Math.Min(state.Promised.Counter, MostDoublings));
         var timeout = (doubled < options.RecoveryTimeout ? doubled : options.RecoveryTimeout) + DiskAllowance;
 
-        // Who has just failed comes last.
+        // The replica whose recovery has just failed retries last.
         var rank = state.Promised.Owner == context.Self ? peers.InTouch.Count : peers.Rank(state.Promised.Owner);
         return clock.MonotonicClock - context.Saturation.TimeoutStart(joinedAt)
             >= timeout + (options.ElectionTimeout / 2 * rank);

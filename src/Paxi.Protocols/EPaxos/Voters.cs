@@ -5,8 +5,9 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Protocols.EPaxos;
 
 /// <summary>
-/// The arithmetic of the fast path. With n voters, f of whom may fail, it may do without e of them, where
-/// n ≥ 2e + f − 1: 2 of 3, 3 of 5, 5 of 7, 11 of 15. A joint epoch has no fast path, and recovers by the old voters'.
+/// The quorum sizes of EPaxos*. With n voters, of which f may fail, the fast path tolerates e failures, where n ≥ 2e +
+/// f − 1. So it needs 2 of 3, 3 of 5, 5 of 7, or 11 of 15 voters. A joint epoch (a membership change) has no fast path,
+/// and its recoveries use the sizes of the old voters.
 /// </summary>
 internal sealed class Voters
 {
@@ -23,24 +24,24 @@ internal sealed class Voters
         Counted = voters.Aggregate(VoteSet.Empty, (all, voter) => all.With(context.Quorums.IndexOf(voter)));
     }
 
-    /// <summary>e.</summary>
+    /// <summary>e: the number of voters that the fast path can do without.</summary>
     public int Spared { get; }
 
-    /// <summary>n − e.</summary>
+    /// <summary>n − e: the number of equal votes that the fast path needs.</summary>
     public int FastQuorum { get; }
 
-    /// <summary>n − f − e: so many of a fast quorum are in every majority.</summary>
+    /// <summary>n − f − e: the minimum overlap of a fast quorum and a majority.</summary>
     public int FewestVotes { get; }
 
-    /// <summary>The members of whom a fast quorum may have been made.</summary>
+    /// <summary>The members that may have formed a fast quorum.</summary>
     public VoteSet Counted { get; }
 
-    /// <summary>Zero where the epoch names none.</summary>
+    /// <summary>The member's journal ID; zero if the epoch lists none.</summary>
     public ulong JournalOf(ReplicaId member) => _context.Epoch.Identity?.JournalOf(member) ?? 0;
 
     /// <summary>
-    /// Whether its coordinator is no voter, or one with another journal. Then the members have changed since, and if
-    /// it had taken the fast path, every majority would know; and no voter is sure to have seen it.
+    /// Whether the instance's coordinator has been removed or has a new journal. After that membership change, every
+    /// majority would know of a commit on the fast path, and no voter is certain to have seen the proposal.
     /// </summary>
     public bool IsOrphan(Instance instance, Proposal proposal) =>
         _context.OldQuorums.IndexOf(instance.Owner) < 0 || (proposal.Journal != 0 && proposal.Journal != JournalOf(instance.Owner));

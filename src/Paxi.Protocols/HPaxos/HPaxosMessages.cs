@@ -8,10 +8,10 @@ namespace Paxi.Protocols.HPaxos;
 
 // HPaxos: Fast Paxos [1] over one log, with the quorums of [2].
 //
-// A ballot begins as one of Multi-Paxos does, and with its messages: a majority promises it for all slots, and its
-// owner, the coordinator, proposes again what they had voted for. Then the coordinator opens it: from a slot on it
-// proposes nothing, and every replica may offer a batch for the next slot that it has heard nothing of. A replica
-// votes for the first offer that it gets for a slot, and tells all. Equal votes of a fast quorum decide.
+// A ballot begins as in Multi-Paxos, with the same messages: a majority promises it for all slots, and its owner, the
+// coordinator, proposes their votes again. The coordinator then "opens" the ballot, which starts a fast round. It stops
+// proposing, and any replica may "offer" a batch for the next slot that it believes to be free. A replica votes for the
+// first offer that it receives for a slot, and broadcasts its vote. Equal votes of a fast quorum decide.
 //
 //   Client     Any replica             The others
 //     | ---------> | Offer --------------> |
@@ -28,20 +28,20 @@ namespace Paxi.Protocols.HPaxos;
 //     | Promise (s: x) ------> | <------ Promise (s: y) |     and each passes on what it had offered
 //     | <--------------- Accept (s, x) ---------------> |     y takes a later slot
 //     | Accepted ------------> | <------------ Accepted |
-//     | <------------------- Open --------------------> |     when requests have stopped to meet
+//     | <------------------- Open --------------------> |     when the contention has ended
 //
-// Which batch a slot must keep: a majority q and a fast quorum f of n replicas have q + 2f > 2n. So a batch that a
-// fast quorum voted for has at least q + f - n votes among the promises, and all others together at most n - f, which
-// is less. The most frequent batch of the highest ballot is therefore always right.
+// Recovery. With n replicas, a majority q and a fast quorum f satisfy q + 2f > 2n. A batch that a fast quorum voted for
+// has at least q + f - n votes among the promises. All other batches together have at most n - f, which is less. So it
+// is always safe to propose the most frequent batch of the highest ballot.
 //
-// Until the ballot is opened all requests go to the coordinator, which takes them as they come: who lost a slot does
-// not race for another. A batch may so stand in two slots; the session table makes one effect of it.
+// Until the ballot is open, the coordinator orders all requests as they arrive, so a batch that lost a slot does not
+// compete for another. A batch may then be decided in two slots, but the session table executes it only once.
 //
 // [1] Lamport: Fast Paxos. Distributed Computing 19(2), 2006.
 // [2] Howard, Charapko, Mortier: Fast Flexible Paxos: Relaxing Quorum Intersection for Fast Paxos. ICDCN 2021.
 
-/// <summary>Coordinator → all, and again with each heartbeat: anybody may offer. The "any" of Fast Paxos.</summary>
-/// <param name="FirstSlot">Slots below are the coordinator's, and decided by majorities.</param>
+/// <summary>Coordinator → all, repeated with each heartbeat: opens a fast round ("any" in Fast Paxos).</summary>
+/// <param name="FirstSlot">The first open slot. The coordinator proposes earlier ones to majorities.</param>
 /// <param name="Decided">Every slot up to this one is decided.</param>
 public sealed record Open(ReplicaId From, Ballot Ballot, long FirstSlot, long Decided) : IWireMessage;
 
@@ -55,14 +55,14 @@ public sealed record Offer(ReplicaId From, Ballot Ballot, long Slot, Batch Batch
 public sealed record Voted(ReplicaId From, Ballot Ballot, long Slot, BatchDigest For) : IWireMessage;
 
 /// <summary>
-/// The answer to an <see cref="Open"/> of a replica that has voted above what is decided: the coordinator may have
-/// heard nothing of that slot.
+/// Answers an <see cref="Open"/> if the sender has voted in an undecided slot, of which the coordinator may have heard
+/// nothing.
 /// </summary>
 public sealed record Unsettled(ReplicaId From, Ballot Ballot, long Slot) : IWireMessage;
 
 /// <summary>
-/// Names a batch by 128 bits of its SHA-256. Its proposer would not do for a name: an offer leaves before it is on the
-/// disk, so after a restart the same replica may offer another batch for the slot.
+/// Identifies a batch by 128 bits of its SHA-256. The proposer's ID would not suffice: an offer is sent before it is
+/// durable, so after a restart the same replica may offer another batch for the slot.
 /// </summary>
 public readonly record struct BatchDigest(ulong High, ulong Low) : IFormattable
 {
@@ -73,7 +73,7 @@ public readonly record struct BatchDigest(ulong High, ulong Low) : IFormattable
         return new(BinaryPrimitives.ReadUInt64BigEndian(hash), BinaryPrimitives.ReadUInt64BigEndian(hash[8..]));
     }
 
-    /// <summary>Its first four hexadecimal digits.</summary>
+    /// <summary>The digest's first four hexadecimal digits.</summary>
     public override string ToString() => $"#{High >> 48:x4}";
 
     string IFormattable.ToString(string? format, IFormatProvider? formatProvider) => ToString();

@@ -2,7 +2,7 @@ using System.Diagnostics.Metrics;
 
 namespace Paxi.Protocols.HPaxos;
 
-/// <summary>What the voter counts: instruments of the meter <c>Paxi</c>, tagged with the replica.</summary>
+/// <summary>The counters of HPaxos in the meter <c>Paxi</c>. They are tagged with the replica ID.</summary>
 internal static class HPaxosMetrics
 {
     private static readonly Meter Meter = new("Paxi");

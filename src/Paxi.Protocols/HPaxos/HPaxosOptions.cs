@@ -5,11 +5,11 @@ using Paxi.Protocols.Paxos;
 
 namespace Paxi.Protocols.HPaxos;
 
-/// <summary>The settings of HPaxos.</summary>
-/// <param name="Classic">Batches and times, as Multi-Paxos has them.</param>
-/// <param name="Log">How the log is kept.</param>
-/// <param name="FastQuorum">So many equal votes decide an open slot.</param>
-/// <param name="ReopenAfter">How long requests of different replicas must not have met before a ballot opens.</param>
+/// <summary>The settings of HPaxos, which is Fast Paxos. HPaxosMessages.cs describes the protocol.</summary>
+/// <param name="Classic">The batching and timeout settings that it shares with Multi-Paxos.</param>
+/// <param name="Log">The settings of the log and its snapshots.</param>
+/// <param name="FastQuorum">The number of equal votes that decide a slot in a fast round.</param>
+/// <param name="ReopenAfter">The time without contention after which a fast round opens.</param>
 internal sealed record HPaxosOptions(PaxosOptions Classic, LogOptions Log, int FastQuorum, TimeSpan ReopenAfter)
 {
     /// <summary>The section <c>paxi.protocol.hpaxos</c>.</summary>
@@ -32,7 +32,7 @@ internal sealed record HPaxosOptions(PaxosOptions Classic, LogOptions Log, int F
 
     private static readonly Config NoLeases = ConfigurationFactory.ParseString("lease.duration = 0ms");
 
-    /// <exception cref="ArgumentException">A value is out of range: the one line to show.</exception>
+    /// <exception cref="ArgumentException">A value is out of range.</exception>
     public static HPaxosOptions Create(ReplicaContext context)
     {
         var (paxi, own) = (context.Settings, Own.In(context.Settings));
@@ -50,10 +50,13 @@ internal sealed record HPaxosOptions(PaxosOptions Classic, LogOptions Log, int F
                 $"paxi.{Own.PathOf("reopen-after")} = {own.GetString("reopen-after")}; it must be from 0 to 60 s");
     }
 
-    /// <summary>No leases, as slots are decided without the coordinator; and no read waits for a dead replica.</summary>
+    /// <summary>
+    /// Disables leases, because fast rounds bypass the coordinator. Reads ask all replicas, so that none waits for a
+    /// dead one.
+    /// </summary>
     public static PaxosOptions ReadClassic(Config paxi) =>
         PaxosOptions.Create(NoLeases.WithFallback(paxi)) with { ReadsAskAll = true };
 
-    /// <summary>The least size at which any two of them and any majority have a member in common.</summary>
+    /// <summary>The smallest size at which any two fast quorums and any majority share a member.</summary>
     public static int SmallestFastQuorum(int members) => members - (members / 4);
 }

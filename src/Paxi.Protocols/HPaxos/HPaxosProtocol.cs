@@ -11,13 +11,13 @@ using Paxi.Protocols.Paxos;
 
 namespace Paxi.Protocols.HPaxos;
 
-/// <summary>Fast Paxos: every replica proposes for one log; <see cref="Offer"/>'s file has the protocol.</summary>
+/// <summary>Fast Paxos, in which every replica proposes for one log. See HPaxosMessages.cs.</summary>
 public sealed class HPaxosProtocol : IProtocol
 {
-    /// <summary>The role that has the log, offers, votes, and coordinates when it is elected.</summary>
+    /// <summary>The role that stores the log, proposes and votes, and coordinates if it is elected.</summary>
     internal const string Role = "voter";
 
-    /// <summary>Above those of Multi-Paxos.</summary>
+    /// <summary>The first wire tag, which is above the tags of Multi-Paxos.</summary>
     private const byte FirstTag = 64;
 
     internal static readonly LogRoles Log = PaxosRoles.Log with { Keeper = Role, Proposer = Role };
@@ -54,7 +54,7 @@ public sealed class HPaxosProtocol : IProtocol
 
     public bool TransfersLeadership => true;
 
-    /// <summary>Those that the service needs; a fast quorum only makes it quicker.</summary>
+    /// <summary>Majorities, which suffice for availability. A fast quorum only lowers the latency.</summary>
     public QuorumSystem CreateQuorums(ImmutableArray<ReplicaId> members, Config settings) => QuorumSystem.Majority(members);
 
     public void RegisterMessages(WireRegistry registry)

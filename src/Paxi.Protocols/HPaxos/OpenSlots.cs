@@ -3,26 +3,25 @@ using Paxi.Actors.Quorums;
 
 namespace Paxi.Protocols.HPaxos;
 
-/// <summary>What a replica has heard of the open slots of one ballot. Nothing of it needs to survive a restart.</summary>
-/// <param name="decided">Up to this slot nothing is counted.</param>
-/// <param name="fastQuorum">So many equal votes decide.</param>
+/// <summary>Counts the votes of one fast round (see HPaxosMessages.cs). It need not survive a restart.</summary>
+/// <param name="decided">The last decided slot. Votes up to it are ignored.</param>
+/// <param name="fastQuorum">The number of equal votes that decide a slot.</param>
 internal sealed class OpenSlots(long decided, int fastQuorum)
 {
     private readonly SlotRing<Slot> _slots = new(decided + 1, LogStore.LargestLead);
 
-    /// <summary>The coordinator's last word; null while the ballot is not known to be open.</summary>
+    /// <summary>The coordinator's latest announcement; null while the ballot is not known to be open.</summary>
     public Open? Opened { get; set; }
 
-    /// <summary>The highest slot that is known to be taken.</summary>
+    /// <summary>The highest slot that is known to have a proposal.</summary>
     public long Taken { get; private set; } = decided;
 
-    /// <summary>Somebody has proposed something for the slot.</summary>
     public void MarkTaken(long slot) => Taken = Math.Max(Taken, slot);
 
-    /// <summary>The own log has that batch in the slot.</summary>
+    /// <summary>Records that the local log has this batch in the slot.</summary>
     public void Hold(long slot, BatchDigest batch) => Find(slot)?.Held = batch;
 
-    /// <summary>Counts a durable vote, each member's once.</summary>
+    /// <summary>Counts a durable vote, at most once for each member.</summary>
     public void Count(long slot, int member, BatchDigest batch)
     {
         if (Find(slot) is not { Chosen: null } known || known.Voters.Contains(member))
@@ -38,11 +37,11 @@ internal sealed class OpenSlots(long decided, int fastQuorum)
         }
     }
 
-    /// <summary>Whether a fast quorum has voted for what the own log has in the slot.</summary>
+    /// <summary>Whether a fast quorum has voted for the batch that the local log has in the slot.</summary>
     public bool IsHeldChosen(long slot) =>
         _slots.Contains(slot) && _slots[slot] is { Chosen: { } chosen } known && known.Held == chosen;
 
-    /// <summary>The slots up to this one are decided.</summary>
+    /// <summary>Discards the votes up to this slot, which is decided.</summary>
     public void DropTo(long slot)
     {
         MarkTaken(slot);

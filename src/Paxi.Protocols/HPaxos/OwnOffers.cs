@@ -2,13 +2,13 @@ using Paxi.Actors.Commands;
 
 namespace Paxi.Protocols.HPaxos;
 
-/// <summary>The batches that a replica has offered in one ballot and that are not decided yet.</summary>
+/// <summary>This replica's undecided proposals ("offers") in one fast round. See HPaxosMessages.cs.</summary>
 internal sealed class OwnOffers
 {
-    /// <summary>In the order of their slots.</summary>
+    /// <summary>The offers that wait for a decision, in slot order.</summary>
     private readonly Queue<Offer> _inFlight = new();
 
-    /// <summary>Batches whose slots went to others. Together with those in flight they fit into a pipeline.</summary>
+    /// <summary>Batches that lost their slots. The pipeline limit bounds them together with those in flight.</summary>
     private readonly Queue<Batch> _lost = new();
 
     public int InFlight => _inFlight.Count;

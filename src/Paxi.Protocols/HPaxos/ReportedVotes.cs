@@ -5,13 +5,13 @@ using Paxi.Protocols.Paxos;
 
 namespace Paxi.Protocols.HPaxos;
 
-/// <summary>What the promises of a phase 1 tell of each slot, and which batch it must keep.</summary>
+/// <summary>Collects the votes of phase 1, and picks each slot's value by the rule in HPaxosMessages.cs.</summary>
 /// <param name="first">The first slot that was asked about.</param>
 internal sealed class ReportedVotes(long first)
 {
     private readonly SlotRing<Slot> _slots = new(first, LogStore.LargestWindow);
 
-    /// <param name="promise">One that <see cref="Phase1"/> took, so that no member's vote comes twice.</param>
+    /// <param name="promise">A promise that <see cref="Phase1"/> has accepted, so it is no duplicate.</param>
     public void Add(Promise promise)
     {
         foreach (var entry in promise.Entries)
@@ -23,7 +23,7 @@ internal sealed class ReportedVotes(long first)
     /// <summary>Forgets the slots up to this one.</summary>
     public void DropTo(long slot) => _slots.DropTo(slot);
 
-    /// <summary>The only batch that may be decided there, if any is; a no-op where nobody has voted.</summary>
+    /// <summary>The only batch that may have been decided in the slot; a no-op if nobody has voted.</summary>
     public Batch Choose(long slot) => _slots.Contains(slot) && _slots[slot] is { } votes ? votes.Choice : Batch.NoOp;
 
     private sealed class Slot
@@ -32,8 +32,8 @@ internal sealed class ReportedVotes(long first)
         private Ballot _ballot;
 
         /// <summary>
-        /// Outweighs any count: after a change of the members a single one of a majority may have what was decided,
-        /// and the others what lost in the same ballot.
+        /// A batch that was reported as decided overrides the count. After a membership change, only one member of a
+        /// majority may have it, while the others have a batch that lost in the same ballot.
         /// </summary>
         private Batch? _decided;
 

@@ -61,7 +61,7 @@ internal sealed class VoterActor : RoleActor, IElectionHost, IHandoverHost
     private OpenSlots _open;
     private OwnOffers _offers = new();
 
-    /// <summary>As the latest coordinator has announced them. Quorum reads depend on it.</summary>
+    /// <summary>The first slot that the latest coordinator did not recover. Quorum reads depend on it.</summary>
     private FreshSlots _fresh;
 
     /// <summary>The replica that takes requests while the ballot is not open; null while none is known.</summary>
@@ -205,7 +205,7 @@ internal sealed class VoterActor : RoleActor, IElectionHost, IHandoverHost
         Gateway.Tell(new ProposalRefused(batch, isCutOff ? RefusalReason.NoLeader : RefusalReason.Overloaded, null));
     }
 
-    /// <summary>Only for a batch that was never proposed. Without a destination, the gateway holds it.</summary>
+    /// <summary>Returns a batch that was never proposed to the gateway, which forwards or holds it.</summary>
     private void Redirect(Batch batch, ReplicaId? to) =>
         Gateway.Tell(new ProposalRefused(batch, RefusalReason.NoLeader, to));
 
@@ -390,7 +390,7 @@ internal sealed class VoterActor : RoleActor, IElectionHost, IHandoverHost
 
     // Classic phase 2: the coordinator proposes, and a majority decides.
 
-    /// <summary>Proposes while the pipeline has room: first what phase 1 found, then what waits.</summary>
+    /// <summary>Proposes while the pipeline has room: first the batches from phase 1, then new requests.</summary>
     private void ProposeWaiting(Coordinator coordinator)
     {
         var slots = coordinator.Slots;

@@ -25,8 +25,8 @@ internal abstract class VoterState
         public ReportedVotes Reported { get; } = new(firstSlot);
     }
 
-    /// <summary>Phase 1 is won. The replica fills slots until it opens the ballot, and then watches.</summary>
-    /// <param name="reported">What phase 1 found.</param>
+    /// <summary>Phase 1 is won. The replica proposes until it opens a fast round, and then monitors it.</summary>
+    /// <param name="reported">The votes that phase 1 has collected.</param>
     public sealed class Coordinator(ReplicaContext context, Phase2 slots, ReportedVotes reported) : VoterState
     {
         /// <summary>The open slot that holds up the log, and since when; slot 0 if none does.</summary>
@@ -51,7 +51,7 @@ internal abstract class VoterState
             return slot;
         }
 
-        /// <summary>Sends what has waited for this long again, to every member that has not voted for it.</summary>
+        /// <summary>Retransmits each proposal older than the timeout to the members that have not voted.</summary>
         public void Retransmit(TimeSpan timeout, TimeSpan now)
         {
             var others = VoteSet.All(context.Members.Length).Without(context.Quorums.IndexOf(context.Self));

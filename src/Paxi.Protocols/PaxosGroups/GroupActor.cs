@@ -12,12 +12,13 @@ using Paxi.Protocols.Paxos;
 namespace Paxi.Protocols.PaxosGroups;
 
 /// <summary>
-/// One group on one replica: starts the roles of Multi-Paxos for it and stands for the gateway and the journal towards them. It gives requests to its own leader when this replica leads the group, has the
-/// gateway pass them on when another does, and holds them for a bounded time while nobody is known to. On a replica that is not of the group there are no roles, and all requests are passed on.
+/// Runs one Multi-Paxos group on one replica (see GroupMessages.cs). It starts the group's roles, and acts as their
+/// gateway and journal. It passes a request to the local leader, has the gateway forward it to a remote one, or holds
+/// it for a limited time if no leader is known. A replica outside the group has no roles, and forwards everything.
 /// </summary>
 internal sealed class GroupActor : UntypedActor, IWithTimers
 {
-    /// <summary>A replica that is not of the group forgets a leader that it has not heard for so many election timeouts.</summary>
+    /// <summary>A replica outside the group forgets a silent leader after this many election timeouts.</summary>
     private const int TimeoutsUntilForgotten = 3;
 
     private readonly ReplicaContext _outer;
@@ -60,7 +61,7 @@ internal sealed class GroupActor : UntypedActor, IWithTimers
     public static Props Props(ReplicaContext outer, PaxosOptions options, GroupPlan plan) =>
         Akka.Actor.Props.Create(() => new GroupActor(outer, options, plan));
 
-    /// <summary>A role that fails stops the replica's roles, as any does.</summary>
+    /// <summary>Escalates a failure, so that all roles of the replica stop together.</summary>
     protected override SupervisorStrategy SupervisorStrategy() => GroupsActor.Escalates;
 
     protected override void PreStart()
@@ -85,7 +86,7 @@ internal sealed class GroupActor : UntypedActor, IWithTimers
         switch (message)
         {
             case Persist persist:
-                // The journal answers the role.
+                // The sender is kept, so that the journal replies directly to the role.
                 _outer.Journal.Tell(new Persist(GroupStore.Of(_number, persist.Writes), persist.Token), Sender);
                 break;
             case Executed executed:
@@ -163,7 +164,7 @@ internal sealed class GroupActor : UntypedActor, IWithTimers
         }
     }
 
-    // Who leads.
+    // Tracking the leader.
 
     private void Follow(ReplicaId? leader, Ballot ballot)
     {
@@ -238,11 +239,11 @@ internal sealed class GroupActor : UntypedActor, IWithTimers
         }
     }
 
-    /// <summary>The gateway passes it to the leader when one is named, else tells whoever waits.</summary>
+    /// <summary>Returns a batch to the gateway, which forwards it to the given leader, or refuses it.</summary>
     private void Refuse(Batch batch, ReadMode mode, RefusalReason reason, ReplicaId? leader) =>
         _outer.Role(KernelRoles.Gateway).Tell(mode == ReadMode.Log ? new ProposalRefused(batch, reason, leader) : new ReadsRefused(batch, reason, leader), Self);
 
-    /// <summary>Not as without a leader: the gateway would hold them in its turn.</summary>
+    /// <summary>Refuses them as overloaded, because after <c>NoLeader</c> the gateway would hold them again.</summary>
     private void RefuseExpired()
     {
         foreach (var (batch, mode) in _held.TakeExpired())

@@ -8,7 +8,7 @@ using Paxi.Protocols.Paxos;
 
 namespace Paxi.Protocols.PaxosGroups;
 
-/// <summary>The links as the roles of one group see them: to the same group on other replicas.</summary>
+/// <summary>The links of one Paxos group, which tag each message with its number (see GroupMessages.cs).</summary>
 internal sealed class GroupLinks(byte group, ReplicaId self, ImmutableArray<ReplicaId> replicas, ILinks links) : ILinks
 {
     private readonly Dictionary<Type, IActorRef?> _routes = [];
@@ -49,7 +49,7 @@ internal sealed class GroupLinks(byte group, ReplicaId self, ImmutableArray<Repl
         }
     }
 
-    /// <summary>To the role of this group that takes it; false when none does.</summary>
+    /// <summary>Delivers a message to its role in this group. Returns false if there is no such role.</summary>
     public bool TryDeliver(IWireMessage message)
     {
         var role = RoleOf(message.GetType());

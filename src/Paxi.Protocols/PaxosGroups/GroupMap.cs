@@ -7,8 +7,9 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.PaxosGroups;
 
 /// <summary>
-/// Which group an object is in, and which replicas make a group. Every replica computes the same from the members and the configuration. The groups begin at one zone after another, so that their first
-/// leaders, and where a group is a part of the replicas its members too, are spread over the zones and then over the replicas of each.
+/// Maps objects to Paxos groups (shards), and groups to replicas. Every replica computes the same map from the members
+/// and the settings. Each group's list of replicas starts in the next zone, so the initial leaders, and the members of
+/// smaller groups, are spread over the zones and then over the replicas of each zone.
 /// </summary>
 internal sealed class GroupMap
 {
@@ -17,9 +18,9 @@ internal sealed class GroupMap
     private readonly ImmutableArray<ReplicaId>[] _replicas;
 
     /// <param name="members">All voters.</param>
-    /// <param name="groups">0: one for each zone.</param>
-    /// <param name="size">Replicas of a group; 0: all.</param>
-    /// <exception cref="ArgumentException">There are not so many replicas: the one line to show.</exception>
+    /// <param name="groups">The number of groups; 0 for one per zone.</param>
+    /// <param name="size">The number of replicas in each group; 0 for all.</param>
+    /// <exception cref="ArgumentException">The group size exceeds the number of replicas.</exception>
     public GroupMap(ImmutableArray<ReplicaId> members, int groups, int size)
     {
         if (size > members.Length)
@@ -38,15 +39,15 @@ internal sealed class GroupMap
 
     public int GroupOf(ObjectKey key) => (int)(StableHash.Of(key) % (ulong)Count);
 
-    /// <summary>The replicas of a group, the one first that is to lead it when all are new.</summary>
+    /// <summary>The replicas of a group. The first one is its preferred leader in a new cluster.</summary>
     public ImmutableArray<ReplicaId> ReplicasOf(int group) => _replicas[group];
 
     public QuorumSystem QuorumsOf(int group) => QuorumSystem.Majority(_replicas[group]);
 
-    /// <summary>How the log of the group is called.</summary>
+    /// <summary>The name of the group's log.</summary>
     public static string LogOf(int group) => string.Create(CultureInfo.InvariantCulture, $"group {group}");
 
-    /// <summary>Zone after zone, from the group's own on, one replica of each, and so on until all are taken.</summary>
+    /// <summary>Lists all replicas by taking one from each zone in turn, starting at the group's zone.</summary>
     private static ImmutableArray<ReplicaId> Order(ReplicaId[][] zones, int group)
     {
         var order = ImmutableArray.CreateBuilder<ReplicaId>();

@@ -7,33 +7,31 @@ using Paxi.Protocols.Paxos;
 
 namespace Paxi.Protocols.PaxosGroups;
 
-// Paxos groups: the objects partitioned over several instances of Multi-Paxos. (Entity groups that are each replicated by a log of their own: [1]. A partition as fixed, over the zones' leaders: KPaxos in [2].)
+// Paxos groups shard the objects over several instances of Multi-Paxos. Each shard has its own log, like an entity
+// group in [1], and the partition over the zones' leaders is static, as in KPaxos [2].
 //
-// The objects are split once and for all over a fixed number of groups: an object is in the group of its hash. Each group is a whole Multi-Paxos, with a log, a leader, leases, snapshots and a state
-// machine of its own, and knows nothing of the others; see the file of Paxos' Accept for the protocol. On a replica the groups share the links, the journal and the gateway. What leaves a group for its
-// peers is wrapped with the group's number and travels in the same envelopes as that of the others; what it writes goes to the same commits, with the group's number before each key.
+// An object's hash assigns it to one of a fixed number of groups. Each group is an independent Multi-Paxos
+// (PaxosMessages.cs) with its own log, leader, leases, snapshots and state machine. The groups of a replica share its
+// links, journal and gateway. Their messages and journal keys are prefixed with the group's number, so several groups
+// can share one envelope or one journal commit.
 //
-//   Client   Gateway (asked)   Groups        Group 0 (led here)   Group 1 (led elsewhere)       Gateway (of its leader)   Groups ...
-//     | ------> |                 |                 |                      |                            |                   |
-//     |         | Propose ------> | split by group  |                      |                            |                   |
-//     |         |                 | Propose ------> | leader, acceptors .. |                            |                   |
-//     |         |                 | Propose --------------------------->   |                            |                   |
-//     |         | <--------------------------------------- ProposalRefused |                            |                   |
-//     |         | Forward -----------------------------------------------------------------------------> | Propose --------> |
-//     |         | <---------------------------------------- Executed |                                  | <-------- Executed |
-//     | <------ |                                                                                        |                   |
-//     |         | <---------------------------------------------------------------------- ForwardReplies |                   |
-//     | <------ |
+//   Client   Gateway       Groups              Group 0 (led here)   Group 1     Gateway of group 1's leader
+//     | ------> | Propose -> | GroupRequest -----> |                   |             |
+//     |         |            | GroupRequest -------------------------> |             |
+//     |         | <----------------------------------- ProposalRefused |             |
+//     |         | Forward ---------------------------------------------------------> | proposes to its groups
+//     | <------ | <---------------------- Executed |                   |             |
+//     | <------ | <-------------------------------------------------- ForwardReplies |
 //
-// A client's session is known to each group by itself, from its first write there on: a client does not know of groups. Each group judges the sequence numbers that it sees; that some are missing is nothing
-// new to it. So a command takes effect at most once, since it always goes to the same group. A transaction over objects of one group is a command like others; one over several groups is refused,
-// for no log orders it.
+// Clients do not know the groups, so each group opens a session at the client's first write there, and tolerates gaps
+// in its sequence numbers. A command always goes to the same group, and so takes effect at most once. A transaction
+// within one group is an ordinary command. One that spans groups is refused, because no log orders it.
 //
 // [1] Baker et al.: Megastore: Providing Scalable, Highly Available Storage for Interactive Services. CIDR 2011.
 // [2] Ailijiang, Charapko, Demirbas, Kosar: WPaxos: Wide Area Network Flexible Consensus. IEEE TPDS 31(1), 2020.
 
 /// <summary>A message between roles of the same group on two replicas.</summary>
-/// <param name="Group">From 0.</param>
+/// <param name="Group">The zero-based number of the group.</param>
 /// <param name="Message">One of the messages of Multi-Paxos or of the detector.</param>
 public sealed record Grouped(byte Group, IWireMessage Message) : IWireMessage
 {
@@ -49,7 +47,10 @@ internal sealed record GroupedHandover(Grouped Grouped) : IWireMessage
     public int SizeHint => Grouped.SizeHint;
 }
 
-/// <summary>Leader of a group → replicas that are not of the group: I lead. Sent when that begins and at every election timeout, for they hear no heartbeats.</summary>
+/// <summary>
+/// Announces a group's leader to the replicas outside the group, which get no heartbeats. The leader sends it when it
+/// is elected, and once per election timeout.
+/// </summary>
 public sealed record GroupLed(ReplicaId From, byte Group, Ballot Ballot) : IWireMessage
 {
     public int SizeHint => 12;
@@ -57,27 +58,27 @@ public sealed record GroupLed(ReplicaId From, byte Group, Ballot Ballot) : IWire
 
 // Between the roles of one replica.
 
-/// <summary>The one role of this protocol.</summary>
+/// <summary>The name of this protocol's only top-level role.</summary>
 public static class PaxosGroupsRoles
 {
     public const string Groups = "groups";
 }
 
-/// <summary>Group → groups, once: its roles are there.</summary>
+/// <summary>Group → groups: the group's roles have started. It is sent once.</summary>
 internal sealed record GroupStarted(int Group, GroupLinks Links, ReplicaContext Context) : INoSerializationVerificationNeeded;
 
-/// <summary>Group → groups: who leads it, as far as this replica knows.</summary>
+/// <summary>Group → groups: the group's leader, as far as this replica knows.</summary>
 internal sealed record GroupLeader(int Group, ReplicaId? Leader, Ballot Ballot) : INoSerializationVerificationNeeded;
 
-/// <summary>Groups → group: a part of a request that is this group's.</summary>
+/// <summary>Groups → group: the part of a request that belongs to this group.</summary>
 internal sealed record GroupRequest(ReadMode Mode, Batch Batch) : INoSerializationVerificationNeeded;
 
-/// <summary>The binary forms. A wrapped message is written as in Multi-Paxos, behind the group and its own tag: two bytes more.</summary>
+/// <summary>The wire format. A Multi-Paxos message is prefixed with two bytes: its group and its tag.</summary>
 internal static class PaxosGroupsWire
 {
     private const byte FirstTag = 32;
 
-    /// <summary>What may be wrapped, and the role of a group that takes it.</summary>
+    /// <summary>The messages that can be wrapped, each with the role that receives it within a group.</summary>
     public static WireRegistry Carried { get; } = MakeCarried();
 
     public static void Register(WireRegistry registry, string role = PaxosGroupsRoles.Groups)

@@ -5,7 +5,7 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.PaxosGroups;
 
-/// <summary>Tells the replica's observer what the roles of one group do, with the name of the group's log.</summary>
+/// <summary>Forwards one Paxos group's events to the replica's observer, under the name of its log.</summary>
 internal sealed class GroupObserver(string name, IReplicaObserver observer) : IReplicaObserver
 {
     public bool Watches => observer.Watches;

@@ -4,10 +4,10 @@ using Paxi.Actors.Quorums;
 
 namespace Paxi.Protocols.PaxosGroups;
 
-/// <summary>What tells one group from the others.</summary>
-/// <param name="Number">Stands before its messages and its keys in the journal.</param>
+/// <summary>The identity and members of one Paxos group (see GroupMessages.cs).</summary>
+/// <param name="Number">The prefix of the group's messages and journal keys.</param>
 /// <param name="Log">The name of its log.</param>
-/// <param name="Replicas">In the order in which they stand for the first election.</param>
+/// <param name="Replicas">The members, in the order in which they campaign in the first election.</param>
 internal sealed record GroupPlan(byte Number, string Log, ImmutableArray<ReplicaId> Replicas, QuorumSystem Quorums)
 {
     /// <inheritdoc cref="Actors.Detector.DetectorOptions.Deference"/>

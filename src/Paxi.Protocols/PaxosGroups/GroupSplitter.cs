@@ -7,19 +7,19 @@ using Paxi.Protocols.Paxos;
 
 namespace Paxi.Protocols.PaxosGroups;
 
-/// <summary>Splits requests by group.</summary>
-/// <param name="give">Gets what a block has for the group of that number.</param>
+/// <summary>Splits a client's block of commands by the Paxos group of their keys (see GroupMessages.cs).</summary>
+/// <param name="give">Called with a group's number and its part of the block.</param>
 internal sealed class GroupSplitter(ReplicaContext context, IObjectStateMachine machine, GroupMap map, Action<int, GroupRequest> give) : BatchSplitter(context, machine)
 {
     private static readonly byte[] s_overSeveral = Encoding.UTF8.GetBytes("a transaction over keys of several groups: paxos_groups orders each group by itself and does only transactions within one");
 
-    /// <summary>By group: its commands of the block that is being split; null or empty where it has none.</summary>
+    /// <summary>Each group's commands in the current block; null or empty if it has none.</summary>
     private readonly List<(long Sequence, ReadOnlyMemory<byte> Body)>?[] _parts = new List<(long, ReadOnlyMemory<byte>)>?[map.Count];
 
-    /// <summary>Commands over several groups.</summary>
+    /// <summary>Counts the commands that were refused because they span several groups.</summary>
     public RoleCounter Refused { get; } = new(PaxosMetrics.RefusedCommands, context.Self);
 
-    /// <summary>Blocks that went to more than one group.</summary>
+    /// <summary>The number of blocks that were split over several groups.</summary>
     public long Parted { get; private set; }
 
     protected override (CommandStatus Status, byte[] Result)? Place(long sequence, ReadOnlyMemory<byte> body, IReadOnlyList<ObjectKey> objects)

@@ -3,7 +3,7 @@ using Paxi.Actors.Logs;
 
 namespace Paxi.Protocols.PaxosGroups;
 
-/// <summary>The journal as the roles of one group see it. Its tables are those of Multi-Paxos; a key stands behind a byte for the group.</summary>
+/// <summary>One Paxos group's view of the shared journal. It prefixes each key with the group's number.</summary>
 internal sealed class GroupStore(byte group, IJournalStore store) : IJournalStore
 {
     public bool IsVolatile => store.IsVolatile;
@@ -21,7 +21,7 @@ internal sealed class GroupStore(byte group, IJournalStore store) : IJournalStor
         Enumerable.Range(0, byte.MaxValue + 1).Select(number => (number, Log: new GroupStore((byte)number, journal)))
             .Where(static found => LogReplay.HasLog(found.Log));
 
-    /// <summary>The writes of the group's roles as the journal takes them.</summary>
+    /// <summary>Adds the group's prefix to the keys of these writes.</summary>
     public static JournalWrite[] Of(byte group, IReadOnlyList<JournalWrite> writes)
     {
         var all = new JournalWrite[writes.Count];
@@ -38,7 +38,7 @@ internal sealed class GroupStore(byte group, IJournalStore store) : IJournalStor
         return all;
     }
 
-    /// <summary>It belongs to the replica.</summary>
+    /// <summary>Does nothing, because the replica owns the underlying store.</summary>
     public void Dispose()
     {
     }

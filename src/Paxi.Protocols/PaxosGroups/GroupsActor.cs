@@ -10,7 +10,8 @@ using Paxi.Protocols.Paxos;
 namespace Paxi.Protocols.PaxosGroups;
 
 /// <summary>
-/// The groups of one replica: starts them, hands each what comes for it from its peers, and splits the requests of clients by group. It knows who leads each, and answers for all of them what people ask.
+/// The parent of a replica's Paxos groups (see GroupMessages.cs). It starts them, routes the messages of peers to them,
+/// and splits client requests by group. It also tracks their leaders, and answers status and owner queries.
 /// </summary>
 internal sealed class GroupsActor : UntypedActor
 {
@@ -30,7 +31,7 @@ internal sealed class GroupsActor : UntypedActor
         (_context, _options) = (context, options);
         _map = new GroupMap(context.Members, options.Groups, options.GroupSize);
 
-        // It executes nothing; it tells which objects a command is about.
+        // This state machine executes nothing. It only lists the objects of each command.
         _splitter = new GroupSplitter(context, (IObjectStateMachine)context.OwnStateMachine, _map, (group, request) => _groups![group].Actor.Tell(request, Self));
         _groups = new Group[_map.Count];
         _refused = new RoleCounter(PaxosMetrics.Refused, context.Self);
@@ -40,7 +41,7 @@ internal sealed class GroupsActor : UntypedActor
     internal static IReadOnlyList<string> RolesOfGroup { get; } =
         [KernelRoles.Detector, PaxosRoles.Leader, PaxosRoles.Acceptor, PaxosRoles.Learner, PaxosRoles.Reader];
 
-    /// <summary>For those between the replica and a role: what fails below is the replica's to judge.</summary>
+    /// <summary>The strategy of actors between the replica and a role: the replica handles all failures.</summary>
     internal static SupervisorStrategy Escalates { get; } = new OneForOneStrategy(static _ => Directive.Escalate);
 
     public static Props Props(ReplicaContext context, PaxosGroupsOptions options) =>
@@ -131,7 +132,7 @@ internal sealed class GroupsActor : UntypedActor
         }
     }
 
-    // Status: one line for each thing, over all groups. How far a group is, its learner knows.
+    // The status aggregates all groups. Each group's learner reports its progress.
 
     private void AskStatus()
     {
@@ -182,7 +183,7 @@ internal sealed class GroupsActor : UntypedActor
             new("leads", string.Join(' ', Enumerable.Range(0, _groups.Length).Where(number => _groups[number].Leader == _context.Self))),
             new("ballots", string.Join(' ', _groups.Select(static group => group.Ballot.ToString()))),
 
-            // Where a replica holds some of the groups only, the sum says nothing about how far it is behind others.
+            // If a replica has only some groups, its sum is not comparable with those of other replicas.
             new(_groups.All(static group => group.Learner is not null) ? "executed" : "executed_here", _executed.ToString(CultureInfo.InvariantCulture)),
             new("split", _splitter.Parted.ToString(CultureInfo.InvariantCulture)),
             new("refused_commands", _splitter.Refused.ToString()),
@@ -200,7 +201,7 @@ internal sealed class GroupsActor : UntypedActor
     {
         public IActorRef Actor { get; } = actor;
 
-        /// <summary>Null until the roles are there, and on a replica that is not of the group.</summary>
+        /// <summary>Null until the group's roles have started, and on a replica outside the group.</summary>
         public GroupLinks? Links { get; set; }
 
         public IActorRef? Learner { get; set; }

@@ -5,19 +5,19 @@ using static Paxi.Actors.Configuration.OptionReader;
 
 namespace Paxi.Protocols.PaxosGroups;
 
-/// <summary>The settings of Paxos groups, from the section <c>paxi</c>; each is described in <c>reference.conf</c>.</summary>
+/// <summary>The settings of Paxos groups (sharded Multi-Paxos). <c>reference.conf</c> describes each.</summary>
 public sealed record PaxosGroupsOptions
 {
-    /// <summary>How many groups there are; 0: one for each zone.</summary>
+    /// <summary>The number of groups; 0 for one per zone.</summary>
     public required int Groups { get; init; }
 
-    /// <summary>Replicas of a group; 0: all.</summary>
+    /// <summary>The number of replicas in each group; 0 for all.</summary>
     public required int GroupSize { get; init; }
 
-    /// <summary>Of each group. Bounds of commands and sessions are those of one group.</summary>
+    /// <summary>The Multi-Paxos settings. Their limits on commands and sessions apply to each group.</summary>
     public required PaxosOptions Paxos { get; init; }
 
-    /// <exception cref="ArgumentException">A value is out of range: the one line to show.</exception>
+    /// <exception cref="ArgumentException">A value is out of range.</exception>
     public static PaxosGroupsOptions Create(Config paxi)
     {
         var paxos = PaxosOptions.Create(paxi);
@@ -31,7 +31,7 @@ public sealed record PaxosGroupsOptions
         };
     }
 
-    /// <summary>The options of a group when there are that many: all tables of results together are as large as the one of paxos.</summary>
+    /// <summary>The options of one group. The groups share the memory limit for stored results equally.</summary>
     internal PaxosOptions OfOne(int groups) =>
         Paxos with { Sessions = Paxos.Sessions with { MaxResultBytes = Math.Max(Paxos.Sessions.MaxResultBytes / groups, Paxos.Sessions.MaxSessionResultBytes) } };
 }

@@ -10,12 +10,15 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.PaxosGroups;
 
-/// <summary>A fixed number of groups, each a Multi-Paxos with its own leader; <see cref="Grouped"/>'s file has the protocol.</summary>
+/// <summary>Sharded Multi-Paxos: a fixed number of groups, each with a leader. See GroupMessages.cs.</summary>
 public sealed class PaxosGroupsProtocol : IProtocol
 {
     public string Name => "paxos_groups";
 
-    /// <remarks>A transaction over objects of several groups is refused as <see cref="CommandStatus.Invalid"/>; one over objects of the same group is atomic.</remarks>
+    /// <remarks>
+    /// A transaction within one group is atomic. One that spans several groups is refused as
+    /// <see cref="CommandStatus.Invalid"/>.
+    /// </remarks>
     public ProtocolPromises Promises { get; } =
         new(Linearizable: true, [ReadMode.Log, ReadMode.Leader, ReadMode.Quorum, ReadMode.Any], Transactions: true)
         {
@@ -29,7 +32,7 @@ public sealed class PaxosGroupsProtocol : IProtocol
 
     public string ProposerRole => PaxosGroupsRoles.Groups;
 
-    /// <summary>Each block is split here, and its parts go to the leaders of their groups.</summary>
+    /// <summary>Any replica splits a client's block, and sends the parts to the leaders of their groups.</summary>
     public bool ProposesAnywhere => true;
 
     bool IProtocol.HandsOver => true;
@@ -38,7 +41,7 @@ public sealed class PaxosGroupsProtocol : IProtocol
 
     public string KeysRole => PaxosGroupsRoles.Groups;
 
-    /// <summary>Of the replicas as a whole; a group has quorums of its own (<see cref="GroupMap.QuorumsOf"/>).</summary>
+    /// <summary>Majorities of all replicas. Each group has its own (<see cref="GroupMap.QuorumsOf"/>).</summary>
     public QuorumSystem CreateQuorums(ImmutableArray<ReplicaId> members, Config settings) => QuorumSystem.Majority(members);
 
     /// <summary>Every group needs its own quorum.</summary>

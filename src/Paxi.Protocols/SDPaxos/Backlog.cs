@@ -1,7 +1,7 @@
 
 namespace Paxi.Protocols.SDPaxos;
 
-/// <summary>What came before it can be used, by number; bounded in items and in bytes.</summary>
+/// <summary>A reorder buffer for numbered messages that arrive early. Its count and bytes are bounded.</summary>
 internal class Backlog<T>
     where T : class
 {
@@ -13,12 +13,12 @@ internal class Backlog<T>
 
     public int Count => _items.Count;
 
-    /// <summary>The one of the lowest number; null when there is none.</summary>
+    /// <summary>The item with the lowest number; null if there is none.</summary>
     public T? First => Count > 0 ? _items.GetValueAtIndex(0).Item : null;
 
     public T? Find(long number) => _items.TryGetValue(number, out var found) ? found.Item : null;
 
-    /// <summary>In place of another of that number. Past the bounds the highest go: they are needed last.</summary>
+    /// <summary>Adds or replaces an item. If full, it drops the highest numbers, which are needed last.</summary>
     public void Put(long number, T item, int bytes)
     {
         _bytes += bytes - (_items.TryGetValue(number, out var before) ? before.Bytes : 0);
@@ -29,7 +29,7 @@ internal class Backlog<T>
         }
     }
 
-    /// <summary>Forgets everything up to and with that number.</summary>
+    /// <summary>Removes the items up to and including that number.</summary>
     public void DropTo(long number)
     {
         while (Count > 0 && _items.GetKeyAtIndex(0) <= number)

@@ -9,17 +9,17 @@ using Paxi.Protocols.Paxos;
 
 namespace Paxi.Protocols.SDPaxos;
 
-/// <summary>This replica's own commands, from a client's request to the decided slot. They outlive a view.</summary>
+/// <summary>Replicates local clients' commands until they are decided, across views (SDPaxosMessages.cs).</summary>
 /// <param name="hasWitnesses">Whether there are exactly five voters; see <see cref="Witness"/>.</param>
 /// <param name="onCommand">Hands a new command to this replica's voter, with the index of its owner.</param>
 internal sealed class CommandOwner(
     ReplicaContext context, PaxosOptions options, LogKeeper log, Flusher flusher, ITimeProvider clock,
     bool hasWitnesses, RoleCounter resent, Action<View, int, CAccept> onCommand)
 {
-    /// <summary>With one more batch on top it fits into the <see cref="CommandLog"/> that others keep.</summary>
+    /// <summary>Leaves room for one more batch in the <see cref="CommandLog"/> that each peer keeps.</summary>
     private const long MaxOpenBytes = CommandLog.MostBytes / 2;
 
-    /// <summary>In retransmit intervals.</summary>
+    /// <summary>The longest backoff, in retransmit intervals.</summary>
     private const int MaxPause = 4;
 
     private readonly int _index = context.Quorums.IndexOf(context.Self);
@@ -108,7 +108,7 @@ internal sealed class CommandOwner(
         }
     }
 
-    /// <summary>Own commands may have had their turn in this order, or in slots that a catch-up skipped.</summary>
+    /// <summary>Updates the local commands that got a slot in this order, or in slots skipped by a catch-up.</summary>
     public void NoteTurn(View view, OAccept order)
     {
         while (_unordered.TryPeek(out var proposal) && proposal.Command.Index <= view.TurnOf(_index))
@@ -125,12 +125,12 @@ internal sealed class CommandOwner(
         }
     }
 
-    /// <summary>Hands the learner what is decided, and proposes what has room then.</summary>
+    /// <summary>Passes the decided slots to the learner, and refills the pipeline.</summary>
     public void Decide(View view)
     {
         while (_undecided.TryPeek(out var passed) && passed.Slot <= log.Decided)
         {
-            // Learned from others, and perhaps a later view has put something else there.
+            // The slot was learned from peers, and a later view may have put another command there.
             _retries.Enqueue(Close(_undecided));
         }
 
@@ -154,7 +154,7 @@ internal sealed class CommandOwner(
         Fill(view);
     }
 
-    /// <summary>What is in flight is proposed again in the next view.</summary>
+    /// <summary>Queues the commands in flight to be proposed again in the next view.</summary>
     public void LeaveView()
     {
         while (InFlight > 0)

@@ -7,11 +7,11 @@ using Paxi.Actors.Wire;
 namespace Paxi.Protocols.SDPaxos;
 
 /// <summary>
-/// What a replica keeps beside its log (<see cref="LogJournal"/>).
+/// The journal records of SDPaxos in addition to the log (<see cref="LogJournal"/>). See SDPaxosMessages.cs.
 /// <code>
 /// table 1   "view"                view u64, runs varint    the view promised, and how often the replica has entered it
-/// table 1   "place"               a testimony without commands
-/// table 4   view, owner, index    batch                    what a witness holds
+/// table 1   "place"               witness report           the witness's position in the log, without commands
+/// table 4   view, owner, index    batch                    a command that the witness holds
 /// </code>
 /// </summary>
 internal static class SDPaxosJournal
@@ -57,7 +57,7 @@ internal static class SDPaxosJournal
 
     public static JournalWrite Release(Ballot view, HeldCommand held) => JournalWrite.Delete(HeldTable, KeyOf(view, held));
 
-    /// <summary>In the order of their indexes.</summary>
+    /// <summary>Reads the commands that the witness holds, sorted by index.</summary>
     public static IEnumerable<(Ballot View, HeldCommand Held)> ReadHeld(IJournalStore store) => store.Read(HeldTable)
         .Select(static pair =>
         {

@@ -13,7 +13,7 @@ namespace Paxi.Protocols.SDPaxos;
 
 /// <summary>
 /// SDPaxos (Zhao et al., SoCC 2018): every replica replicates its own commands, and a sequencer orders them.
-/// <see cref="CAccept"/>'s file has the protocol.
+/// SDPaxosMessages.cs describes the protocol.
 /// </summary>
 public sealed class SDPaxosProtocol : IProtocol
 {
@@ -64,7 +64,7 @@ public sealed class SDPaxosProtocol : IProtocol
         ProtocolCheck.RequireReadMode(this, context);
     }
 
-    /// <summary>Batches, elections and leases are set as those of Multi-Paxos; a sequencer always stays.</summary>
+    /// <summary>The settings are those of Multi-Paxos, except that <c>ephemeral-leader</c> is always off.</summary>
     private static PaxosOptions Options(ReplicaContext context) =>
         PaxosOptions.Create(context.Settings) with { IsEphemeralLeader = false };
 

@@ -8,7 +8,7 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.SDPaxos;
 
-/// <summary>The binary forms of the messages. The sender is not written: the envelope has it.</summary>
+/// <summary>The wire format of SDPaxosMessages.cs. The sender is taken from the envelope.</summary>
 internal static class SDPaxosWire
 {
     private const byte FirstTag = 32;

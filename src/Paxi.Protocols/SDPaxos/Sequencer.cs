@@ -7,8 +7,8 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Protocols.SDPaxos;
 
 /// <summary>
-/// The sequencer of one view. It gives the owners' commands their slots, resends orders that a replica lacks, and finds
-/// the slot that a leased read must wait for.
+/// The sequencer of one view (see SDPaxosMessages.cs). It gives the owners' commands their slots, resends orders that a
+/// replica lacks, and finds the slot that a leased read must wait for.
 /// </summary>
 /// <param name="first">The first slot that it orders.</param>
 /// <param name="vote">Casts this replica's own vote. The order is sent when that vote is durable.</param>
@@ -16,20 +16,20 @@ internal sealed class Sequencer(
     ReplicaContext context, LogKeeper log, View view, long first, RoleCounter resent, Action<View, OAccept, Batch> vote)
     : OrdererState
 {
-    /// <summary>Slots that are ordered and not decided.</summary>
+    /// <summary>The maximum number of slots that are ordered but not decided.</summary>
     private const int MaxOpenSlots = Backlog<OAccept>.MostItems;
 
-    /// <summary>Orders of decided slots that stay; a replica that lacks older ones catches up.</summary>
+    /// <summary>The number of decided orders to keep. A replica that lacks older ones fetches the log.</summary>
     private const int OrdersKept = 2048;
 
-    /// <summary>An answer to <see cref="Missing"/> ends when it has so many bytes.</summary>
+    /// <summary>The size limit of the answer to one <see cref="Missing"/>.</summary>
     private const int MaxResentBytes = 4 << 20;
 
     private readonly ReplicaId _self = context.Self;
     private readonly SlotRing<(ReplicaId Owner, ImmutableArray<long> Turns)> _orders =
         new(first, LogStore.LargestWindow);
 
-    /// <summary>Covers the slots up to <see cref="_dirtyTo"/>. Reads fill it, so writes alone pay nothing.</summary>
+    /// <summary>The keys written up to <see cref="_dirtyTo"/>. Only reads update it, so writes pay nothing.</summary>
     private readonly DirtyKeys _dirty = new(context.OwnStateMachine);
     private long _dirtyTo;
     private int _firstOwner;
@@ -74,7 +74,7 @@ internal sealed class Sequencer(
         var slot = missing.FirstSlot;
         for (var bytes = 0; bytes < MaxResentBytes && slot <= view.Durable && _orders.Contains(slot); slot++)
         {
-            // What was learned in another ballot may not be what this view has ordered.
+            // An entry that was learned in another ballot may differ from the one that this view ordered.
             var batch = log.TryGet(slot, out var entry) && entry.Ballot == view.Ballot ? entry.Batch : null;
             var (owner, turns) = _orders[slot];
             var order = new OAccept(_self, view.Ballot, slot, owner, turns, view.Commit, batch);
@@ -89,7 +89,7 @@ internal sealed class Sequencer(
 
         if (slot <= log.Decided)
         {
-            // Its learner fetches the rest.
+            // This makes the requester's learner fetch the rest.
             context.Links.Send(missing.From, new CatchUpEntries(_self, log.Truncated, log.Decided, []));
         }
     }

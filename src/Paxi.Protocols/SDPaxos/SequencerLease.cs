@@ -2,7 +2,7 @@ using Paxi.Actors;
 
 namespace Paxi.Protocols.SDPaxos;
 
-/// <summary>The last read lease that was granted here. While it runs, only its holder is promised a view.</summary>
+/// <summary>The last read lease granted to a sequencer. Until it expires, no other candidate gets a promise.</summary>
 internal sealed class SequencerLease
 {
     /// <summary>The highest request that waits for the end of the lease; null if none does.</summary>
@@ -11,7 +11,7 @@ internal sealed class SequencerLease
     /// <summary>Null if the holder is unknown, as after a restart.</summary>
     public ReplicaId? Holder { get; private set; }
 
-    /// <summary>On this replica's monotonic clock.</summary>
+    /// <summary>When the lease expires, on this replica's monotonic clock.</summary>
     public TimeSpan Until { get; private set; } = TimeSpan.MinValue;
 
     public bool IsHeldByOtherThan(ReplicaId candidate, TimeSpan now) => now < Until && candidate != Holder;

@@ -4,7 +4,7 @@ using Paxi.Actors.Quorums;
 
 namespace Paxi.Protocols.SDPaxos;
 
-/// <summary>What a replica has in memory of the view that it takes part in. Members are named by their indexes.</summary>
+/// <summary>The in-memory state of the current view (see SDPaxosMessages.cs). Members are given by index.</summary>
 /// <param name="run">How often the replica has entered this view before.</param>
 internal sealed class View(Ballot ballot, QuorumSystem quorums, int self, long run)
 {
@@ -14,7 +14,7 @@ internal sealed class View(Ballot ballot, QuorumSystem quorums, int self, long r
 
     public int Sequencer { get; } = quorums.IndexOf(ballot.Owner);
 
-    /// <summary>The view and the run are on the disk.</summary>
+    /// <summary>Whether the view and the run number are durable.</summary>
     public bool IsEntered { get; set; }
 
     public CommandLog[] Commands { get; } = [.. quorums.Members.Select(static _ => new CommandLog())];
@@ -22,22 +22,22 @@ internal sealed class View(Ballot ballot, QuorumSystem quorums, int self, long r
     /// <summary>Orders that wait for their command, or for an earlier slot.</summary>
     public Backlog<OAccept> Orders { get; } = new();
 
-    /// <summary>Of the last own command.</summary>
+    /// <summary>The index of this replica's last command.</summary>
     public long Index { get; set; } = CommandLog.StartOf(run);
 
-    /// <summary>The last slot whose order was taken.</summary>
+    /// <summary>The last slot whose order this replica has accepted.</summary>
     public long Ordered { get; private set; }
 
-    /// <summary>Of that order.</summary>
+    /// <summary>The index of each member's last command up to that slot.</summary>
     public ImmutableArray<long> Turns { get; private set; } = [];
 
-    /// <summary>Behind this slot, up to <see cref="Ordered"/>, there are only own commands, each with the next index.</summary>
+    /// <summary>The later slots up to <see cref="Ordered"/> hold only consecutive commands of this replica.</summary>
     public long Anchor { get; private set; }
 
-    /// <summary>The own votes up to this slot are on the disk.</summary>
+    /// <summary>This replica's votes up to this slot are durable.</summary>
     public long Durable => _voted[self];
 
-    /// <summary>Every slot up to this one is decided, with what this view has there.</summary>
+    /// <summary>Every slot up to this one is decided, with the command that this view ordered.</summary>
     public long Commit { get; private set; }
 
     /// <summary>See <see cref="OCommit.Barrier"/>; 0 until it is known.</summary>
@@ -46,13 +46,13 @@ internal sealed class View(Ballot ballot, QuorumSystem quorums, int self, long r
     /// <summary>Some witness has voted up to this slot.</summary>
     public long WitnessedSlot { get; private set; }
 
-    /// <summary>Some witness has the own commands up to this index.</summary>
+    /// <summary>Some witness has stored this replica's commands up to this index.</summary>
     public long WitnessedIndex { get; set; }
 
-    /// <summary>What the last <see cref="OCommit"/> said was sent.</summary>
+    /// <summary>The last slot whose order an <see cref="OCommit"/> has reported as sent.</summary>
     public long Expected { get; set; }
 
-    /// <summary>The last <see cref="Missing"/>.</summary>
+    /// <summary>The slot and time of the last <see cref="Missing"/> request.</summary>
     public (long Slot, TimeSpan At) Asked { get; set; }
 
     public long TurnOf(int member) => Turns.IsEmpty ? 0 : Turns[member];
@@ -70,7 +70,7 @@ internal sealed class View(Ballot ballot, QuorumSystem quorums, int self, long r
 
     public void Committed(long slot) => Commit = Math.Max(Commit, slot);
 
-    /// <summary>The member's votes up to that slot are durable.</summary>
+    /// <summary>Records that the member's votes up to that slot are durable, and advances the commit index.</summary>
     public void Count(int member, long slot)
     {
         if (slot <= _voted[member])

@@ -11,8 +11,9 @@ using Paxi.Shared;
 namespace Paxi.Protocols.SDPaxos;
 
 /// <summary>
-/// Phase 2 at one replica. It matches the owners' commands (C-instances) with the sequencer's orders (O-instances),
-/// votes slot by slot, and requests what is missing. It runs in the mailbox of the <see cref="OrdererActor"/>.
+/// Phase 2 of SDPaxosMessages.cs. It matches the owners' commands (C-instances) with the sequencer's orders
+/// (O-instances), votes slot by slot, and requests what is missing. It runs in the mailbox of the
+/// <see cref="OrdererActor"/>.
 /// </summary>
 /// <param name="hasWitnesses">Whether there are exactly five voters; see <see cref="Witness"/>.</param>
 internal sealed class Voter(
@@ -194,6 +195,6 @@ internal sealed class Voter(
     /// <summary>The token of a vote's journal write.</summary>
     public sealed record Voted(OAccept Order, Batch? Batch);
 
-    /// <summary>The token of a journal write that follows the votes up to the slot.</summary>
+    /// <summary>The token of a witness's write of a command, which follows its votes up to the slot.</summary>
     public sealed record Holding(CAccept Command, long Slot);
 }

@@ -6,21 +6,24 @@ using Paxi.Actors.Logs;
 namespace Paxi.Protocols.SDPaxos;
 
 /// <summary>
-/// What one of five replicas keeps so that a view change finds slots which only the sequencer and their owner have voted
-/// for: its place in the ordering log, and each owner's commands that follow, without a gap.
+/// With five voters, lets a view change recover slots in which only the sequencer and the owner have voted (see
+/// SDPaxosMessages.cs). A witness stores its position in the log, and each owner's next commands without a gap.
 /// </summary>
 internal sealed class Witness
 {
-    /// <summary>With so many, a majority without the sequencer lacks exactly one other replica.</summary>
+    /// <summary>With five voters, a majority without the sequencer lacks exactly one other replica.</summary>
     public const int Members = 5;
 
-    /// <summary>Of each owner. Those of three fit into a frame beside the largest entry; a command past it waits for votes.</summary>
+    /// <summary>
+    /// The limit for each owner, chosen so that the commands of three owners fit a frame with the largest entry. A
+    /// command beyond it is decided by ordinary votes.
+    /// </summary>
     public const int MostBytes = 256 << 10;
 
     private readonly Queue<HeldCommand>[] _held = [new(), new(), new(), new(), new()];
     private readonly int[] _bytes = new int[Members];
 
-    /// <summary>They go to the journal with the next command, and so behind the votes that replace them.</summary>
+    /// <summary>Deletions that are written with the next command, and so after the votes that allow them.</summary>
     private readonly List<JournalWrite> _released = [];
 
     public Witness(IJournalStore store)
@@ -39,17 +42,17 @@ internal sealed class Witness
         }
     }
 
-    /// <summary>Without the commands; null when the replica was never one of five.</summary>
+    /// <summary>The position in the log, without commands; null if the replica was never one of five voters.</summary>
     public WitnessReport? Place { get; private set; }
 
     public IEnumerable<HeldCommand> Held => _held.SelectMany(static held => held);
 
     /// <summary>
-    /// The slots that somebody may have decided without any of these voters, as votes of the view in which that was. Only
-    /// the last view counts whose barrier a voter has reached: that voter has votes for all that earlier views decided, and
-    /// later ones had no witness.
+    /// Reconstructs the slots that an owner may have decided without a vote of this majority, as votes of their view.
+    /// Only the last view whose barrier a voter has reached matters: that voter has votes for everything that earlier
+    /// views decided, and later views had no witness.
     /// </summary>
-    /// <param name="votes">The last chunks of a majority.</param>
+    /// <param name="votes">The last chunk of each promise of a majority.</param>
     public static List<LogEntry> Infer(IReadOnlyList<ViewVote> votes)
     {
         var testimonies = votes.Select(static vote => vote.Testimony).OfType<WitnessReport>().ToList();
@@ -77,8 +80,8 @@ internal sealed class Witness
     /// <summary>The index of the owner's command that can be held next.</summary>
     public long Next(int owner) => Place!.Turns[owner] + _held[owner].Count + 1;
 
-    /// <summary>The replica votes for that order, which is the barrier or behind it.</summary>
-    /// <returns>To be written with the vote.</returns>
+    /// <summary>Advances the position when the replica votes for the barrier or a later order.</summary>
+    /// <returns>The journal write that must be committed with the vote.</returns>
     public JournalWrite MoveTo(OAccept order, ImmutableArray<ReplicaId> members)
     {
         for (var owner = 0; owner < Members; owner++)
@@ -94,8 +97,8 @@ internal sealed class Witness
         return SDPaxosJournal.Place(Place);
     }
 
-    /// <summary>Takes the command of the index <see cref="Next"/>.</summary>
-    /// <returns>What to write; null when there is no room.</returns>
+    /// <summary>Stores a command, whose index must be <see cref="Next"/>.</summary>
+    /// <returns>The journal writes; null if there is no room.</returns>
     public JournalWrite[]? Hold(int owner, CAccept command)
     {
         var held = new HeldCommand(command.From, command.Index, command.Batch);

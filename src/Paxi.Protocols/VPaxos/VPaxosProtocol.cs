@@ -7,7 +7,7 @@ namespace Paxi.Protocols.VPaxos;
 
 /// <summary>
 /// Vertical Paxos (Lamport, Malkhi and Zhou, PODC 2009): a master moves objects between the groups of the zones.
-/// <see cref="VPaxosRules"/>' file has the protocol.
+/// VPaxosRules.cs describes the protocol.
 /// </summary>
 public sealed class VPaxosProtocol : ZoneProtocol
 {

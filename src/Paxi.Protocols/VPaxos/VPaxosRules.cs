@@ -3,11 +3,11 @@ using Paxi.Shared;
 
 namespace Paxi.Protocols.VPaxos;
 
-// Vertical Paxos II [1], for each object by itself: a master says which zone's group serves it in which ballot.
+// Vertical Paxos II [1], for each object separately: a master decides which zone's group serves it in which ballot.
 //
-// At most one ballot is active. A new one takes its state from the active one, which has stopped by then, and serves
-// only when the master has made it active. Each word below is a command in that group's log; every replica has the
-// master's log, so that nobody needs to be told what it decides.
+// At most one ballot is active. A new ballot copies its state from the active one, which has stopped serving (it is
+// "frozen"), and serves only after the master has activated it. Each step below is a command in that group's log. Every
+// replica has the master's log, so its decisions need no further messages.
 //
 //   Zone 1 (ballot 4)         Master                       Zone 2
 //     | ---------------------> move: 5 is zone 2's           |
@@ -16,16 +16,16 @@ namespace Paxi.Protocols.VPaxos;
 //     |                        complete 5 after 4 <--------- |
 //   forget 4                    |                           activate 5: serves
 //
-// Where zone 2 does not get that far, zone 1 asks for ballot 6 for itself, and adopts its own frozen state. The master
-// completes its highest ballot alone, so what zone 2 has adopted never serves.
+// If zone 2 does not finish in time, zone 1 requests ballot 6 for itself, and adopts its own frozen state. The master
+// completes only its highest ballot, so zone 2 never serves the state that it adopted.
 //
 // [1] Lamport, Malkhi, Zhou: Vertical Paxos and Primary-Backup Replication. PODC 2009.
 
 /// <summary>
-/// The rules. In a zone's row <see cref="Row.Ballot"/> is the ballot whose state it has, and
-/// <see cref="Row.NextBallot"/> the one that it has it for.
+/// The rules of Vertical Paxos, in the terms of ZoneMessages.cs. In a zone's row, <see cref="Row.Ballot"/> is the
+/// ballot from which the state comes, and <see cref="Row.NextBallot"/> is the ballot in which the zone will serve it.
 /// </summary>
-/// <param name="moveTimeout">After it a zone takes back what it has released.</param>
+/// <param name="moveTimeout">The time after which a zone takes back an object that it has released.</param>
 internal sealed class VPaxosRules(TimeSpan moveTimeout) : ZoneRules
 {
     public const string Move = "move";
@@ -37,7 +37,7 @@ internal sealed class VPaxosRules(TimeSpan moveTimeout) : ZoneRules
 
     private const int MostFailedMoves = 5;
 
-    /// <summary>A move gets so much more time for each that failed before it: the way may be longer than the timeout.</summary>
+    /// <summary>The extra time for each failed move, because a transfer may take longer than the timeout.</summary>
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(2);
 
     public override string WideName => "master";
@@ -96,8 +96,8 @@ internal sealed class VPaxosRules(TimeSpan moveTimeout) : ZoneRules
     }
 
     /// <summary>
-    /// The objects of a transaction go to the lowest zone that has one of them: transactions that compete all pull the
-    /// same way. A new object goes to the zone that was asked.
+    /// The objects of a transaction move to the lowest-numbered zone that has one of them, so competing transactions
+    /// choose the same zone. A new object goes to the zone that received the request.
     /// </summary>
     public override int GroupFor(IReadOnlyList<View> views, int asked) => views.Min(ZoneOf) ?? views[0].Here;
 
@@ -113,11 +113,11 @@ internal sealed class VPaxosRules(TimeSpan moveTimeout) : ZoneRules
 
     private static bool IsArriving(View view) => view.Wide.Zone == view.Here && Awaits(view.Local, view.Wide.Ballot);
 
-    /// <summary>It names the active ballot too, or a move that has just arrived would be taken back.</summary>
+    /// <summary>The step names the active ballot too, so that it cannot undo a move that just completed.</summary>
     private static Errand MoveTo(View view, int zone) =>
         new(Wide, new Step(Move, view.Object, view.Wide.NextBallot + 1) { Zone = zone, Before = view.Wide.Ballot });
 
-    /// <summary>Commands stay where their object is about to serve, also if it leaves again: else they may chase it for ever.</summary>
+    /// <summary>Commands wait where their object arrives, even if it will leave, or they may never reach it.</summary>
     private static int? ZoneOf(View view) =>
         view.Local.Serves || IsArriving(view) || (view.Local.Custody == Custody.Frozen && view.Local.NextBallot > view.Wide.NextBallot)
             ? view.Here

@@ -6,8 +6,8 @@ using static Paxi.Actors.Configuration.OptionReader;
 namespace Paxi.Protocols.WanKeeper;
 
 /// <summary>
-/// WanKeeper (Ailijiang et al., ICDCS 2017): a broker lends the zones a token for each object.
-/// <see cref="WanKeeperRules"/>' file has the protocol.
+/// WanKeeper (Ailijiang et al., ICDCS 2017): a broker lends the zones a token for each object. WanKeeperRules.cs
+/// describes the protocol.
 /// </summary>
 public sealed class WanKeeperProtocol : ZoneProtocol
 {

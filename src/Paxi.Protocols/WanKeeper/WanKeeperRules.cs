@@ -3,11 +3,12 @@ using Paxi.Shared;
 
 namespace Paxi.Protocols.WanKeeper;
 
-// WanKeeper [1]: two levels. Each object has one token, and who holds it executes the object's commands.
+// WanKeeper [1] has a broker above the zones. Each object has one token, whose holder executes the object's commands.
 //
-// The broker above has all tokens at first, and gets every command whose zone lacks one. It grants a token to a zone
-// that asks several times in a row, and recalls it when anybody else asks: so contended objects stay above. Each word
-// below is a command in that group's log; every replica has the broker's log, and the upper zone is its leader's.
+// The broker starts with all tokens, and receives every command whose zone lacks one. It grants a token to a zone that
+// uses the object several times in a row, and recalls it when another zone does, so contended objects stay at the
+// broker. Each step below is a command in that group's log; a "frozen" object is stored but not served. Every replica
+// has the broker's log, and the upper zone is the zone of the broker's leader.
 //
 //   Zone 2                         Broker                        Zone 3
 //     | set k, set k ------------> executes both                   |
@@ -19,12 +20,12 @@ namespace Paxi.Protocols.WanKeeper;
 //     | the state, with sessions > return 1: serves in 2           |
 //   forget 1                       executes ---------------------> |
 //
-// A zone answers before it ships, so a token is never taken from a zone that is silent.
+// A zone acknowledges writes before it copies them to the broker, so a token is never taken from a silent zone.
 //
 // [1] Ailijiang, Charapko, Demirbas, Turkkan, Kosar: Efficient Distributed Coordination at WAN-Scale. ICDCS 2017.
 
-/// <summary>The rules. A token's ballot is odd in a zone and even above.</summary>
-/// <param name="shipAfter">How long a zone gathers the writes to an object before it ships it.</param>
+/// <summary>The rules, in the terms of ZoneMessages.cs. Ballots are odd in a zone and even at the broker.</summary>
+/// <param name="shipAfter">How long a zone collects writes before it sends the broker a copy.</param>
 internal sealed class WanKeeperRules(TimeSpan shipAfter) : ZoneRules
 {
     public const string Grant = "grant";
@@ -71,7 +72,7 @@ internal sealed class WanKeeperRules(TimeSpan shipAfter) : ZoneRules
         var (key, here, broker, own) = view;
         if (broker.Zone == here && broker.Ballot > own.Ballot)
         {
-            // A copy that was shipped since does no harm: then the zone has taken the token, and does not again.
+            // The state may be a newer copy only if the zone has taken the token already. The step then has no effect.
             return new Errand(here, new Step(Take, key, broker.Ballot) { State = broker.State });
         }
 
@@ -90,9 +91,7 @@ internal sealed class WanKeeperRules(TimeSpan shipAfter) : ZoneRules
         };
     }
 
-    /// <summary>
-    /// A command that came up while its token went down follows the token, instead of recalling it.
-    /// </summary>
+    /// <summary>A command that reaches the broker just after a grant follows the token without a recall.</summary>
     public override int GroupFor(IReadOnlyList<View> views, int asked) =>
         views.All(view => (view.Here == asked && view.Local.Serves) || (view.Wide.Zone == asked && !view.Wide.IsMoving)) ? asked : Wide;
 

@@ -3,14 +3,14 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.Zones;
 
 /// <summary>
-/// The steps that are due, at most one for each object, and when each goes again. They share the logs with clients, so
-/// only a window of them is under way. Each verb has its own towards each group: a dead zone holds up no other, and
-/// copies hold up nothing that a client waits for.
+/// Schedules and retries the pending steps (see ZoneMessages.cs), at most one for each object. Steps share the logs
+/// with client commands, so a window limits the bytes in flight. Each kind of step has its own window for each group,
+/// so that a dead zone delays no other, and copies delay no step that a client waits for.
 /// </summary>
-/// <param name="retry">The pause after the first try; it doubles up to eight times as much.</param>
+/// <param name="retry">The delay after the first attempt. It doubles up to eight times this value.</param>
 internal sealed class Errands(TimeSpan retry)
 {
-    /// <summary>A window; about so many bytes go in one message too.</summary>
+    /// <summary>The size of a window, which is also the approximate size limit of a message.</summary>
     public const int MaxBytes = 512 << 10;
 
     private const int MaxDoublings = 3;
@@ -21,18 +21,18 @@ internal sealed class Errands(TimeSpan retry)
     private readonly Dictionary<ObjectKey, Open> _open = [];
     private readonly Dictionary<(int Group, string Verb), Window> _windows = [];
 
-    /// <summary>All but those that wait for room.</summary>
+    /// <summary>The pending steps by due time, except those that wait for room in their window.</summary>
     private readonly SortedSet<Open> _byTime = new(ByTime);
 
     private long _numbers;
 
     public int Count => _open.Count;
 
-    /// <summary>When <see cref="TakeDue"/> may have something; null while nothing is open.</summary>
+    /// <summary>When to call <see cref="TakeDue"/> next; null if no step is pending.</summary>
     public TimeSpan? Next => _byTime.Min?.Due;
 
-    /// <summary>What is due for an object now. One that was due before keeps its times.</summary>
-    /// <param name="from">Not before this time.</param>
+    /// <summary>Sets or clears an object's pending step. An unchanged step keeps its schedule.</summary>
+    /// <param name="from">The earliest time at which the step may be sent.</param>
     public void Set(ObjectKey key, Errand? errand, TimeSpan from)
     {
         if (_open.TryGetValue(key, out var open))
@@ -57,7 +57,7 @@ internal sealed class Errands(TimeSpan retry)
         }
     }
 
-    /// <summary>Copies show their true size only when they are made; those that were left out go when there is room.</summary>
+    /// <summary>Records the real sizes of copies, and queues those that did not fit the reply again.</summary>
     public void Take(Copied copied, TimeSpan now)
     {
         foreach (var errand in copied.Filled)
@@ -79,7 +79,7 @@ internal sealed class Errands(TimeSpan retry)
         }
     }
 
-    /// <summary>No copy of it goes, so it keeps no other out of the window. It is tried again: the object may shrink.</summary>
+    /// <summary>Frees the window of an oversized object's copy. It is retried, because the object may shrink.</summary>
     public void Take(TooLarge large)
     {
         if (_open.GetValueOrDefault(large.Object) is { Errand.IsCopy: true, Bytes: > 0 } open)
@@ -88,8 +88,8 @@ internal sealed class Errands(TimeSpan retry)
         }
     }
 
-    /// <summary>A new leader has none of what went to the old one.</summary>
-    /// <param name="group">Only what is for this group; null for all.</param>
+    /// <summary>Retries steps immediately, because a new leader lacks those that were sent to the old one.</summary>
+    /// <param name="group">The group whose steps are retried; null for all.</param>
     public void Hurry(int? group, TimeSpan now)
     {
         foreach (var open in _byTime.Where(open => group is null || open.Errand.Group == group).ToArray())
@@ -158,7 +158,7 @@ internal sealed class Errands(TimeSpan retry)
 
         public long Tries { get; set; }
 
-        /// <summary>What it takes of its window; 0 while it has no place there.</summary>
+        /// <summary>The bytes that the step occupies in its window; 0 until it is admitted.</summary>
         public int Bytes { get; set; }
     }
 }

@@ -7,12 +7,12 @@ using Paxi.Actors.Wire;
 namespace Paxi.Protocols.Zones;
 
 /// <summary>
-/// What a group's learner executes. This is the fence: a command counts only if the group serves all its objects at
-/// the command's place in the log, whatever the leader believed when it proposed it. Sessions are the objects' own, and
-/// travel with them.
+/// Executes a group's log (see ZoneMessages.cs). It makes moves safe: a command takes effect only if the group serves
+/// all its objects at that position of the log, whatever the leader believed when it proposed it. Each object has its
+/// own client sessions, which move with it.
 /// </summary>
-/// <param name="machine">Tells the objects of a command.</param>
-/// <param name="tell">Takes <see cref="NotServed"/> and <see cref="Copied"/>.</param>
+/// <param name="machine">The state machine that lists the objects of a command.</param>
+/// <param name="tell">Sends <see cref="NotServed"/> and <see cref="Copied"/> to the owners role.</param>
 internal sealed class GroupState(GroupTable table, IObjectStateMachine machine, SessionLimits limits, Action<object> tell)
     : ReplicatedState(table, limits)
 {
@@ -24,7 +24,7 @@ internal sealed class GroupState(GroupTable table, IObjectStateMachine machine, 
         return Run(batch, wantsResults);
     }
 
-    /// <remarks>The owners let only reads come here.</remarks>
+    /// <remarks>The router has checked that the batch contains only reads.</remarks>
     public override IReadOnlyList<ResultBlock> Read(Batch batch)
     {
         if (batch is CopyQuery query)
@@ -39,7 +39,7 @@ internal sealed class GroupState(GroupTable table, IObjectStateMachine machine, 
         return Run(batch, wantsResults: true);
     }
 
-    /// <summary>The objects may have left since, with their sessions: the commands go their way once more.</summary>
+    /// <summary>Routes the commands again, because their objects and sessions may have moved meanwhile.</summary>
     public override IReadOnlyList<ResultBlock> Recall(Batch batch)
     {
         tell(new NotServed(batch));
@@ -103,7 +103,7 @@ internal sealed class GroupState(GroupTable table, IObjectStateMachine machine, 
             }
         }
 
-        // First, so that the commands are not proposed here again.
+        // The changed rows are reported first, so that the router does not propose the commands here again.
         table.TellChanges();
         if (unserved is not null)
         {

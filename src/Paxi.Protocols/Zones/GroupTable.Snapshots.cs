@@ -5,10 +5,10 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.Zones;
 
-/// <content>Snapshots: <c>(length u32, key and row)*</c>, in the order in which the rows came to be.</content>
+/// <content>Snapshots of a group's rows, as <c>(length u32, key and row)*</c> in order of creation.</content>
 internal sealed partial class GroupTable
 {
-    /// <summary>While a snapshot is being written: saves an entry before it changes. Returns the bytes copied.</summary>
+    /// <summary>During a snapshot, saves an entry before it changes, and returns the bytes copied.</summary>
     private Func<Entry, int>? _save;
 
     public ISnapshotParts BeginSnapshot()
@@ -46,7 +46,7 @@ internal sealed partial class GroupTable
         return item;
     }
 
-    /// <summary>The table as it was at the beginning: an entry that changes before its turn is saved first.</summary>
+    /// <summary>A copy-on-write snapshot: an entry that changes before it is written is saved first.</summary>
     private sealed class Parts(GroupTable table) : ISnapshotParts
     {
         private readonly int _count = table._entries.Count;
@@ -90,7 +90,7 @@ internal sealed partial class GroupTable
         private readonly SortedSet<ObjectKey> _sorted = [];
         private readonly WireWriter _item = new();
 
-        /// <summary>Bytes that the item lacks, or its length while that is not there.</summary>
+        /// <summary>The bytes that are missing from the current item, or from its incomplete length prefix.</summary>
         private int Missing => _item.Length < sizeof(int) ? sizeof(int) - _item.Length
             : BinaryPrimitives.ReadInt32LittleEndian(_item.WrittenSpan) is >= 0 and <= MaxItemBytes and var length
                 ? sizeof(int) + length - _item.Length

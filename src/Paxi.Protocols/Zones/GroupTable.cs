@@ -7,8 +7,8 @@ using Paxi.Actors.Wire;
 namespace Paxi.Protocols.Zones;
 
 /// <summary>
-/// What a group replicates: its rows, and the objects that it serves. A state machine whose commands are steps. Rows
-/// stay for ever, since only their ballots tell a late step from a new one.
+/// A group's replicated state machine: its rows and the objects that it serves. Its commands are steps (see
+/// ZoneMessages.cs). Rows are never deleted, because only their ballots distinguish a delayed step from a new one.
 /// </summary>
 internal sealed partial class GroupTable : IPartedStateMachine
 {
@@ -27,8 +27,8 @@ internal sealed partial class GroupTable : IPartedStateMachine
     private SortedSet<ObjectKey> _sorted = [];
     private List<(ObjectKey, Row)> _changed = [];
 
-    /// <param name="objects">Empty.</param>
-    /// <param name="tell">Takes the messages for the owners, such as <see cref="RowsChanged"/>.</param>
+    /// <param name="objects">An empty store for the objects' states.</param>
+    /// <param name="tell">Sends messages such as <see cref="RowsChanged"/> to the owners role.</param>
     /// <param name="retention">Results are kept for one to two times this long.</param>
     /// <param name="now">A monotonic clock.</param>
     public GroupTable(
@@ -41,15 +41,15 @@ internal sealed partial class GroupTable : IPartedStateMachine
         _absent = _writer.ToArray();
     }
 
-    /// <summary>Of all objects that were ever written or placed here.</summary>
+    /// <summary>The keys of all objects that were ever written or placed in this group.</summary>
     public IEnumerable<ObjectKey> Keys => _byKey.Keys;
 
-    /// <summary>About what the entries take in memory, without their names and states.</summary>
+    /// <summary>The approximate memory use of the entries, without their keys and states.</summary>
     public long OverheadBytes => 256L * _entries.Count;
 
     /// <summary>
-    /// Is told each decided state of an object: its bytes, or null if the state machine has it, and the group that
-    /// serves it as far as this one knows.
+    /// Called for each decided state of an object, with its bytes (null if only the state machine has them) and the
+    /// group that is known to serve it.
     /// </summary>
     public Action<ObjectKey, byte[]?, int>? Decided { get; init; }
 
@@ -61,7 +61,7 @@ internal sealed partial class GroupTable : IPartedStateMachine
 
     public Row this[ObjectKey key] => _byKey.GetValueOrDefault(key)?.Row ?? _rules.FirstRow(_group);
 
-    /// <summary>Those of <see cref="Keys"/> from this one on, ascending.</summary>
+    /// <summary>The keys from this one on, in ascending order.</summary>
     public IEnumerable<ObjectKey> KeysFrom(ObjectKey start) =>
         _sorted.Count > 0 && start <= _sorted.Max ? _sorted.GetViewBetween(start, _sorted.Max) : [];
 
@@ -107,7 +107,7 @@ internal sealed partial class GroupTable : IPartedStateMachine
         _changed.Add((entry.Key, entry.Row));
     }
 
-    /// <summary>Executes a client's command. A read may be of frozen objects too.</summary>
+    /// <summary>Executes a client's command. A stale read may also use objects that are not served here.</summary>
     public void Run(ReadOnlySpan<ObjectKey> keys, Batch command, bool isRead, ResultBlocks? results)
     {
         foreach (var key in keys)
@@ -132,8 +132,8 @@ internal sealed partial class GroupTable : IPartedStateMachine
     public void Load(ObjectKey key) => Load(_byKey.GetValueOrDefault(key));
 
     /// <summary>
-    /// Only as part of a slot. A replica may write the snapshot of one slot twice, over the parts of the first, so the
-    /// table must not change between slots.
+    /// Call this only while a slot executes. A replica may write the snapshot of one slot twice, over the parts of the
+    /// first, so the table must not change between slots.
     /// </summary>
     public void ExpireResults()
     {
@@ -164,7 +164,7 @@ internal sealed partial class GroupTable : IPartedStateMachine
         return _writer.WrittenSpan.SequenceEqual(_absent) ? [] : _writer.ToArray();
     }
 
-    /// <summary>A state machine may break its bound. In a log such a state would fit no frame, and stop the group.</summary>
+    /// <summary>Whether a state is small enough to move. An entry larger than a frame would stop the group.</summary>
     public bool MayTravel(ObjectKey key, byte[] state)
     {
         if (state.Length > ObjectStates.MaxObjectBytes)
@@ -175,7 +175,7 @@ internal sealed partial class GroupTable : IPartedStateMachine
         return state.Length <= ObjectStates.MaxObjectBytes;
     }
 
-    /// <summary>At the end of a slot.</summary>
+    /// <summary>Reports the changed rows to the owners role. Call it at the end of each slot.</summary>
     public void TellChanges()
     {
         if (_changed.Count > 0)
@@ -251,7 +251,7 @@ internal sealed partial class GroupTable : IPartedStateMachine
             entry.Take(entry.Row with { State = state });
             Count(entry);
 
-            // The owners keep the rows too, and with them the states of frozen objects.
+            // The owners role also holds the rows, including the states of objects that are not served.
             _changed.Add((entry.Key, entry.Row));
         }
 
@@ -287,13 +287,13 @@ internal sealed partial class GroupTable : IPartedStateMachine
 
         public Row Row { get; set; } = Row.Unknown;
 
-        /// <summary>The state until its first use, when the state machine gets it: so a snapshot is installed at once.</summary>
+        /// <summary>The encoded state until its first use. Lazy loading makes installing a snapshot fast.</summary>
         public byte[]? Stored { get; set; } = [];
 
         /// <summary>The state that the table itself holds; null if only the state machine has it.</summary>
         public byte[]? Encoded => Row.Serves ? Stored : Row.State;
 
-        /// <summary>Its share of the bytes that the replica reports as held.</summary>
+        /// <summary>The bytes of this entry that count towards the replica's memory use.</summary>
         public int CountedBytes { get; set; }
 
         public void Take(Row row) => (Stored, Row) = (row.State, row.Serves ? row with { State = [] } : row);

@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Paxi.Protocols.Zones;
 
-/// <summary>A table that forgets: it has at least the last 65,536 keys that were put, and at most twice as many.</summary>
+/// <summary>A bounded cache that keeps at least the last 65,536 keys, and at most twice as many.</summary>
 internal sealed class Recent<TKey, TValue>
     where TKey : notnull
 {

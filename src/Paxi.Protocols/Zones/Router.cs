@@ -9,21 +9,21 @@ using Paxi.Protocols.WPaxos.Policies;
 namespace Paxi.Protocols.Zones;
 
 /// <summary>
-/// Brings each command to the group that is to serve it, and asks the policy about those that are served here. Its
-/// views may lag, which costs hops and never safety: see <see cref="GroupState"/>.
+/// Routes each command to the group that should serve it, and asks the steal policy whether local objects should move
+/// (see ZoneMessages.cs). Its views may be stale, which costs hops but is safe: see <see cref="GroupState"/>.
 /// </summary>
-/// <param name="groups">By zone.</param>
-/// <param name="review">Told of each object that a command begins or ceases to wait for.</param>
+/// <param name="groups">The groups by zone number.</param>
+/// <param name="review">Called for each object for which a command starts or stops waiting.</param>
 internal sealed class Router(
     ReplicaContext context, ZoneOptions options, Views views, SortedDictionary<int, ZoneGroup> groups, Action<ObjectKey> review)
     : BatchSplitter(context, (IObjectStateMachine)context.OwnStateMachine)
 {
-    /// <summary>A command that has come this far is one that two replicas send to each other while one lags.</summary>
+    /// <summary>After this many hops, a command is probably bouncing between two replicas, of which one lags.</summary>
     private const int HopsBeforePause = 2;
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>Then it is dropped: its client has asked again by that time, or has given up.</summary>
+    /// <summary>A command is dropped after this wait, because its client has retried or given up by then.</summary>
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(2);
 
     private static readonly ObjectKey[] Nameless = [default];
@@ -41,17 +41,17 @@ internal sealed class Router(
 
     public WaitingCommands Waiting { get; } = new(options.Paxos.MaxWaiting);
 
-    /// <summary>What the policy has asked for; whoever sends them clears the list.</summary>
+    /// <summary>The moves that the policy has requested. The caller sends them, and clears the list.</summary>
     public List<Errand> HandOvers { get; } = [];
 
-    /// <param name="asked">The replica that the clients asked; null for commands that were here before.</param>
+    /// <param name="asked">The replica that received the request; null for commands that are routed again.</param>
     public void Route(Batch batch, ReadMode mode, ReplicaId? asked, byte hops, TimeSpan now)
     {
         _arrival = (asked, hops, now);
         Split(batch, mode);
     }
 
-    /// <summary>Something is new for those, or their time is over.</summary>
+    /// <summary>Routes waiting commands again, after a row or a leader has changed, or their wait has ended.</summary>
     public void Resume(IReadOnlyList<Waiter> waiters, TimeSpan now)
     {
         foreach (var (command, objects, until, waitedIn) in waiters)
@@ -109,8 +109,8 @@ internal sealed class Router(
     }
 
     /// <summary>
-    /// The zone for which a command asks. One that must not move its key asks for the zone that has the key, so that it
-    /// recalls no token.
+    /// The zone on whose behalf a command is routed. For a command that must not move its key, this is the zone that
+    /// has the key, so that no token is recalled.
     /// </summary>
     private int ZoneOf(ReadOnlySpan<byte> command, ReplicaId asked) =>
         _views[0].Wide.Zone != ZoneRules.Wide && KeepsOwner(command) ? _views[0].Wide.Zone : asked.Zone;
@@ -168,7 +168,7 @@ internal sealed class Router(
     private List<(long, ReadOnlyMemory<byte>)> Part(int group, bool isStale) =>
         _parts.TryGetValue((group, isStale), out var part) ? part : _parts[(group, isStale)] = [];
 
-    /// <summary>Also makes these the objects that the methods below are about.</summary>
+    /// <summary>Selects the group, and fills <c>_views</c> with these objects for the methods below.</summary>
     private ZoneGroup GroupFor(IReadOnlyList<ObjectKey> objects, ReadOnlySpan<byte> command, ReplicaId asked)
     {
         _views.Clear();
@@ -193,7 +193,10 @@ internal sealed class Router(
         }
     }
 
-    /// <summary>An object stays while a transaction gathers others around it, and goes to no zone without a leader.</summary>
+    /// <summary>
+    /// Reports an access to the steal policy, and requests the move that it chooses. An object does not move while a
+    /// transaction waits with it for other objects, or to a zone without a leader.
+    /// </summary>
     private void Hit(ZoneGroup group, ReadOnlySpan<byte> command, ReplicaId asked, TimeSpan now)
     {
         if (!group.IsLedHere || options.Policy is null || !_rules.HandsOver(group.Zone) || KeepsOwner(command))

@@ -2,17 +2,17 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.Zones;
 
-/// <summary>The rows of the replica's two groups, as their learners have told them.</summary>
+/// <summary>The owners role's copy of the rows of this replica's two groups (see ZoneMessages.cs).</summary>
 /// <param name="here">The replica's zone.</param>
 internal sealed class Views(int here, ZoneRules rules)
 {
     private Dictionary<ObjectKey, Row> _wide = [];
     private Dictionary<ObjectKey, Row> _local = [];
 
-    /// <summary>How many objects each group serves, by the wide log.</summary>
+    /// <summary>The number of objects that each group serves, according to the wide group.</summary>
     public SortedDictionary<int, long> Counts { get; } = [];
 
-    /// <summary>Objects that came to the zone from another group.</summary>
+    /// <summary>Counts the objects that moved to this zone in the last minute.</summary>
     public MinuteWindow Arrivals { get; } = new();
 
     public View this[ObjectKey key] => new(

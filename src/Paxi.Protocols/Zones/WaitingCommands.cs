@@ -2,21 +2,21 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.Zones;
 
-/// <summary>A command that waits until the row of one of its objects changes.</summary>
-/// <param name="Until">It waits no longer.</param>
-/// <param name="Group">Is to serve it, and is led here; null where it only pauses on its way.</param>
+/// <summary>A command that waits for one of its objects to move (see ZoneMessages.cs).</summary>
+/// <param name="Until">The deadline of the wait.</param>
+/// <param name="Group">The locally led group that will serve it; null if it only pauses between hops.</param>
 internal sealed record Waiter(Request Command, IReadOnlyList<ObjectKey> Objects, TimeSpan Until, int? Group)
 {
-    /// <summary>Tells those of the same time apart.</summary>
+    /// <summary>A sequence number that orders waiters with the same deadline.</summary>
     public long Number { get; init; }
 }
 
-/// <summary>The commands that wait, by object and by time; bounded in number and bytes.</summary>
+/// <summary>The waiting commands, indexed by object and by deadline. Their count and bytes are bounded.</summary>
 internal sealed class WaitingCommands(int maxCommands)
 {
     private const long MaxBytes = 64 << 20;
 
-    /// <summary>About what the tables take for each object of a command.</summary>
+    /// <summary>The approximate memory overhead for each object of a command.</summary>
     private const int ObjectBytes = 192;
 
     private static readonly Comparer<Waiter> ByTime = Comparer<Waiter>.Create(
@@ -29,10 +29,10 @@ internal sealed class WaitingCommands(int maxCommands)
 
     public int Count => _all.Count;
 
-    /// <summary>The one whose time ends first.</summary>
+    /// <summary>The waiter with the earliest deadline.</summary>
     public Waiter? First => _all.Min;
 
-    /// <summary>The group that the latest command needs the object in; null when none does.</summary>
+    /// <summary>The group in which the newest waiting command needs the object; null if none does.</summary>
     public int? NeededIn(ObjectKey key) => _byObject.GetValueOrDefault(key)?.Max!.Group;
 
     public bool TryAdd(Waiter waiter)
@@ -60,7 +60,7 @@ internal sealed class WaitingCommands(int maxCommands)
 
     public Waiter[] Take(ObjectKey key) => _byObject.TryGetValue(key, out var waiters) ? Remove([.. waiters]) : [];
 
-    /// <summary>Those that wait until that time at most.</summary>
+    /// <summary>Removes and returns the waiters whose deadline is at or before that time.</summary>
     public Waiter[] TakeUntil(TimeSpan time) => Remove([.. _all.TakeWhile(waiter => waiter.Until <= time)]);
 
     private static long SizeOf(Waiter waiter) => waiter.Command.Payload.Length + (ObjectBytes * (long)waiter.Objects.Count);

@@ -6,8 +6,8 @@ using Paxi.Protocols.PaxosGroups;
 
 namespace Paxi.Protocols.Zones;
 
-/// <summary>A group as the owners see it, be the replica of it or not: who leads, and the way there.</summary>
-/// <param name="actor">Holds what it gets while nobody leads, and gives it back when another replica does.</param>
+/// <summary>Tracks a local or remote group's leader, and sends it commands and steps (ZoneMessages.cs).</summary>
+/// <param name="actor">Holds requests while there is no leader, and returns them if the leader is remote.</param>
 internal sealed class ZoneGroup(ReplicaContext context, int zone, IActorRef actor)
 {
     private readonly ReplicaId[] _neighbours = [.. context.Members.Where(member => member.Zone == context.Self.Zone && member != context.Self)];
@@ -17,7 +17,7 @@ internal sealed class ZoneGroup(ReplicaContext context, int zone, IActorRef acto
 
     public IActorRef Actor => actor;
 
-    /// <summary>Null until the roles are there, and on a replica that is not of the group.</summary>
+    /// <summary>Null until the group's roles have started, and on a replica outside the group.</summary>
     public GroupLinks? Links { get; set; }
 
     public ReplicaId? Leader { get; set; }
@@ -38,12 +38,12 @@ internal sealed class ZoneGroup(ReplicaContext context, int zone, IActorRef acto
         }
     }
 
-    /// <summary>Asks the replica's own learner.</summary>
+    /// <summary>Sends reads to this replica's learner of the group.</summary>
     public void Read(Batch reads) => actor.Tell(new GroupRequest(ReadMode.Any, reads));
 
     public void Propose(Steps steps) => actor.Tell(new GroupRequest(ReadMode.Log, new StepBatch(steps)));
 
-    /// <summary>In pieces that fit a message.</summary>
+    /// <summary>Proposes steps, in batches that each fit one message.</summary>
     public void Propose(IEnumerable<Step> steps, bool isDetour)
     {
         var (piece, bytes) = (new List<Step>(), 0);

@@ -5,26 +5,26 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.Zones;
 
-// What vpaxos and wankeeper stand on: objects that go from one group of Multi-Paxos to another.
+// The mechanism that vpaxos and wankeeper share: objects move between Multi-Paxos groups.
 //
-// Each replica is in two groups: that of its zone, and the wide one of all replicas. A group's state has a row for
-// each object that it knows, and serves the objects whose rows say so. A row changes only by a step, which is a command
-// in the group's log; so a new leader knows what the old one did, and a command is either before a step or after it.
+// Each replica is in two groups: that of its zone, and the "wide" group of all replicas. A group keeps a "row" for each
+// object that it knows, which says whether it serves the object. A row changes only by a "step", which is a command in
+// the group's log. So a new leader knows every step, and each client command is ordered before or after it.
 //
-// No replica remembers a move in any other way. It looks at an object's two rows, and the protocol's rules say which
-// step is due; it sends that one until the rows change. A step names the ballot that it expects, so a copy, a late one,
-// or one from a replica that lags does nothing.
+// The rows are the only record of a move. The owners role (ZoneOwnersActor) passes an object's two rows, its "view", to
+// the protocol's rules, which return the next step as an "errand". It resends that step until the rows change. A step
+// names the ballot that it expects, so a duplicate, a delayed step or one from a lagging replica has no effect.
 //
 //   Gateway     Owners                        Group (leader, acceptor, learner)
-//     | Propose -> | served here: ---------------> | executes; what it does not serve any more comes back
+//     | Propose -> | served here: ---------------> | executes, or returns commands whose objects have left
 //     | <- PassOn  | served elsewhere              |
 //     |            | on its way: waits             |
 //     |            | Steps ----------------------> | changes rows          (also to the leader of another group)
 //     |            | <---------------- RowsChanged |
 
 /// <summary>A command that changes an object's row in a group.</summary>
-/// <param name="Verb">One of the protocol's.</param>
-/// <param name="Ballot">The object's ballot that it is about.</param>
+/// <param name="Verb">The kind of step, as the protocol's rules define it.</param>
+/// <param name="Ballot">The ballot of the object to which the step applies.</param>
 internal sealed record Step(string Verb, ObjectKey Object, long Ballot) : IFormattable
 {
     /// <summary>
@@ -33,10 +33,10 @@ internal sealed record Step(string Verb, ObjectKey Object, long Ballot) : IForma
     /// </summary>
     public static readonly Step Expire = new("expire", default, 0);
 
-    /// <summary>Where the object is to go.</summary>
+    /// <summary>The zone to which the object moves.</summary>
     public int Zone { get; init; }
 
-    /// <summary>The ballot that <see cref="Ballot"/> is to follow.</summary>
+    /// <summary>The ballot that must precede <see cref="Ballot"/>.</summary>
     public long Before { get; init; }
 
     /// <summary>The <see cref="Row.Version"/> of <see cref="State"/>.</summary>
@@ -47,14 +47,14 @@ internal sealed record Step(string Verb, ObjectKey Object, long Ballot) : IForma
 
     public int SizeHint => 48 + Object.Length + State.Length;
 
-    /// <summary>As transcripts show it.</summary>
+    /// <summary>Formats the step for transcripts.</summary>
     public string ToString(string? format, IFormatProvider? formatProvider) => string.Create(formatProvider,
         $"{Verb} {Object} {Ballot}{(Zone > 0 ? $" to zone {Zone}" : "")}{(State.Length > 0 ? " with its state" : "")}");
 }
 
-/// <summary>To the leader of a group: put these into your log. Not answered; the wide log shows what came of it.</summary>
+/// <summary>Asks a group's leader to log these steps. There is no reply: the wide log shows the outcome.</summary>
 /// <param name="Group">A zone, or <see cref="ZoneRules.Wide"/>.</param>
-/// <param name="Hops">How often they were sent to a replica.</param>
+/// <param name="Hops">How often the message has been forwarded.</param>
 internal sealed record Steps(int Group, byte Hops, IReadOnlyList<Step> Commands) : IWireMessage
 {
     public int SizeHint => 8 + Commands.Sum(static step => step.SizeHint);
@@ -62,31 +62,31 @@ internal sealed record Steps(int Group, byte Hops, IReadOnlyList<Step> Commands)
 
 // Between the roles of one replica.
 
-/// <summary>Learner → owners: what a slot has changed.</summary>
+/// <summary>Learner → owners: the rows that a slot has changed.</summary>
 internal sealed record RowsChanged(int Group, IReadOnlyList<(ObjectKey Object, Row Row)> Rows)
     : INoSerializationVerificationNeeded;
 
-/// <summary>Learner → owners: all rows, of a snapshot. The receiver keeps the table.</summary>
+/// <summary>Learner → owners: all rows of a restored snapshot. The receiver takes over the dictionary.</summary>
 internal sealed record RowsRestored(int Group, Dictionary<ObjectKey, Row> Rows) : INoSerializationVerificationNeeded;
 
-/// <summary>Learner → owners: the group has not answered these commands.</summary>
+/// <summary>Learner → owners: the group has not answered these commands, so they must be routed again.</summary>
 internal sealed record NotServed(Batch Batch) : INoSerializationVerificationNeeded;
 
-/// <summary>Learner → owners: the object stays where it is.</summary>
+/// <summary>Learner → owners: the object is too large to move or to copy.</summary>
 internal sealed record TooLarge(ObjectKey Object, int Bytes) : INoSerializationVerificationNeeded;
 
 /// <summary>Learner → owners: the answer to <see cref="CopyQuery"/>.</summary>
-/// <param name="Filled">With the present states of their objects.</param>
+/// <param name="Filled">The requested steps, with the current states of their objects.</param>
 /// <param name="Left">Objects that did not fit.</param>
 internal sealed record Copied(IReadOnlyList<Errand> Filled, IReadOnlyList<ObjectKey> Left) : INoSerializationVerificationNeeded;
 
-/// <summary>A read of the protocol's own: asks for the states of objects that the group goes on serving.</summary>
+/// <summary>An internal read that requests copies of objects that the group keeps serving.</summary>
 internal sealed class CopyQuery(IReadOnlyList<Errand> errands) : Batch(0, default)
 {
     public IReadOnlyList<Errand> Errands => errands;
 }
 
-/// <summary>A read of the protocol's own: answered with <see cref="ExpiryDue"/> if results wait to expire.</summary>
+/// <summary>An internal read that is answered with <see cref="ExpiryDue"/> if results wait to expire.</summary>
 internal sealed class ExpiryQuery() : Batch(0, default);
 
 /// <summary>Learner → owners: the group needs a slot, so that results can expire.</summary>
@@ -104,17 +104,17 @@ internal sealed record GroupCaughtUp : INoSerializationVerificationNeeded
 /// <summary>Reads that any copy may answer.</summary>
 internal sealed class StaleReads(Batch reads) : Batch(reads.Count, reads.Payload);
 
-/// <summary>Steps as a group takes them, and gives them back when another replica leads it.</summary>
+/// <summary>Steps encoded as a batch. It keeps them, so that a refused batch can go to the leader.</summary>
 internal sealed class StepBatch(Steps steps) : Batch(steps.Commands.Count, ZoneWire.Block(steps.Commands).Payload)
 {
     public Steps Steps => steps;
 }
 
-/// <summary>Commands of one session, with what it takes to pass them on.</summary>
+/// <summary>Commands of one session, with the information that is needed to forward them.</summary>
 /// <param name="asked">The replica that the client asked.</param>
 internal sealed class Request(Batch block, Actors.ReplicaId asked, byte hops) : Batch(block.Count, block.Payload)
 {
-    /// <summary>As the gateway knows it.</summary>
+    /// <summary>The original batch, by which the gateway identifies the request.</summary>
     public Batch Block => block;
 
     public Actors.ReplicaId Asked => asked;

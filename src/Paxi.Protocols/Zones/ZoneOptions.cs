@@ -10,13 +10,13 @@ using static Paxi.Actors.Configuration.OptionReader;
 
 namespace Paxi.Protocols.Zones;
 
-/// <summary>What a protocol chooses.</summary>
-/// <param name="Policy">Makes the policy of an object; null where it asks for no move.</param>
-/// <param name="Paxos">Of each group.</param>
-/// <param name="LeadingZone">Its replicas stand first for the lead of the wide group.</param>
+/// <summary>The rules and settings of <c>vpaxos</c> or <c>wankeeper</c>. ZoneMessages.cs has the terms.</summary>
+/// <param name="Policy">Creates an object's steal policy; null if no policy moves objects.</param>
+/// <param name="Paxos">The Multi-Paxos settings of each group.</param>
+/// <param name="LeadingZone">The zone whose replicas campaign first to lead the wide group.</param>
 internal sealed record ZoneOptions(ZoneRules Rules, Func<IStealPolicy>? Policy, PaxosOptions Paxos, int LeadingZone)
 {
-    /// <summary>The key of the protocol's own that says how many lost zones the wide group survives.</summary>
+    /// <summary>The name of the setting for the number of zone failures that the wide group tolerates.</summary>
     public const string Fz = "fz";
 
     private static readonly Config OfGroups = ConfigurationFactory.ParseString("lease.duration = 0ms, ephemeral-leader = off");
@@ -24,15 +24,15 @@ internal sealed record ZoneOptions(ZoneRules Rules, Func<IStealPolicy>? Policy, 
     /// <summary>The result of a write is kept for one to two times this long.</summary>
     public TimeSpan ResultRetention { get; init; }
 
-    /// <param name="zoneKey">The key of <paramref name="own"/> that names the leading zone; 0 there is the first.</param>
-    /// <exception cref="ArgumentException">A value is out of range: the one line to show.</exception>
+    /// <param name="zoneKey">The name of the setting for the leading zone. Its value 0 means the first zone.</param>
+    /// <exception cref="ArgumentException">A value is out of range.</exception>
     public static ZoneOptions Create(
         ReplicaContext context, ProtocolSettings own, string zoneKey, ZoneRules rules, Func<IStealPolicy>? policy)
     {
         var zones = ZonesOf(context.Members);
         if (zones.Contains(ZoneRules.Wide))
         {
-            // Its group would be taken for the wide one.
+            // The number 0 is reserved for the wide group.
             throw new ArgumentException($"replica {context.Members.Min()} is in zone 0; with algorithm = {own.Name} zones are numbered from 1");
         }
 
@@ -46,14 +46,14 @@ internal sealed record ZoneOptions(ZoneRules Rules, Func<IStealPolicy>? Policy, 
                 $"paxi.{own.PathOf(zoneKey)} = {zone}; it must be {string.Join(", ", zones)}, or 0 for the first"));
     }
 
-    /// <summary>Of the wide group: WPaxos' grid. No quorums survive the loss of half of the zones.</summary>
+    /// <summary>The wide group's grid quorums, as in WPaxos. <c>fz</c> is capped below half of the zones.</summary>
     public static QuorumSystem WideQuorums(ImmutableArray<ReplicaId> members, ProtocolSettings own, Config paxi)
     {
         var fz = Whole(own.WithDefaults(paxi), own.PathOf(Fz), 0, VoteSet.MaxMembers);
         return QuorumSystem.FlexibleGrid(members, Math.Min(fz, (ZonesOf(members).Length - 1) / 2));
     }
 
-    /// <summary>The wide group, then that of each zone.</summary>
+    /// <summary>The plans of all groups: first the wide group, and then that of each zone.</summary>
     public IEnumerable<(int Zone, GroupPlan Plan)> Groups(ReplicaContext context)
     {
         ImmutableArray<ReplicaId> all = [.. context.Members.OrderBy(member => member.Zone != LeadingZone)];

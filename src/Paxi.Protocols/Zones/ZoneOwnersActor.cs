@@ -11,14 +11,14 @@ using Paxi.Protocols.PaxosGroups;
 namespace Paxi.Protocols.Zones;
 
 /// <summary>
-/// Starts the groups of a replica and stands for the gateway towards them; routes commands; sends the steps that the
-/// rules say are due. <see cref="Step"/>'s file has the picture.
+/// The owners role of <c>vpaxos</c> and <c>wankeeper</c>. It starts a replica's groups, acts as their gateway, routes
+/// commands, and sends the steps that move objects. ZoneMessages.cs describes the design and its terms.
 /// </summary>
 internal sealed class ZoneOwnersActor : RoleActor
 {
     public const string Role = "owners";
 
-    /// <summary>A follower sends what its zone owes after so many election timeouts: its leader may not hear the wide group.</summary>
+    /// <summary>Followers send steps after this many election timeouts: the leader may lack the wide log.</summary>
     private const int TimeoutsUntilFollowersHelp = 4;
 
     /// <summary>Watches wait this many election timeouts for a group that has no working leader.</summary>
@@ -38,7 +38,7 @@ internal sealed class ZoneOwnersActor : RoleActor
     /// <summary>Tells the gateway when it may serve watches. Null if the replica does not have to catch up.</summary>
     private readonly ObjectChanges? _watches;
 
-    /// <summary>The wide group and the zone's group, until each has caught up.</summary>
+    /// <summary>How many of the replica's two groups have not caught up yet.</summary>
     private int _groupsBehind = 2;
     private TimeSpan _wakesAt = TimeSpan.MaxValue;
 
@@ -142,7 +142,7 @@ internal sealed class ZoneOwnersActor : RoleActor
                 _context.Links.Send(leader, steps with { Hops = (byte)(steps.Hops + 1) });
                 break;
             case ProposalRefused or ReadsRefused:
-                // Whoever sent them sends them again.
+                // The sender retries.
                 break;
             case GroupLed led when led.Group < _byNumber.Count:
                 _byNumber[led.Group].Actor.Tell(led, Self);
@@ -238,7 +238,7 @@ internal sealed class ZoneOwnersActor : RoleActor
     private bool IsSane(Steps steps) =>
         _groups.ContainsKey(steps.Group) && steps.Commands.Count > 0 && steps.Commands.All(step => _groups.ContainsKey(step.Zone));
 
-    /// <summary>The commands first: an object that is wanted elsewhere at once has served here all the same.</summary>
+    /// <summary>Resumes commands before it plans steps, so that an object serves them before it moves again.</summary>
     private void OnRows(IEnumerable<ObjectKey> objects)
     {
         if (_router.Waiting.Count > 0)
@@ -320,7 +320,7 @@ internal sealed class ZoneOwnersActor : RoleActor
         }
     }
 
-    /// <summary>What becomes due within a millisecond goes together.</summary>
+    /// <summary>Schedules a wakeup. The extra millisecond batches the work that becomes due together.</summary>
     private void WakeAt(TimeSpan? time, TimeSpan now)
     {
         if (time < _wakesAt)
@@ -334,7 +334,7 @@ internal sealed class ZoneOwnersActor : RoleActor
         ? new OwnerAnswer(null, Ballot.Zero)
         : new OwnerAnswer(_groups[wide.Zone].Leader, _groups[wide.Zone].Ballot);
 
-    /// <summary>A group's objects count as its leader's.</summary>
+    /// <summary>In the status, a group's leader counts as the owner of the group's objects.</summary>
     protected override RoleStatus Status()
     {
         var owners = _byNumber.Where(static group => group.Leader is not null)

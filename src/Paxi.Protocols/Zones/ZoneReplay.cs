@@ -6,7 +6,7 @@ using Paxi.Protocols.PaxosGroups;
 
 namespace Paxi.Protocols.Zones;
 
-/// <summary>Replays the wide group and the replica's zone, and takes each object's newer state.</summary>
+/// <summary>Replays a stopped replica's two groups (ZoneMessages.cs), and keeps each object's newer state.</summary>
 internal static class ZoneReplay
 {
     public static void Run(JournalReplay replay, ZoneRules rules)

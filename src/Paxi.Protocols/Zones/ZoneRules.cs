@@ -2,19 +2,19 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.Zones;
 
-/// <summary>What a group has of an object.</summary>
+/// <summary>Whether a group holds and serves an object. ZoneMessages.cs describes the design.</summary>
 internal enum Custody : byte
 {
     None,
 
-    /// <summary>It executes the object's commands.</summary>
+    /// <summary>The group executes the object's commands.</summary>
     Serving,
 
-    /// <summary>It has a state in <see cref="Row.State"/>, and executes nothing.</summary>
+    /// <summary>The group keeps a state in <see cref="Row.State"/>, but executes no commands on it.</summary>
     Frozen,
 }
 
-/// <summary>What a group knows of an object. Ballots are the object's own, count its moves, and only rise.</summary>
+/// <summary>A group's record of an object. Its ballots count that object's moves, and never decrease.</summary>
 internal sealed record Row
 {
     public static readonly Row Unknown = new();
@@ -32,13 +32,13 @@ internal sealed record Row
     /// <summary>In the wide group: the zone that is to serve in <see cref="NextBallot"/>.</summary>
     public int NextZone { get; init; }
 
-    /// <summary>Rises with the writes of a ballot, where <see cref="ZoneRules.HasCopies"/>.</summary>
+    /// <summary>Counts the writes in the current ballot, if <see cref="ZoneRules.HasCopies"/> is set.</summary>
     public long Version { get; init; }
 
-    /// <summary>In the wide group: how many moves in a row have ended where they began.</summary>
+    /// <summary>In the wide group: the number of consecutive moves that returned to their source.</summary>
     public byte FailedMoves { get; init; }
 
-    /// <summary>Filled from the object when a row that served changes; becomes the object when the row begins to serve.</summary>
+    /// <summary>The encoded object. It is saved when the group stops serving it, and loaded when it starts.</summary>
     public byte[] State { get; init; } = [];
 
     public bool IsMoving => NextBallot > Ballot;
@@ -55,51 +55,51 @@ internal readonly record struct View(ObjectKey Object, int Here, Row Wide, Row L
     public Row In(int group) => group == ZoneRules.Wide ? Wide : Local;
 }
 
-/// <summary>A step, and the group whose log it is for.</summary>
+/// <summary>A step to send, and the group that must log it.</summary>
 internal sealed record Errand(int Group, Step Step)
 {
-    /// <summary>It goes this long after it has become due.</summary>
+    /// <summary>How long to wait before the step is first sent.</summary>
     public TimeSpan Delay { get; init; }
 
-    /// <summary>It gets the state and version that the zone has when it goes; until then an older state tells its size.</summary>
+    /// <summary>Whether the current state is filled in at sending. Until then, an old one estimates the size.</summary>
     public bool IsCopy { get; init; }
 
-    /// <summary>It goes by way of another replica, as every second try does: the one link may be what is broken.</summary>
+    /// <summary>Whether it is relayed by another replica, as every second attempt is, to avoid a broken link.</summary>
     public bool IsDetour { get; init; }
 
-    /// <summary>What goes in its place when it has been due for that long.</summary>
+    /// <summary>A fallback that is sent instead when the step has been pending for that long.</summary>
     public (TimeSpan After, Errand Errand)? Instead { get; init; }
 }
 
-/// <summary>A protocol that moves objects between groups, as functions of rows. Groups go by their zones' numbers.</summary>
+/// <summary>A protocol that moves objects, as pure functions of rows. A group's ID is its zone number.</summary>
 internal abstract class ZoneRules
 {
-    /// <summary>The group of all replicas.</summary>
+    /// <summary>The ID of the wide group, which contains all replicas.</summary>
     public const int Wide = 0;
 
-    /// <summary>What the protocol calls the wide group.</summary>
+    /// <summary>The protocol's name for the wide group.</summary>
     public abstract string WideName { get; }
 
     /// <summary>Whether the wide group has a copy of every object, and serves those that it has no row for.</summary>
     public virtual bool HasCopies => false;
 
-    /// <summary>Executes a step: the row after it, or the same one.</summary>
+    /// <summary>Returns the row after a step, or the same instance if the step has no effect.</summary>
     public abstract Row Apply(Row row, Step step);
 
-    /// <summary>The step that the replica's zone owes; null when there is none.</summary>
+    /// <summary>The next step that this replica's zone must send for the object; null if there is none.</summary>
     public abstract Errand? Owed(View view);
 
     /// <summary>The group that is to serve a command on these objects.</summary>
     /// <param name="asked">The zone that the client asked.</param>
     public abstract int GroupFor(IReadOnlyList<View> views, int asked);
 
-    /// <summary>The step that brings an object to the group where a command waits for it; null while it is on its way.</summary>
+    /// <summary>The step that brings an object to a group where a command waits; null if it is on its way.</summary>
     public abstract Errand? Fetch(View view, int group);
 
-    /// <summary>Whether the policy is asked about the objects that this group serves.</summary>
+    /// <summary>Whether the steal policy may move the objects that this group serves.</summary>
     public abstract bool HandsOver(int group);
 
-    /// <summary>The step that hands a served object to the zone which the policy has chosen; null when it cannot go.</summary>
+    /// <summary>The step that moves an object to the zone that the policy chose; null if it cannot move.</summary>
     public abstract Errand? HandOver(View view, int zone);
 
     /// <summary>The row of an object that the group has never heard of.</summary>

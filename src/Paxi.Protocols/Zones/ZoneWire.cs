@@ -6,7 +6,7 @@ using Paxi.Protocols.PaxosGroups;
 
 namespace Paxi.Protocols.Zones;
 
-/// <summary>The binary forms, in messages, logs and snapshots.</summary>
+/// <summary>The binary format of steps and rows (see ZoneMessages.cs) in messages, logs and snapshots.</summary>
 internal static class ZoneWire
 {
     private const byte StepsTag = 34;
@@ -18,7 +18,7 @@ internal static class ZoneWire
         registry.Register(StepsTag, ZoneOwnersActor.Role, WriteSteps, ReadSteps);
     }
 
-    /// <summary>The steps as commands of a log.</summary>
+    /// <summary>Encodes steps as a block of commands for a group's log.</summary>
     public static Batch Block(IReadOnlyList<Step> steps) => BatchWriter.Block(Batch.OwnSession, 1, [.. steps.Select(static (step, index) =>
     {
         var writer = new WireWriter(step.SizeHint);
