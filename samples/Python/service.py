@@ -15,6 +15,7 @@ import time
 import urllib.error
 import urllib.parse
 import urllib.request
+import uuid
 
 INSTANCES = "services/web/instances/"
 ELECTION = "services/web/leader"
@@ -82,8 +83,10 @@ class Service:
     def __init__(self, name, address):
         self.name, self.address = name, address
         self.instances = {}
+        self.is_stale = False  # Whether the replica is cut off, so that the instances may be out of date.
         self.position = {}  # The header with which the watch resumes.
         self.lock = None
+        self.acquisition = uuid.uuid4()  # With this ID, any replica continues a request that got no response.
         self.valid_until = 0
 
     def is_leader(self):
@@ -112,6 +115,9 @@ class Service:
                     known[data["key"].removeprefix(INSTANCES)] = data.get("value")
                 elif event == "delete":
                     known.pop(data["key"].removeprefix(INSTANCES), None)
+                if event in ("ready", "progress") and data.get("stale", False) != self.is_stale:
+                    self.is_stale = not self.is_stale
+                    report("the instances may be out of date" if self.is_stale else "the replica has a quorum again")
                 self.position = {"Last-Event-ID": event_id}
                 if is_ready and known != self.instances:
                     self.instances = dict(known)
@@ -121,10 +127,12 @@ class Service:
     def elect(self, paxi):
         """Waits for the leadership, or renews it. The handle of the lock works at every replica."""
         if self.lock is None:
-            status, lock = paxi.call("POST", "lock", ELECTION, self.name, accept=[409], ttl=TTL, wait=5)
+            status, lock = paxi.call(
+                "POST", "lock", ELECTION, self.name, accept=[409], id=self.acquisition, ttl=TTL, wait=5
+            )
             if status == 409:
                 return
-            self.lock = lock
+            self.lock, self.acquisition = lock, uuid.uuid4()
             report(f"elected with fence {lock['fence']}")
 
         handle = {"Paxi-Lock": self.lock["handle"]}

@@ -234,7 +234,7 @@ internal sealed class HeldWatches(
         var start = hasOneLog ? store.Revision + 1 : Random.NextInt64(1L << 60) + _time.Now.UtcTicks;
         var feed = new OpenFeed(
             new PeerProgress(context, (ulong)Random.NextInt64(), hasOneLog),
-            hasOneLog ? null : new KeyChangePages(context.Self, start))
+            hasOneLog ? null : new KeyChangePages(context.Self, start, context.Contact))
         {
             Recent = new RecentChanges(start),
         };

@@ -1,6 +1,7 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Revisions;
+using Paxi.Actors.Roles;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
@@ -14,7 +15,7 @@ namespace Paxi.Actors.StoreGates;
 /// an index, the feed's ID. Both mean nothing at another replica, or after the feed was closed.
 /// </summary>
 /// <param name="start">The first position of the feed, which no other feed has.</param>
-internal sealed class KeyChangePages(ReplicaId self, long start)
+internal sealed class KeyChangePages(ReplicaId self, long start, QuorumContact contact)
 {
     /// <summary>A page ends before the change that would take it past this size, unless that is its first.</summary>
     private const int PageBytes = 1 << 20;
@@ -41,7 +42,9 @@ internal sealed class KeyChangePages(ReplicaId self, long start)
                 StoreFault.Compacted, $"replica {self} does not have the changes from there on; scan the keys again"));
         }
 
-        return new ClientReplies(held.Batch.Session, self, 0, Ballot.Zero, 0, 1, results.ToBlocks()[0].Results);
+        // The answer has no slot, and released clients ignore that field; see WatchHold.CutOffRanges.
+        var cutOff = held.Read.Ranges.Skip(1).Count(contact.IsCutOff);
+        return new ClientReplies(held.Batch.Session, self, cutOff, Ballot.Zero, 0, 1, results.ToBlocks()[0].Results);
     }
 
     private WireWriter Page(RecentChanges recent, long from, RangeSet ranges)

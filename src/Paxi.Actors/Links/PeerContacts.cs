@@ -1,8 +1,9 @@
+using Paxi.Actors.Roles;
 using Paxi.Actors.Stamps;
 
 namespace Paxi.Actors.Links;
 
-// How a replica proves that it exchanges messages with a peer. Only health checks and the status use the result.
+// How a replica proves that it exchanges messages with a peer. No protocol uses the result.
 //
 // A replica hears a peer if it has accepted an envelope of that peer, in the same epoch, within the timeout. Settings
 // are compared only within an epoch, so other envelopes prove nothing. Each stamp says whether its sender hears the
@@ -35,7 +36,7 @@ internal enum ContactState
 /// <param name="electionTimeout">A cluster that is configured for long delays gets a longer timeout.</param>
 /// <param name="maxSilence">The timeout for a peer of a release up to 0.2.0, which sends no stamps.</param>
 internal sealed class PeerContacts(
-    TrackedJournal journal, HashedLogs logs, TimeSpan electionTimeout, TimeSpan maxSilence)
+    TrackedJournal journal, HashedLogs logs, TimeSpan electionTimeout, TimeSpan maxSilence, QuorumContact published)
 {
     /// <summary>How often the links look for peers that need a keepalive.</summary>
     public static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(500);
@@ -64,6 +65,12 @@ internal sealed class PeerContacts(
     public bool IsBehind(ReplicaId id, TimeSpan now) => Hears(id, now) && PeerOf(id).FirstHashes?.Any(first =>
         first.Kind == HashKind.Latest
         && logs.All.Any(log => log.Name == first.Log && log.Hash.Latest.Slot < first.Hash.Slot)) == true;
+
+    /// <summary>Updates the <see cref="QuorumContact"/>. A replica without a vote is sent no decisions.</summary>
+    public void Publish(ReplicaId self, IReadOnlyList<ReplicaId> voters, TimeSpan now) => published.Update(
+        voters.Contains(self)
+            ? [.. voters.Where(id => id == self || (With(id, now) == ContactState.Connected && !IsBehind(id, now)))]
+            : []);
 
     public bool NeedsKeepalive(ReplicaId id, TimeSpan now) => now >= PeerOf(id).NextKeepalive;
 

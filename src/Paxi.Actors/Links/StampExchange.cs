@@ -94,6 +94,7 @@ internal sealed class StampExchange(
         }
 
         var now = local.Now;
+        local.Contacts.Publish(local.Self, local.Voters, now);
         foreach (var voter in local.Voters)
         {
             if (peers.TryGet(voter, out var link) && (toAll || local.Contacts.NeedsKeepalive(voter, now)))

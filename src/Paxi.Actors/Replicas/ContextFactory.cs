@@ -62,6 +62,7 @@ internal sealed class ContextFactory(
             IsNextEpoch = previous is not null,
         };
         context = epoch.Lineup is null ? context with { KeyQuorums = epoch.KeyQuorums(start.Rules) } : context;
+        start.Contact.OnEpoch(context.KeyQuorums);
         context = start.OwnMachine is { } machine
             ? context.WatchedBy(previous?.MachineMonitor ?? CreateMonitor(machine))
             : context.WatchedBy(previous?.StoreMonitor ?? new StoreMonitor());
@@ -109,6 +110,7 @@ internal sealed class ContextFactory(
             Settings = start.Settings,
             StateMachine = () => start.Usage.Attach(start.StateMachine()),
             Usage = start.Usage,
+            Contact = start.Contact,
             Supported = start.Supported,
             Position = start.Position,
             DefaultQuota = start.OwnMachine is null ? StoreQuota.DefaultOf(start.Settings, start.MemoryBytes) : null,

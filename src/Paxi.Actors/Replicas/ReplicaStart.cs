@@ -7,6 +7,7 @@ using Paxi.Actors.Links;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Quotas;
 using Paxi.Actors.Revisions;
+using Paxi.Actors.Roles;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using Paxi.Remoting.Configuration;
@@ -111,6 +112,9 @@ public sealed record ReplicaStart
 
     /// <summary>Tracks the size of the stores that the roles create. Each replica needs its own.</summary>
     internal StoreUsage Usage { get; init; } = new();
+
+    /// <summary>Where a replica that sends keepalives publishes the keys for which it reaches a quorum.</summary>
+    internal QuorumContact Contact { get; init; } = new();
 
     /// <summary>Where the replica publishes its term and revision.</summary>
     internal ReplicaPosition Position { get; init; } = new();

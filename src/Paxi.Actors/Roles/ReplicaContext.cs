@@ -194,6 +194,9 @@ public sealed record ReplicaContext
     internal StoreUsage Usage { get; init; } = new();
 
     /// <summary>Survives restarts of the roles.</summary>
+    internal QuorumContact Contact { get; init; } = new();
+
+    /// <summary>Survives restarts of the roles.</summary>
     internal ReplicaPosition Position { get; init; } = new();
 
     /// <summary>Null if the journal's commits are not measured.</summary>

@@ -16,6 +16,8 @@ internal sealed class KeyLockClient
     /// </summary>
     private static readonly TimeSpan OutageTimeout = TimeSpan.FromSeconds(5);
 
+    private static readonly TimeSpan OwnRecordInterval = TimeSpan.FromSeconds(1);
+
     private static readonly ConditionalWeakTable<StoreClient, KeyLockClient> OfStores = [];
 
     private readonly Dictionary<string, LockSighting> _sightings = [];
@@ -79,6 +81,36 @@ internal sealed class KeyLockClient
         return isLate
             ? throw StoreRefusedException.Of(StoreFault.NoSuchLease, $"the lock '{name}' could not be renewed in time")
             : held;
+    }
+
+    /// <summary>Makes one attempt of an acquisition that <see cref="LockAcquisition.IsRepeatable"/>.</summary>
+    /// <returns>The attempt after its last step. Nothing renews the lock.</returns>
+    public async Task<LockAcquisition> ContinueAsync(
+        string name, long id, LockOptions options, bool waits, CancellationToken cancellation)
+    {
+        using var waiter = waits ? Store.Waiters.Add(name, createRevision: 0) : null;
+        var turn = waiter?.WaitUntilEarliestAsync(cancellation) ?? Task.CompletedTask;
+
+        // The earlier waiters of this client may be waiting for another attempt of this acquisition.
+        while (!turn.IsCompleted && !await SeemsHeldByAsync(name, id, cancellation).ConfigureAwait(false))
+        {
+            await Task.WhenAny(turn, Store.SleepAsync(OwnRecordInterval, cancellation)).ConfigureAwait(false);
+        }
+
+        var (view, wait) = (ViewOf(name), waits ? LockWait.UntilAcquired : LockWait.ForTheDead);
+        var attempt = new LockAcquisition(view, id, options.TimeToLive, Encoding.UTF8.GetBytes(options.Value), wait)
+        {
+            IsRepeatable = true,
+        };
+        try
+        {
+            await RunAsync(attempt.Steps(), waits, cancellation).ConfigureAwait(false);
+            return attempt;
+        }
+        finally
+        {
+            await EndAsync(view, attempt.Tenure is null ? attempt.Cleanup : []).ConfigureAwait(false);
+        }
     }
 
     public async Task<StoreEntry?> LeaderAsync(string name, CancellationToken cancellation)
@@ -213,12 +245,22 @@ internal sealed class KeyLockClient
         }
         finally
         {
-            Remember(name, view.Sighting);
-            if (held is null && !Store.Closed.IsCancellationRequested)
-            {
-                await Task.WhenAll(acquisition.Cleanup.Select(Store.CleanUpAsync)).ConfigureAwait(false);
-            }
+            await EndAsync(view, held is null ? acquisition.Cleanup : []).ConfigureAwait(false);
         }
+    }
+
+    private Task EndAsync(LockView view, IEnumerable<Conditional> cleanup)
+    {
+        Remember(view.Keys.Name, view.Sighting);
+        return Task.WhenAll(Store.Closed.IsCancellationRequested ? [] : cleanup.Select(Store.CleanUpAsync));
+    }
+
+    private async Task<bool> SeemsHeldByAsync(string name, long holder, CancellationToken cancellation)
+    {
+        Store.ThrowIfEnded(cancellation);
+        var read = await Store.SendAsync(new KeyLock(name).ReadState(ReadMode.Any), cancellation).ConfigureAwait(false);
+        return read.Store is ConditionalResult result && KeyLock.Found(result) is { } bytes
+            && LockRecord.Parse(bytes) is { IsHeld: true } record && record.Holder == holder;
     }
 
     private LockView ViewOf(string name)

@@ -40,6 +40,16 @@ internal sealed class LockAcquisition(
     /// </summary>
     public bool ReplacesSameValue { get; init; }
 
+    /// <summary>
+    /// Whether other attempts have the same ID. Any of them may have told the caller that it holds the lock, so this
+    /// one never undoes its write. The steps then also end when they find an <see cref="OwnRecord"/>.
+    /// </summary>
+    public bool IsRepeatable { get; init; }
+
+    /// <summary>The record, if an attempt of a repeatable acquisition holds the lock.</summary>
+    public LockRecord? OwnRecord =>
+        IsRepeatable && view.Record is { IsHeld: true } record && record.Holder == id ? record : null;
+
     /// <summary>Set when the steps have ended with the lock acquired.</summary>
     public LockTenure? Tenure { get; private set; }
 
@@ -47,8 +57,9 @@ internal sealed class LockAcquisition(
     public long RenewedAt { get; private set; }
 
     /// <summary>What to send if the steps were not run to their end, or the tenure is not used.</summary>
-    public IEnumerable<Conditional> Cleanup =>
-        _sent is var (expected, record) ? _turn.Cleanup.Prepend(Keys.Abandon(expected, record)) : _turn.Cleanup;
+    public IEnumerable<Conditional> Cleanup => !IsRepeatable && _sent is var (expected, record)
+        ? _turn.Cleanup.Prepend(Keys.Abandon(expected, record))
+        : _turn.Cleanup;
 
     private KeyLock Keys => view.Keys;
 
@@ -69,7 +80,12 @@ internal sealed class LockAcquisition(
                 yield return step;
             }
 
-            if (Tenure is not null)
+            foreach (var step in Tenure is null && OwnRecord is not null ? view.Confirm() : [])
+            {
+                yield return step;
+            }
+
+            if (Tenure is not null || OwnRecord is not null)
             {
                 yield break;
             }
@@ -182,8 +198,9 @@ internal sealed class LockAcquisition(
             yield return write = LockStep.Send(write.Commands[0]);
         }
 
+        // An earlier attempt with the same ID may have written the same fence before RenewedAt.
         var tenure = new LockTenure(Keys, view.Clock, record);
-        if (!tenure.IsRenewed(write.Result))
+        if (!IsWritten(write.Result))
         {
             _sent = null;
             view.Take(write.Result);
@@ -203,7 +220,7 @@ internal sealed class LockAcquisition(
             yield return write = LockStep.Send(tenure.Renewal());
             if (write.Result is { } renewal)
             {
-                if (!tenure.IsRenewed(renewal))
+                if (!IsWritten(renewal))
                 {
                     _sent = null;
                     view.Take(renewal);
@@ -215,5 +232,7 @@ internal sealed class LockAcquisition(
         }
 
         Tenure = tenure;
+
+        bool IsWritten(ConditionalResult result) => IsRepeatable ? result.Succeeded : tenure.IsRenewed(result);
     }
 }

@@ -73,7 +73,11 @@ internal sealed class LockTurn(LockView view, long id, bool waits)
             _deferring = null;
         }
 
+        // A repeated acquisition continues the claim of its earlier attempt.
         _claim = claim;
+        _own ??= claim is { Length: <= MaxClaimBytes } found && IsOf(id, found.Span)
+            ? Encoding.ASCII.GetString(found.Span)
+            : null;
     }
 
     /// <summary>The lock is free and left to another. This starts the <see cref="ClaimTimeout"/>.</summary>
@@ -128,7 +132,9 @@ internal sealed class LockTurn(LockView view, long id, bool waits)
         }
     }
 
+    private static bool IsOf(long holder, ReadOnlySpan<byte> claim) =>
+        claim.EndsWith(Encoding.ASCII.GetBytes(FormattableString.Invariant($" {holder:x16}")));
+
     private bool IsVoid(ReadOnlySpan<byte> claim) => view.Record is { } record
-        && (claim.EndsWith(Encoding.ASCII.GetBytes(FormattableString.Invariant($" {record.Holder:x16}")))
-            || (!record.IsHeld && claim.SequenceEqual(record.Value.Span)));
+        && (IsOf(record.Holder, claim) || (!record.IsHeld && claim.SequenceEqual(record.Value.Span)));
 }

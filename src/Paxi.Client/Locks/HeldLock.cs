@@ -31,13 +31,20 @@ internal sealed class HeldLock : IClientLock
     /// Waits for the lock. A waiter that loses its lease, as in an outage, rejoins the queue with a new one.
     /// </summary>
     public static async Task<IHeldLock> AcquireAsync(
-        StoreClient store, string name, LockOptions? options, CancellationToken cancellation)
+        StoreClient store, string name, LockOptions? options, CancellationToken cancellation) =>
+        (await ThroughOutagesAsync(
+            store, () => AttemptAsync(store, name, options, waits: true, cancellation), cancellation)
+            .ConfigureAwait(false))!;
+
+    /// <summary>Repeats an attempt that got no answer or lost its lease.</summary>
+    public static async Task<T> ThroughOutagesAsync<T>(
+        StoreClient store, Func<Task<T>> attempt, CancellationToken cancellation)
     {
         for (var failures = 0; ; failures++)
         {
             try
             {
-                return (await AttemptAsync(store, name, options, waits: true, cancellation).ConfigureAwait(false))!;
+                return await attempt().ConfigureAwait(false);
             }
             catch (PaxiException fault)
                 when (store.IsTransient(fault.Reply)
@@ -51,6 +58,9 @@ internal sealed class HeldLock : IClientLock
     public static async Task<IHeldLock?> TryAcquireAsync(
         StoreClient store, string name, LockOptions? options, CancellationToken cancellation) =>
         await AttemptAsync(store, name, options, waits: false, cancellation).ConfigureAwait(false);
+
+    public static StoreRefusedException NotRenewed(string name) => StoreRefusedException.Of(
+        StoreFault.NoSuchLease, $"the lease for the lock '{name}' could not be renewed in time");
 
     public async Task ProclaimAsync(string value, CancellationToken cancellation = default)
     {
@@ -148,8 +158,7 @@ internal sealed class HeldLock : IClientLock
         catch (Exception fault) when (fault is OperationCanceledException or PaxiUnknownOutcomeException)
         {
             store.ThrowIfEnded(cancellation);
-            throw StoreRefusedException.Of(
-                StoreFault.NoSuchLease, $"the lease for the lock '{name}' could not be renewed in time");
+            throw NotRenewed(name);
         }
         finally
         {

@@ -31,9 +31,10 @@ internal sealed class LockKeys(StoreClient store, string name)
     }
 
     /// <summary>The command of <see cref="EnqueueAsync"/>.</summary>
-    public Conditional Enqueue(long lease, ReadOnlyMemory<byte> value, bool isShared)
+    /// <param name="keyId">Ends the key in place of the lease ID.</param>
+    public Conditional Enqueue(long lease, ReadOnlyMemory<byte> value, bool isShared, long? keyId = null)
     {
-        var key = KeyOf(lease);
+        var key = KeyOf(keyId ?? lease);
         var (put, own) = (new Put(key, value) { Lease = lease }, new Scan(KeyRange.Of(key)));
         var count = new Scan(_range) { CountOnly = true };
         StoreOperation[] again = isShared ? [put with { KeepsValue = value.IsEmpty }, own, count] : [own, count];
@@ -54,10 +55,11 @@ internal sealed class LockKeys(StoreClient store, string name)
     /// arrives.
     /// </summary>
     /// <param name="own">The entry as this waiter wrote it.</param>
+    /// <returns>False if the key remains.</returns>
     /// <exception cref="StoreRefusedException">
     /// With <see cref="StoreFault.NoSuchLease"/>: the key no longer exists.
     /// </exception>
-    public async Task LeaveAsync(StoreEntry own, bool isNew, CancellationToken cancellation)
+    public async Task<bool> LeaveAsync(StoreEntry own, bool isNew, CancellationToken cancellation)
     {
         var key = KeyRange.Of(own.Key);
         while (true)
@@ -67,7 +69,7 @@ internal sealed class LockKeys(StoreClient store, string name)
             {
                 if ((await LookAsync(own, cancellation).ConfigureAwait(false)).Before is not { } before)
                 {
-                    return;
+                    return false;
                 }
 
                 when.Add(Condition.CreatedAt(before.Key, before.CreateRevision));
@@ -75,9 +77,10 @@ internal sealed class LockKeys(StoreClient store, string name)
 
             var leave = new Conditional(when, [new DeleteRange(key)], [new Scan(key) { KeysOnly = true }]);
             var result = await store.DoWithRetriesAsync<ConditionalResult>(leave, cancellation).ConfigureAwait(false);
-            if (result.Results is not [ScanResult { Entries: [var left] }] || left.ModRevision != own.ModRevision)
+            var left = result.Results is [ScanResult { Entries: [var entry] }] ? entry : null;
+            if (left?.ModRevision != own.ModRevision)
             {
-                return;
+                return left is null;
             }
         }
     }

@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Revisions;
+using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Store;
 
@@ -35,6 +36,18 @@ internal sealed class LeaseRenewer(StoreClient store)
         var granted = await store.DoAsync<LeaseResult>(grant with { HasPriority = true }, cancellation)
             .ConfigureAwait(false);
         return Keep(new HeldLease(store, granted.Id, granted.TimeToLive), sentAt);
+    }
+
+    /// <summary>Renews a lease that another client was granted, once now and then periodically.</summary>
+    /// <exception cref="StoreRefusedException">With <see cref="StoreFault.NoSuchLease"/>: it has ended.</exception>
+    public async Task<HeldLease> AdoptAsync(long id, RangeSet? scope, CancellationToken cancellation)
+    {
+        var sentAt = store.Now;
+        var renewed = await store.DoAsync<RenewResult>(new RenewLeases([id]) { LeaseScope = scope }, cancellation)
+            .ConfigureAwait(false);
+        return renewed.TimesToLive[0] is { Ticks: > 0 } timeToLive
+            ? Keep(new HeldLease(store, id, timeToLive), sentAt)
+            : throw StoreRefusedException.Of(StoreFault.NoSuchLease, $"the lease {id:x} has expired or was revoked");
     }
 
     /// <summary>Renews a lease that is kept in a key.</summary>

@@ -18,6 +18,9 @@ internal sealed class Watch
 
     private const int BytesOfChange = 128;
 
+    /// <summary>Long enough for the client to leave a replica that has failed.</summary>
+    private static readonly TimeSpan StaleAfter = TimeSpan.FromSeconds(3);
+
     private readonly StoreClient _store;
     private readonly WatchOptions _options;
     private readonly Signal _changed;
@@ -53,6 +56,7 @@ internal sealed class Watch
     private int _failures;
 
     private long _failedAt = long.MaxValue;
+    private long _answeredAt;
 
     private Watch(StoreClient store, KeyRange range, WatchOptions options)
     {
@@ -73,6 +77,12 @@ internal sealed class Watch
     /// It does not change while the watch is in a channel.
     /// </summary>
     public bool IsPinned { get; private set; }
+
+    /// <summary>
+    /// Where each key has its own log, whether the replica reaches no quorum for the range. It does not change while
+    /// the watch is in a channel.
+    /// </summary>
+    public bool IsCutOff { get; private set; }
 
     /// <summary>Null while the watch is catching up.</summary>
     public WatchCursor? SharedCursor
@@ -96,6 +106,8 @@ internal sealed class Watch
     public long FailedAt => Volatile.Read(ref _failedAt);
 
     private WatchBounds Bounds => _store.Watches.Bounds;
+
+    private bool IsStale => IsCutOff || _store.Now - Volatile.Read(ref _answeredAt) > StaleAfter.Ticks;
 
     private bool IsProgressDue =>
         _options.Progress?.Wanted is { } wanted && _delivered < wanted && wanted < _cursor.Revision;
@@ -147,6 +159,7 @@ internal sealed class Watch
     /// <param name="revision">The store's revision when it answered.</param>
     public void Offer(IReadOnlyList<KeyChange> changes, long bytes, WatchCursor start, WatchCursor end, long revision)
     {
+        Volatile.Write(ref _answeredAt, _store.Now);
         lock (_gate)
         {
             if (_keys is null)
@@ -251,7 +264,7 @@ internal sealed class Watch
             while (true)
             {
                 watch._delivered = batch.Revision;
-                yield return batch;
+                yield return watch.IsStale ? batch with { IsStale = true } : batch;
 
                 // Otherwise every waiting watch would keep its last page in memory.
                 batch = null;
@@ -474,6 +487,8 @@ internal sealed class Watch
                 // A replica may open its feed and then refuse the scan.
                 _failures = command is ReadChanges { FromRevision: 0 } ? _failures : 0;
                 Volatile.Write(ref _failedAt, long.MaxValue);
+                Volatile.Write(ref _answeredAt, _store.Now);
+                IsCutOff = command is ReadChanges ? WatchHold.CutOffRanges(reply) > 0 : IsCutOff;
                 return reply;
             }
 
@@ -530,6 +545,7 @@ internal sealed class Watch
 
     private void TakeOwn(ChangesResult page)
     {
+        Volatile.Write(ref _answeredAt, _store.Now);
         lock (_gate)
         {
             Volatile.Write(ref _seen, Math.Max(_seen, page.Revision));

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Paxi.Actors.Clients;
+using Paxi.Client.WatchesAndLeases;
 
 namespace Paxi.Actors.Store;
 
@@ -14,10 +15,9 @@ namespace Paxi.Actors.Store;
 /// has no other address polls with linearizable reads, which that replica forwards.
 /// </remarks>
 /// <param name="number">Unique in the client.</param>
-/// <param name="isPinned">The <see cref="Watch.IsPinned"/> of its watches.</param>
 /// <param name="members">The watches that it serves now.</param>
 [SuppressMessage("Design", "CA1001", Justification = "A token source without a timer holds nothing to release.")]
-internal sealed class WatchChannel(StoreClient store, int number, bool isPinned, Func<WatchGroup> members)
+internal sealed class WatchChannel(StoreClient store, int number, ChannelKind kind, Func<WatchGroup> members)
 {
     /// <summary>
     /// The minimum time between two reads of a client, so that the changes of a busy store arrive in batches.
@@ -104,7 +104,7 @@ internal sealed class WatchChannel(StoreClient store, int number, bool isPinned,
         Reply? reply = null;
         try
         {
-            var sent = isHeld ? WatchHold.Of(read, number) with { IsPinned = isPinned } : read;
+            var sent = isHeld ? WatchHold.Of(read, number) with { IsPinned = kind.IsPinned } : read;
             reply = await store.SendAsync(sent, cancellation).ConfigureAwait(false);
         }
         catch (Exception)
@@ -139,6 +139,12 @@ internal sealed class WatchChannel(StoreClient store, int number, bool isPinned,
         }
 
         group.Share(read, page);
+        if (store.Watches.IsPerKey && WatchHold.CutOffRanges(reply) != (kind.IsCutOff ? read.Ranges.Count : 0))
+        {
+            // The answer does not name the ranges, so each watch asks for itself and then joins a channel of its kind.
+            group.Release();
+        }
+
         if (page.NextRevision <= page.Revision || page.Changes.Count > 0)
         {
             return page.NextRevision <= page.Revision ? Found.More : Found.News;

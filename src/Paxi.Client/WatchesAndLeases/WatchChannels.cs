@@ -1,4 +1,5 @@
 using Paxi.Actors.Revisions;
+using Paxi.Client.WatchesAndLeases;
 
 namespace Paxi.Actors.Store;
 
@@ -15,7 +16,7 @@ internal sealed class WatchChannels(StoreClient store)
 
     /// <summary>A watch takes this lock while holding its own, so no watch may be called under it.</summary>
     private readonly Lock _gate = new();
-    private readonly Dictionary<(KeyRange, bool, bool), Members> _byRange = [];
+    private readonly Dictionary<(KeyRange Range, ChannelKind Kind), Members> _byRange = [];
     private readonly List<Members> _channels = [];
     private int _lastNumber;
 
@@ -33,7 +34,7 @@ internal sealed class WatchChannels(StoreClient store)
             var key = KeyOf(watch);
             if (!_byRange.TryGetValue(key, out var members))
             {
-                _byRange[key] = members = WithRoom(watch.WantsPrevious, watch.IsPinned);
+                _byRange[key] = members = WithRoom(key.Kind);
                 members.Watches[watch.Range] = [];
                 members.Bytes += watch.Range.Start.Length + watch.Range.End.Length;
             }
@@ -79,17 +80,18 @@ internal sealed class WatchChannels(StoreClient store)
         }
     }
 
-    private static (KeyRange, bool, bool) KeyOf(Watch watch) => (watch.Range, watch.WantsPrevious, watch.IsPinned);
+    private static (KeyRange Range, ChannelKind Kind) KeyOf(Watch watch) =>
+        (watch.Range, new ChannelKind(watch.WantsPrevious, watch.IsPinned, watch.IsCutOff));
 
-    private Members WithRoom(bool wantsPrevious, bool isPinned)
+    private Members WithRoom(ChannelKind kind)
     {
-        var members = _channels.Find(members => members.WantsPrevious == wantsPrevious && members.IsPinned == isPinned
+        var members = _channels.Find(members => members.Kind == kind
             && members.Watches.Count < MaxRanges && members.Bytes <= MaxRangeBytes);
         if (members is null)
         {
-            _channels.Add(members = new Members(wantsPrevious, isPinned));
+            _channels.Add(members = new Members(kind));
             members.Channel = new WatchChannel(
-                store, _lastNumber = (_lastNumber % int.MaxValue) + 1, isPinned, () => GroupOf(members));
+                store, _lastNumber = (_lastNumber % int.MaxValue) + 1, kind, () => GroupOf(members));
             StoreClient.Detach(members.Channel.RunAsync);
         }
 
@@ -100,15 +102,13 @@ internal sealed class WatchChannels(StoreClient store)
     {
         lock (_gate)
         {
-            return members.Group ??= new WatchGroup(members.Watches, members.WantsPrevious);
+            return members.Group ??= new WatchGroup(members.Watches, members.Kind.WantsPrevious);
         }
     }
 
-    private sealed class Members(bool wantsPrevious, bool isPinned)
+    private sealed class Members(ChannelKind kind)
     {
-        public bool WantsPrevious => wantsPrevious;
-
-        public bool IsPinned => isPinned;
+        public ChannelKind Kind => kind;
 
         public Dictionary<KeyRange, HashSet<Watch>> Watches { get; } = [];
 

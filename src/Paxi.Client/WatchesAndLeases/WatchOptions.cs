@@ -45,4 +45,12 @@ public sealed record WatchBatch(IReadOnlyList<KeyChange> Changes, long Revision)
     /// that was created and deleted in the meantime is not reported.
     /// </summary>
     public bool HasGap { get; init; }
+
+    /// <summary>
+    /// Whether the watch may be missing changes: its replica reaches no quorum for some key of the range, or the watch
+    /// has had no answer for 3 seconds. The watch continues, and catches up when the outage ends. Set
+    /// <see cref="WatchOptions.ProgressInterval"/> to get this while no change arrives.
+    /// </summary>
+    /// <remarks>An outage takes a few seconds to detect, so false does not prove that a value is current.</remarks>
+    public bool IsStale { get; init; }
 }

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 
 namespace Paxi.Actors.Store;
@@ -35,6 +36,12 @@ internal static class WatchHold
         BinaryPrimitives.WriteInt32LittleEndian(start.AsSpan(Prefix.Length), channel);
         return read with { Ranges = [new KeyRange(start, s_end), .. read.Ranges], Mode = ReadMode.Any };
     }
+
+    /// <summary>
+    /// Where each key has its own log, the number of the read's ranges for which the replica reaches no quorum. It is
+    /// sent in place of the slot. Releases up to 0.5.0 always send 0.
+    /// </summary>
+    public static long CutOffRanges(Reply answer) => answer.Slot;
 
     /// <summary>Null for a read that is not to be held.</summary>
     public static int? ChannelOf(ReadChanges read) =>

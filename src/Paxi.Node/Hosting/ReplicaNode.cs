@@ -21,6 +21,7 @@ using Paxi.Actors.Membership;
 using Paxi.Actors.Quotas;
 using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Roles;
 using Paxi.Actors.Wire;
 using Paxi.Node.Backups;
 using Paxi.Node.Budgets;
@@ -53,6 +54,8 @@ internal sealed class ReplicaNode : IAsyncDisposable
     private readonly IJournalStore _store;
     private readonly NodeObserver _observer;
     private readonly StoreUsage _usage = new();
+    private readonly QuorumContact _contact = new();
+    private readonly Action<string> _warn;
     private readonly ReplicaPosition _position = new();
     private readonly RequestTimes _requests;
     private readonly WebApplication _host;
@@ -81,11 +84,9 @@ internal sealed class ReplicaNode : IAsyncDisposable
         Deployment deployment, ReplicaAddress self, IJournalStore store, Arrival? arrival, NodeConsole output,
         ConnectionBudget? budget = null)
     {
-        Access = new AccessControl(
-            deployment.Settings.Access,
-            line => output.Line($"{self.Id} {line}"), line => output.Error($"{self.Id} warning: {line}"));
-        _ = AccessMark.KeepCompletionAsync(
-            deployment.Settings, self.Id, Access.Replicas, line => output.Error($"{self.Id} warning: {line}"));
+        _warn = line => output.Error($"{self.Id} warning: {line}");
+        Access = new AccessControl(deployment.Settings.Access, line => output.Line($"{self.Id} {line}"), _warn);
+        _ = AccessMark.KeepCompletionAsync(deployment.Settings, self.Id, Access.Replicas, _warn);
         _budget = budget ?? ConnectionBudget.Unlimited;
         (_arrival, _first) = (arrival, arrival?.Epoch);
         _deployment = deployment;
@@ -115,8 +116,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
             _keep(_roster.Now with { Epoch = handed.Epoch, Deployment = handed.Deployment });
         }
 
-        _security = RestSecurity
-            .Of(deployment.Settings, Access, self, line => output.Error($"{self.Id} warning: {line}"))
+        _security = RestSecurity.Of(deployment.Settings, Access, self, _warn)
             .Within(_budget, new NodeMemory(_budget.Heap));
         if (PortCheck.RemotingPort(deployment.Settings, self) is var port && port != self.Remote.Port)
         {
@@ -356,6 +356,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
             Registry = WireRegistry.Of(_deployment.Protocol),
             StateMachine = _deployment.StateMachine,
             Usage = _usage,
+            Contact = _contact,
             Position = _position,
             MemoryBytes = memoryBytes,
             Seed = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))),
@@ -389,7 +390,11 @@ internal sealed class ReplicaNode : IAsyncDisposable
         _rest = RestHandler.Of(access, settings, _requests.OfRest(client.SendAsync), local.SendAsync, _security, metrics);
         _rest.Api = new HttpApi.ApiEndpoint(
             client.Store, _deployment.Protocol.Promises.OneLog, settings.ReadMode, () => _roster.Now.Deployment,
-            _requests, Ended);
+            _requests, Ended)
+        {
+            Contact = _contact,
+        };
+        _rest.Selection = new(settings.Section.GetBoolean("reserve-v1"), _rest.Api.Routes, _warn);
         _rest.ClusterInfo = new ClusterInfoEndpoint(() => _roster.Now);
         var identity = AgreedSettings.Of(_deployment.Protocol, settings.Section).Identity(_self.Id, settings.Algorithm);
         _rest.Journal = new JournalEndpoint(system, _replica, _store, identity);

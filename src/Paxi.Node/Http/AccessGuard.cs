@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Paxi.Actors.Security;
 using Paxi.Node.Budgets;
+using Paxi.Node.Http;
 using Paxi.Remoting.Security;
 
 namespace Paxi.Node.Rest;
@@ -72,7 +73,8 @@ internal sealed class AccessGuard(AccessControl access, Refused refused)
         }
 
         context.Response.Headers.WWWAuthenticate = challenge;
-        return Answers.TextAsync(context, code, line);
+        var advice = ApiVersion.MayBeForgotten(context) ? $"; {ApiVersion.Advice}" : "";
+        return Answers.TextAsync(context, code, line + advice);
     }
 
     private static Credential CredentialOf(HttpContext context)

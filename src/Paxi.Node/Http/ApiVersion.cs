@@ -3,26 +3,25 @@ using Microsoft.AspNetCore.Http;
 namespace Paxi.Node.Http;
 
 /// <summary>
-/// The header that selects the versioned API. A path cannot select it, because every path is a key. Browsers send the
-/// header to another site only after a preflight request, which a replica never allows.
+/// The header that selects the versioned API. Every path is a key of the REST API, so a path selects the versioned API
+/// only with the setting <c>reserve-v1</c>.
 /// </summary>
 internal static class ApiVersion
 {
     public const string Header = "Paxi-Api";
     public const string Current = "1";
+    public const string PathPrefix = "v1/";
+    public const string Advice = $"for the routes below /v1/, send '{Header}: {Current}' or set paxi.reserve-v1 = on";
 
-    /// <summary>If the request has the header, adds it to the response and returns true.</summary>
-    public static bool ConfirmIfRequested(HttpContext context)
+    public static void Confirm(HttpResponse response)
     {
-        if (!context.Request.Headers.ContainsKey(Header))
-        {
-            return false;
-        }
-
-        context.Response.Headers[Header] = Current;
-        context.Response.Headers.CacheControl = "no-store";
-        return true;
+        response.Headers[Header] = Current;
+        response.Headers.CacheControl = "no-store";
     }
 
     public static bool IsConfirmed(HttpResponse response) => response.Headers.ContainsKey(Header);
+
+    /// <summary>Whether the path of a request for the REST API looks like a route of the versioned API.</summary>
+    public static bool MayBeForgotten(HttpContext context) => !IsConfirmed(context.Response)
+        && context.Request.Path.Value?.StartsWith($"/{PathPrefix}", StringComparison.Ordinal) == true;
 }

@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Net.Http.Headers;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Roles;
 using Paxi.Actors.Security;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
@@ -31,40 +32,49 @@ internal sealed class ApiEndpoint
         _limits = hasTotalOrder ? EntryLimits.Extended : EntryLimits.Base;
         (_reads, _writes) = (times.SeriesOf("rest", "read"), times.SeriesOf("rest", "write"));
         IDetachedLocks detached = hasTotalOrder ? new DetachedLeaseLocks(store) : new DetachedKeyLocks(store);
-        var reads = new ReadRoutes(store, readMode);
+        var reads = new ReadRoutes(store, readMode, range => Contact.IsCutOff(range));
         var writes = new WriteRoutes(store, detached, hasTotalOrder);
         var locks = new LockRoutes(store, detached, hasTotalOrder, stopping);
         var watch = new WatchRoute(store, hasTotalOrder, clusterId, stopping);
-        var (ifMatch, handle) = (HeaderNames.IfMatch, HandleText.Header);
-        Routes =
+        var (ifMatch, ifNoneMatch, handle) = (HeaderNames.IfMatch, HeaderNames.IfNoneMatch, HandleText.Header);
+        ApiRoute[] routes =
         [
-            new("GET", "/v1/kv/{key}", ["stale"], [], reads.GetAsync),
-            new("PUT", "/v1/kv/{key}", ["ttl"], [ifMatch, HeaderNames.IfNoneMatch, handle], writes.PutAsync),
+            new("GET", "/v1/kv/{key}", ["stale"], [ifMatch, ifNoneMatch], reads.GetAsync),
+            new("PUT", "/v1/kv/{key}", ["ttl"], [ifMatch, ifNoneMatch, handle], writes.PutAsync) { HasBody = true },
             new("DELETE", "/v1/kv/{key}", [], [ifMatch, handle], writes.DeleteAsync),
             new("POST", "/v1/renew/{key}", [], [ifMatch], writes.RenewAsync),
-            new("GET", "/v1/list/{prefix}", ["after", "limit", "revision", "stale"], [], reads.ListAsync),
-            new("POST", "/v1/txn", [], [handle], writes.TransactAsync),
+            new("GET", "/v1/list/{prefix}", ["after", "limit", "revision", "stale", "values"], [], reads.ListAsync),
+            new("DELETE", "/v1/list/{prefix}", [], [handle], writes.DeletePrefixAsync),
+            new("POST", "/v1/txn", [], [handle], writes.TransactAsync) { HasBody = true },
             new("GET", "/v1/watch/{key}", ["prefix", "state"], [WatchRoute.Header], watch.HandleAsync) { Waits = true },
             new("GET", "/v1/lock/{name}", [], [], locks.GetAsync),
-            new("POST", "/v1/lock/{name}", ["ttl", "wait"], [], locks.AcquireAsync) { Waits = true },
-            new("PUT", "/v1/lock/{name}", [], [handle], locks.RenewAsync),
+            new("POST", "/v1/lock/{name}", ["id", "ttl", "wait"], [], locks.AcquireAsync)
+            {
+                HasBody = true,
+                Waits = true,
+            },
+            new("PUT", "/v1/lock/{name}", [], [handle], locks.RenewAsync) { HasBody = true },
             new("DELETE", "/v1/lock/{name}", [], [handle], locks.ReleaseAsync),
         ];
+        Routes = [.. routes, .. from route in routes where route.Method == "GET" select route with { Method = "HEAD" }];
     }
 
     public IReadOnlyList<ApiRoute> Routes { get; }
+
+    public QuorumContact Contact { get; init; } = new();
 
     /// <param name="caller">Null if access control is off, and so is the guard.</param>
     public async Task HandleAsync(HttpContext context, RestPath path, Caller? caller, AccessGuard? guard)
     {
         using var traced = TraceHeaders.Continue(context.Request.Headers);
-        var (began, isRead) = (Stopwatch.GetTimestamp(), HttpMethods.IsGet(context.Request.Method));
+        var (began, isRead) = (Stopwatch.GetTimestamp(), Answers.IsGetOrHead(context.Request.Method));
         RequestTimes.Series? times = null;
         try
         {
             var route = Find(context, path.Segment);
             var request = new ApiRequest(context, path, route, caller, _limits);
             request.CheckOptions();
+            await request.CheckUnusedBodyAsync();
             times = route.Waits ? null : isRead ? _reads : _writes;
             await route.HandleAsync(request);
             times?.Add(Outcome.Done, began);
@@ -84,7 +94,7 @@ internal sealed class ApiEndpoint
 
     private ApiRoute Find(HttpContext context, string segment)
     {
-        if (context.Request.Headers[ApiVersion.Header] != ApiVersion.Current)
+        if (context.Request.Headers.TryGetValue(ApiVersion.Header, out var version) && version != ApiVersion.Current)
         {
             throw ApiException.Invalid($"the header {ApiVersion.Header} must be {ApiVersion.Current}");
         }

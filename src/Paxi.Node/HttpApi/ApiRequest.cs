@@ -1,5 +1,7 @@
+using System.Buffers;
 using System.Globalization;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Security;
 using Paxi.Actors.StateMachines;
@@ -17,11 +19,16 @@ namespace Paxi.Node.HttpApi;
 /// <param name="caller">Null if access control is off.</param>
 internal sealed class ApiRequest(HttpContext context, RestPath path, ApiRoute route, Caller? caller, EntryLimits limits)
 {
+    private const int MaxBlankBytes = 16;
+
     public HttpContext Context => context;
 
     public CancellationToken Aborted => context.RequestAborted;
 
     public EntryLimits Limits => limits;
+
+    /// <summary>Empty if access control is off.</summary>
+    public string UserName => caller?.Name ?? "";
 
     /// <summary>Keeps the caller from renewing or revoking a lease that has keys of other users.</summary>
     public RangeSet? LeaseScope => caller is null ? null : new CommandAccess(caller).WriteScope;
@@ -56,20 +63,42 @@ internal sealed class ApiRequest(HttpContext context, RestPath path, ApiRoute ro
             }
         }
 
-        if (!HttpMethods.IsGet(route.Method) && Array.Find(
-            ApiRoute.Preconditions, name => Header(name) is not null && !route.Headers.Contains(name)) is { } header)
+        if (!Answers.IsGetOrHead(route.Method) && Array.Find(
+            ApiRoute.WriteModifiers, name => Header(name) is not null && !route.Headers.Contains(name)) is { } header)
         {
             throw ApiException.Invalid($"{route.Method} {route.Template} does not support the header {header}");
         }
     }
+
+    /// <summary>Refuses a body that the route would ignore.</summary>
+    public async ValueTask CheckUnusedBodyAsync()
+    {
+        if (route.HasBody || context.Features.Get<IHttpRequestBodyDetectionFeature>()?.CanHaveBody != true)
+        {
+            return;
+        }
+
+        var body = (await context.Request.BodyReader.ReadAtLeastAsync(MaxBlankBytes + 1, Aborted)).Buffer;
+        var isBlank = body.Length <= MaxBlankBytes && IsBlank(body.ToArray());
+        context.Request.BodyReader.AdvanceTo(body.End);
+        if (!isBlank)
+        {
+            throw ApiException.Invalid($"{route.Method} {route.Template} takes no request body; send it without one");
+        }
+    }
+
+    /// <summary>Whether the body is empty, or is what a JSON client sends in place of no body.</summary>
+    public static bool IsBlank(ReadOnlySpan<byte> body) => body.Trim(" \t\r\n"u8) is var text
+        && (text.IsEmpty || text.SequenceEqual("{}"u8) || text.SequenceEqual("null"u8) || text.SequenceEqual("\"\""u8));
 
     public string? Header(string name) =>
         context.Request.Headers.TryGetValue(name, out var values) ? values.ToString() : null;
 
     public string? Parameter(string name) => path.Parameter(name);
 
-    public bool Flag(string name) => Parameter(name) is { } text
-        && (bool.TryParse(text, out var flag) ? flag : throw ApiException.Invalid($"{name} must be true or false"));
+    public bool Flag(string name, bool byDefault = false) => Parameter(name) is not { } text ? byDefault
+        : bool.TryParse(text, out var flag) ? flag
+        : throw ApiException.Invalid($"{name} must be true or false");
 
     public long? Number(string name) => Parameter(name) is not { } text ? null
         : long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number

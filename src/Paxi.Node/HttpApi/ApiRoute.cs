@@ -10,13 +10,19 @@ internal sealed record ApiRoute(
     string Method, string Template, string[] Query, string[] Headers, Func<ApiRequest, Task> HandleAsync)
 {
     /// <summary>A write must not ignore any of these headers.</summary>
-    public static readonly string[] Preconditions =
-        [HeaderNames.IfMatch, HeaderNames.IfNoneMatch, HeaderNames.IfUnmodifiedSince, HandleText.Header];
+    public static readonly string[] WriteModifiers =
+    [
+        HeaderNames.IfMatch, HeaderNames.IfNoneMatch, HeaderNames.IfUnmodifiedSince, HeaderNames.ContentRange,
+        HandleText.Header,
+    ];
 
     private readonly string _prefix = Template[1..].Split('{')[0];
 
     /// <summary>Whether the caller decides how long the request takes, so that its duration is no metric.</summary>
     public bool Waits { get; init; }
+
+    /// <summary>Whether the route reads the request body. The other routes refuse one.</summary>
+    public bool HasBody { get; init; }
 
     public bool Matches(string segment) =>
         Template.EndsWith('}') ? segment.StartsWith(_prefix, StringComparison.Ordinal) : segment == _prefix;

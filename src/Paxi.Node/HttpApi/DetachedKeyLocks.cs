@@ -13,6 +13,22 @@ internal sealed class DetachedKeyLocks(StoreClient store) : IDetachedLocks
 
     private readonly KeyLockClient _locks = KeyLockClient.Of(store);
 
+    public async Task<LockHandle?> AcquireAsync(
+        string name, long id, LockOptions options, bool waits, CancellationToken cancellation)
+    {
+        while (await _locks.ContinueAsync(name, id, options, waits, cancellation) is { OwnRecord: { } own } attempt)
+        {
+            // The time to live of another attempt's record may have begun before this request was sent.
+            var handle = new LockHandle(name, own.Fence, id, own.TimeToLive);
+            if (attempt.Tenure is not null || await RenewAsync(handle, leaseScope: null, cancellation) > TimeSpan.Zero)
+            {
+                return handle;
+            }
+        }
+
+        return null;
+    }
+
     /// <summary>Unlike <see cref="KeyLock.IsHeld"/>, these are false for a handle that was never issued.</summary>
     public IReadOnlyList<Condition> IsHeld(LockHandle handle) => TenureOf(handle).Release().When;
 

@@ -7,8 +7,12 @@ namespace Paxi.Node.HttpApi;
 /// <summary>The locks of a protocol with a total order; see <see cref="HeldLock"/>.</summary>
 internal sealed class DetachedLeaseLocks(StoreClient store) : IDetachedLocks
 {
+    public Task<LockHandle?> AcquireAsync(
+        string name, long id, LockOptions options, bool waits, CancellationToken cancellation) =>
+        new RepeatableLock(store, name, id, options).AcquireAsync(waits, cancellation);
+
     public IReadOnlyList<Condition> IsHeld(LockHandle handle) =>
-        [Condition.CreatedAt(new LockKeys(store, handle.Name).KeyOf(handle.Holder), handle.Fence)];
+        [Condition.CreatedAt(new LockKeys(store, handle.Name).KeyOf(handle.KeyId), handle.Fence)];
 
     public async Task<TimeSpan> RenewAsync(LockHandle handle, RangeSet? leaseScope, CancellationToken cancellation)
     {

@@ -11,11 +11,22 @@ internal static class EntryJson
     public const string Text = "value";
     public const string Binary = "value_base64";
 
-    public static void Write(Utf8JsonWriter json, StoreEntry entry)
+    public static void Write(Utf8JsonWriter json, StoreEntry entry, bool hasValue = true)
     {
         json.WriteKey("key", entry.Key);
         json.WriteNumber("revision", entry.ModRevision);
-        WriteValue(json, entry.Value.Span);
+        if (hasValue)
+        {
+            WriteValue(json, entry.Value.Span);
+        }
+    }
+
+    public static void WriteStale(Utf8JsonWriter json, bool isStale)
+    {
+        if (isStale)
+        {
+            json.WriteBoolean("stale", true);
+        }
     }
 
     public static void WriteValue(Utf8JsonWriter json, ReadOnlySpan<byte> value)

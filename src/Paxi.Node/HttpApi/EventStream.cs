@@ -37,10 +37,10 @@ internal sealed class EventStream(HttpResponse response, Func<long> clock, Cance
     /// <summary>When the last change was written, or the stream was created. Thread-safe.</summary>
     public long ChangedAt => Volatile.Read(ref _changedAt);
 
-    /// <summary>Sends an event without data.</summary>
-    public async Task SendAsync(string name, string id)
+    /// <summary>Sends an event that has no key.</summary>
+    public async Task SendAsync(string name, string id, bool isStale = false)
     {
-        await WriteAsync(name, id, static _ => { });
+        await WriteAsync(name, id, json => EntryJson.WriteStale(json, isStale));
         await response.BodyWriter.FlushAsync(cancellation);
 
         // A watch that has waited for memory sends reset or ready before the batch that needs it.

@@ -7,8 +7,8 @@ using Paxi.Client.Locks;
 namespace Paxi.Node.HttpApi;
 
 /// <summary>
-/// A lock's handle as text: <c>FENCE.HOLDER.TTL.NAME</c>, with the name in base64url. It is not a credential, so every
-/// use is checked against the caller's permissions.
+/// A lock's handle as text: <c>FENCE.HOLDER.TTL.NAME[.KEY]</c>, with the name in base64url. It is not a credential,
+/// so every use is checked against the caller's permissions.
 /// </summary>
 internal static class HandleText
 {
@@ -16,12 +16,13 @@ internal static class HandleText
 
     public static string Format(LockHandle handle) =>
         $"{handle.Fence:x}.{handle.Holder:x}.{(long)handle.TimeToLive.TotalMilliseconds:x}."
-        + Base64Url.EncodeToString(KeyEncoding.GetBytes(handle.Name));
+        + Base64Url.EncodeToString(KeyEncoding.GetBytes(handle.Name))
+        + (handle.KeyId == handle.Holder ? "" : $".{handle.KeyId:x}");
 
     public static LockHandle Parse(string text)
     {
-        if (text.Split('.') is not [var fence, var holder, var milliseconds, { Length: > 0 } name]
-            || Number(milliseconds) > StoreLimits.MaxTimeToLive.TotalMilliseconds)
+        if (text.Split('.') is not [var fence, var holder, var milliseconds, { Length: > 0 } name, .. var key]
+            || key.Length > 1 || Number(milliseconds) > StoreLimits.MaxTimeToLive.TotalMilliseconds)
         {
             throw Malformed();
         }
@@ -30,7 +31,10 @@ internal static class HandleText
         {
             return new LockHandle(
                 KeyEncoding.GetString(Base64Url.DecodeFromChars(name)), Number(fence), Number(holder),
-                TimeSpan.FromMilliseconds(Number(milliseconds)));
+                TimeSpan.FromMilliseconds(Number(milliseconds)))
+            {
+                KeyId = Number(key.FirstOrDefault(holder)),
+            };
         }
         catch (FormatException)
         {

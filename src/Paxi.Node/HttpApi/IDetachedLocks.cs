@@ -4,9 +4,14 @@ using Paxi.Core.Commands;
 
 namespace Paxi.Node.HttpApi;
 
-/// <summary>The operations on a lock of which only the handle is known. All of them are idempotent.</summary>
+/// <summary>The operations on a lock that no replica keeps in memory. All of them are idempotent.</summary>
 internal interface IDetachedLocks
 {
+    /// <summary>Begins or continues the acquisition with that ID. Its time to live restarts.</summary>
+    /// <returns>Null if another caller holds the lock, and this call does not wait.</returns>
+    Task<LockHandle?> AcquireAsync(
+        string name, long id, LockOptions options, bool waits, CancellationToken cancellation);
+
     /// <summary>Conditions that all hold until the lock is released or expires.</summary>
     IReadOnlyList<Condition> IsHeld(LockHandle handle);
 

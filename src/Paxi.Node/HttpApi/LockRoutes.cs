@@ -1,3 +1,5 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
 using System.Text;
 using System.Text.Unicode;
 using Microsoft.AspNetCore.Http;
@@ -20,11 +22,17 @@ internal sealed class LockRoutes(
 
     private const int MaxWaitSeconds = 3600;
 
+    /// <summary>Two callers with the same ID would both hold the lock, so a short one is refused.</summary>
+    private const int MinIdLength = 16;
+
     /// <summary>The longest key of a lock adds a slash and a lease ID to its name.</summary>
     private const int KeySuffixBytes = 17;
 
     /// <summary>In an outage, the client would keep trying for the lock's whole time to live.</summary>
     private static readonly TimeSpan AttemptTimeout = TimeSpan.FromSeconds(30);
+
+    /// <returns>Null if another caller holds the lock.</returns>
+    private delegate Task<LockHandle?> Attempt(bool waits, CancellationToken cancellation);
 
     public async Task GetAsync(ApiRequest request)
     {
@@ -68,25 +76,36 @@ internal sealed class LockRoutes(
                 : throw ApiException.Invalid("the value of a lock must be UTF-8"),
         };
 
-        var held = await TakeAsync(name, options, TimeSpan.FromSeconds(wait), request.Aborted);
-        if (held is null)
+        Attempt attempt = IdOf(request, name, options) is { } id
+            ? (waits, ended) => detached.AcquireAsync(name, id, options, waits, ended)
+            : (waits, ended) => AcquireOnceAsync(request, name, options, waits, ended);
+        if (await TakeAsync(attempt, TimeSpan.FromSeconds(wait), request.Aborted) is { } handle)
         {
-            await request.RefuseAsync(StatusCodes.Status409Conflict, "another caller holds the lock or waits for it");
-        }
-        else if (request.Aborted.IsCancellationRequested)
-        {
-            await held.DisposeAsync();
+            request.Context.Response.StatusCode = StatusCodes.Status201Created;
+            await AnswerAsync(request, handle);
         }
         else
         {
-            request.Context.Response.StatusCode = StatusCodes.Status201Created;
-            await AnswerAsync(request, ((IClientLock)held).Detach());
+            await request.RefuseAsync(StatusCodes.Status409Conflict, "another caller holds the lock or waits for it");
         }
     }
 
     public async Task RenewAsync(ApiRequest request)
     {
         var handle = AuthorizedHandle(request);
+        if (await request.ReadBodyAsync(MaxValueBytes, "the value of a lock") is not { } value)
+        {
+            return;
+        }
+
+        if (!ApiRequest.IsBlank(value)
+            && await ClientLocks.LeaderAsync(store, handle.Name, request.Aborted) is { } holder
+            && holder.CreateRevision == handle.Fence && !holder.Value.Span.SequenceEqual(value))
+        {
+            throw ApiException.Invalid("a renewal cannot change the value of a lock; renew it without a body, and "
+                + $"write the new value to a key with the header {HandleText.Header}");
+        }
+
         var timeToLive = await detached.RenewAsync(handle, request.LeaseScope, request.Aborted);
         await AnswerAsync(request, timeToLive > TimeSpan.Zero
             ? handle with { TimeToLive = timeToLive }
@@ -109,6 +128,27 @@ internal sealed class LockRoutes(
             : throw ApiException.Invalid($"the name of a lock has at most {limit} bytes");
     }
 
+    /// <summary>
+    /// The number under which the store knows a repeatable acquisition. Readers of the lock can see it, but cannot
+    /// derive the caller's ID from it. Another user, value or time to live gives another number.
+    /// </summary>
+    private static long? IdOf(ApiRequest request, string name, LockOptions options)
+    {
+        if (request.Parameter("id") is not { } id)
+        {
+            return null;
+        }
+
+        if (id.Length < MinIdLength)
+        {
+            throw ApiException.Invalid($"id must be random and have at least {MinIdLength} characters; use a UUID");
+        }
+
+        string[] parts = [request.UserName, name, id, options.Value, $"{options.TimeToLive.Ticks}"];
+        var hash = SHA256.HashData([.. parts.SelectMany(static part => SHA256.HashData(KeyEncoding.GetBytes(part)))]);
+        return Math.Max(1, BinaryPrimitives.ReadInt64BigEndian(hash) & long.MaxValue);
+    }
+
     private static LockHandle AuthorizedHandle(ApiRequest request)
     {
         var name = NameOf(request);
@@ -126,13 +166,29 @@ internal sealed class LockRoutes(
         json.WriteNumber("valid_for", TimeSpan.FromTicks(HeldLease.Validity(held.TimeToLive)).TotalSeconds);
     });
 
-    private async Task<IHeldLock?> TakeAsync(string name, LockOptions options, TimeSpan wait, CancellationToken aborted)
+    /// <summary>Nobody can continue an acquisition without an ID, so it is undone if its caller has left.</summary>
+    private async Task<LockHandle?> AcquireOnceAsync(
+        ApiRequest request, string name, LockOptions options, bool waits, CancellationToken cancellation)
+    {
+        var held = waits
+            ? await ClientLocks.AcquireAsync(store, name, options, cancellation)
+            : await ClientLocks.TryAcquireAsync(store, name, options, cancellation);
+        if (held is not null && request.Aborted.IsCancellationRequested)
+        {
+            await held.DisposeAsync();
+            throw new OperationCanceledException(request.Aborted);
+        }
+
+        return ((IClientLock?)held)?.Detach();
+    }
+
+    private async Task<LockHandle?> TakeAsync(Attempt attempt, TimeSpan wait, CancellationToken aborted)
     {
         try
         {
             // The attempt after the wait distinguishes a held lock from an outage.
-            return (wait > TimeSpan.Zero ? await WaitAsync(name, options, wait, aborted) : null)
-                ?? await TryAsync(name, options, aborted);
+            return (wait > TimeSpan.Zero ? await WaitAsync(attempt, wait, aborted) : null)
+                ?? await TryAsync(attempt, aborted);
         }
         catch (PaxiFailedException fault)
             when (Problem.Of(fault.Reply, isRead: false).Status == StatusCodes.Status503ServiceUnavailable)
@@ -142,13 +198,13 @@ internal sealed class LockRoutes(
         }
     }
 
-    private async Task<IHeldLock?> WaitAsync(string name, LockOptions options, TimeSpan wait, CancellationToken aborted)
+    private async Task<LockHandle?> WaitAsync(Attempt attempt, TimeSpan wait, CancellationToken aborted)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(aborted, stopping);
         ended.CancelAfter(wait);
         try
         {
-            return await ClientLocks.AcquireAsync(store, name, options, ended.Token);
+            return await attempt(waits: true, ended.Token);
         }
         catch (OperationCanceledException) when (!aborted.IsCancellationRequested)
         {
@@ -156,13 +212,13 @@ internal sealed class LockRoutes(
         }
     }
 
-    private async Task<IHeldLock?> TryAsync(string name, LockOptions options, CancellationToken aborted)
+    private async Task<LockHandle?> TryAsync(Attempt attempt, CancellationToken aborted)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(aborted, stopping);
         ended.CancelAfter(AttemptTimeout);
         try
         {
-            return await ClientLocks.TryAcquireAsync(store, name, options, ended.Token);
+            return await attempt(waits: false, ended.Token);
         }
         catch (OperationCanceledException) when (!aborted.IsCancellationRequested)
         {

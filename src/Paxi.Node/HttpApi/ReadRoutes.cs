@@ -9,7 +9,8 @@ using Paxi.Node.Rest;
 namespace Paxi.Node.HttpApi;
 
 /// <summary>Reads a key or a prefix. A read is linearizable unless the request accepts a stale result.</summary>
-internal sealed class ReadRoutes(StoreClient store, ReadMode clusterMode)
+/// <param name="isCutOff">Whether this replica reaches no quorum for some key of a range.</param>
+internal sealed class ReadRoutes(StoreClient store, ReadMode clusterMode, Func<KeyRange, bool> isCutOff)
 {
     private const int DefaultLimit = 1000;
 
@@ -28,6 +29,7 @@ internal sealed class ReadRoutes(StoreClient store, ReadMode clusterMode)
             entry = await store.GetEntryAsync(key, request.Aborted);
         }
 
+        MarkIfStale(request, scan);
         if (entry is null)
         {
             await request.RefuseAsync(StatusCodes.Status404NotFound, "the key does not exist");
@@ -36,6 +38,18 @@ internal sealed class ReadRoutes(StoreClient store, ReadMode clusterMode)
 
         var response = request.Context.Response;
         EntityTags.Set(request, entry.ModRevision);
+        if (!EntityTags.MeetsIfMatch(request, entry.ModRevision))
+        {
+            await request.RefuseAsync(StatusCodes.Status412PreconditionFailed, "the key has another revision");
+            return;
+        }
+
+        if (EntityTags.IsNotModified(request, entry.ModRevision))
+        {
+            response.StatusCode = StatusCodes.Status304NotModified;
+            return;
+        }
+
         response.ContentType = Answers.PlainText;
         await ResponseBody.SendAsync(request.Context, entry.Value);
     }
@@ -46,6 +60,7 @@ internal sealed class ReadRoutes(StoreClient store, ReadMode clusterMode)
         {
             Limit = request.Number("limit") ?? DefaultLimit,
             Revision = request.Number("revision") ?? 0,
+            KeysOnly = !request.Flag("values", byDefault: true),
             Mode = request.Flag("stale") ? ReadMode.Any : ReadMode.Log,
         };
         request.Authorize(scan);
@@ -58,13 +73,14 @@ internal sealed class ReadRoutes(StoreClient store, ReadMode clusterMode)
 
         await request.ExpectResultAsync(ConnectionMemory.UnknownPageBytes);
         var page = await store.ScanPageAsync(scan, request.Aborted);
+        MarkIfStale(request, scan);
         await JsonBody.SendAsync(request.Context, json =>
         {
             json.WriteStartArray("entries");
             foreach (var entry in page.Entries)
             {
                 json.WriteStartObject();
-                EntryJson.Write(json, entry);
+                EntryJson.Write(json, entry, hasValue: !scan.KeysOnly);
                 json.WriteEndObject();
             }
 
@@ -75,5 +91,13 @@ internal sealed class ReadRoutes(StoreClient store, ReadMode clusterMode)
                 json.WriteKey("next", page.Entries[^1].Key);
             }
         });
+    }
+
+    private void MarkIfStale(ApiRequest request, Scan scan)
+    {
+        if (scan.Mode == ReadMode.Any && isCutOff(scan.Range))
+        {
+            request.Context.Response.Headers["Paxi-Stale"] = "true";
+        }
     }
 }

@@ -72,13 +72,16 @@ internal sealed class StreamedWatch(
 
     private async Task FollowAsync(IAsyncEnumerator<WatchBatch> batches)
     {
-        await events.SendAsync("ready", IdOf(batches.Current.Revision));
+        await events.SendAsync("ready", IdOf(batches.Current.Revision), batches.Current.IsStale);
+        var wasStale = batches.Current.IsStale;
         while (await batches.MoveNextAsync())
         {
             var (changes, revision) = batches.Current;
+            var isStale = batches.Current.IsStale;
             if (changes.Count == 0)
             {
-                await events.SendAsync(batches.Current.HasGap ? "gap" : "progress", IdOf(revision));
+                await events.SendAsync(batches.Current.HasGap ? "gap" : "progress", IdOf(revision), isStale);
+                wasStale = isStale;
                 continue;
             }
 
@@ -87,6 +90,12 @@ internal sealed class StreamedWatch(
             {
                 var complete = index + 1 < changes.Count ? changes[index + 1].Revision - 1 : revision;
                 await events.WriteAsync(changes[index], IdOf(complete));
+            }
+
+            // The keys that a cut-off zone can still write may change so often that no progress is ever due.
+            if (isStale != wasStale)
+            {
+                await events.SendAsync("progress", IdOf(revision), wasStale = isStale);
             }
 
             await events.FlushAsync();

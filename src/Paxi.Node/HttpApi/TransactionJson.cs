@@ -14,9 +14,10 @@ internal static class TransactionJson
     public static Conditional Parse(byte[] body, Func<string, string> checkKey)
     {
         var place = "the body";
+        var start = body.AsSpan().StartsWith(Encoding.UTF8.Preamble) ? Encoding.UTF8.Preamble.Length : 0;
         try
         {
-            using var document = JsonDocument.Parse(body, Options);
+            using var document = JsonDocument.Parse(body.AsMemory(start), Options);
             var root = Only(document.RootElement, "if", "then", "else");
             var parsed = new Conditional(
                 Items(root, "if", ConditionOf), Items(root, "then", OperationOf), Items(root, "else", OperationOf));
@@ -30,7 +31,7 @@ internal static class TransactionJson
         List<T> Items<T>(JsonElement root, string name, Func<JsonElement, string, T> parse)
         {
             List<T> items = [];
-            if (root.TryGetProperty(name, out var array))
+            if (TryGet(root, name, out var array))
             {
                 place = $"'{name}'";
                 foreach (var item in array.EnumerateArray())
@@ -67,23 +68,24 @@ internal static class TransactionJson
     }
 
     private static Condition ConditionOf(JsonElement item, string key) =>
-        Only(item, "key", "revision", "exists", EntryJson.Text, EntryJson.Binary).GetPropertyCount() != 2
+        Only(item, "key", "revision", "exists", EntryJson.Text, EntryJson.Binary)
+            .EnumerateObject().Count(static property => property.Value.ValueKind != JsonValueKind.Null) != 2
             ? throw new FormatException("it needs exactly one of revision, exists, value and value_base64")
-        : item.TryGetProperty("revision", out var revision) ? Condition.ModifiedAt(key, revision.GetInt64())
-        : !item.TryGetProperty("exists", out var exists) ? Condition.Holds(key, ValueOf(item))
+        : TryGet(item, "revision", out var revision) ? Condition.ModifiedAt(key, RevisionOf(revision))
+        : !TryGet(item, "exists", out var exists) ? Condition.Holds(key, ValueOf(item))
         : exists.GetBoolean() ? Condition.Present(key)
         : Condition.Absent(key);
 
     private static StoreOperation OperationOf(JsonElement item, string key)
     {
-        var name = item.TryGetProperty("op", out var op) ? op.GetString() : null;
+        var name = TryGet(item, "op", out var op) ? op.GetString() : null;
         StoreOperation operation = name switch
         {
             "get" => new Scan(KeyRange.Of(key)),
             "delete" => new DeleteRange(KeyRange.Of(key)),
             "put" => new Put(key, ValueOf(item))
             {
-                TimeToLive = ApiRequest.TimeToLive(item.TryGetProperty("ttl", out var ttl) ? ttl.ToString() : null),
+                TimeToLive = ApiRequest.TimeToLive(TryGet(item, "ttl", out var ttl) ? ttl.ToString() : null),
             },
             _ => throw new FormatException("op must be get, put or delete"),
         };
@@ -91,22 +93,34 @@ internal static class TransactionJson
         return operation;
     }
 
+    /// <summary>Many serializers write null for a property that is not set.</summary>
+    private static bool TryGet(JsonElement item, string name, out JsonElement value) =>
+        item.TryGetProperty(name, out value) && value.ValueKind != JsonValueKind.Null;
+
+    private static long RevisionOf(JsonElement number) =>
+        number.ValueKind == JsonValueKind.Number && number.TryGetInt64(out var revision)
+            ? revision
+            : throw new FormatException("revision must be a whole number without quotes or a decimal point");
+
     private static string KeyOf(JsonElement item) =>
-        item.TryGetProperty("key", out var key) && key.ValueKind == JsonValueKind.String
+        TryGet(item, "key", out var key) && key.ValueKind == JsonValueKind.String
         && KeyText.Unescape(key.GetRawText().AsSpan()[1..^1]) is { } text
             ? text
             : throw new FormatException("key must be a string");
 
     private static byte[] ValueOf(JsonElement item) =>
-        (item.TryGetProperty(EntryJson.Text, out var text), item.TryGetProperty(EntryJson.Binary, out var bytes)) switch
+        (TryGet(item, EntryJson.Text, out var text), TryGet(item, EntryJson.Binary, out var bytes)) switch
         {
             (true, false) when text.ValueKind == JsonValueKind.String => Encoding.UTF8.GetBytes(text.GetString()!),
-            (false, true) => bytes.GetBytesFromBase64(),
+            (false, true) => bytes.ValueKind == JsonValueKind.String && bytes.TryGetBytesFromBase64(out var decoded)
+                ? decoded
+                : throw new FormatException("value_base64 must be a string in standard base64, with padding"),
             _ => throw new FormatException("it needs a string in either value or value_base64"),
         };
 
     private static JsonElement Only(JsonElement item, params string[] names) =>
-        item.EnumerateObject().All(property => names.Contains(property.Name))
+        item.EnumerateObject()
+            .All(property => names.Contains(property.Name) || property.Value.ValueKind == JsonValueKind.Null)
             ? item
             : throw new FormatException($"it may have only the properties {string.Join(", ", names)}");
 }

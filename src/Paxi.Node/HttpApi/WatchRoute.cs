@@ -19,6 +19,12 @@ internal sealed class WatchRoute(
     {
         var range = request.Flag("prefix") ? KeyRange.Prefix(request.Prefix()) : KeyRange.Of(request.Key());
         request.Authorize(new Scan(range));
+        if (HttpMethods.IsHead(request.Context.Request.Method))
+        {
+            request.Context.Response.ContentType = "text/event-stream";
+            return;
+        }
+
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(request.Aborted, stopping);
         var (connection, wantsState) = (ConnectionMemory.Of(request.Context), request.Flag("state"));
         using var memory = connection is null ? null : new EventMemory(connection);

@@ -14,6 +14,8 @@ internal sealed class WriteRoutes(StoreClient store, IDetachedLocks locks, bool 
     /// <summary>Enough for the largest command in base64.</summary>
     private const int MaxTransactionBytes = 2 * StoreLimits.PageBytes;
 
+    private const int DeletesAtOnce = 64;
+
     /// <summary>Any other status would tell the caller that the transaction had no effect.</summary>
     private static readonly Problem ResultsDropped = new(StatusCodes.Status504GatewayTimeout, FailureKind.Overloaded,
         "a branch of the transaction was executed, but the replica has no memory for its results; read the keys again");
@@ -39,6 +41,17 @@ internal sealed class WriteRoutes(StoreClient store, IDetachedLocks locks, bool 
         }
     }
 
+    public async Task DeletePrefixAsync(ApiRequest request)
+    {
+        // An empty prefix is more likely an unset variable in a script than a request to delete everything.
+        var range = request.Prefix() is { Length: > 0 } prefix
+            ? KeyRange.Prefix(prefix)
+            : throw ApiException.Invalid("the prefix to delete must not be empty");
+        request.AuthorizeReadAndWrite(range);
+        var deleted = await (hasTotalOrder ? DeleteRangeAsync(request, range) : DeleteEachAsync(request, range));
+        await JsonBody.SendAsync(request.Context, json => json.WriteNumber("deleted", deleted));
+    }
+
     public async Task TransactAsync(ApiRequest request)
     {
         if (await request.ReadBodyAsync(MaxTransactionBytes, "a transaction") is { } body)
@@ -57,9 +70,9 @@ internal sealed class WriteRoutes(StoreClient store, IDetachedLocks locks, bool 
         var key = request.Key();
         var read = new Scan(KeyRange.Of(key)) { KeysOnly = true };
         request.AuthorizeReadAndWrite(read.Range);
+        var when = await EntityTags.ConditionsOfAsync(request, key, store);
         var found = await store.DoAsync<ConditionalResult>(
-            new Conditional(EntityTags.ConditionsOf(request, key), [read], [read]) { HasPriority = true },
-            request.Aborted);
+            new Conditional(when, [read], [read]) { HasPriority = true }, request.Aborted);
         if (found.Results is not [ScanResult { Entries: [var entry] }])
         {
             await request.RefuseAsync(StatusCodes.Status404NotFound, "the key does not exist; write it again");
@@ -82,6 +95,35 @@ internal sealed class WriteRoutes(StoreClient store, IDetachedLocks locks, bool 
 
     private static Task RefuseUnmetAsync(ApiRequest request) => request.RefuseAsync(
         StatusCodes.Status412PreconditionFailed, "the key does not meet the precondition; read it again");
+
+    private async Task<long> DeleteRangeAsync(ApiRequest request, KeyRange range) =>
+        ((DeleteResult)(await ExecuteAsync(request, new([], [new DeleteRange(range)], []))).Results[0]).Deleted;
+
+    /// <summary>Without a total order, no command deletes a range.</summary>
+    private async Task<long> DeleteEachAsync(ApiRequest request, KeyRange range)
+    {
+        var (deleted, batchSize) = (0L, 1);
+        var scan = new Scan(range) { KeysOnly = true };
+        try
+        {
+            // The first key goes alone, so that a request that is refused for every key certainly has no effect.
+            for (var hasMore = true; hasMore; batchSize = DeletesAtOnce)
+            {
+                var page = await store.ScanPageAsync(scan with { Limit = batchSize }, request.Aborted);
+                var deletes = page.Entries.Select(entry => DeleteRangeAsync(request, KeyRange.Of(entry.Key)));
+                deleted += (await Task.WhenAll(deletes)).Sum();
+                hasMore = page.HasMore;
+                scan = hasMore ? scan with { Range = range.After(page.Entries[^1].Key) } : scan;
+            }
+
+            return deleted;
+        }
+        catch (Exception fault) when (batchSize > 1 && fault is PaxiException or ApiException)
+        {
+            throw new ApiException(StatusCodes.Status504GatewayTimeout,
+                $"at least {deleted} keys were deleted, and others may remain: {fault.Message}");
+        }
+    }
 
     /// <returns>The time to live, or zero if the lease has ended.</returns>
     private async Task<TimeSpan> RenewLeaseAsync(ApiRequest request, StoreEntry entry)
@@ -130,7 +172,8 @@ internal sealed class WriteRoutes(StoreClient store, IDetachedLocks locks, bool 
     /// <summary>Returns null after it has answered that a precondition is not met.</summary>
     private async Task<StoreResult?> WriteAsync(ApiRequest request, string key, StoreOperation write)
     {
-        var result = await ExecuteAsync(request, new Conditional(EntityTags.ConditionsOf(request, key), [write], []));
+        var when = await EntityTags.ConditionsOfAsync(request, key, store);
+        var result = await ExecuteAsync(request, new Conditional(when, [write], []));
         if (!result.Succeeded)
         {
             await RefuseUnmetAsync(request);

@@ -65,6 +65,9 @@ internal sealed class RestHandler(
     /// <summary>Set by a node before the first request.</summary>
     public ApiEndpoint? Api { get; set; }
 
+    /// <summary>Set by a node before the first request.</summary>
+    public ApiSelection Selection { get; set; } = new(isReserved: false, [], static _ => { });
+
     public async Task HandleAsync(HttpContext context)
     {
         Answers.Protect(context);
@@ -109,13 +112,13 @@ internal sealed class RestHandler(
                 AccessGuard.Dismiss(context);
             }
 
-            ApiVersion.ConfirmIfRequested(context);
+            Selection.TrySelect(context, target.TrimStart('/'));
             return Answers.TextAsync(
                 context, StatusCodes.Status400BadRequest, "the path must be / and a percent-encoded key");
         }
 
         var route = (Page is null ? null : PageEndpoint.RouteOf(context.Request, path)) ?? Routes.Of(path);
-        route = route == Route.Key && ApiVersion.ConfirmIfRequested(context) ? Route.Api : route;
+        route = route == Route.Key && Selection.TrySelect(context, path.Segment) ? Route.Api : route;
         return accessGuard is null
             ? ServeAsync(context, path, route, store, caller: null)
             : GuardAsync(context, path, route, accessGuard);
@@ -150,6 +153,8 @@ internal sealed class RestHandler(
             : null;
         return refusal is not null ? Answers.TextAsync(context, StatusCodes.Status403Forbidden, refusal) : route switch
         {
+            Route.Key or Route.Json when Selection.CheckKeyRequest(context.Request, path) is { } mistake =>
+                Answers.TextAsync(context, StatusCodes.Status400BadRequest, mistake),
             Route.Key => keys.HandleAsync(context, path),
             Route.Api => Api!.HandleAsync(context, path, caller, accessGuard),
             Route.Json => keys.PostJsonAsync(context),

@@ -113,6 +113,8 @@ internal static class Operations
         (Route.Api, "DELETE /v1/kv/a/k", "write:a"),
         (Route.Api, "POST /v1/renew/b/e/2", B),
         (Route.Api, "GET /v1/list/a/", "read:a"),
+        (Route.Api, "HEAD /v1/watch/a/k", "read:a"),
+        (Route.Api, "DELETE /v1/list/b/", B),
         (Route.Api, "GET /v1/list/a", "read:every"),
         (Route.Api, "GET /v1/watch/a/?prefix=true&state=true", "read:a"),
         (Route.Api, "GET /v1/watch/?prefix=true", "read:every"),

@@ -67,7 +67,8 @@ internal sealed class ApiReplica(string settings, ConnectionBudget? budget = nul
         };
         foreach (var header in headers.Append("Paxi-Api: 1").Select(static header => header.Split(": ")))
         {
-            message.Headers.TryAddWithoutValidation(header[0], header[1]);
+            Assert.True(message.Headers.TryAddWithoutValidation(header[0], header[1])
+                || message.Content!.Headers.TryAddWithoutValidation(header[0], header[1]));
         }
 
         return _http.SendAsync(message, HttpCompletionOption.ResponseHeadersRead);

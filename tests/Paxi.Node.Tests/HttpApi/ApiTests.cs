@@ -240,6 +240,70 @@ public sealed class ApiTests(ApiReplicas replicas) : IClassFixture<ApiReplicas>
         }
 
         await api.ExpectAsync(404, "GET kv/plain");
+        Assert.Single(api.Cluster.Console.Lines, static line => line.Contains("/v1/lock/{name} had no header"));
+    }
+
+    [Theory]
+    [InlineData("Paxi-Lock")]
+    [InlineData("Last-Event-ID")]
+    public async Task Without_the_header_a_request_with_another_header_of_the_api_is_refused(string header)
+    {
+        var api = await replicas.OfAsync("paxos");
+        using var http = new HttpClient { BaseAddress = api.Cluster.Settings.Replicas[0].Rest };
+        http.DefaultRequestHeaders.Add(header, "1");
+        using var response = await http.PutAsync("v1/kv/forgotten", content: null);
+        Assert.Equal(400, (int)response.StatusCode);
+        await api.ExpectAsync(404, "GET kv/v1/kv/forgotten");
+    }
+
+    [Theory]
+    [MemberData(nameof(Protocols))]
+    public async Task Conditional_requests_and_head_follow_http(string protocol)
+    {
+        var api = await replicas.OfAsync(protocol);
+        var tag = (await api.ExpectAsync(204, "PUT kv/http v")).Tag;
+        Assert.Equal(new ApiAnswer(200, "", tag), await api.SendAsync("HEAD kv/http"));
+        Assert.Equal(new ApiAnswer(304, "", tag), await api.SendAsync("GET kv/http", $"If-None-Match: \"x\", W/{tag}"));
+        await api.ExpectAsync(200, "GET kv/http", "If-None-Match: \"9999\"", $"If-Match: {tag}");
+        await api.ExpectAsync(412, "GET kv/http", "If-Match: \"9999\"");
+        await api.ExpectAsync(200, "HEAD watch/http");
+        await api.ExpectAsync(200, "HEAD list/http");
+        await api.ExpectAsync(404, "HEAD lock/http");
+        await api.ExpectAsync(204, "PUT kv/http w", $"If-Match: \"9999\", {tag}");
+        await api.ExpectAsync(412, "PUT kv/http x", $"If-Match: \"9999\", {tag}");
+    }
+
+    [Theory]
+    [MemberData(nameof(Protocols))]
+    public async Task Bodies_as_json_clients_write_them_are_accepted_and_none_is_ignored(string protocol)
+    {
+        var api = await replicas.OfAsync(protocol);
+        await api.ExpectAsync(200, "POST txn \uFEFF" + """
+            {"if": [{"key": "nulls", "revision": null, "exists": false}], "else": null,
+             "then": [{"op": "put", "key": "nulls", "value": "v", "value_base64": null, "ttl": null},
+                      {"op": "get", "key": "other", "value": null}]}
+            """);
+        await api.ExpectAsync(204, "DELETE kv/nulls {}", "If-Match: *");
+        var held = await api.ExpectAsync(201, "POST lock/body?ttl=1h first");
+        await api.ExpectAsync(200, "PUT lock/body first", held.LockHeader);
+        await api.ExpectAsync(200, "PUT lock/body {}", held.LockHeader);
+        await api.ExpectAsync(400, "PUT lock/body second", held.LockHeader);
+    }
+
+    [Theory]
+    [MemberData(nameof(Protocols))]
+    public async Task A_prefix_is_listed_without_values_and_deleted_under_a_lock(string protocol)
+    {
+        var api = await replicas.OfAsync(protocol);
+        await Task.WhenAll(Enumerable.Range(0, 70).Select(number => api.Client.SetAsync($"d/{number}", "v")));
+        await api.ExpectAsync(204, "PUT kv/d0 neighbor");
+        var held = await api.ExpectAsync(201, "POST lock/deleter?ttl=1h");
+        await api.ExpectAsync(410, "DELETE list/d/", held.LockHeader.Replace(": ", ": 1"));
+        var names = (await api.ExpectAsync(200, "GET list/d/?values=false"))["entries"]!.AsArray();
+        Assert.Equal(70, names.Count(static entry => entry!["value"] is null));
+        Assert.Equal(70, (int?)(await api.ExpectAsync(200, "DELETE list/d/", held.LockHeader))["deleted"]);
+        Assert.Equal(0, (int?)(await api.ExpectAsync(200, "DELETE list/d/"))["deleted"]);
+        await api.ExpectAsync(200, "GET kv/d0");
     }
 
     [Fact]
@@ -267,6 +331,12 @@ public sealed class ApiTests(ApiReplicas replicas) : IClassFixture<ApiReplicas>
     [InlineData(400, "PUT kv/bad v", "Paxi-Lock: ")]
     [InlineData(400, "PUT kv/bad v", "Paxi-Lock: 1.1.1.!")]
     [InlineData(400, "DELETE kv/bad", "If-None-Match: *")]
+    [InlineData(400, "PUT kv/bad v", "Content-Range: bytes 8-8/9")]
+    [InlineData(400, "PUT kv/bad v", "If-Match: W/\"3\"")]
+    [InlineData(400, "POST renew/bad {\"ttl\": 60}")]
+    [InlineData(400, "DELETE kv/bad only if this is the value")]
+    [InlineData(400, "DELETE list/")]
+    [InlineData(400, "POST lock/bad?id=1")]
     [InlineData(400, "GET list/b/?after=a")]
     [InlineData(400, "GET watch/bad?state=yes")]
     [InlineData(400, "POST lock/bad?wait=2h")]

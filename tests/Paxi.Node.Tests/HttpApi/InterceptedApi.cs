@@ -6,6 +6,7 @@ using Paxi.Actors.Security;
 using Paxi.Actors.Store;
 using Paxi.Node.HttpApi;
 using Paxi.Node.Rest;
+using Xunit;
 
 namespace Paxi.Node.Tests.HttpApi;
 
@@ -18,11 +19,14 @@ internal sealed class InterceptedApi(Func<Command, CancellationToken, Task<Reply
     public StoreClient Store => field ??= new StoreClient(RecordAsync, TimeProvider.System);
 
     /// <returns>The status and the outcome, separated by a space.</returns>
-    public async Task<string> SendAsync(string method, string path, Caller? caller = null)
+    public async Task<string> SendAsync(
+        string method, string path, Caller? caller = null, CancellationToken aborted = default)
     {
         var context = new DefaultHttpContext { Request = { Method = method, Headers = { ["Paxi-Api"] = "1" } } };
         var api = new ApiEndpoint(Store, hasTotalOrder, ReadMode.Log, static () => 1, new(new(1, 1)), default);
-        await api.HandleAsync(context, new RestPath($"v1/{path}", ""), caller, guard: null);
+        context.RequestAborted = aborted;
+        Assert.True(RestPath.TryParse($"/v1/{path}", out var parsed));
+        await api.HandleAsync(context, parsed, caller, guard: null);
         return $"{context.Response.StatusCode} {context.Response.Headers["Outcome"]}".TrimEnd();
     }
 

@@ -21,15 +21,17 @@ internal static class OpenApi
 
     public static void Check(string method, string path, int status, string? contentType, string body)
     {
+        var isHead = method == "HEAD";
+        method = isHead ? "GET" : method;
         var operation = Operations.SingleOrDefault(one =>
             one.Method == method && path.StartsWith(one.Template.Split('{')[0], StringComparison.Ordinal)).Operation;
-        var response = status is < 300 or 404 or 409 or 410 or 412
+        var response = status is < 400 or 404 or 409 or 410 or 412
             ? operation["responses"]![$"{status}"]
-            : Operations.First().Operation["responses"]!["default"];
+            : Operations.First(static one => one.Method == "GET").Operation["responses"]!["default"];
         Assert.True(response is not null, $"{status} is not documented for {method} {path}: {body}");
         var content = Resolve(response)["content"]?.AsObject().Single();
         Assert.Equal(content?.Key, contentType);
-        if (contentType?.EndsWith("json", StringComparison.Ordinal) == true)
+        if (!isHead && contentType?.EndsWith("json", StringComparison.Ordinal) == true)
         {
             // The parser rejects the escapes of a binary key only when the string is read.
             CheckValue(JsonNode.Parse(body)!, Resolve(content!.Value.Value!["schema"]));

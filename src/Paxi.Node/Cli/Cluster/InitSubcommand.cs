@@ -139,6 +139,10 @@ internal static class InitSubcommand
             "1.3" = "http://127.0.0.1:8082"
           }
 
+          # Turn this on to use the HTTP API with plain URLs, such as http://127.0.0.1:8080/v1/kv/greeting. While it is
+          # off, such a path is a key unless the request has the header Paxi-Api: 1 (docs/guides/http.md).
+          reserve-v1 = off
+
           # Uncomment this to serve etcd clients as well.
           # etcd-address {
           #   "1.1" = "http://127.0.0.1:2379"

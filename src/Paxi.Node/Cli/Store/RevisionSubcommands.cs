@@ -82,6 +82,7 @@ internal static class RevisionSubcommands
             context.Error.WriteLine(from == 0 && batches.Current.Revision == 0
                 ? "watching; each key has its own revisions"
                 : $"watching from revision {Math.Max(from, batches.Current.Revision + 1)}");
+            var wasStale = false;
             while (left > 0 && !Posix.HasOutputEnded() && await batches.MoveNextAsync())
             {
                 var changes = batches.Current.Changes.Take((int)Math.Min(left, int.MaxValue)).ToArray();
@@ -89,6 +90,14 @@ internal static class RevisionSubcommands
                 if (batches.Current.HasGap)
                 {
                     context.Error.WriteLine("gap: the watch was interrupted; the newest state of changed keys follows");
+                }
+
+                if (batches.Current.IsStale != wasStale)
+                {
+                    wasStale = !wasStale;
+                    context.Error.WriteLine(wasStale
+                        ? "stale: the watch has no contact with a quorum, so changes may arrive late"
+                        : "the watch is in contact with a quorum again");
                 }
 
                 Print(context, changes, call.IsJson);

@@ -1,0 +1,4 @@
+namespace Paxi.Client.WatchesAndLeases;
+
+/// <summary>The properties in which all watches of a channel agree.</summary>
+internal readonly record struct ChannelKind(bool WantsPrevious, bool IsPinned, bool IsCutOff);
