@@ -6,21 +6,23 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Decides with which peer the learner compares its whole table next: with each one after a start, and later when
-/// <see cref="GapRepair"/> was not enough. One comparison runs at a time.
+/// Schedules anti-entropy, in which the learner compares its whole table of executed slots with a peer's. It compares
+/// with each peer after a start, and later when <see cref="GapRepair"/> was not enough. One comparison runs at a time.
 /// </summary>
 internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions options)
 {
     /// <summary>The election timeouts that a replica allows for its connections to other zones after a start.</summary>
     private const int ConnectTimeouts = 4;
 
-    /// <summary>The election timeouts that it allows a peer for its recovered votes, from the first contact.</summary>
+    /// <summary>
+    /// The election timeouts, from the first contact, in which a peer should settle its recovered votes.
+    /// </summary>
     private const int SettleTimeouts = 60;
 
-    /// <summary>The last resort, for tables that are never seen to be equal.</summary>
-    private static readonly TimeSpan LongestDifference = TimeSpan.FromSeconds(30);
+    /// <summary>Tables that have differed for this long are compared even if they are still changing.</summary>
+    private static readonly TimeSpan MaxDifferenceAge = TimeSpan.FromSeconds(30);
 
-    /// <summary>The own zone comes first, because it is near.</summary>
+    /// <summary>The peers, with those of the local zone first, because they are near.</summary>
     private readonly Peer[] _peers =
     [
         .. context.Members.Where(id => id != context.Self).OrderBy(id => id.Zone != context.Self.Zone)
@@ -33,7 +35,7 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
     private (Peer Peer, TimeSpan Since, bool HadCaughtUp)? _running;
     private TimeSpan? _connectedBy;
 
-    /// <summary>Whether every peer has been heard since the start, or has had its time.</summary>
+    /// <summary>Whether every peer has been heard since the start, or the time to connect has passed.</summary>
     private bool _isConnected;
 
     /// <summary>Whether this replica has had all of a peer's table after that peer had caught up.</summary>
@@ -49,8 +51,8 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
     public bool HasCompared { get; private set; }
 
     /// <summary>
-    /// After a restart of all replicas, a write may exist only in another replica's votes, and is in no table until it
-    /// is decided again. A peer that has caught up has waited for those votes already.
+    /// Whether the peers' recovered votes need no longer be waited for. After a restart of all replicas, a write may
+    /// exist only in such a vote until it is decided again. A peer that has caught up has already waited for them.
     /// </summary>
     public bool HavePeersSettled(TimeSpan now) =>
         Array.Exists(_peers, static peer => peer is { IsCompared: true, HasCaughtUp: true })
@@ -93,14 +95,17 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
             || (peer.HasSettled == true && !result.IsNewStart && !result.IsRepeated);
     }
 
-    /// <summary>A difference is usually on its way. Once nothing moves any more, it was lost.</summary>
+    /// <summary>
+    /// Compares a heartbeat's digest with the local one. A difference usually means that decisions are in transit. If
+    /// neither table changes any more, those decisions were lost, and a comparison is scheduled.
+    /// </summary>
     /// <returns>Whether the tables are equal.</returns>
     public bool OnBeat(Beat beat, TableKnown own, TimeSpan now)
     {
         var (peer, table, ownTable) = (Find(beat.From), (beat.Objects, beat.Digest), (own.Objects, own.Digest));
         if (peer.Table != table || peer.OwnTable != ownTable)
         {
-            (peer.Table, peer.OwnTable, peer.MovedAt) = (table, ownTable, now);
+            (peer.Table, peer.OwnTable, peer.ChangedAt) = (table, ownTable, now);
         }
 
         if (table == ownTable)
@@ -113,10 +118,10 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
             return true;
         }
 
-        // A heartbeat between two ticks repeats the last table, so two equal ones do not show that it stands still.
-        var stands = now - peer.MovedAt > 1.5 * options.HeartbeatInterval;
+        // A heartbeat between two ticks repeats the last digest, so two equal ones do not show an unchanged table.
+        var isStable = now - peer.ChangedAt > 1.5 * options.HeartbeatInterval;
         var since = peer.DiffersSince ??= now;
-        if ((stands && !context.Saturation.MayBeQueued(since, now)) || now - since > LongestDifference)
+        if ((isStable && !context.Saturation.MayBeQueued(since, now)) || now - since > MaxDifferenceAge)
         {
             (peer.IsWanted, peer.OwnTable, peer.DiffersSince) = (true, null, now);
         }
@@ -170,12 +175,12 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
     {
         public ReplicaId Id => id;
 
-        /// <summary>Null until it is heard or late.</summary>
+        /// <summary>Null until the peer has been heard or is late.</summary>
         public bool? IsReachable { get; set; }
 
         public bool HasCaughtUp { get; set; }
 
-        /// <summary>Null until it says so, which a replica of an earlier release never does.</summary>
+        /// <summary>Whether the peer has settled its recovered votes. Releases up to 0.3.0 leave it null.</summary>
         public bool? HasSettled { get; set; }
 
         public TimeSpan? SettledBy { get; set; }
@@ -191,13 +196,13 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
 
         public bool IsAwaited => IsReachable != false && !IsCompared && !HasFailed;
 
-        /// <summary>At its last heartbeat.</summary>
+        /// <summary>The summary of the peer's table in its last heartbeat.</summary>
         public (long Objects, ulong Digest)? Table { get; set; }
 
-        /// <summary>This replica's at that time.</summary>
+        /// <summary>The summary of the local table when that heartbeat arrived.</summary>
         public (long Objects, ulong Digest)? OwnTable { get; set; }
 
-        public TimeSpan MovedAt { get; set; }
+        public TimeSpan ChangedAt { get; set; }
 
         public TimeSpan? DiffersSince { get; set; }
 

@@ -7,9 +7,9 @@ using Paxi.Protocols.WPaxos.Shared;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Prepares the tables that the roles of the last epoch have kept. It removes the erased keys, and makes the tables
-/// agree, because the last messages between the roles were lost when they stopped. The learner's table counts, because
-/// all its states are durable.
+/// Prepares the tables that the roles of the previous epoch have kept in memory. It removes the erased keys, and makes
+/// the tables agree, because the last messages between the roles were lost when they stopped. The learner's table is
+/// authoritative, because all its states are durable.
 /// </summary>
 internal static class EpochHandover
 {

@@ -6,8 +6,9 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Asks the peers for their recent slots when announcements may have been lost. RepairMessages.cs describes the
-/// protocol. Each peer gets one request at a time, with a heartbeat, and none while its link is saturated.
+/// Asks the peers for their recent slots after a gap, which is a period in which announcements of decisions may have
+/// been lost (RepairMessages.cs). Each peer gets one request at a time, with a heartbeat, and none while its link is
+/// saturated.
 /// </summary>
 internal sealed class GapRepair(ReplicaContext context, WPaxosOptions options, ComparisonSchedule comparisons)
 {
@@ -52,10 +53,10 @@ internal sealed class GapRepair(ReplicaContext context, WPaxosOptions options, C
         else if (!result.IsIntact)
         {
             owner.Add(new Gap(VoteSet.Empty.With(owner.Member), owner.CoveredUpTo));
-            owner.IsHandedOn = false;
+            owner.AreOthersAsked = false;
         }
 
-        // What arrives over a saturated link may have been sent long ago.
+        // A message that arrives over a saturated link may have been sent long ago.
         if (!context.Saturation.MayBeQueued(owner.CoveredUpTo, now, owner.Id))
         {
             owner.CoveredUpTo = now;
@@ -132,13 +133,15 @@ internal sealed class GapRepair(ReplicaContext context, WPaxosOptions options, C
         peer.Add(asked.Gap);
     }
 
-    /// <summary>The owner cannot list its slots, but the other peers may have executed some of them.</summary>
+    /// <summary>
+    /// An unreachable or restarted owner cannot list its slots, but other peers may have executed them.
+    /// </summary>
     private void AskOthers(Peer owner, TimeSpan now)
     {
-        var since = owner.IsHandedOn
+        var since = owner.AreOthersAsked
             ? owner.CoveredUpTo
             : new[] { owner.CoveredUpTo, owner.Open?.Since ?? now, owner.Asked?.Gap.Since ?? now }.Min();
-        owner.IsHandedOn = true;
+        owner.AreOthersAsked = true;
         foreach (var peer in _peers)
         {
             peer.Add(new Gap(VoteSet.Empty.With(owner.Member), since));
@@ -147,7 +150,8 @@ internal sealed class GapRepair(ReplicaContext context, WPaxosOptions options, C
 
     private void Ask(Peer peer, Gap gap, TimeSpan now)
     {
-        // The peer counts back from when the request arrives, which is within the timeout if the answer is.
+        // The peer counts back from the request's arrival. Adding the timeout allows for the time in transit, because
+        // the request is repeated if its answer takes longer.
         var timeout = TimeSpan.FromTicks(
             Math.Max(options.RetransmitInterval.Ticks, Math.Min(peer.Timeout.Ticks, MaxTimeout.Ticks)));
         var age = (int)Math.Min((now - gap.Since + Margin + timeout).TotalMilliseconds, int.MaxValue);
@@ -168,18 +172,18 @@ internal sealed class GapRepair(ReplicaContext context, WPaxosOptions options, C
 
         public int Member => member;
 
-        /// <summary>Until then, its announcements have arrived or are part of a gap.</summary>
+        /// <summary>Up to this time, the peer's announcements have arrived or belong to a recorded gap.</summary>
         public TimeSpan CoveredUpTo { get; set; }
 
         /// <summary>Whether the other peers are asked for the gaps that this one has left unanswered.</summary>
-        public bool IsHandedOn { get; set; }
+        public bool AreOthersAsked { get; set; }
 
-        /// <summary>False for a replica that does not know <see cref="RecentRequest"/>.</summary>
+        /// <summary>Whether the peer knows <see cref="RecentRequest"/>, which releases up to 0.3.0 do not.</summary>
         public bool CanAnswer { get; set; }
 
         public bool IsEqual { get; set; }
 
-        /// <summary>What this peer has yet to be asked for.</summary>
+        /// <summary>The gap for which this peer has not been asked yet.</summary>
         public Gap? Open { get; set; }
 
         public Request? Asked { get; set; }

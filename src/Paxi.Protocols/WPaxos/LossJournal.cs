@@ -34,7 +34,9 @@ internal sealed class LossJournal
     private readonly VoteReplay _replay;
     private readonly List<JournalWrite> _writes = [];
 
-    /// <summary>The next object with votes, for each length of a name, which is how the votes are sorted.</summary>
+    /// <summary>
+    /// The next object with votes, by the length of its name, because votes are sorted by that first.
+    /// </summary>
     private readonly Dictionary<int, ObjectKey?> _nextVoted = [];
 
     private long _bytes;
@@ -56,7 +58,7 @@ internal sealed class LossJournal
                 return [];
             }
 
-            // Every surviving voter has synced. Another replica may hold slots that they have never seen.
+            // Every surviving voter has synced. Any other replica may have slots that they lack, so it starts empty.
             return WPaxosJournal.ReadSynced(store) == loss.JointEpoch
                 ? new LossJournal(context(), loss).RewriteFrom(next)
                 : [.. WPaxosJournal.EraseAll(store), Progress(loss, next: null)];
@@ -176,7 +178,9 @@ internal sealed class LossJournal
         _bytes += _writes[^1].Value.Length;
     }
 
-    /// <summary>Few objects have votes, and all requests would wait for a seek for each of the others.</summary>
+    /// <summary>
+    /// Avoids a disk seek for each object. Few objects have votes, and requests wait for the rewrite.
+    /// </summary>
     private bool HasVotes(ObjectKey key)
     {
         if (!_nextVoted.TryGetValue(key.Length, out var next) || next < key)

@@ -8,8 +8,8 @@ using Paxi.Protocols.WPaxos.Shared;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Sends the heartbeats, suspects the peers that are silent, and has the learner repair what it has missed. It suspects
-/// a slow replica wrongly, which costs a steal but never safety.
+/// The failure detector. It sends heartbeats, suspects silent peers, and has the learner fetch missed decisions. It may
+/// wrongly suspect a slow replica, which costs a steal but never affects safety.
 /// <para>
 /// Peers forward requests to a replica that sends heartbeats. A replica therefore sends <see cref="NoQuorum"/> instead,
 /// unless it hears a phase-2 quorum that also hears it, or <see cref="PartialBeat"/> if that depends on the key.
@@ -31,7 +31,7 @@ internal sealed class PeersActor : RoleActor
 
     /// <summary>Whether the repairs of the last epoch continue, so that a sweep causes no comparison.</summary>
     private readonly bool _continuesRepairs;
-    private TableKnown _own = new(0, 0, HasCaughtUp: false, Dropped: 0, HasSettled: false);
+    private TableKnown _ownTable = new(0, 0, HasCaughtUp: false, Dropped: 0, HasSettled: false);
     private AnnouncedHere? _announced;
     private bool _hearsQuorum = true;
     private VoteSet _reached;
@@ -55,7 +55,8 @@ internal sealed class PeersActor : RoleActor
         _hasCaughtUp = TableKnown.HadCaughtUp(context);
         _isComplete = _hasCaughtUp && kept is not { IsComplete: false };
 
-        // Below level 5, a peer may have lost its list of recent slots. What a lagging voter has missed is not recent.
+        // At level 0, a peer may run release 0.4.0, which forgets its recent slots with each epoch. A voter that has
+        // skipped an epoch or is still fetching has missed more than the recent slots.
         _continuesRepairs = _isResumed && _isComplete && context.Epoch.Level > 0
             && context.Epoch.Number == kept!.Epoch + 1
             && context.KeptFromLastEpoch<TableKnown>(nameof(TableKnown)) is { IsFetching: false };
@@ -67,7 +68,7 @@ internal sealed class PeersActor : RoleActor
             _gaps.Resume(context);
 
             // Heartbeats with empty tables would look equal, and hide for how long the tables have differed.
-            _own = kept!.Own with { Dropped = 0 };
+            _ownTable = kept!.Own with { Dropped = 0 };
         }
     }
 
@@ -88,8 +89,8 @@ internal sealed class PeersActor : RoleActor
             case PartialBeat limited when Find(limited.Beat.From) is { } peer:
                 OnBeat(peer, limited.Beat, limited.Reached);
                 break;
-            case NoQuorum said when Find(said.From) is { } peer:
-                Hear(peer, VoteSet.Empty, said.HearsYou);
+            case NoQuorum report when Find(report.From) is { } peer:
+                Hear(peer, VoteSet.Empty, report.HearsYou);
                 _gaps.OnHeard(peer.Id, isEqual: false, Now);
                 break;
             case BeatDeferred deferred when Find(deferred.From) is { } peer:
@@ -119,7 +120,7 @@ internal sealed class PeersActor : RoleActor
                 break;
             case AnnounceStop:
                 _isStopping = true;
-                SendBeat();
+                SendHeartbeat();
                 break;
             case RolesStarted:
                 OnStarted();
@@ -131,7 +132,7 @@ internal sealed class PeersActor : RoleActor
     }
 
     protected override void PostStop() =>
-        KeptTables.Keep(_context, new Kept(_context.Epoch.Number, _peers, _isComplete, _comparisons, _gaps, _own));
+        KeptTables.Keep(_context, new Kept(_context.Epoch.Number, _peers, _isComplete, _comparisons, _gaps, _ownTable));
 
     private void OnStarted()
     {
@@ -161,7 +162,7 @@ internal sealed class PeersActor : RoleActor
     {
         if (_context.Quorums.IndexOf(_context.Self) < 0)
         {
-            // Its table is behind, and nobody counts on it.
+            // A non-voter sends no heartbeats, because its table is behind and no replica depends on it.
             return;
         }
 
@@ -175,16 +176,16 @@ internal sealed class PeersActor : RoleActor
             }
         }
 
-        SendPacedBeat();
+        SendPacedHeartbeat();
         ScheduleDeadline();
         _gaps.OnTick(id => Find(id)!.IsReachable, Now);
         _comparisons.Continue(Now);
 
-        // For the next beat: this one must not wait for a learner that is at work.
+        // The answer is for the next heartbeat, so that a busy learner never delays one.
         AskLearner();
     }
 
-    private void SendPacedBeat()
+    private void SendPacedHeartbeat()
     {
         if (!CanVote || !Array.TrueForAll(_peers, AllowsDeferral))
         {
@@ -194,7 +195,7 @@ internal sealed class PeersActor : RoleActor
         var step = _pace.OnTick(Now);
         if (step != HeartbeatPace.Step.Omit)
         {
-            SendBeat();
+            SendHeartbeat();
         }
 
         if (step == HeartbeatPace.Step.SendAndDeferNext)
@@ -237,7 +238,7 @@ internal sealed class PeersActor : RoleActor
     private void OnBeat(Peer peer, Beat beat, VoteSet reached)
     {
         Hear(peer, reached, hearsUs: true);
-        var isEqual = _comparisons.OnBeat(beat, _own, Now);
+        var isEqual = _comparisons.OnBeat(beat, _ownTable, Now);
         if (!isEqual)
         {
             _pace.OnActivity(Now);
@@ -252,17 +253,17 @@ internal sealed class PeersActor : RoleActor
 
     private void OnTableKnown(TableKnown known)
     {
-        if (known.Dropped > _own.Dropped)
+        if (known.Dropped > _ownTable.Dropped)
         {
             _comparisons.WantAll();
         }
 
-        if (known != _own)
+        if (known != _ownTable)
         {
             _pace.OnActivity(Now);
         }
 
-        (_own, _hasCaughtUp) = (known, known.HasCaughtUp);
+        (_ownTable, _hasCaughtUp) = (known, known.HasCaughtUp);
         _isComplete = known.HasCaughtUp
             && (_isComplete || (known.HasSettled && known.Reached == _reached && _comparisons.CoversQuorum(Now)));
     }
@@ -287,7 +288,7 @@ internal sealed class PeersActor : RoleActor
         }
     }
 
-    private void SendBeat()
+    private void SendHeartbeat()
     {
         var reached = VoteSet.Empty;
         for (var member = 0; member < _peers.Length; member++)
@@ -301,7 +302,7 @@ internal sealed class PeersActor : RoleActor
         var served = groups.Count(group => group.Quorums.IsPhase2Quorum(reached));
         (_hearsQuorum, _reached) = (served == groups.Length, reached);
         var canVote = CanVote;
-        var beat = new Beat(_context.Self, _own.Objects, _own.Digest);
+        var beat = new Beat(_context.Self, _ownTable.Objects, _ownTable.Digest);
         IWireMessage heartbeat = _hearsQuorum ? beat : new PartialBeat(beat, reached);
         foreach (var peer in _peers.OfType<Peer>())
         {
@@ -313,8 +314,8 @@ internal sealed class PeersActor : RoleActor
             {
                 _context.Links.Send(peer.Id, announced with
                 {
-                    HasCaughtUp = _isComplete && _own.HasCaughtUp,
-                    HasSettled = _own.HasSettled && _own.Reached.Contains(index),
+                    HasCaughtUp = _isComplete && _ownTable.HasCaughtUp,
+                    HasSettled = _ownTable.HasSettled && _ownTable.Reached.Contains(index),
                 });
             }
         }
@@ -343,7 +344,7 @@ internal sealed class PeersActor : RoleActor
         if (_context.Quorums.IndexOf(_context.Self) >= 0 && (wasSilent || (wasSuspected && hearsUs && !_hearsQuorum)))
         {
             // If this waited for the next tick, the peers would take this replica's objects in the meantime.
-            SendBeat();
+            SendHeartbeat();
         }
     }
 
@@ -377,11 +378,12 @@ internal sealed class PeersActor : RoleActor
     /// started alone is ready for its own keys, and catches up when it reaches the others.
     /// </summary>
     private bool IsCatchingUp() => _context.Quorums.IndexOf(_context.Self) >= 0
-        && (!_hasCaughtUp || _own.IsFarBehind
+        && (!_hasCaughtUp || _ownTable.IsFarBehind
             || (!_isComplete && _context.KeyQuorums.Groups[0].Quorums.IsPhase2Quorum(_reached)));
 
     protected override RoleStatus Status() => StatusOf(WPaxosRoles.Peers,
-        ("suspected", string.Join(",", _peers.Where(static peer => peer is { IsSuspected: true }).Select(static peer => peer!.Id.ToString()))),
+        ("suspected", string.Join(",",
+            _peers.Where(static peer => peer is { IsSuspected: true }).Select(static peer => peer!.Id.ToString()))),
         ("hears-quorum", _hearsQuorum ? "yes" : "no"),
         ("catch_up", IsCatchingUp() ? "tables" : "none"),
         ("compared", _comparisons.Count),
@@ -401,8 +403,8 @@ internal sealed class PeersActor : RoleActor
         public TimeSpan Deferral { get; set; }
 
         /// <summary>
-        /// When it last sent <see cref="Announced"/>. A replica that sends none does not know
-        /// <see cref="BeatDeferred"/> either, and needs every heartbeat.
+        /// When the peer last sent <see cref="Announced"/>. Releases up to 0.3.0 send none. They do not know
+        /// <see cref="BeatDeferred"/> either, and need every heartbeat.
         /// </summary>
         public TimeSpan AnnouncedAt { get; set; } = TimeSpan.MinValue;
 
@@ -410,7 +412,9 @@ internal sealed class PeersActor : RoleActor
 
         public bool IsSuspected { get; set; }
 
-        /// <summary>Null until it reports that it lacks a quorum.</summary>
+        /// <summary>
+        /// The members that the peer reaches. It is null until the peer reports that it lacks a quorum.
+        /// </summary>
         public VoteSet? Reached { get; set; }
 
         public bool IsReachable => !IsLate && !IsSuspected;

@@ -14,7 +14,10 @@ using Paxi.Protocols.WPaxos.Sweeps;
 
 namespace Paxi.Protocols.WPaxos;
 
-/// <summary>WPaxos and its family; <see cref="Accepts"/>'s file has the protocol. They differ in the quorums, and in whether the owners are fixed.</summary>
+/// <summary>
+/// WPaxos (Ailijiang et al., TPDS 2020) and its variants, which run Multi-Paxos for each object. They differ in their
+/// quorums, and in whether the owners are fixed. WPaxosMessages.cs describes the protocol.
+/// </summary>
 public sealed class WPaxosProtocol : IProtocol
 {
     private static readonly ProtocolPromises s_promises =
@@ -26,16 +29,20 @@ public sealed class WPaxosProtocol : IProtocol
         };
 
     private readonly Func<ImmutableArray<ReplicaId>, WPaxosOptions, QuorumSystem> _quorums;
-    private readonly bool _isPlaced;
+    private readonly bool _hasFixedOwners;
 
-    private WPaxosProtocol(string name, bool isPlaced, Func<ImmutableArray<ReplicaId>, WPaxosOptions, QuorumSystem> quorums)
+    private WPaxosProtocol(
+        string name, bool hasFixedOwners, Func<ImmutableArray<ReplicaId>, WPaxosOptions, QuorumSystem> quorums)
     {
-        (Name, _isPlaced, _quorums) = (name, isPlaced, quorums);
+        (Name, _hasFixedOwners, _quorums) = (name, hasFixedOwners, quorums);
         Roles =
         [
-            Role(WPaxosRoles.Owners, (context, options) => Props.Create(() => new RouterActor(context, options, Map(context, options)))),
-            Role(WPaxosRoles.Acceptor, static (context, options) => Props.Create(() => new AcceptorActor(context, options))),
-            Role(WPaxosRoles.Learner, static (context, options) => Props.Create(() => new LearnerActor(context, options))),
+            Role(WPaxosRoles.Owners,
+                (context, options) => Props.Create(() => new RouterActor(context, options, Map(context, options)))),
+            Role(WPaxosRoles.Acceptor,
+                static (context, options) => Props.Create(() => new AcceptorActor(context, options))),
+            Role(WPaxosRoles.Learner,
+                static (context, options) => Props.Create(() => new LearnerActor(context, options))),
             Role(WPaxosRoles.Peers, static (context, options) => Props.Create(() => new PeersActor(context, options))),
             Role(WPaxosRoles.Sync, static (context, options) => Props.Create(() => new SyncActor(context, options))),
         ];
@@ -50,8 +57,8 @@ public sealed class WPaxosProtocol : IProtocol
         }
     }
 
-    /// <summary>Owners anywhere, stolen by policy; the flexible grid.</summary>
-    public static WPaxosProtocol WPaxos { get; } = new("wpaxos", isPlaced: false, Grid)
+    /// <summary>WPaxos: quorums are a flexible grid of zones, and a steal policy moves the objects.</summary>
+    public static WPaxosProtocol WPaxos { get; } = new("wpaxos", hasFixedOwners: false, Grid)
     {
         Promises = s_promises with
         {
@@ -61,11 +68,14 @@ public sealed class WPaxosProtocol : IProtocol
         },
     };
 
-    /// <summary>Owners anywhere, stolen by policy; majorities (Peluso et al., DSN 2016).</summary>
-    public static WPaxosProtocol M2Paxos { get; } = new("m2paxos", isPlaced: false, static (members, _) => QuorumSystem.Majority(members));
+    /// <summary>
+    /// M2Paxos (Peluso et al., DSN 2016): quorums are majorities, and a steal policy moves the objects.
+    /// </summary>
+    public static WPaxosProtocol M2Paxos { get; } =
+        new("m2paxos", hasFixedOwners: false, static (members, _) => QuorumSystem.Majority(members));
 
-    /// <summary>Owners by the partition map of the configuration; majorities.</summary>
-    public static WPaxosProtocol KPaxos { get; } = new("kpaxos", isPlaced: true, Placed);
+    /// <summary>KPaxos: quorums are majorities, and the setting <c>partition</c> fixes the owners.</summary>
+    public static WPaxosProtocol KPaxos { get; } = new("kpaxos", hasFixedOwners: true, PartitionedMajority);
 
     public string Name { get; }
 
@@ -89,7 +99,8 @@ public sealed class WPaxosProtocol : IProtocol
 
     private bool Sweeps => Name == "wpaxos";
 
-    public QuorumSystem CreateQuorums(ImmutableArray<ReplicaId> members, Config settings) => _quorums(members, WPaxosOptions.Create(settings));
+    public QuorumSystem CreateQuorums(ImmutableArray<ReplicaId> members, Config settings) =>
+        _quorums(members, WPaxosOptions.Create(settings));
 
     public void RegisterMessages(WireRegistry registry)
     {
@@ -100,7 +111,7 @@ public sealed class WPaxosProtocol : IProtocol
         }
     }
 
-    /// <summary>Removing a lost zone needs every survivor, so a voter can have missed only later sweeps.</summary>
+    /// <summary>A zone's loss is applied first. It needs every survivor, so only later sweeps can be missed.</summary>
     IReadOnlyList<JournalWrite> IProtocol.PrepareJournal(
         IJournalStore store, Epoch epoch, Func<ReplicaContext> context) =>
         LossJournal.Prepare(store, epoch, context) is [_, ..] writes ? writes : SweepJournal.Prepare(store, epoch);
@@ -129,15 +140,19 @@ public sealed class WPaxosProtocol : IProtocol
         return Sweeps && context.HasKeyValueStore ? options : options with { Reclaims = false };
     }
 
-    private PartitionMap? Map(ReplicaContext context, WPaxosOptions options) => _isPlaced ? new PartitionMap(context.Members, options.Partition) : null;
+    private PartitionMap? Map(ReplicaContext context, WPaxosOptions options) =>
+        _hasFixedOwners ? new PartitionMap(context.Members, options.Partition) : null;
 
-    /// <exception cref="ArgumentException">The ranges name a zone that these members have not: the change of the members that would lead there is refused.</exception>
-    private static QuorumSystem Placed(ImmutableArray<ReplicaId> members, WPaxosOptions options)
+    /// <exception cref="ArgumentException">
+    /// The ranges name a zone without members. A membership change that would cause this is refused.
+    /// </exception>
+    private static QuorumSystem PartitionedMajority(ImmutableArray<ReplicaId> members, WPaxosOptions options)
     {
         _ = new PartitionMap([.. members.Order()], options.Partition);
         return QuorumSystem.Majority(members);
     }
 
     private static QuorumSystem Grid(ImmutableArray<ReplicaId> members, WPaxosOptions options) =>
-        options.HasRows ? QuorumSystem.Grid(members) : QuorumSystem.FlexibleGrid(members, options.ZoneFaults, options.NodeFaults < 0 ? null : options.NodeFaults);
+        options.HasRows ? QuorumSystem.Grid(members)
+        : QuorumSystem.FlexibleGrid(members, options.ZoneFaults, options.NodeFaults < 0 ? null : options.NodeFaults);
 }

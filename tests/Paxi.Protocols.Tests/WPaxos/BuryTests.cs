@@ -16,7 +16,7 @@ public sealed class BuryTests
     private static readonly Share s_commit = new(ShareKind.Commit, default, [], Batch.NoOp, []);
 
     [Fact]
-    public void One_pass_buries_what_a_look_at_every_pair_does()
+    public void One_pass_discards_the_same_votes_as_a_comparison_of_every_pair()
     {
         var random = new SeededRandom(1);
         var buried = 0;

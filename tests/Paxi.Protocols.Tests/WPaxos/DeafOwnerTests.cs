@@ -72,7 +72,7 @@ public sealed class DeafOwnerTests
 
     /// <summary>A replica of the first release passes over what it does not know, and suspects whom it has no beat of.</summary>
     [Fact]
-    public void Replicas_that_know_beats_alone_take_over_a_timeout_later()
+    public void Replicas_that_know_only_plain_heartbeats_take_over_a_timeout_later()
     {
         var beatsAlone = Seams.Hands(static context => context.Sending(static (_, message) => message is Beat ? message : null));
         var protocol = new PlantedProtocol(new PlantedBug("beats alone", "", "")
@@ -115,7 +115,7 @@ public sealed class DeafOwnerTests
     [InlineData("kpaxos", "")]
     [InlineData("m2paxos", "")]
     [InlineData("wpaxos", "steal.adaptive = off")]
-    public void Who_hears_no_quorum_takes_nothing_however_often_it_is_asked(string algorithm, string settings)
+    public void A_replica_without_a_quorum_steals_nothing_however_often_it_is_asked(string algorithm, string settings)
     {
         using var cluster = Start(ProtocolList.Find(algorithm), 1, 5, settings);
         string[] keys = [.. OwnedByFirst(cluster), "new", "other"];

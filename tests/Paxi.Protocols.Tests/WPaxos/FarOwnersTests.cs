@@ -20,7 +20,7 @@ public sealed class FarOwnersTests
     [InlineData(1, 400, 800)]
     [InlineData(3, 400, 3200)]
     [InlineData(60, 400, 3200)]
-    public void Who_has_lost_gives_the_winner_time(int losses, int roundTrip, int longest) =>
+    public void A_replica_that_has_lost_gives_the_winner_time(int losses, int roundTrip, int longest) =>
         Assert.Equal(
             longest,
             Neighbours.MaxBackOff(losses, TimeSpan.FromMilliseconds(25), TimeSpan.FromMilliseconds(roundTrip))

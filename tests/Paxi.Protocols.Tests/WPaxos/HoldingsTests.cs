@@ -14,7 +14,7 @@ public sealed class HoldingsTests() : RoleSpec("acceptor", protocol: WPaxosProto
 
     /// <summary>Every promise and vote is told, whatever the size, in chunks that fit together.</summary>
     [Fact]
-    public void All_that_is_held_is_told_in_bounded_chunks()
+    public void All_promises_and_votes_are_reported_in_bounded_chunks()
     {
         const int Objects = 3000;
         for (var number = 0; number < Objects; number++)
@@ -38,7 +38,7 @@ public sealed class HoldingsTests() : RoleSpec("acceptor", protocol: WPaxosProto
 
     /// <summary>What was adopted survives: the ballot is not promised away below, the votes are told by promises.</summary>
     [Fact]
-    public void What_is_adopted_is_durable_before_it_is_said()
+    public void Adopted_votes_are_durable_before_they_are_acknowledged()
     {
         var key = new ObjectKey("x");
         Tell(new Adopt(5, [new Holding(key, Ballot(9, Third), 0, [Make("x", Ballot(4, Second), 1, "a"), Make("x", Ballot(9, Third), 2, "b")])]));

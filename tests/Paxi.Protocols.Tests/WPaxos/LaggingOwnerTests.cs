@@ -9,7 +9,7 @@ public sealed class LaggingOwnerTests() : OwnersSpec(zones: 1)
     private const long Covered = 5_000_000;
 
     [Fact]
-    public void It_goes_on_behind_what_a_state_covers_with_the_votes_that_it_finds_there()
+    public void An_owner_continues_after_a_checkpoint_with_the_votes_that_it_finds_there()
     {
         Propose("x=new", hops: byte.MaxValue);
         var ballot = Ballot(1, "1.1");

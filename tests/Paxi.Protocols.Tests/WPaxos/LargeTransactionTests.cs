@@ -16,7 +16,7 @@ public sealed class LargeTransactionTests
 
     /// <summary>Its own effect has made the objects too large for the copy that the client sends to the next replica.</summary>
     [Fact]
-    public void A_transaction_that_took_effect_is_not_refused_to_who_asks_again()
+    public void The_retry_of_a_transaction_that_took_effect_is_not_refused()
     {
         using var cluster = Start();
         var client = cluster.AddClient(null, static settings => settings with { Timeout = TimeSpan.FromSeconds(20), RetryInterval = TimeSpan.FromMilliseconds(300) });

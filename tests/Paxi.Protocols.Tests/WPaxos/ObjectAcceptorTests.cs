@@ -13,7 +13,7 @@ public sealed class ObjectAcceptorTests() : RoleSpec("acceptor", protocol: WPaxo
 
     /// <summary>That a slot is decided is known in memory alone; the vote may be all that is left of it. So it is told until a checkpoint covers it, whatever else the acceptor hears.</summary>
     [Fact]
-    public void A_vote_is_told_until_a_durable_state_covers_its_slot()
+    public void A_vote_is_reported_until_a_durable_state_covers_its_slot()
     {
         Vote(1, "first");
         Vote(2, "second");
@@ -29,7 +29,7 @@ public sealed class ObjectAcceptorTests() : RoleSpec("acceptor", protocol: WPaxo
 
     /// <summary>It was told of decided slots and has no votes there; none of that is durable. A vote that it gives there then is, and is told of.</summary>
     [Fact]
-    public void A_vote_in_a_slot_that_is_known_to_be_decided_is_told_of()
+    public void A_vote_in_a_decided_slot_is_still_reported()
     {
         Receive(new Decided(Third, [Make(Ballot(1, Third), 1, "first")]));
         Assert.Equal((0, 1, ""), Promise(2));

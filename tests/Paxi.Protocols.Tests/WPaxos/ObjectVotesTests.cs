@@ -17,7 +17,7 @@ public sealed class ObjectVotesTests
     [InlineData(1, int.MaxValue)]
     [InlineData(2, 40)]
     [InlineData(3, 2)]
-    public void It_holds_what_was_put_and_not_dropped_in_the_order_of_the_slots(int seed, int gaps)
+    public void Votes_stay_sorted_by_slot_when_they_are_added_and_dropped(int seed, int gaps)
     {
         var random = new Random(seed);
         var votes = new ObjectVotes();

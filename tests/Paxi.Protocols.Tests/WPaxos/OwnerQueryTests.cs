@@ -22,7 +22,7 @@ public sealed class OwnerQueryTests
     }
 
     [Fact]
-    public void With_owners_it_is_whoever_was_asked_first_and_nobody_for_a_key_never_written()
+    public void The_owner_is_the_replica_that_was_asked_first_and_an_unwritten_key_has_none()
     {
         using var cluster = Start("wpaxos", zones: 2);
         var answer = cluster.OwnerOf(cluster.Replicas[0], Key)!;

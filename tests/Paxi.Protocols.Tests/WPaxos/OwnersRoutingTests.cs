@@ -93,7 +93,7 @@ public sealed class RoutingTests() : OwnersSpec("steal.policy = consecutive, ste
 
     /// <summary>Requests of one burst to the same replica for the same gateway share a message.</summary>
     [Fact]
-    public void What_goes_to_the_same_replica_goes_together()
+    public void Requests_for_the_same_replica_are_forwarded_together()
     {
         Tell(new BallotSeen(Key("x"), Ballot(3, "3.2")));
         Tell(new BallotSeen(Key("y"), Ballot(3, "3.2")));
@@ -188,7 +188,7 @@ public sealed class RoutingTests() : OwnersSpec("steal.policy = consecutive, ste
     }
 
     [Fact]
-    public void Who_is_handed_an_object_takes_it()
+    public void A_replica_that_is_handed_an_object_takes_it()
     {
         Tell(new BallotSeen(Key("x"), Ballot(3, "2.1")));
         Known = (Ballot(3, "2.1"), 9);
@@ -256,7 +256,7 @@ public sealed class ImmediateStealTests() : OwnersSpec("steal.adaptive = off")
     /// Found by the swarm: with nine replicas after one key, each took it back with the next request, and there was nothing but phase 1. Who has lost an object gives the winner time.
     /// </summary>
     [Fact]
-    public void Who_has_just_lost_an_object_does_not_take_it_back_at_once()
+    public void A_replica_that_has_just_lost_an_object_does_not_take_it_back_at_once()
     {
         Own("x");
         Tell(new BallotSeen(Key("x"), Ballot(2, "3.1")));

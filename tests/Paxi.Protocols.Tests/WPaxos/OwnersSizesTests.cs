@@ -58,7 +58,7 @@ public sealed class OwnersSizesTests() : OwnersSpec("retransmit-interval = 50ms,
 
     /// <summary>A state machine may have long names. What is decided is told by them, on a round where there is room, else in messages of its own.</summary>
     [Fact]
-    public void What_is_decided_is_announced_in_pieces_that_fit()
+    public void Decisions_are_announced_in_messages_that_fit()
     {
         const int Objects = 100;
         string[] keys = [.. Enumerable.Range(0, Objects).Select(static number => $"{number:000}{new string('n', 16_000)}")];

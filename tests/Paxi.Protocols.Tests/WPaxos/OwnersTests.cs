@@ -111,7 +111,7 @@ public sealed class OwnersTests() : OwnersSpec("retransmit-interval = 50ms, hear
 
     /// <summary>Paxos Made Simple 2.2, P2c: the vote of the highest ballot is proposed again, gaps get no-ops, and own commands come after.</summary>
     [Fact]
-    public void What_phase_1_finds_is_proposed_again_before_anything_else()
+    public void Votes_found_in_phase_1_are_proposed_again_before_anything_else()
     {
         Known = (Ballot(4, "2.1"), 2);
         Propose("x=new", hops: 3);
@@ -213,7 +213,7 @@ public sealed class OwnersTests() : OwnersSpec("retransmit-interval = 50ms, hear
 
     /// <summary>What waits for room in the pipeline goes together when there is some.</summary>
     [Fact]
-    public void What_waits_together_goes_together()
+    public void Requests_that_wait_together_are_sent_together()
     {
         Own("x");
         for (var sequence = 1; sequence <= 5; sequence++)
@@ -265,7 +265,7 @@ public sealed class OwnersTests() : OwnersSpec("retransmit-interval = 50ms, hear
 
     /// <summary>Rivals do not duel: who is told of a higher ballot in phase 1 gives way to a winner that lives.</summary>
     [Fact]
-    public void Who_loses_phase_1_passes_the_commands_on()
+    public void A_replica_that_loses_phase_1_forwards_the_commands()
     {
         Propose("x=1");
         Sent<Prepare>();
@@ -276,7 +276,7 @@ public sealed class OwnersTests() : OwnersSpec("retransmit-interval = 50ms, hear
 
     /// <summary>When the winner is suspected the loser tries again, but after a pause.</summary>
     [Fact]
-    public void Who_loses_to_a_dead_replica_tries_again_after_a_pause()
+    public void A_replica_that_loses_to_a_dead_replica_tries_again_after_a_pause()
     {
         Tell(new PeerSuspected(Replica("2.2"), IsSuspected: true));
         Propose("x=1");
@@ -387,7 +387,7 @@ public sealed class OwnersTests() : OwnersSpec("retransmit-interval = 50ms, hear
 
     /// <summary>An open session, and what is no command, are answered here.</summary>
     [Fact]
-    public void What_needs_no_object_is_answered_at_once()
+    public void A_command_that_needs_no_object_is_answered_at_once()
     {
         Tell(new Propose(Block(7, 1, "", "nonsense")) { Asked = Self });
         var block = Assert.Single(Assert.Single(Told<Executed>()).Blocks);
@@ -399,7 +399,7 @@ public sealed class OwnersTests() : OwnersSpec("retransmit-interval = 50ms, hear
     }
 
     [Fact]
-    public void Too_much_that_waits_is_refused_as_a_whole()
+    public void A_whole_batch_is_refused_when_too_many_commands_wait()
     {
         Propose("x=1");
         var block = Block(1, 2, "x=2", "x=3", "x=4", "x=5", "x=6", "y=7");

@@ -89,7 +89,7 @@ public sealed class StealCountTests() : OwnersSpec("retransmit-interval = 50ms, 
     }
 
     [Fact]
-    public void What_a_replica_owned_before_it_restarted_is_no_steal()
+    public void Regaining_an_object_after_a_restart_is_not_a_steal()
     {
         Known = (Ballot(5, "1.1"), 9);
         Propose("z=1");
@@ -98,7 +98,7 @@ public sealed class StealCountTests() : OwnersSpec("retransmit-interval = 50ms, 
     }
 
     [Fact]
-    public void Who_loses_an_object_owns_one_less()
+    public void A_replica_that_loses_an_object_owns_one_less()
     {
         Own("x");
         Tell(new BallotSeen(Key("x"), Ballot(2, "3.1")));

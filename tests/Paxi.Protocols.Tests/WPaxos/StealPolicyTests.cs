@@ -77,7 +77,7 @@ public sealed class StealPolicyTests
     [InlineData("ema", 1.5, "paxi.steal.threshold = 1.5; with policy = ema it must be from 0.001 to 1")]
     [InlineData("consecutive", 0, "paxi.steal.threshold = 0; with policy = consecutive it must be from 1 to 1000000")]
     [InlineData("fair", 1, "paxi.steal.policy = fair; it must be one of: null, immediate, consecutive, majority, ema, share")]
-    public void What_cannot_be_is_said_in_one_line(string name, double threshold, string line) =>
+    public void Invalid_settings_are_reported_in_one_line(string name, double threshold, string line) =>
         Assert.Equal(line, Assert.Throws<ArgumentException>(() => StealPolicies.Find(name, threshold)).Message);
 
     private static IStealPolicy Make(string name, double threshold) => StealPolicies.Find(name, threshold)!();
@@ -104,7 +104,7 @@ public sealed class PartitionMapTests
     [InlineData("5:", "'5:' is not an existing zone with its first key")]
     [InlineData("1:,2", "'2' is not an existing zone with its first key")]
     [InlineData("1:m,2:a", "'2:a' does not come after the range before it")]
-    public void Ranges_that_cannot_be_are_told(string ranges, string what) =>
+    public void Invalid_ranges_are_reported(string ranges, string what) =>
         Assert.Equal($"paxi.partition = {ranges}: {what}; it must be hash, or ranges such as 1:,2:h,3:q",
             Assert.Throws<ArgumentException>(() => new PartitionMap(s_members, ranges)).Message);
 

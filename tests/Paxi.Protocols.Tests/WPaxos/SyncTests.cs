@@ -17,7 +17,7 @@ public sealed class SyncTests() : RoleSpec("sync", protocol: WPaxosProtocol.WPax
     private long? _round;
 
     [Fact]
-    public void It_is_synced_when_it_holds_what_a_quorum_of_the_old_voters_holds()
+    public void A_replica_is_synced_when_it_has_copied_a_quorum_of_the_old_voters()
     {
         Advance(300);
         Assert.Equal([Second, Third, s_fourth], SentTo);
@@ -63,7 +63,7 @@ public sealed class SyncTests() : RoleSpec("sync", protocol: WPaxosProtocol.WPax
     }
 
     [Fact]
-    public void What_is_lost_is_asked_for_again_and_what_comes_twice_counts_once()
+    public void A_lost_chunk_is_requested_again_and_a_duplicate_counts_once()
     {
         Give(Second, start: 5, index: 0, next: 1, isLast: true);
         Give(Second, start: 5, index: 0, next: 1, isLast: true);

@@ -40,7 +40,7 @@ public sealed class TransactionTests() : OwnersSpec("retransmit-interval = 50ms,
 
     /// <summary>Nothing is put before all are reserved; who loses one gives all back, and gathers anew after a pause.</summary>
     [Fact]
-    public void Who_loses_an_object_while_gathering_gives_all_back_and_tries_again()
+    public void A_replica_that_loses_an_object_while_gathering_gives_all_back_and_tries_again()
     {
         Own("x");
         Propose("x,y=1");
@@ -54,7 +54,7 @@ public sealed class TransactionTests() : OwnersSpec("retransmit-interval = 50ms,
 
     /// <summary>Else it would lose the first one while it waits for the second one, and so would all rivals.</summary>
     [Fact]
-    public void Who_has_the_first_object_does_not_wait_after_a_lost_ballot_of_the_second_one()
+    public void A_replica_that_has_the_first_object_does_not_wait_after_a_lost_ballot_of_the_second_one()
     {
         Own("x");
         Propose("y=1");
@@ -83,7 +83,7 @@ public sealed class TransactionTests() : OwnersSpec("retransmit-interval = 50ms,
 
     /// <summary>The session table has the answer then.</summary>
     [Fact]
-    public void A_transaction_that_is_over_is_done_again_for_who_asks_again()
+    public void A_finished_transaction_runs_again_when_its_client_retries()
     {
         Own("x");
         Own("y");
@@ -116,7 +116,7 @@ public sealed class TransactionTests() : OwnersSpec("retransmit-interval = 50ms,
 
     /// <summary>The commit may be decided by another, or never: neither is said.</summary>
     [Fact]
-    public void Who_loses_an_object_under_a_commit_answers_nothing()
+    public void A_replica_that_loses_an_object_under_a_commit_answers_nothing()
     {
         Own("x");
         Own("y");
@@ -157,7 +157,7 @@ public sealed class TransactionTests() : OwnersSpec("retransmit-interval = 50ms,
 
     /// <summary>Two who settle the same transaction would take its objects from each other.</summary>
     [Fact]
-    public void Who_began_a_transaction_is_told_to_settle_it()
+    public void A_replica_that_began_a_transaction_is_told_to_settle_it()
     {
         _coordinator = "2.1";
         Find();
@@ -218,7 +218,7 @@ public sealed class TransactionTests() : OwnersSpec("retransmit-interval = 50ms,
 
     /// <summary>Else the hold of z would be taken for one whose commit is missing.</summary>
     [Fact]
-    public void Who_finds_a_brief_hold_and_its_commit_releases_all_objects_before_the_home_is_free()
+    public void A_replica_that_finds_a_brief_hold_and_its_commit_releases_all_objects_before_the_home_is_free()
     {
         Place[] places = [.. Places, Places[1] with { Object = Key("z") }];
         var hold = Share(ShareKind.Hold) with { Command = Batch.NoOp, States = [] };

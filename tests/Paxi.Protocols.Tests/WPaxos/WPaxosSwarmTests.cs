@@ -62,7 +62,7 @@ public sealed class WPaxosSwarmTests
     }
 
     [Fact]
-    public void Who_does_a_transaction_dies_between_any_two_of_its_steps()
+    public void The_coordinator_of_a_transaction_crashes_between_any_two_of_its_steps()
     {
         var coverage = new Coverage();
         foreach (var options in Seeds("wpaxos", s_small with { Operations = 450 }, static plan => plan.Focus == RunFocus.Transactions).Take(5))

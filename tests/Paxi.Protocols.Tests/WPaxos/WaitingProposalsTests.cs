@@ -15,7 +15,7 @@ public sealed class WaitingProposalsTests
 
     /// <summary>Whoever takes the object over proposes again what may have been decided, with a higher ballot.</summary>
     [Fact]
-    public void What_comes_again_is_kept_once_and_the_own_one_stays()
+    public void A_duplicate_proposal_is_queued_once_and_the_local_one_is_preferred()
     {
         Assert.True(Add(Make(1, 5, "a"), isOwn: false));
         Assert.True(Add(Make(2, 5, "a") with { Decided = 3 }, isOwn: true));

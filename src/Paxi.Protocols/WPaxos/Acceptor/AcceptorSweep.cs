@@ -8,15 +8,20 @@ namespace Paxi.Protocols.WPaxos.Acceptor;
 /// <summary>The acceptor's part in a sweep, which SweepMessages.cs describes.</summary>
 internal sealed class AcceptorSweep(ReplicaContext context, AcceptorTable table, GrantedLeases? leases)
 {
-    /// <summary>A key that has had only promises for fewer queries is probably being created.</summary>
+    /// <summary>
+    /// The minimum age, in queries, of a dead key with only promises. A younger one may be in phase 1.
+    /// </summary>
     private const int MinAge = 4;
 
-    /// <summary>The sync role has one chunk of each voter in progress.</summary>
+    /// <summary>The deferred chunks, by token. The sync role has at most one in progress for each voter.</summary>
     private readonly SortedDictionary<long, Adopt> _deferred = [];
 
     public FrozenKeys Frozen { get; } = new(context);
 
-    /// <summary>An absent voter's vote for a later slot of a frozen key would outlast the erasure.</summary>
+    /// <summary>
+    /// Defers a chunk that has votes for a frozen key. A voter that is absent from the sweep may have a vote after the
+    /// key's last agreed slot, and the sweep would not erase a copy of that vote.
+    /// </summary>
     public bool TryDefer(Adopt adopt)
     {
         var isFrozen = adopt.Objects.Any(holding => holding.Votes.Count > 0 && Frozen.Contains(holding.Object));
@@ -28,6 +33,7 @@ internal sealed class AcceptorSweep(ReplicaContext context, AcceptorTable table,
         return isFrozen;
     }
 
+    /// <summary>Adds the keys that have promises but no votes, which the learner does not know.</summary>
     public void OnQuery(DeadKeysQuery query)
     {
         table.Clock++;
@@ -38,6 +44,7 @@ internal sealed class AcceptorSweep(ReplicaContext context, AcceptorTable table,
         TellLearner(query with { Unwritten = new DeadKeysKnown(table.UndecidedRowBytes, keys) });
     }
 
+    /// <summary>Freezes the candidates that have no vote after the driver's last slot.</summary>
     public void OnFreeze(Freeze freeze)
     {
         freeze = freeze with

@@ -6,7 +6,7 @@ using Paxi.Shared;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// The acceptor's state for every object: one row, plus the votes that no durable state covers. An idle object costs
+/// The acceptor's state in memory: a row for each object, and the votes that no checkpoint covers. An idle object costs
 /// only its row, which is 52 bytes and its name.
 /// </summary>
 internal sealed class AcceptorTable
@@ -21,28 +21,24 @@ internal sealed class AcceptorTable
     /// <summary>The objects without a decided slot, each with the <see cref="Clock"/> at its creation.</summary>
     public Dictionary<ObjectKey, long> Undecided { get; } = [];
 
-    /// <summary>Counts the sweeper's queries.</summary>
+    /// <summary>A logical clock for the age of rows, which advances with each query of the sweeper.</summary>
     public long Clock { get; set; }
 
     public IEnumerable<ObjectKey> Voted => _voted.Select(static votes => votes.Object);
 
-    /// <summary>Votes in memory, over all objects.</summary>
+    /// <summary>The number of votes in memory, for all objects.</summary>
     public long Votes { get; private set; }
 
-    /// <summary>
-    /// The size of those votes by <see cref="Proposal.Size"/>. A transaction counts in each of its places.
-    /// </summary>
+    /// <summary>The total <see cref="Proposal.Size"/> of those votes.</summary>
     public long Bytes { get; private set; }
 
     /// <summary>The number of votes in decided slots, which a checkpoint of their objects removes.</summary>
     public long Settled { get; private set; }
 
-    /// <summary>The size of the settled votes, as in <see cref="Bytes"/>.</summary>
+    /// <summary>The size of the votes in decided slots.</summary>
     public long SettledBytes { get; private set; }
 
-    /// <summary>
-    /// About what the objects without a decided slot take in memory. The learner and the store count all others.
-    /// </summary>
+    /// <summary>The approximate memory of the objects without a decided slot. The learner counts the others.</summary>
     public long UndecidedRowBytes { get; private set; }
 
     /// <summary>The object's row, which is created if necessary.</summary>
@@ -57,7 +53,7 @@ internal sealed class AcceptorTable
         return ref _rows[number];
     }
 
-    /// <summary>The objects in the order in which their rows were made; each keeps its index.</summary>
+    /// <summary>The object in that row. Rows are in the order of creation, and keep their index in an epoch.</summary>
     public ObjectKey KeyAt(int index) => _rows.KeyAt(index);
 
     public AcceptorRow RowAt(int index) => _rows[index];
@@ -105,7 +101,7 @@ internal sealed class AcceptorTable
         }
     }
 
-    /// <summary>All votes for holds and commits.</summary>
+    /// <summary>Lists the votes for the holds and commits of transactions.</summary>
     public List<Proposal> TyingVotes()
     {
         var tying = new List<Proposal>();
@@ -156,10 +152,7 @@ internal sealed class AcceptorTable
         return last;
     }
 
-    /// <summary>
-    /// Stores the vote in memory, replacing any other in its slot. The slot is above
-    /// <see cref="AcceptorRow.Truncated"/>.
-    /// </summary>
+    /// <summary>Stores the vote in memory, replacing any other in its slot.</summary>
     public void Put(ref AcceptorRow row, Place place, Proposal proposal)
     {
         if (place.Slot <= row.Truncated || place.Ballot > row.Ballot)
@@ -190,7 +183,7 @@ internal sealed class AcceptorTable
         }
     }
 
-    /// <summary>Every slot of the object up to this place is decided.</summary>
+    /// <summary>Records that every slot of the object up to this place is decided.</summary>
     public void Decide(ref AcceptorRow row, Place place)
     {
         var slot = place.Slot;
@@ -214,18 +207,15 @@ internal sealed class AcceptorTable
         row.Decided = slot;
     }
 
-    /// <summary>
-    /// Removes the votes up to this slot, after which the object's state is durable. Adds the deletions for the
-    /// journal.
-    /// </summary>
+    /// <summary>Removes the votes up to a checkpoint's slot, and adds their deletions to the journal writes.</summary>
     public void Truncate(ref AcceptorRow row, ObjectKey key, long slot, List<JournalWrite> writes)
     {
-        const int Several = 4;
+        const int MaxSingleDeletes = 4;
         Decide(ref row, new Place(key, default, slot));
         if (row.Votes is { } votes)
         {
             var count = votes.CountUpTo(slot);
-            if (count > Several)
+            if (count > MaxSingleDeletes)
             {
                 writes.Add(WPaxosJournal.DeleteVotes(key, slot));
             }
@@ -253,7 +243,7 @@ internal sealed class AcceptorTable
         UndecidedRowBytes += ObjectRows.Bytes + key.Length;
     }
 
-    /// <summary>Removes the first votes, which must all be settled.</summary>
+    /// <summary>Removes the first votes, which must all be in decided slots.</summary>
     private void Drop(ObjectVotes votes, int count)
     {
         for (var index = 0; index < count; index++)
@@ -274,19 +264,21 @@ internal sealed class AcceptorTable
     }
 }
 
-/// <summary>An object's row.</summary>
+/// <summary>The acceptor's state for one object.</summary>
 internal struct AcceptorRow
 {
     private ulong _ballot;
+
+    /// <summary>The last decided slot, shifted left by one bit, which holds <see cref="IsPromised"/>.</summary>
     private ulong _decided;
 
     /// <summary>
-    /// The highest ballot that was promised, or seen in a decision. No lower ballot gets a vote or a promise. A ballot
-    /// that was only seen is not durable, because it makes no difference whether a higher one or none is seen later.
+    /// The highest ballot that was promised, or seen in a decision or a read. No lower ballot gets a vote or a promise.
+    /// A ballot that was only seen is not stored, because no phase 1 has counted on it.
     /// </summary>
     public readonly Ballot Ballot => Ballot.FromPacked(_ballot);
 
-    /// <summary>Whether the ballot was promised, and is durable or on its way there.</summary>
+    /// <summary>Whether the ballot was promised, so that it is durable or is being written.</summary>
     public readonly bool IsPromised => (_decided & 1) != 0;
 
     /// <summary>
@@ -300,13 +292,13 @@ internal struct AcceptorRow
     }
 
     /// <summary>
-    /// A durable state of this replica covers the slots up to this one, and their votes are deleted. Each slot above
-    /// keeps its vote of the highest ballot, even if the slot is known to be decided. That knowledge exists only in
-    /// memory, on all replicas, so the votes may be the only record of a decision.
+    /// The last slot that the object's checkpoint covers. The votes up to it are deleted. Each later slot keeps its
+    /// vote with the highest ballot, even if it is decided. No replica stores decisions, so after a power failure the
+    /// votes may be their only record.
     /// </summary>
     public long Truncated;
 
-    /// <summary>Null where no vote is kept.</summary>
+    /// <summary>The votes after the checkpoint. It may be null if there are none.</summary>
     public ObjectVotes? Votes;
 
     /// <summary>The highest slot with a vote, or the last decided one.</summary>
@@ -325,7 +317,7 @@ internal struct AcceptorRow
         _decided &= ~1UL;
     }
 
-    /// <summary>The votes after that slot that fit into the given bytes, and whether those are all.</summary>
+    /// <summary>Returns the votes after that slot that fit into the given bytes, and whether no more follow.</summary>
     public readonly (List<Proposal> Votes, bool IsLast) ReadVotes(long after, int room, bool atLeastOne)
     {
         var (read, index, count) = (new List<Proposal>(), Votes?.CountUpTo(after) ?? 0, Votes?.Count ?? 0);
@@ -341,9 +333,9 @@ internal struct AcceptorRow
     public readonly bool TryGetVote(long slot, out Vote vote)
     {
         var index = (Votes?.CountUpTo(slot) ?? 0) - 1;
-        var isThere = index >= 0 && Votes![index].Slot == slot;
-        vote = isThere ? Votes![index] : default;
-        return isThere;
+        var exists = index >= 0 && Votes![index].Slot == slot;
+        vote = exists ? Votes![index] : default;
+        return exists;
     }
 
     private void Raise(Ballot ballot)
@@ -358,7 +350,6 @@ internal struct AcceptorRow
 }
 
 /// <summary>A vote in an object's log.</summary>
-/// <param name="Ballot">The ballot of the proposal's place in this log.</param>
 internal readonly record struct Vote(long Slot, Ballot Ballot, Proposal Proposal);
 
 /// <summary>
@@ -370,10 +361,10 @@ internal sealed class ObjectVotes
 
     public ObjectKey Object { get; init; }
 
-    /// <summary>Its place among the table's objects that have votes, while it has any.</summary>
+    /// <summary>The index in the table's list of objects with votes. It is valid while there are votes.</summary>
     public int Index { get; set; }
 
-    /// <summary>Whether the acceptor tracks a deadline for it until all its votes are decided.</summary>
+    /// <summary>Whether <c>UndecidedVotes</c> has a deadline for this object.</summary>
     public bool IsTracked { get; set; }
 
     public int Count => _votes.Count;

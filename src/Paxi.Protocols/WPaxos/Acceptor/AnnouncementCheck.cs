@@ -5,8 +5,9 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Detects lost announcements. It adds up those that arrive from each owner, and compares the sum with the owner's. A
-/// duplicate or an overtaken message may look like a loss, which costs one <see cref="RecentRequest"/>.
+/// Detects lost announcements of decisions. It keeps a checksum of those that arrive from each owner, and compares it
+/// with the owner's. A duplicated or reordered message may look like a loss, which costs one
+/// <see cref="RecentRequest"/>.
 /// </summary>
 internal sealed class AnnouncementCheck(ReplicaContext context)
 {

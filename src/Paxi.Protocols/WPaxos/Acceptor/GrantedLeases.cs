@@ -7,7 +7,10 @@ using Paxi.Shared;
 
 namespace Paxi.Protocols.WPaxos.Acceptor;
 
-/// <summary>The leases that an acceptor has granted: rules 1 and 3 in LeaseMessages.cs. Nothing is stored.</summary>
+/// <summary>
+/// The read leases that an acceptor has granted to owners (rules 1 and 3 in LeaseMessages.cs). For each holder, it
+/// keeps a stream of losses, which are the objects that were stolen from that holder. Nothing is stored on disk.
+/// </summary>
 /// <param name="startedAt">When the acceptor started. It may have granted any lease just before.</param>
 internal sealed class GrantedLeases(ReplicaContext context, TimeSpan duration, TimeSpan startedAt)
 {
@@ -36,7 +39,7 @@ internal sealed class GrantedLeases(ReplicaContext context, TimeSpan duration, T
         return new LeaseHolders(holders);
     }
 
-    /// <param name="renew">From a member.</param>
+    /// <summary>Extends the lease of the sender, which must be a member, and reports its losses.</summary>
     public Renewed Renew(Renew renew, TimeSpan now)
     {
         var grant = _grants[context.Quorums.IndexOf(renew.From)] ??= new Grant();
@@ -70,7 +73,7 @@ internal sealed class GrantedLeases(ReplicaContext context, TimeSpan duration, T
     }
 
     /// <summary>Makes these holders have each of their objects confirmed again.</summary>
-    /// <returns>When the leases expire that they hold now.</returns>
+    /// <returns>The time at which their current leases expire.</returns>
     public TimeSpan EndStreams(VoteSet holders)
     {
         var end = holders.IsEmpty ? TimeSpan.Zero : startedAt + duration;
@@ -107,12 +110,12 @@ internal sealed class GrantedLeases(ReplicaContext context, TimeSpan duration, T
 
     private sealed class Grant
     {
-        /// <summary>The start of the holder's roles whose renewal arrived last.</summary>
+        /// <summary>The holder's incarnation ID in the renewal that arrived last.</summary>
         public ulong Start { get; set; }
 
         public TimeSpan Until { get; set; }
 
-        /// <summary>Delayed messages of an earlier start must not release the lease of the current one.</summary>
+        /// <summary>When the leases of other incarnations expire. A delayed release must not end those.</summary>
         public TimeSpan OtherStartsUntil { get; set; }
 
         /// <summary>Null from an overflow until the next renewal.</summary>

@@ -3,13 +3,13 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.WPaxos.Acceptor;
 
-/// <summary>What an acceptor leaves to that of the next epoch.</summary>
+/// <summary>The state that an acceptor passes in memory to the acceptor of the next epoch.</summary>
 internal sealed record KeptAcceptor(AcceptorTable Table, GrantedLeases? Leases)
 {
     /// <summary>The deletions of the votes that the last checkpoints cover.</summary>
     public List<JournalWrite> Writes { get; } = [];
 
-    /// <summary>Makes the table what a start from the journal would make it. Most rows need no lookup.</summary>
+    /// <summary>Brings the table to the state that loading the journal would give, with few lookups.</summary>
     /// <param name="slots">The sum of the slots of all checkpoints.</param>
     public void Align(
         List<ObjectKey> erased, Func<ObjectKey, Place> checkpointOf, IEnumerable<Place> checkpoints, long slots)
@@ -26,7 +26,7 @@ internal sealed record KeptAcceptor(AcceptorTable Table, GrantedLeases? Leases)
             slots -= row.Truncated;
         }
 
-        // No row is ahead of its checkpoint, so a difference shows states of which the acceptor was not told.
+        // No row is ahead of its checkpoint, so a different sum means that the acceptor has missed a checkpoint.
         foreach (var checkpoint in slots == 0 ? [] : checkpoints)
         {
             Table.Reset(checkpoint, Writes);

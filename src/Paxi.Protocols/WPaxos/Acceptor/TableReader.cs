@@ -8,7 +8,7 @@ internal sealed class TableReader(ReplicaContext context, AcceptorTable table)
 {
     private const int MaxOrphans = 1024;
 
-    /// <summary>Identifies this start of the acceptor, because the indexes of the rows change with each.</summary>
+    /// <summary>The acceptor's incarnation ID. The indexes of the rows change with each restart.</summary>
     private readonly ulong _start = unchecked((ulong)context.Random($"{WPaxosRoles.Acceptor}-start").NextInt64());
 
     /// <summary>The objects from this index on whose owner is no longer a voter.</summary>

@@ -12,10 +12,10 @@ namespace Paxi.Protocols.WPaxos.Acceptor;
 internal sealed class UndecidedVotes(
     ReplicaContext context, WPaxosOptions options, AcceptorTable table, IWithTimers role, ITimeProvider clock)
 {
-    /// <summary>The most objects that the owners are asked to settle at a time, if their votes are large.</summary>
+    /// <summary>The number of objects that one report may always have, however large their votes are.</summary>
     private const int MaxUnsettled = 64;
 
-    /// <summary>More objects with small votes are added, up to about this many bytes of phase 1.</summary>
+    /// <summary>With small votes, a report has more objects, until their phase 1 takes about this many bytes.</summary>
     private const int MaxUnsettledBytes = 512 << 10, BytesPerObject = 512;
 
     /// <summary>Has one entry for each object whose votes are <see cref="ObjectVotes.IsTracked"/>.</summary>
@@ -93,8 +93,8 @@ internal sealed class UndecidedVotes(
     }
 
     /// <summary>
-    /// Whether a later owner has won without this acceptor, and has not settled its vote when asked. Taking the object
-    /// from that owner is worthwhile only if such votes use much memory.
+    /// Whether a later owner has won phase 1 without this acceptor, and so does not know the vote that it was asked to
+    /// get decided. Stealing the object from that owner is worthwhile only if such votes use much memory.
     /// </summary>
     private bool IsOverlooked(in AcceptorRow row, TimeSpan since) =>
         table.Bytes - table.SettledBytes >= options.SnapshotEveryBytes && Now - since > 8 * options.ElectionTimeout

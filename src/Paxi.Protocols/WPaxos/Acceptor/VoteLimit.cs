@@ -9,7 +9,7 @@ internal sealed class VoteLimit(
     ReplicaContext context, WPaxosOptions options, AcceptorTable table, ITimeProvider clock, ILoggingAdapter log)
 {
     /// <summary>
-    /// The most votes above the decided slots of one object. This is far more than its pipeline can open, so a slot
+    /// The limit for the votes above one object's decided slots. It is far more than a pipeline can open, so a slot
     /// beyond it is invalid, or this replica lags far behind.
     /// </summary>
     public const int MaxUndecided = 1 << 14;

@@ -6,23 +6,25 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.WPaxos.Learner;
 
 /// <summary>
-/// Fetches the states of many objects from the replicas that have listed them, with several answers of a bounded size
-/// in flight. What a replica does not send is left to <see cref="StateFetch"/>, which also asks the others. An object
-/// is queued at most once for each replica, and copies list more objects only when earlier ones have arrived.
+/// Fetches the states of many objects from the replicas that have listed them (the sources), with several answers of a
+/// bounded size in flight. Objects that a source does not send go to <see cref="StateFetch"/>, which also asks other
+/// replicas. The queues are bounded, because an object is queued at most once for each source, and callers add more
+/// only when earlier ones have arrived.
 /// </summary>
 internal sealed class BulkFetch(ReplicaContext context, WPaxosOptions options, LearnerTable table, StateFetch fetch)
 {
-    /// <summary>The most objects in one request.</summary>
     public const int MaxPerRequest = 2048;
 
-    /// <summary>The limit for one state. A request or an answer ends with the object that exceeds it in sum.</summary>
+    /// <summary>
+    /// The size limit for one state. A message also ends with the object that takes it past this size.
+    /// </summary>
     public const int MaxBytes = 512 << 10;
 
-    /// <summary>For each replica. Their answers take at most half of its link's queue.</summary>
+    /// <summary>The limit for requests in flight to one source. The answers fill at most half a link's queue.</summary>
     private const int MaxRequests = 8;
 
-    /// <summary>Clients wait for what else <see cref="StateFetch"/> has queued, so it gets few at a time.</summary>
-    private const int MaxPassedOn = 4 * StateFetch.MaxPerRequest;
+    /// <summary>Clients may wait for the other objects in <see cref="StateFetch"/>, so it gets few at a time.</summary>
+    private const int MaxSingleFetches = 4 * StateFetch.MaxPerRequest;
 
     /// <summary>An answer that takes more retransmit intervals has waited in a queue, which delays votes too.</summary>
     private const int SlowIntervals = 3;
@@ -121,7 +123,7 @@ internal sealed class BulkFetch(ReplicaContext context, WPaxosOptions options, L
                 Send(source, places, now);
             }
 
-            while (fetch.Count < MaxPassedOn
+            while (fetch.Count < MaxSingleFetches
                 && (source.Omitted.TryDequeue(out var key) || (source.IsSilent && source.Queued.TryDequeue(out key))))
             {
                 if (source.Slots.Remove(key, out var slot) && slot > table.Executed(key))
@@ -207,7 +209,7 @@ internal sealed class BulkFetch(ReplicaContext context, WPaxosOptions options, L
         /// <summary>How many requests may be in flight. It grows with each quick answer.</summary>
         public int Window { get; set; } = 1;
 
-        /// <summary>About twice as many objects as fit into an answer.</summary>
+        /// <summary>The number of objects to request, which is about twice as many as fit into an answer.</summary>
         public int PerRequest { get; set; } = MaxPerRequest;
 
         /// <summary>The time of the last answer, or of the oldest request in flight if that is later.</summary>

@@ -6,23 +6,24 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Writes the states of changed objects to the journal, and tells the acceptor and the sync role when they are durable.
+/// Writes checkpoints, which are the states of the objects that have changed (are dirty), in slices of a bounded size.
+/// It tells the acceptor and the sync role when they are durable.
 /// </summary>
 /// <param name="self">The learner, which passes the journal's answers to <see cref="OnPersisted"/>.</param>
 internal sealed class Checkpointer(
     ReplicaContext context, WPaxosOptions options, LearnerTable table, ObjectStates states, Ties ties, IActorRef self)
 {
-    /// <summary>The objects in one write. The next write waits until it is durable, so votes are not starved.</summary>
+    /// <summary>Only one slice of this many objects is written at a time, so that votes are not starved.</summary>
     private const int MaxPerSlice = 512;
 
     private const int MaxSliceBytes = 1 << 20;
 
-    /// <summary>The objects that are written when an epoch ends. No request is served meanwhile.</summary>
+    /// <summary>The limit for the objects in <see cref="WriteAtEnd"/>, during which no request is served.</summary>
     private const int MaxAtEnd = 4096;
 
     /// <summary>
-    /// After a power cut, every object that has changed since its checkpoint is decided again. So more changed objects
-    /// than this wait no longer than <see cref="s_maxDelay"/>, which limits how often busy objects are written.
+    /// After a power failure, every dirty object must be decided again. This many dirty objects therefore cause a
+    /// checkpoint. It begins after <see cref="s_maxDelay"/>, which limits how often busy objects are written.
     /// </summary>
     private const int ManyObjects = 2048;
 
@@ -32,17 +33,19 @@ internal sealed class Checkpointer(
 
     private readonly Queue<ObjectKey> _dirty = new();
 
-    /// <summary>Who waits for the running checkpoint. Beyond a limit, the oldest gets no answer.</summary>
+    /// <summary>
+    /// The actors that wait for the running checkpoint. If there are too many, the oldest is dropped.
+    /// </summary>
     private readonly Queue<IActorRef> _requesters = new();
 
-    /// <summary>By token, the slots that the sync role waits for. There is at most a chunk per old voter.</summary>
+    /// <summary>The slots that the sync role waits for, by token. Each old voter has at most one entry.</summary>
     private readonly SortedDictionary<long, Dictionary<ObjectKey, long>> _covering = [];
     private Slice? _writing;
     private int _leftToWrite;
     private long _slotsSince;
     private long _bytesSince;
 
-    /// <summary>A checkpoint is due as soon as any object is dirty.</summary>
+    /// <summary>Whether a checkpoint is due as soon as any object is dirty.</summary>
     private bool _isWanted;
 
     /// <summary>When a checkpoint is due because many objects have changed, or results have expired.</summary>
@@ -74,7 +77,9 @@ internal sealed class Checkpointer(
         WriteIfDue();
     }
 
-    /// <summary>The acceptor waits for a checkpoint. It asks again if the running one is not enough.</summary>
+    /// <summary>
+    /// Begins a checkpoint for the acceptor, unless one is running. The acceptor repeats its request.
+    /// </summary>
     public void OnWanted()
     {
         _isWanted = _writing is null;
@@ -138,8 +143,8 @@ internal sealed class Checkpointer(
     }
 
     /// <summary>
-    /// In the next epoch, an object's owner proposes every slot again that no durable state covers, and requests wait
-    /// for that. This write also deletes the covered votes, because the acceptor is stopping too.
+    /// Writes one slice when the epoch ends. In the next epoch, an owner proposes every slot again that no checkpoint
+    /// covers, and requests wait for that. The write also deletes the covered votes, because the acceptor is stopping.
     /// </summary>
     public void WriteAtEnd()
     {

@@ -11,7 +11,9 @@ internal sealed class DeadKeys(WPaxosOptions options, ObjectStates states)
 
     private readonly Dictionary<ObjectKey, (TimeSpan Since, int Bytes)> _keys = [];
 
-    /// <summary>The last finished command of each session. A full table replaces the older one.</summary>
+    /// <summary>
+    /// The last command whose result each session has received. When full, it replaces the older table.
+    /// </summary>
     private Dictionary<ulong, long> _finished = [];
 
     private Dictionary<ulong, long> _finishedBefore = [];
@@ -48,8 +50,8 @@ internal sealed class DeadKeys(WPaxosOptions options, ObjectStates states)
     public void Remove(ObjectKey key) => Bytes -= _keys.Count > 0 && _keys.Remove(key, out var dead) ? dead.Bytes : 0;
 
     /// <summary>
-    /// After a key is erased, its sessions' commands up to the last one in that key have an unknown outcome. So a key
-    /// is listed only when no client waits for any of them.
+    /// Lists the keys that may be erased. After a key is erased, its sessions' commands up to the last one in that key
+    /// have an unknown outcome. So a key is listed only when no client waits for any of them.
     /// </summary>
     public IEnumerable<DeadKey> List(DeadKeysQuery query, LearnerTable table, TimeSpan now)
     {

@@ -204,6 +204,7 @@ internal sealed class LearnerActor : RoleActor
         }
     }
 
+    /// <summary>At the end of an epoch, saves the states for the learner of the next one.</summary>
     protected override void PostStop()
     {
         // If handling a message failed, the state may be partially updated.
@@ -220,8 +221,9 @@ internal sealed class LearnerActor : RoleActor
         else if (_context.NextEpoch is { } next
             && (next.Placement is not null || next.Voters.SequenceEqual(_context.Epoch.Before)))
         {
-            // If a zone is lost, this replica's memory may hold the only copy of its decisions. The removal of that
-            // zone, a rollback and a change under other rules can all happen then.
+            // If a zone is lost, this replica's memory may hold the only copy of that zone's decisions. This epoch
+            // change may be the zone's removal, a rollback, or a change under other placement rules. All of those are
+            // possible while a zone is lost, so every changed state is written.
             _checkpointer.WriteAtEnd();
             _checkpointer.WriteAllAtEnd();
         }

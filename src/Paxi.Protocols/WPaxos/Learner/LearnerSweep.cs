@@ -6,7 +6,7 @@ using Paxi.Protocols.WPaxos.Shared;
 
 namespace Paxi.Protocols.WPaxos.Learner;
 
-/// <summary>What a learner leaves to that of the next epoch.</summary>
+/// <summary>The state that a learner passes in memory to the learner of the next epoch.</summary>
 /// <param name="HasMissedChanges">Whether it had not executed all slots of the erased keys.</param>
 internal sealed record KeptLearner(
     ObjectStates States, LearnerTable Table, Ties Ties, ResultExpiry Expiry, DeadKeys DeadKeys,
@@ -18,7 +18,7 @@ internal sealed class LearnerSweep(
 {
     public void OnQuery(DeadKeysQuery query, bool isCatchingUp, TimeSpan now)
     {
-        // The acceptor may not know yet that the learner has got the state of a key.
+        // The learner may have fetched a key that the acceptor still considers unwritten.
         var unwritten = query.Unwritten!.Keys.Where(key => table.Executed(key.Key) == 0);
         var keys = dead.List(query, table, now).Concat(unwritten).Take(DeadKeysKnown.MaxKeys + 1).ToList();
         var count = WPaxosWire.CountFitting(
@@ -29,6 +29,9 @@ internal sealed class LearnerSweep(
         });
     }
 
+    /// <summary>
+    /// Accepts the candidates that are dead at the driver's slot, and are in no unfinished transaction.
+    /// </summary>
     public void OnFreeze(Freeze freeze)
     {
         var tied = freeze.Tying.Where(vote => vote.Place.Slot > table.Executed(vote.Place.Object))

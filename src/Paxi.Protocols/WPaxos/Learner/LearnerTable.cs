@@ -5,12 +5,12 @@ using Paxi.Shared;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// The last executed slot of each object, and digests of those. An object costs a row of 36 bytes and its name, and the
-/// row's number in a bucket.
+/// The last executed slot of each object, like Raft's applied index, with digests for comparing two replicas. An object
+/// costs a row of 36 bytes, its name, and the row's number in a hash bucket.
 /// <code>
 /// name    := StableHash of the object
 /// bucket  := the highest 8 bits of name
-/// digest  := the sum over the objects of mix(name + slot × odd constant); that of a bucket over its objects
+/// digest  := the sum over the objects of mix(name + slot × odd constant), for the table and for each bucket
 /// </code>
 /// All replicas compute the same digests, so two tables are equal if their digests are, except for a collision, which
 /// the next change resolves.
@@ -20,9 +20,7 @@ internal sealed class LearnerTable
     private readonly ObjectTable<LearnerRow> _rows = new();
     private readonly Bucket[] _buckets = [.. Enumerable.Range(0, WPaxosWire.Buckets).Select(static _ => new Bucket())];
 
-    /// <summary>
-    /// The digests of the buckets. They are contiguous, because every executed slot changes one of them.
-    /// </summary>
+    /// <summary>The digests of the buckets. They are contiguous, because every executed slot changes one.</summary>
     private readonly ulong[] _digests = new ulong[WPaxosWire.Buckets];
 
     public int Objects => _rows.Count;
@@ -34,14 +32,14 @@ internal sealed class LearnerTable
 
     public long Executed(ObjectKey key) => _rows.GetValueOrDefault(key).Slot;
 
-    /// <summary>The object with the last slot executed and its ballot.</summary>
+    /// <summary>The object's last executed slot, and the ballot of that slot.</summary>
     public Place Find(ObjectKey key)
     {
         var row = _rows.GetValueOrDefault(key);
         return new Place(key, row.Ballot, row.Slot);
     }
 
-    /// <summary>The object is executed up to this place.</summary>
+    /// <summary>Records that the object is executed up to this place.</summary>
     /// <returns>True if the object has just become dirty, and must be written at the next checkpoint.</returns>
     public bool Advance(Place place, bool isDirty)
     {
@@ -63,9 +61,9 @@ internal sealed class LearnerTable
         _digests[name >> 56] += change;
         Digest += change;
         Slots += place.Slot - row.Slot;
-        var isNews = isDirty && !row.IsDirty;
+        var becomesDirty = isDirty && !row.IsDirty;
         row = new LearnerRow(place.Slot, place.Ballot, isDirty || row.IsDirty);
-        return isNews;
+        return becomesDirty;
     }
 
     /// <summary>Removes an erased object, if it has a row.</summary>

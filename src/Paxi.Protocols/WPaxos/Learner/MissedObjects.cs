@@ -5,13 +5,13 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Protocols.WPaxos.Learner;
 
 /// <summary>
-/// Decides whether a copy makes this replica unready. After a partition, each side copies what the other side has
-/// written. Only writes of this replica's own zone, or of a majority of the zones, show that it is this replica that
-/// was away. If the others counted too, all replicas would fail their health checks at once.
+/// Decides whether fetching missed objects makes this replica fail its health check. After a partition, each side
+/// fetches the other side's writes. If all of them counted, all replicas would be unready at once. So only writes of
+/// this replica's own zone, or of a majority of the zones, count: they show that this replica was the isolated one.
 /// </summary>
 internal sealed class MissedObjects(ReplicaContext context)
 {
-    /// <summary>In the order of <see cref="KeyQuorums.Groups"/>.</summary>
+    /// <summary>For each of <see cref="KeyQuorums.Groups"/>, whether a write needs a majority of the zones.</summary>
     private readonly bool[] _needsMostZones = [.. context.KeyQuorums.Groups.Select(NeedsMostZones)];
 
     private long _count;

@@ -15,7 +15,7 @@ internal sealed class ObjectResults
     private readonly ITimeProvider _clock;
     private readonly TimeSpan _firstDelay;
 
-    /// <param name="kept">That of the last epoch, if its states were kept.</param>
+    /// <param name="kept">The expiry schedule of the previous epoch, if its states were kept in memory.</param>
     public ObjectResults(ReplicaContext context, WPaxosOptions options, ObjectStates states, Checkpointer checkpointer,
         IWithTimers role, ITimeProvider clock, ResultExpiry? kept)
     {
@@ -42,8 +42,8 @@ internal sealed class ObjectResults
     }
 
     /// <summary>
-    /// Expires results early if they take too much memory. Do not call this while a slot is executed, because the
-    /// objects of a transaction then have borrowed states.
+    /// Expires results early if they take too much memory. Do not call this while a slot is executed, because
+    /// <see cref="SlotExecutor"/> temporarily replaces the states of a transaction's objects.
     /// </summary>
     public void Limit()
     {

@@ -7,18 +7,18 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// The votes that a replica finds in its journal at a start. If all replicas have restarted, acknowledged writes exist
-/// only in such votes, and no table has them until they are decided again.
+/// Settles the votes that a replica finds in its journal at a start, which means that it has their slots decided again.
+/// If all replicas have restarted, acknowledged writes may exist only in such votes.
 /// </summary>
 internal sealed class RecoveredVotes(ReplicaContext context, WPaxosOptions options, LearnerTable table)
 {
-    /// <summary>The most objects that are being settled at a time, and the most bytes of their votes.</summary>
+    /// <summary>The limits for the objects that are being settled at a time, and for the size of their votes.</summary>
     private const int MaxSettling = 2048, MaxSettlingBytes = 8 << 20;
 
     /// <summary>An object that is not settled in this time makes room for the next, and is tried again later.</summary>
     private const int ElectionTimeoutsToSettle = 4;
 
-    /// <summary>Longer than an acceptor waits before it has its votes settled.</summary>
+    /// <summary>This exceeds the deadline in <c>UndecidedVotes</c>, so that the acceptor tries too.</summary>
     private const int ElectionTimeoutsWithoutProgress = 10;
 
     private readonly Queue<OpenObject> _waiting = new();
@@ -45,7 +45,9 @@ internal sealed class RecoveredVotes(ReplicaContext context, WPaxosOptions optio
         }
     }
 
-    /// <summary>Has the next objects settled. Call it with each heartbeat, after the tables are compared.</summary>
+    /// <summary>
+    /// Asks the router to settle more objects. Call it with each heartbeat, once tables are compared.
+    /// </summary>
     /// <param name="reached">The members with which this replica exchanges messages.</param>
     public void Settle(VoteSet reached, TimeSpan now)
     {

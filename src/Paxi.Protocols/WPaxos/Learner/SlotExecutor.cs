@@ -5,7 +5,10 @@ using Paxi.Shared;
 
 namespace Paxi.Protocols.WPaxos;
 
-/// <summary>Applies a slot to the state of its object. The slot may be a share of a transaction.</summary>
+/// <summary>
+/// Applies a slot to an object that may be in a transaction. A <see cref="Share"/> is a transaction's log record, and
+/// an object's tie is the hold or commit in its last slot. See "Transactions" in WPaxosMessages.cs.
+/// </summary>
 /// <param name="complete">Called when the slot has taken effect.</param>
 internal sealed class SlotExecutor(ObjectStates states, Action<Proposal> complete)
 {
@@ -29,10 +32,10 @@ internal sealed class SlotExecutor(ObjectStates states, Action<Proposal> complet
         switch (share?.Kind)
         {
             case ShareKind.Commit:
-                ExecuteApart(proposal, share, proposal.Batch, results);
+                ExecuteForOneObject(proposal, share, proposal.Batch, results);
                 return share.Of(ShareKind.Commit);
             case ShareKind.Release when !tie!.IsBrief:
-                ExecuteApart(proposal, tie, tie.Command, results: null);
+                ExecuteForOneObject(proposal, tie, tie.Command, results: null);
                 return null;
             case ShareKind.Release when tie.States is [var after]:
                 states.ReadObject(key, after);
@@ -58,11 +61,11 @@ internal sealed class SlotExecutor(ObjectStates states, Action<Proposal> complet
         return writer.WrittenMemory;
     }
 
-    public void Replace(ObjectKey[] objects, IReadOnlyList<ReadOnlyMemory<byte>> others, ObjectKey? but = null)
+    public void Replace(ObjectKey[] objects, IReadOnlyList<ReadOnlyMemory<byte>> others, ObjectKey? except = null)
     {
         for (var index = 0; index < objects.Length; index++)
         {
-            if (objects[index] != but)
+            if (objects[index] != except)
             {
                 states.ReadObject(objects[index], others[index]);
             }
@@ -73,13 +76,13 @@ internal sealed class SlotExecutor(ObjectStates states, Action<Proposal> complet
     /// Applies the transaction to this object only. The other objects temporarily get their states from before the
     /// transaction, and are restored afterwards. Each of them does the same in its own slot, with the same outcome.
     /// </summary>
-    private void ExecuteApart(Proposal proposal, Share share, Batch command, ResultBlocks? results)
+    private void ExecuteForOneObject(Proposal proposal, Share share, Batch command, ResultBlocks? results)
     {
         var objects = share.Objects();
         var own = Array.ConvertAll(objects, key => key == proposal.Place.Object ? default : StateOf(key));
-        Replace(objects, share.States, but: proposal.Place.Object);
+        Replace(objects, share.States, except: proposal.Place.Object);
         states.Execute(objects, command, results);
         complete(proposal);
-        Replace(objects, own, but: proposal.Place.Object);
+        Replace(objects, own, except: proposal.Place.Object);
     }
 }

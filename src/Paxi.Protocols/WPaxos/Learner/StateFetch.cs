@@ -12,7 +12,6 @@ namespace Paxi.Protocols.WPaxos;
 /// </summary>
 internal sealed class StateFetch(ReplicaContext context, TimeSpan timeout)
 {
-    /// <summary>The most objects in one request.</summary>
     public const int MaxPerRequest = 64;
 
     private const int MaxRequestBytes = 1 << 20;
@@ -24,8 +23,8 @@ internal sealed class StateFetch(ReplicaContext context, TimeSpan timeout)
     private readonly List<Wanted> _order = [];
     private readonly int _self = context.Quorums.IndexOf(context.Self);
 
-    /// <summary>Replicas that can be asked.</summary>
-    private readonly int _others = context.Members.Length - (context.Quorums.IndexOf(context.Self) >= 0 ? 1 : 0);
+    /// <summary>The number of replicas that can be asked.</summary>
+    private readonly int _peerCount = context.Members.Length - (context.Quorums.IndexOf(context.Self) >= 0 ? 1 : 0);
 
     /// <summary>The number of objects in the last requests, and of answers since then.</summary>
     private (int Asked, int Answered) _last;
@@ -68,7 +67,7 @@ internal sealed class StateFetch(ReplicaContext context, TimeSpan timeout)
         {
             Dropped++;
         }
-        else if (_others > 0)
+        else if (_peerCount > 0)
         {
             wanted = new Wanted(key) { Slot = slot, Peer = Index(peer), Ahead = Index(peer), Due = due };
             _wanted.Add(key, wanted);
@@ -76,7 +75,7 @@ internal sealed class StateFetch(ReplicaContext context, TimeSpan timeout)
         }
     }
 
-    /// <summary>The object is executed up to that slot.</summary>
+    /// <summary>Ends the object's fetch if this executed slot is at least the wanted one.</summary>
     public void Reached(ObjectKey key, long slot)
     {
         if (_wanted.Count > 0 && _wanted.TryGetValue(key, out var wanted) && slot >= wanted.Slot)
@@ -108,12 +107,12 @@ internal sealed class StateFetch(ReplicaContext context, TimeSpan timeout)
         for (var index = 0; index < _order.Count; index++)
         {
             var wanted = _order[index];
-            if (!wanted.IsGone && wanted.Due <= now && !IsQueued(wanted, now))
+            if (!wanted.IsRemoved && wanted.Due <= now && !IsQueued(wanted, now))
             {
                 Ask(wanted, now, table, requests);
             }
 
-            if (!wanted.IsGone)
+            if (!wanted.IsRemoved)
             {
                 _order[kept++] = wanted;
             }
@@ -137,14 +136,14 @@ internal sealed class StateFetch(ReplicaContext context, TimeSpan timeout)
             UnderWay--;
             wanted.Peer = Next(wanted.Peer);
             wanted.FailedRequests++;
-            if (wanted.FailedRequests >= MaxRounds * _others)
+            if (wanted.FailedRequests >= MaxRounds * _peerCount)
             {
                 Remove(wanted);
                 Dropped++;
                 return;
             }
 
-            if (wanted.FailedRequests % _others == 0)
+            if (wanted.FailedRequests % _peerCount == 0)
             {
                 wanted.Due = now + (2 * timeout);
                 return;
@@ -170,7 +169,7 @@ internal sealed class StateFetch(ReplicaContext context, TimeSpan timeout)
     private void Remove(Wanted wanted)
     {
         _wanted.Remove(wanted.Object);
-        wanted.IsGone = true;
+        wanted.IsRemoved = true;
         if (wanted.IsInFlight)
         {
             wanted.IsInFlight = false;
@@ -206,6 +205,6 @@ internal sealed class StateFetch(ReplicaContext context, TimeSpan timeout)
         /// <summary>The number of requests that returned nothing.</summary>
         public int FailedRequests { get; set; }
 
-        public bool IsGone { get; set; }
+        public bool IsRemoved { get; set; }
     }
 }

@@ -10,7 +10,7 @@ internal sealed class StateReader(
     ReplicaContext context, LearnerTable table, ObjectStates states, Ties ties, SlotExecutor executor,
     ObjectResults results)
 {
-    /// <summary>An answer to a request for states ends with the one that takes it past this.</summary>
+    /// <summary>An answer ends with the state that takes it past this size.</summary>
     private const int MaxAnswerBytes = 4 << 20;
 
     /// <summary>Sends states that a peer lacks. If they do not fit into one answer, the peer asks again.</summary>
@@ -56,7 +56,7 @@ internal sealed class StateReader(
         WPaxosWire.WriteTied(key, states, ties.Of(key), writer);
         if (writer.Length > WPaxosWire.LargestPart)
         {
-            // The proposer of the transaction checked the size with its own state, in which results may have expired.
+            // The transaction's proposer checked the size on its own replica, where more results may have expired.
             results.ExpireAll(key);
             writer.Clear();
             WPaxosWire.WriteTied(key, states, ties.Of(key), writer);
@@ -71,12 +71,12 @@ internal sealed class StateReader(
         router.Tell(new ExecutedKnown(query.Reads, [.. objects]), learner);
     }
 
-    /// <summary>A trial run executes the command, and then restores the objects' states.</summary>
+    /// <summary>Reports the states of a transaction's objects, before and after a dry run of its command.</summary>
     public void OnStatesQuery(StatesQuery query, IActorRef router, IActorRef learner)
     {
         foreach (var place in query.Places.Where(place => table.Executed(place.Object) > place.Slot))
         {
-            // Another replica decided that slot. Its state arrived without the owner here being told.
+            // Another replica decided that slot, and the local owner actor has not been told of its ballot.
             router.Tell(new BallotSeen(place.Object, table.Find(place.Object).Ballot), learner);
         }
 

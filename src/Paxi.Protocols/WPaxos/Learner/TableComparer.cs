@@ -13,7 +13,7 @@ namespace Paxi.Protocols.WPaxos;
 internal sealed class TableComparer(
     ReplicaContext context, WPaxosOptions options, LearnerTable table, BulkFetch fetch, ITimeProvider clock)
 {
-    /// <summary>The objects in one message.</summary>
+    /// <summary>The limit for the objects in one message.</summary>
     private const int MaxEntries = 1024;
 
     private const int MaxEntryBytes = 256 << 10;
@@ -160,7 +160,7 @@ internal sealed class TableComparer(
     {
         public ReplicaId Peer { get; } = peer;
 
-        /// <summary>What was not requested yet.</summary>
+        /// <summary>The pages that have not been requested yet.</summary>
         public Queue<(int Bucket, ObjectKey After)> Pages { get; } = new();
 
         /// <summary>The requests in flight, by bucket.</summary>
@@ -172,7 +172,7 @@ internal sealed class TableComparer(
         /// <summary>The time of the last request or answer.</summary>
         public TimeSpan AskedAt { get; set; }
 
-        /// <summary>Since the last answer.</summary>
+        /// <summary>The number of retransmissions since the last answer.</summary>
         public int Repetitions { get; set; }
 
         public int Doublings { get; set; }

@@ -6,13 +6,14 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// The objects that are tied to a transaction, because their last slot is a hold or a commit. A tie is part of the
-/// object's state, in checkpoints and on the way to other replicas. The owners are told of ties that last too long.
+/// Tracks the objects that are tied to (locked by) a transaction, because their last slot is a hold or a commit. A tie
+/// is stored and copied with the object's state. If it lasts too long, its coordinator may have failed, so the router
+/// is asked to settle the transaction.
 /// </summary>
 internal sealed class Ties(
     ReplicaContext context, WPaxosOptions options, LearnerTable table, IWithTimers role, ITimeProvider clock)
 {
-    /// <summary>The objects that the owners are told to settle at a time.</summary>
+    /// <summary>The limit for the objects in one report to the router.</summary>
     private const int MaxUnsettled = 64;
 
     private readonly SortedDictionary<ObjectKey, Tie> _ties = [];
@@ -101,11 +102,13 @@ internal sealed class Ties(
     private void Answer(ObjectKey key, IActorRef asker) =>
         asker.Tell(new TieKnown(key, table.Executed(key), Of(key), table.Find(key).Ballot));
 
-    /// <summary>It is random, so that one replica settles the transaction before the others try.</summary>
+    /// <summary>
+    /// The deadline is randomized, so that one replica settles the transaction before the others try.
+    /// </summary>
     private TimeSpan NextDeadline() =>
         clock.MonotonicClock + (4 * options.ElectionTimeout * (1 + _random.NextDouble()));
 
-    /// <summary>It is time for <see cref="CheckDeadlines"/>.</summary>
+    /// <summary>The timer message for <see cref="CheckDeadlines"/>.</summary>
     public sealed record CheckDue : INoSerializationVerificationNeeded
     {
         public static readonly CheckDue Instance = new();

@@ -38,7 +38,9 @@ internal sealed class VoteReplay(ObjectStates states)
         return true;
     }
 
-    /// <summary>A transaction is acknowledged when its commit is decided, before its objects are released.</summary>
+    /// <summary>
+    /// Applies a held object's transaction if it has committed, because its client may have been told.
+    /// </summary>
     public void ReleaseIf(ObjectKey key, Func<TransactionId, bool> isCommitted)
     {
         if (Objects.GetValueOrDefault(key) is (var last, { Kind: ShareKind.Hold } hold) && isCommitted(hold.Id))

@@ -44,7 +44,9 @@ internal sealed class ErasedSessions
         return read;
     }
 
-    /// <summary>0 if no command of the session was erased; null if that is no longer known.</summary>
+    /// <summary>
+    /// The session's highest erased sequence number: 0 if it has none, and null if it may be evicted.
+    /// </summary>
     public long? HighestOf(ulong session) =>
         _sessions.TryGetValue(session, out var known) ? known.Sequence : session < Floor ? null : 0;
 

@@ -4,7 +4,8 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.WPaxos.Messages;
 
-// Owner leases, with which an owner answers reads in the mode "leader" without asking a quorum.
+// Owner leases let an owner answer reads in the mode "leader" without asking a quorum. Below, the thief is a replica
+// that steals an object from a lease holder.
 //
 //   Router (owner)                 Acceptors                       Owner (thief)
 //     | Renew, with each heartbeat -> |                                |
@@ -35,14 +36,16 @@ namespace Paxi.Protocols.WPaxos.Messages;
 // the lease, and not the owner actor, which hears of the ballot later.
 //
 // Epochs. Roles restart in each epoch, and a joint epoch ends only when no old quorum remains in the epoch before it.
-// So rule 3 also covers the leases of earlier epochs. A thief that lacks rule 4 would cause stale reads, so leases
-// exist only in epochs with a placement, which no such release can enter. A new process may join under the ID of a
-// removed holder, and its promise says nothing about that holder. So a leaving replica uses no lease, and a replica
-// catches up for at least D before it gets a vote. Leases and their streams outlast an epoch that keeps the quorums.
+// So rule 3 also covers the leases of earlier epochs. Leases and their streams survive an epoch change that keeps the
+// quorums. A new process may join under the ID of a removed holder, and its promise says nothing about that holder. So
+// a leaving replica uses no lease, and a replica catches up for at least D before it gets a vote.
+//
+// Releases up to 0.3.0 lack rule 4, and would cause stale reads. Leases therefore exist only in epochs with a
+// placement, which those releases cannot enter.
 
 /// <summary>Router → acceptor: extend my lease, and report the objects that I have lost.</summary>
 /// <param name="Start">As in <see cref="Accepts"/>.</param>
-/// <param name="SentAt">On the sender's monotonic clock.</param>
+/// <param name="SentAt">The time on the sender's monotonic clock.</param>
 /// <param name="Cursor">The number of losses of that stream that the sender has received.</param>
 internal sealed record Renew(ReplicaId From, ulong Start, TimeSpan SentAt, ulong Stream, long Cursor) : IWireMessage;
 
@@ -56,13 +59,15 @@ internal sealed record Renewed(
     public int SizeHint => 48 + WPaxosWire.SizeOf(Lost);
 }
 
-/// <summary>Router → acceptor: this start of my roles will not use its lease again, so nobody needs to wait.</summary>
+/// <summary>
+/// Router → acceptor: I will not use my lease again before a restart, so nobody needs to wait for it.
+/// </summary>
 internal sealed record ReleaseLease(ReplicaId From, ulong Start) : IWireMessage;
 
 /// <summary>The replicas that a promise lists, by their index among the members.</summary>
 internal readonly record struct LeaseHolders(VoteSet Members)
 {
-    /// <summary>It includes the replicas that are no longer members.</summary>
+    /// <summary>All replicas, including those that are no longer members.</summary>
     public static readonly LeaseHolders Everybody = new(VoteSet.All(VoteSet.MaxMembers));
 
     /// <param name="member">-1 for a replica that is not a member.</param>

@@ -23,11 +23,9 @@ namespace Paxi.Protocols.WPaxos;
 // start or a change of quorums, and when a peer's list of recent slots is too short. A sweep counts as a restart of
 // every owner. None of this affects what is decided.
 
-/// <summary>
-/// Router → acceptors, after each batch of announcements. Each heartbeat repeats the last one.
-/// </summary>
+/// <summary>Router → acceptors, after each batch of announcements. Each heartbeat repeats the last one.</summary>
 /// <param name="Start">As in <see cref="Accepts"/>.</param>
-/// <param name="Round">From the same numbers as that of <see cref="Accepts"/>.</param>
+/// <param name="Round">The sequence number, from the same counter as in <see cref="Accepts"/>.</param>
 /// <param name="Checksum">The sum of <see cref="Term"/> over all announcements to the receiver in this start.</param>
 /// <param name="HasCaughtUp">Whether the sender has caught up since its start. Only a heartbeat sets it.</param>
 /// <param name="HasSettled">As in <see cref="TableKnown"/>. Only a heartbeat sets it.</param>
@@ -37,7 +35,7 @@ internal sealed record Announced(
 {
     public int SizeHint => 40;
 
-    /// <summary>A message is lost as a whole, so its first place stands for all of them.</summary>
+    /// <summary>An announcement's term in the checksum. A message is lost as a whole, so one place is enough.</summary>
     public static ulong Term(Place first) => StableHash.Mix(StableHash.Of(first.Object) + (ulong)first.Slot);
 }
 
@@ -103,7 +101,7 @@ internal sealed record TableKnown(
     long Objects, ulong Digest, bool HasCaughtUp, long Dropped, bool HasSettled, bool IsFarBehind = false)
     : INoSerializationVerificationNeeded
 {
-    /// <summary>From the query. More members may allow votes to be settled that had been given up.</summary>
+    /// <summary>The members in the query. With more members, votes that were given up may become decidable.</summary>
     public VoteSet Reached { get; init; }
 
     /// <summary>Set only at the end of an epoch: whether the learner was waiting for states.</summary>
@@ -120,5 +118,6 @@ internal sealed record TableKnown(
 /// </summary>
 internal sealed record CompareTables(ReplicaId Peer) : INoSerializationVerificationNeeded;
 
+/// <summary>Learner → peers: the comparison has ended.</summary>
 /// <param name="IsComplete">False if the peer has stopped answering.</param>
 internal sealed record TablesCompared(ReplicaId Peer, bool IsComplete) : INoSerializationVerificationNeeded;

@@ -7,14 +7,12 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.WPaxos;
 
-// Between the roles of one replica. They never leave the process.
+// Messages between the roles of one replica. They never leave the process.
 
 /// <summary>The names of the roles.</summary>
 internal static class WPaxosRoles
 {
-    /// <summary>
-    /// The parent of the owner actors. It splits commands by object, and sends the rounds of all owners.
-    /// </summary>
+    /// <summary>The router, which routes requests by object, and is the parent of the owner actors.</summary>
     public const string Owners = "owners";
 
     public const string Acceptor = "acceptor";
@@ -31,7 +29,7 @@ internal static class WPaxosRoles
     public const string Sweeper = "sweeper";
 }
 
-/// <summary>Router → acceptor: what do you know of this object? Asked before phase 1, to choose a ballot.</summary>
+/// <summary>Owner → acceptor: report <see cref="ObjectKnown"/>, so that a ballot for phase 1 can be chosen.</summary>
 internal sealed record ObjectQuery(ObjectKey Object) : INoSerializationVerificationNeeded;
 
 /// <summary>
@@ -46,14 +44,14 @@ internal sealed record ObjectKnown(ObjectKey Object, Ballot Ballot, long Decided
 internal sealed record BallotSeen(ObjectKey Object, Ballot Ballot) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// Acceptor or router → learner: these proposals are decided, in every place. Those of one object come in the order of
-/// their slots, but some may be missing.
+/// Acceptor or router → learner: execute these decided proposals. Those of one object are in the order of their slots,
+/// but some may be missing.
 /// </summary>
 /// <param name="IsOwn">This replica proposed them and its clients wait for the results.</param>
 internal sealed record ExecuteDecided(IReadOnlyList<Proposal> Proposals, bool IsOwn)
     : INoSerializationVerificationNeeded
 {
-    /// <summary>Set by the learner. The router keeps the other decisions, in case the epoch ends first.</summary>
+    /// <summary>Set by the learner. Until then, the router keeps the decisions, in case the epoch ends.</summary>
     public bool IsReceived { get; set; }
 }
 
@@ -81,18 +79,12 @@ internal sealed record ExecutedKnown(
 internal sealed record ReadByQuorum(ReplicaId Reader, IReadOnlyList<(ObjectKey Object, Ballot Ballot)> Objects)
     : INoSerializationVerificationNeeded;
 
-/// <summary>
-/// Acceptor or router → learner: slots up to these places are decided, but not known here; that replica knows them.
-/// </summary>
-/// <param name="IsWaitedFor">
-/// Whether an owner waits for them and they will not arrive without a request. Otherwise they may be in transit.
-/// </param>
+/// <summary>Another role → learner: fetch these objects from the peer, which has them up to these places.</summary>
+/// <param name="IsWaitedFor">Whether to ask immediately. If false, the slots may still be in transit.</param>
 internal sealed record Missing(ReplicaId Peer, IReadOnlyList<Place> Places, bool IsWaitedFor)
     : INoSerializationVerificationNeeded;
 
-/// <summary>
-/// Learner → acceptor: the objects' states after these places are durable; votes up to there are not needed any more.
-/// </summary>
+/// <summary>Learner → acceptor: the checkpoints at these places are durable, so their votes may be deleted.</summary>
 internal sealed record Checkpointed(IReadOnlyList<Place> Places) : INoSerializationVerificationNeeded;
 
 /// <summary>
@@ -130,8 +122,8 @@ internal sealed record CheckpointWanted : INoSerializationVerificationNeeded
 }
 
 /// <summary>
-/// Router or learner → acceptor: every slot up to these places is decided, and the learner knows. This replica proposed
-/// them, or their states came from another one, or they were learned out of their order.
+/// Router or learner → acceptor: every slot up to these places is decided, and the learner need not be told. This
+/// replica has proposed them, fetched their state, or executed them from its queue.
 /// </summary>
 internal sealed record DecidedHere(IReadOnlyList<Place> Places) : INoSerializationVerificationNeeded;
 
@@ -154,16 +146,17 @@ internal sealed record Unsettled(IReadOnlyList<(ObjectKey Object, Ballot Ballot)
     public bool AreRecovered { get; init; }
 }
 
-/// <summary>
-/// Router → acceptor: which objects, from the one at this index on, had an owner that is no voter any more? Answered at
-/// once with <see cref="OrphansKnown"/>.
-/// </summary>
+/// <summary>Router → acceptor: list the objects, from this row on, whose owner is no longer a voter.</summary>
 internal sealed record OrphansQuery(int Index) : INoSerializationVerificationNeeded;
 
+/// <summary>The answer to an <see cref="OrphansQuery"/>.</summary>
 /// <param name="Next">The index at which to continue; null at the end of the table.</param>
 internal sealed record OrphansKnown(IReadOnlyList<ObjectKey> Objects, int? Next) : INoSerializationVerificationNeeded;
 
-/// <summary>From the acceptor to the learner, in that order because a vote outlasts its execution.</summary>
-/// <param name="LastVotes">The highest slot with a vote, of each object of the scan's range that has votes.</param>
+/// <summary>
+/// Acceptor → learner: continue this scan. A vote is deleted only after its slot is executed, so asking the roles in
+/// this order misses no write.
+/// </summary>
+/// <param name="LastVotes">The highest slot with a vote, for each object in the range that has votes.</param>
 internal sealed record ScanStates(KeysQuery Query, IReadOnlyList<(ObjectKey Object, long Slot)> LastVotes)
     : INoSerializationVerificationNeeded;

@@ -7,7 +7,9 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.WPaxos.Messages;
 
-// Sweeps: how dead keys are erased.
+// A sweep is the garbage collection of dead keys. It is a two-phase commit that one voter, the driver, coordinates. A
+// participant first freezes each key, which means that it stops serving it. It then seals the list, which is its
+// durable vote to commit. The next epoch is the decision. A key that "stays" is dropped from the list and thawed.
 //
 // A key is dead if it is deleted or expired, if it is a released lock, or if it has only promises. Its rows must stay
 // while any replica or message can refer to its log: a key that started again at slot 1 would be overwritten by a
@@ -24,8 +26,9 @@ namespace Paxi.Protocols.WPaxos.Messages;
 //     | EndSweep, to its own epochs                 |  the next epoch erases the list (SweepJournal.cs)
 //
 // The participants are the voters that join in time, and each later step needs all of them. They must be a majority,
-// and they erase only keys for which they include quorums of both phases. Below level 5 they must be all voters. A
-// sweep has at most DeadKeysKnown.MaxKeys keys, in step 1. Only a driver of release 0.4.0 takes more steps.
+// and they erase only keys for which they include quorums of both phases. A sweep has at most DeadKeysKnown.MaxKeys
+// keys, all in step 1. While Epoch.Level is below 5, a voter may run release 0.4.0. All voters must then take part, and
+// a driver of that release may take more steps.
 //
 // A voter freezes a key only if it has executed exactly the driver's last slot, has no later vote, and knows no
 // unfinished transaction that names the key. Such a transaction could not be resolved without the key's log. Its router
@@ -76,12 +79,13 @@ internal enum SweepObjection
     CatchingUp,
 }
 
-/// <summary>The answer to a first step from a voter that does not join. Below level 5, it is silent instead.</summary>
+/// <summary>A voter's refusal to join. It is not sent below level 5, because release 0.4.0 does not know it.</summary>
 internal sealed record SweepRefused(ReplicaId From, ulong Sweep, SweepObjection Objection) : IWireMessage;
 
 /// <summary>These voters have started their roles in this epoch, so they need no earlier list.</summary>
 internal sealed record SweepsApplied(ReplicaId From, VoteSet Voters) : IWireMessage;
 
+/// <summary>Participant → driver: the step is done.</summary>
 /// <param name="Staying">The indexes of the candidates that the sender has not frozen.</param>
 internal sealed record SweepAnswer(ReplicaId From, ulong Sweep, int Number, IReadOnlyList<int> Staying) : IWireMessage
 {
@@ -92,7 +96,7 @@ internal sealed record SweepAnswer(ReplicaId From, ulong Sweep, int Number, IRea
 /// <param name="Silent">The voters that did not answer.</param>
 internal sealed record SweepCancelled(ReplicaId From, ulong Sweep, VoteSet Silent) : IWireMessage;
 
-/// <summary>A replica that was no voter at the last sweep asks for <see cref="ErasedSessionsKnown"/>.</summary>
+/// <summary>A replica that was not a voter at the last sweep asks for <see cref="ErasedSessionsKnown"/>.</summary>
 internal sealed record ErasedSessionsRequest(ReplicaId From) : IWireMessage;
 
 /// <summary>The sweeper stores the sessions, and then passes the message to the router and the sync role.</summary>
@@ -130,7 +134,7 @@ internal sealed record DeadKeysQuery(DeadKeyAge Wanted, DeadKeysKnown? Unwritten
     /// <summary>Whether a sweep is worth interrupting the copy of keys that other zones have written alone.</summary>
     public bool IsUrgent { get; init; }
 
-    /// <summary>Random, so that keys that some voter never freezes do not fill every list.</summary>
+    /// <summary>A random starting point, so that keys that some voter never freezes do not fill every list.</summary>
     public int Offset { get; init; }
 
     /// <summary>The included entries, beginning at the offset; none if keys are only counted.</summary>
@@ -152,7 +156,8 @@ internal enum DeadKeyAge
     Acknowledged,
 }
 
-/// <param name="Bytes">About what all dead keys count towards the quota, whether or not they are listed.</param>
+/// <summary>Learner → sweeper: the answer to a <see cref="DeadKeysQuery"/>.</summary>
+/// <param name="Bytes">The approximate quota usage of all dead keys, including those that are not listed.</param>
 /// <param name="IsCatchingUp">Whether the learner is catching up after a start, which a sweep would restart.</param>
 internal sealed record DeadKeysKnown(long Bytes, IReadOnlyList<DeadKey> Keys, bool IsCatchingUp = false)
     : INoSerializationVerificationNeeded
@@ -178,7 +183,7 @@ internal enum FreezeKind
 
 /// <summary>
 /// Sweeper → router → acceptor → learner. Each role passes on the candidates that it has frozen, and the learner
-/// answers with <see cref="Frozen"/>. The learner is last, because a vote outlasts its execution.
+/// answers with <see cref="Frozen"/>. A vote is deleted only after its slot is executed, so this order misses no slot.
 /// </summary>
 internal sealed record Freeze(
     object Token, FreezeKind Kind, IReadOnlyList<ObjectKey> Thawed, IReadOnlyList<FrozenLog> Candidates)
@@ -193,9 +198,10 @@ internal sealed record Freeze(
     public TimeSpan LeasesEndAt { get; init; }
 }
 
-/// <summary>The journal has votes of the key only after the truncated slot, and up to the last one.</summary>
+/// <summary>A key to erase. Its votes in the journal are after the truncated slot, and up to the last one.</summary>
 internal readonly record struct FrozenLog(ObjectKey Key, long Truncated, long Last);
 
+/// <summary>Learner → sweeper: all roles have frozen these keys.</summary>
 /// <param name="Active">With a seal: the sessions that have written recently, and their last finished commands.</param>
 internal sealed record Frozen(
     object Token, IReadOnlyDictionary<ObjectKey, (FrozenLog Log, ObjectRemains Remains)> Keys,

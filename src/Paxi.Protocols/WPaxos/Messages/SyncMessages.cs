@@ -17,38 +17,34 @@ namespace Paxi.Protocols.WPaxos;
 //     |                 (sync)                 |
 //     | <------- Adopted  |                    |    promises and votes are on disk; the states of these objects lag
 //     |                   |                    |    behind those of the source
-//     | Cover -------------------------------> |  asks the giver for the states, writes checkpoints
+//     | Cover -------------------------------> |  fetches the states from the source, writes checkpoints
 //     | <------------------------- CoverReached |
-//     | Adopt (again, to be sure) ...          |
+//     | Adopt (again, to check the states)     |
 //     | next chunk, which was requested meanwhile
 //
-// In a joint epoch n + 1 that leads from the voters of epoch n ("old") to those of n + 2 ("new"), a new voter reports
-// Synced when it has done this with a set P of old voters that
-//   (a) is a phase-1 quorum of the old voters, and
-//   (b) has a member in every phase-1 quorum of the old voters.
-// All members of P answer in epoch n + 1, because links deliver nothing from another epoch. Their tables may grow while
-// they are read, but everything that they held on entering n + 1 is read: objects are only appended, promises and
-// covered slots only rise, and a vote is replaced only by one of a higher ballot or by a state that covers it. The
-// joint epoch ends when every phase-1 quorum of the new voters has a synced member, and the old voters that know n + 1
-// intersect every old quorum.
+// As in Raft's joint consensus, a joint epoch n + 1 leads from the old voters of epoch n to the new voters of epoch n +
+// 2. A new voter is synced when it has copied from a set P of old voters that (a) is a phase-1 quorum of the old
+// voters, and (b) intersects every such quorum. The joint epoch ends when every phase-1 quorum of the new voters has a
+// synced member, and the old voters that know n + 1 intersect every old quorum.
 //
-// The argument, for one object. Let (b, v) be decided in slot s in epoch n, and let c be a ballot whose owner wins
-// phase 1 in epoch n + 2 or later; it must propose v in s, or nothing.
-//   1. The phase-2 quorum that decided (b, v) has a member p in P, by (a), and p had voted before it entered n + 1,
-//      since it votes for nothing of epoch n after. So every synced voter holds durably a state that covers s, or a
-//      vote in s of a ballot not below b: p told it one of them, and Adopt keeps the vote of the higher ballot.
-//   2. Which vote is the highest decides what is proposed. That rule needs that ballots of the new epoch are above
-//      those that were won in the old one: were c < b possible, a vote of ballot c could be decided in n + 2 by voters
-//      that had never heard of b, and a still later phase 1 would find (b, v') of a lost old proposal above it. Within
-//      an epoch the two phases' quorums see to it; across epochs they need not meet. But a ballot that won phase 1 in
-//      epoch n was promised by a member of P, by (b). It told its promise, Adopt keeps it durably, and every phase-1
-//      quorum of the new voters has a synced member: so c > b for every b that was ever won in epoch n, and, since such
-//      a P has a synced voter of the change before, in any epoch before that.
-//   3. What is adopted is never counted: no Accepted is sent for it, so nothing gets decided by it. It is a real
-//      proposal of a real ballot, so a phase 1 that finds it as the highest vote proposes what the induction over
-//      ballots (Paxos Made Simple, section 2.2) asks for.
-//   4. What is decided in n + 1 has phase-2 quorums of the old and of the new voters, and what is won there has phase-1
-//      quorums of both; n + 1 to n + 2 is as within one epoch.
+// All members of P answer in epoch n + 1, because links deliver nothing from another epoch. Their tables may grow
+// during the copy, but it includes everything that they had on entering n + 1: objects are only appended, promises and
+// covered slots only rise, and a vote is replaced only by one of a higher ballot or by a checkpoint.
+//
+// Safety, for one object. Suppose that the value v was decided in slot s with ballot b in epoch n, and that ballot c
+// wins phase 1 in epoch n + 2 or later. The owner of c must propose v in s, or nothing.
+// 1. By (a), the phase-2 quorum that decided v has a member in P. That member voted before it entered n + 1, because it
+//    casts no vote of epoch n afterwards. Adopt keeps the vote with the higher ballot. So every synced voter has, on
+//    disk, a checkpoint that covers s, or a vote in s with a ballot of at least b.
+// 2. An owner proposes the vote with the highest ballot. That is safe only if new ballots are above all that won in the
+//    old epoch. Otherwise an old, undecided vote could outrank a value that the new voters have decided. Quorums of
+//    different epochs need not intersect, but by (b), a member of P has promised each ballot that won in epoch n. Adopt
+//    stores that promise, and every new phase-1 quorum has a synced member, so c is higher. The same holds for earlier
+//    epochs, because P includes a voter that was synced in the previous change.
+// 3. An adopted vote is not acknowledged with Accepted, so adopting decides nothing. It is a real proposal of its
+//    ballot, so the induction over ballots (Paxos Made Simple, section 2.2) still holds if phase 1 selects it.
+// 4. In epoch n + 1, each phase needs quorums of both the old and the new voters. They intersect the quorums of n + 2
+//    as they would within one epoch.
 //
 // With placement rules, "old" and "new" are the quorums of the object's old and new rule, and P must meet (a) and (b)
 // for each object whose quorums change.
@@ -57,27 +53,27 @@ namespace Paxi.Protocols.WPaxos;
 // affects only how long the joint epoch lasts. A voter that did not finish in the joint epoch does it afterwards, so
 // that it can confirm the absence of an object with a phase-2 quorum (AbsenceRounds.cs).
 
-/// <summary>What an acceptor holds of one object, or a part of it.</summary>
+/// <summary>An acceptor's state for one object: its promise, and all or some of its votes.</summary>
 /// <param name="Ballot">The highest ballot promised or seen.</param>
-/// <param name="Truncated">A durable state of the acceptor covers the slots up to this one.</param>
-/// <param name="Votes">Above that, in the order of their slots.</param>
+/// <param name="Truncated">The last slot that the object's checkpoint covers.</param>
+/// <param name="Votes">The votes after that slot, in ascending order.</param>
 public sealed record Holding(ObjectKey Object, Ballot Ballot, long Truncated, IReadOnlyList<Proposal> Votes)
 {
     public int Size => 40 + Object.Length + WPaxosWire.SizeOf(Votes);
 }
 
-/// <summary>Sync → acceptor: report your promises and votes.</summary>
-/// <param name="Round">Identifies this start of the requester.</param>
+/// <summary>A state transfer request: asks an acceptor for a chunk of its promises and votes.</summary>
+/// <param name="Round">The requester's incarnation ID, which changes when its roles restart.</param>
 /// <param name="Index">The first object to report, in the acceptor's own order, from 0.</param>
 /// <param name="After">For the first object, only votes above this slot are reported.</param>
 public sealed record HoldingsRequest(ReplicaId From, long Round, long Index, long After) : IWireMessage;
 
 /// <summary>
-/// Acceptor → sync: a chunk of what it holds. The next one begins at <paramref name="NextIndex"/> and
+/// A chunk of an acceptor's promises and votes. The next one begins at <paramref name="NextIndex"/> and
 /// <paramref name="NextAfter"/>.
 /// </summary>
-/// <param name="Start">Identifies the acceptor's start, because each start has a different order.</param>
-/// <param name="IsLast">There is no next one.</param>
+/// <param name="Start">The acceptor's incarnation ID. The order of its objects changes when it restarts.</param>
+/// <param name="IsLast">Whether this is the last chunk.</param>
 public sealed record Holdings(
     ReplicaId From, long Round, ulong Start, long Index, long After, long NextIndex, long NextAfter, bool IsLast,
     IReadOnlyList<Holding> Objects) : IWireMessage
@@ -93,10 +89,10 @@ internal sealed record CopyAdvanced(ReplicaId From, long Round) : IWireMessage;
 
 // Between the roles.
 
-/// <summary>Sync → own acceptor: hold this too, durably; answered with <see cref="Adopted"/>.</summary>
+/// <summary>Sync → local acceptor: store these promises and votes, and answer with <see cref="Adopted"/>.</summary>
 internal sealed record Adopt(long Token, IReadOnlyList<Holding> Objects) : INoSerializationVerificationNeeded;
 
-/// <summary>Own acceptor → sync: promises and votes are held, durably.</summary>
+/// <summary>Local acceptor → sync: the promises and votes are durable.</summary>
 /// <param name="Uncovered">The places at which the source's durable state is ahead of this replica's.</param>
 internal sealed record Adopted(long Token, IReadOnlyList<Place> Uncovered) : INoSerializationVerificationNeeded;
 
@@ -107,13 +103,13 @@ internal sealed record Adopted(long Token, IReadOnlyList<Place> Uncovered) : INo
 internal sealed record Cover(long Token, ReplicaId Peer, IReadOnlyList<Place> Places)
     : INoSerializationVerificationNeeded;
 
-/// <summary>Own learner → sync: a write of this size has stored some of the states.</summary>
+/// <summary>Local learner → sync: a write of this size has stored some of the states.</summary>
 internal sealed record CoverAdvanced(int Bytes) : INoSerializationVerificationNeeded;
 
-/// <summary>Own learner → sync: there are such states, and the acceptor was told.</summary>
+/// <summary>Local learner → sync: the requested checkpoints are durable, and the acceptor has been told.</summary>
 internal sealed record CoverReached(long Token) : INoSerializationVerificationNeeded;
 
-/// <summary>Sync → router: the own acceptor has a row for each object that was written before the last epoch.</summary>
+/// <summary>Sync → router: the local acceptor has a row for each object written before the last epoch.</summary>
 internal sealed record OlderObjectsKnown : INoSerializationVerificationNeeded
 {
     public static readonly OlderObjectsKnown Instance = new();

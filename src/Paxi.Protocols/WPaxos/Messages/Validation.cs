@@ -5,7 +5,7 @@ namespace Paxi.Protocols.WPaxos;
 /// <summary>Validates messages. One that no correct replica would send is refused.</summary>
 internal static class Validation
 {
-    /// <summary>No log comes near this slot.</summary>
+    /// <summary>An upper bound for valid slots, far above the length of any real log.</summary>
     public const long LargestSlot = 1L << 56;
 
     /// <summary>Whether the sender may propose in this place.</summary>

@@ -8,16 +8,25 @@ using Paxi.Protocols.WPaxos.Messages;
 
 namespace Paxi.Protocols.WPaxos;
 
-// WPaxos and its family.
+// WPaxos, and its variants M2Paxos and KPaxos. Read this comment first: the other files use its terms.
 //
-// Every object has a log of its own, and the log an owner: the replica that won phase 1 for the object with the highest
-// ballot [1, section 3]. The owner alone proposes there, so its commands are decided by one round of phase 2. Phase 1
-// needs a quorum of Q1, phase 2 one of Q2; in the flexible grid Q2 is a majority in each of fz + 1 zones, so that with
-// fz = 0 nothing leaves the zone, and Q1 a majority in each of Z - fz zones [1, section 2.3; 2]. Another replica takes
-// an object over ("steals" it) by phase 1 with a higher ballot: it learns what the owner before it may have got
-// decided, and proposes that again before its own.
+// WPaxos runs a separate Multi-Paxos for each object, which in the key-value store is a key [1, section 3].
+// - A slot is an index in an object's log. A ballot is like a Raft term, but belongs to one replica. A place is an
+//   object with a ballot and a slot.
+// - A vote is a proposal that an acceptor has stored. A slot is decided (committed) when a quorum has voted for it in
+//   one ballot.
+// - The owner is the object's leader: the replica that has won phase 1, the election, with the highest ballot. It alone
+//   proposes, so a write needs only phase 2, the replication.
+// - Another replica steals the object by running phase 1 with a higher ballot. It thereby learns every proposal that
+//   may have been decided, and proposes those again before its own.
+// - A checkpoint is a snapshot of one object. It covers the slots that it includes, and replaces their votes.
+// - An epoch is a membership configuration. The roles (actors) of a replica restart in each epoch.
 //
-//   first touch, or a steal              replicas of Q1
+// Phase 1 needs a quorum of the kind Q1, and phase 2 one of the kind Q2. Every Q1 intersects every Q2 [2]. With Z zones
+// of which fz may fail, Q1 is by default a majority in each of Z - fz zones, and Q2 a majority in each of fz + 1 zones
+// [1, section 2.3]. With fz = 0, a write therefore waits for only one zone.
+//
+//   phase 1, for one object              replicas of Q1
 //   Owner (new)                        Acceptors ...
 //     | Prepare (object, ballot, from)  -> |
 //     |                                  (sync)
@@ -30,9 +39,9 @@ namespace Paxi.Protocols.WPaxos;
 //     | ------->   | Accepts (round) ----> |                       |
 //     |            |                     (sync)                    |
 //     |            | <--- Accepted (round) |                       |
-//     | <--------  | a quorum: ExecuteDecided ------------------> |  executes, object by object
-//     |            | DecidedUpTo (to those who have voted) ------> |
-//     |            | Decided (to all others, with the commands) -> |
+//     | <--------  | a quorum: ExecuteDecided -------------------> |  executes, object by object
+//     |            | DecidedUpTo --------> | --------------------> |  at the replicas that were asked to vote
+//     |            | Decided ------------> | --------------------> |  at all others, with the commands
 //
 // The proposals that wait at a replica for the same acceptors share one message, called a round, with one sync and one
 // answer. An acceptor refuses, by index, the proposals for which it has promised a higher ballot, and votes for the
@@ -42,7 +51,7 @@ namespace Paxi.Protocols.WPaxos;
 //   Owner      Router (parent)         Acceptors ...            Learner
 //     | ------->   | Confirm (round) ----> |                       |
 //     |            | <-- Confirmed (round) |   nothing is written  |
-//     |            | a quorum: the reads -----------------------> |  answers from its state
+//     |            | a quorum: the reads ------------------------> |  answers from its state
 //
 // A read changes nothing, so it needs no slot. It is enough that the owner still owned the object when the read
 // arrived. After that arrival, each acceptor of a Q2 quorum confirms that it has promised no higher ballot for the
@@ -51,9 +60,10 @@ namespace Paxi.Protocols.WPaxos;
 // read. An owner with a lease skips this round for reads in the mode "leader" (LeaseMessages.cs). A replica that is
 // nearer to a Q1 quorum than to the owner reads without the owner (QuorumReads.cs).
 //
-// A transaction over several objects T = {x < y < ...} is run by a replica that owns them all. It runs phase 1 where
-// it is not the owner, reserves them in ascending order, and waits until their proposals in flight are decided.
-// Nothing else is proposed in them meanwhile. Then it takes these steps, each after the previous one is decided:
+// Transactions. A transaction T over the objects x < y < ... is run by a replica that owns them all. The first object,
+// x, is its home. The replica runs phase 1 where it is not the owner, reserves the objects in ascending order, and
+// waits until their proposals in flight are decided. Nothing else is proposed in them meanwhile. It then runs a
+// two-phase commit, whose log records are called shares. Each step begins when the previous one is decided:
 //
 //   slot j of y (and so on)   Hold      its home (slot i of x), and y after T; or T, and the states of the other
 //                                       objects before it
@@ -63,16 +73,20 @@ namespace Paxi.Protocols.WPaxos;
 //
 // Every log is self-contained: a slot carries everything that is needed to apply T to one object. So objects are
 // executed, written and copied independently, and no replica can be left with part of a transaction that no replica has
-// in full. One vote for all places at once, as in M2Paxos [3, section IV], would save a round but lose that property.
-// An object whose last slot is a Hold or a Commit is tied: a replica that takes it over acquires the objects of T and
-// resolves T. Slot i of x determines the outcome: T is committed if its Commit was decided there; otherwise that slot
-// is first filled with something else. A slot after i is proposed only when all objects are released, so a tied object
-// is abandoned if x is beyond i. Only the replica that held the objects proposes a Commit, in the ballots in which it
-// acquired them, after their Holds were decided. Losing one object loses the transaction. Nothing else is in flight in
-// a log together with a Hold or a Commit, and every proposal records up to which slot the log was decided when it was
-// made. So a replica that finds votes around one can tell which are dead: a later vote that does not know it to be
-// decided comes from an owner that had something else in its slot. Of two such votes, the one with the lower ballot is
-// not proposed again.
+// in full. One vote for all objects at once, as in M2Paxos [3, section IV], would save a round but lose that property.
+//
+// An object whose last slot is a Hold or a Commit is tied to T, and that share is its tie. A replica that steals a tied
+// object acquires the objects of T and settles T, which means that it completes or abandons it. T is committed exactly
+// if its Commit is decided in slot i of x. If that slot is still empty, the replica first fills it with a no-op. After
+// a Commit, slot i + 1 is proposed only when all objects are released. So if x is beyond slot i, a remaining Hold is
+// abandoned. Only the replica that placed the Holds proposes the Commit, after they are decided, and in the ballot in
+// which it reserved x. Its attempt fails if it loses any of the objects.
+//
+// No command may follow a Hold or a Commit before T is settled. But phase 1 merges the votes of several owners, and may
+// find one owner's Hold before another's write. To detect that, each proposal records the last slot that was known to
+// be decided, and an owner proposes after a Hold or a Commit only when it knows that slot to be decided. A later vote
+// that records less must therefore come from an owner that had another value in that slot. The new owner discards the
+// one of these two votes that has the lower ballot (ObjectPhase1.DiscardDeadVotes).
 //
 // With placement rules, Q1 and Q2 of an object are the grid over the zones of its rule (KeyQuorums.cs). The other
 // replicas learn its decisions, and forward its requests. A round has the objects of one rule. A transaction across
@@ -97,13 +111,12 @@ namespace Paxi.Protocols.WPaxos;
 /// <summary>A slot in an object's log, and the ballot in which something is proposed there.</summary>
 public readonly record struct Place(ObjectKey Object, Ballot Ballot, long Slot);
 
-/// <summary>
-/// The value to decide in a place of an object's log: a batch, or a share of a transaction over several objects.
-/// </summary>
-/// <param name="Batch">The commands that take effect when it is executed; for a transaction exactly one.</param>
-/// <param name="Share">Null except for a transaction.</param>
+/// <summary>A log entry that is proposed for one object: a batch of commands, or a record of a transaction.</summary>
+/// <param name="Batch">The commands that take effect in this slot. A transaction's record has at most one.</param>
+/// <param name="Share">The transaction's record; null for ordinary commands.</param>
 /// <param name="Decided">
-/// Every slot up to this one was decided when this was proposed; those between were under way, in the same ballot.
+/// The last slot that the proposer knew to be decided. The slots between it and this one were in flight in the same
+/// ballot.
 /// </param>
 public sealed record Proposal(Place Place, Batch Batch, Share? Share = null, long Decided = 0)
 {
@@ -117,17 +130,17 @@ public sealed record Proposal(Place Place, Batch Batch, Share? Share = null, lon
     /// </summary>
     internal ReadOnlyMemory<byte> Form { get; init; }
 
-    /// <summary>About how many bytes it takes on the wire.</summary>
+    /// <summary>The approximate encoded size, in bytes.</summary>
     public int Size => 48 + Place.Object.Length + Batch.Payload.Length + (Share?.Size ?? 0);
 
-    /// <summary>Its share as reported to an observer. The two enums of kinds have the same values.</summary>
+    /// <summary>The share as it is reported to an observer. Both enums of kinds have the same values.</summary>
     internal SlotShare? Observed => Share is { } share
         ? new((SlotShareKind)share.Kind, new UInt128(share.Id.Start, (ulong)share.Id.Number), Size)
         : null;
 
     /// <summary>
-    /// Whether both propose the same value, in whatever ballot. A transaction's content in a place follows from the
-    /// attempt and the kind of the share.
+    /// Whether both propose the same value, in any ballot. The transaction ID and the kind of a share determine its
+    /// content, so only they are compared.
     /// </summary>
     public bool HasContentOf(Proposal other) =>
         ReferenceEquals(this, other)
@@ -140,17 +153,17 @@ public sealed record Proposal(Place Place, Batch Batch, Share? Share = null, lon
 }
 
 /// <summary>
-/// Phase 1a: promise this ballot for the object, and report your votes from that slot on. It is sent again with a
-/// higher slot for the next chunk of votes.
+/// Phase 1a: asks an acceptor to promise the ballot for the object, and to report its votes from
+/// <paramref name="FirstSlot"/> on. It is sent again with a higher slot for the next chunk of votes.
 /// </summary>
 public sealed record Prepare(ReplicaId From, ObjectKey Object, Ballot Ballot, long FirstSlot) : IWireMessage
 {
     public int SizeHint => 48 + Object.Length;
 }
 
-/// <summary>Phase 1b: the ballot is promised, durably.</summary>
+/// <summary>Phase 1b: the acceptor has durably promised to vote in no lower ballot.</summary>
 /// <param name="FirstSlot">As in the <see cref="Prepare"/> that it answers.</param>
-/// <param name="IsLast">Whether these are all votes; else the next chunk begins after the last one.</param>
+/// <param name="IsLast">False if more votes follow in another chunk.</param>
 /// <param name="Truncated">
 /// Votes up to this slot are deleted, because they are decided and in the object's state on the acceptor's disk.
 /// </param>
@@ -166,19 +179,19 @@ public sealed record Promise(
     internal LeaseHolders Holders { get; init; }
 }
 
-/// <summary>An acceptor does not promise <paramref name="Ballot"/>: it has promised a higher one.</summary>
+/// <summary>The negative answer to a <see cref="Prepare"/>: the acceptor knows a higher ballot.</summary>
 public sealed record Reject(ReplicaId From, ObjectKey Object, Ballot Ballot, Ballot Promised) : IWireMessage
 {
     public int SizeHint => 48 + Object.Length;
 }
 
-/// <summary>Phase 2a, for any number of objects: vote for these proposals.</summary>
-/// <param name="Round">The proposer's number for this message; never used again by this start of the replica.</param>
+/// <summary>Phase 2a: asks an acceptor to vote for these proposals, which may be for many objects.</summary>
+/// <param name="Round">The message's sequence number, which is unique within <paramref name="Start"/>.</param>
 /// <param name="Start">
-/// Identifies the start of the proposer's roles, so that an answer to an earlier start is not mistaken for a current
-/// one.
+/// An incarnation ID, chosen at random when the proposer's roles start. It prevents an answer from before a restart
+/// from being counted after it.
 /// </param>
-/// <param name="Proposals">At least one.</param>
+/// <param name="Proposals">The proposals, of which there is at least one.</param>
 /// <param name="Decided">Piggybacked decisions, as in <see cref="DecidedUpTo"/>.</param>
 public sealed record Accepts(
     ReplicaId From, ulong Start, long Round, IReadOnlyList<Proposal> Proposals, IReadOnlyList<Place> Decided)
@@ -187,12 +200,8 @@ public sealed record Accepts(
     public int SizeHint => 48 + WPaxosWire.SizeOf(Proposals) + WPaxosWire.SizeOf(Decided);
 }
 
-/// <summary>
-/// A proposal of a round was not voted for, or a read not confirmed: the acceptor has promised a higher ballot for its
-/// object.
-/// </summary>
-/// <param name="Index">Its index in the round.</param>
-/// <param name="Object">The object that another ballot holds.</param>
+/// <summary>The rejection of one proposal or read of a round, usually because of a higher ballot.</summary>
+/// <param name="Index">The index of the proposal or read in the round.</param>
 public readonly record struct Refused(int Index, ObjectKey Object, Ballot Promised);
 
 /// <summary>Phase 2b: the votes for all proposals of the round are durable, except for the refused ones.</summary>
@@ -202,10 +211,10 @@ public sealed record Accepted(ReplicaId From, ulong Start, long Round, IReadOnly
 }
 
 /// <summary>
-/// For reads: has any of you promised a higher ballot for one of these objects? Nothing is voted for, and nothing
-/// stored.
+/// A leadership check for reads, like Raft's ReadIndex: asks an acceptor whether it has promised a higher ballot for
+/// any of these objects. Nothing is stored.
 /// </summary>
-/// <param name="Round">From the same numbers as that of <see cref="Accepts"/>.</param>
+/// <param name="Round">The sequence number, from the same counter as in <see cref="Accepts"/>.</param>
 /// <param name="Places">
 /// Each read's object, the ballot of its owner, and the slot before which it reads. The zero ballot asks whether
 /// nothing is known from that slot on (<c>QuorumReads</c>), and with slot 1 whether the object is absent.
@@ -215,50 +224,42 @@ public sealed record Confirm(ReplicaId From, ulong Start, long Round, IReadOnlyL
     public int SizeHint => 32 + WPaxosWire.SizeOf(Places);
 }
 
-/// <summary>
-/// The acceptor has promised no higher ballot for the objects of the round, except for the refused ones.
-/// </summary>
+/// <summary>The answer to a <see cref="Confirm"/>. It confirms all reads except the refused ones.</summary>
 public sealed record Confirmed(ReplicaId From, ulong Start, long Round, IReadOnlyList<Refused> Refused) : IWireMessage
 {
     public int SizeHint => 32 + WPaxosWire.SizeOf(Refused);
 }
 
 /// <summary>
-/// In each of these logs every slot up to that place's is decided. An acceptor may take its own vote for the decided
-/// command only if that vote was in the place's ballot; else the learner asks for the object's state.
+/// A commit notification: each object's log is decided up to the place's slot. An acceptor's vote is known to have the
+/// decided value only if it has the place's ballot. Otherwise the learner fetches the object's state.
 /// </summary>
 public sealed record DecidedUpTo(ReplicaId From, IReadOnlyList<Place> Places) : IWireMessage
 {
     public int SizeHint => 24 + WPaxosWire.SizeOf(Places);
 }
 
-/// <summary>These proposals are decided, each in its places.</summary>
+/// <summary>A commit notification with the commands, for the replicas that were not asked to vote.</summary>
 public sealed record Decided(ReplicaId From, IReadOnlyList<Proposal> Proposals) : IWireMessage
 {
     public int SizeHint => 24 + WPaxosWire.SizeOf(Proposals);
 }
 
-/// <summary>The owner wants the receiver to have the object: take it by phase 1. Requests for it follow.</summary>
-/// <param name="Ballot">The ballot in which the sender owns it.</param>
+/// <summary>A leadership transfer: asks the receiver to take the object over by running phase 1.</summary>
+/// <param name="Ballot">The highest ballot that the sender knows, which is usually its own.</param>
 public sealed record Handover(ReplicaId From, ObjectKey Object, Ballot Ballot) : IWireMessage
 {
     public int SizeHint => 40 + Object.Length;
 }
 
-/// <summary>
-/// Learner → learner of another replica: send me the state of these objects, as far as it is newer than mine.
-/// </summary>
-/// <param name="Places">
-/// The objects, each with the last slot that the asker has executed; the ballot is not used.
-/// </param>
+/// <summary>A snapshot request: asks another learner for the states of the objects in which it is ahead.</summary>
+/// <param name="Places">The objects, each with the sender's last executed slot. The ballots are not used.</param>
 public sealed record StateRequest(ReplicaId From, IReadOnlyList<Place> Places) : IWireMessage
 {
     public int SizeHint => 24 + WPaxosWire.SizeOf(Places);
 }
 
-/// <summary>
-/// The state of an object, with its sessions, after every slot up to the place's; the ballot is that of the last slot.
-/// </summary>
+/// <summary>A snapshot of one object and its sessions. The place has its last slot and that slot's ballot.</summary>
 public sealed record ObjectState(ReplicaId From, Place Place, ReadOnlyMemory<byte> State) : IWireMessage
 {
     public int SizeHint => 64 + Place.Object.Length + State.Length;
@@ -307,10 +308,10 @@ internal sealed record BeatDeferred(ReplicaId From, uint Milliseconds) : IWireMe
 internal sealed record Demand(ReplicaId From, uint PerSecond) : IWireMessage;
 
 /// <summary>
-/// Learner → learner of another replica: send the digests of your buckets (<paramref name="Bucket"/> is -1), or the
-/// content of one.
+/// An anti-entropy request: asks another learner for the entries in one hash bucket of its table of objects, or for the
+/// digests of all buckets if <paramref name="Bucket"/> is -1.
 /// </summary>
-/// <param name="After">In a bucket, only the objects after this one, ascending. Empty to begin at the start.</param>
+/// <param name="After">The entries begin after this object, or at the bucket's start if it is empty.</param>
 public sealed record TableRequest(ReplicaId From, int Bucket, ObjectKey After) : IWireMessage
 {
     public int SizeHint => 32 + After.Length;
@@ -322,7 +323,7 @@ public sealed record TableDigests(ReplicaId From, IReadOnlyList<ulong> Buckets) 
     public int SizeHint => 24 + (8 * Buckets.Count);
 }
 
-/// <summary>Objects of a bucket, ascending, with the last slot executed and its ballot.</summary>
+/// <summary>A page of a bucket: its objects in ascending order, each with its last executed place.</summary>
 public sealed record TableEntries(ReplicaId From, int Bucket, bool IsLast, IReadOnlyList<Place> Places) : IWireMessage
 {
     public int SizeHint => 32 + WPaxosWire.SizeOf(Places);

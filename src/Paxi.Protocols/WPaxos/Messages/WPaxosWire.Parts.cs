@@ -7,17 +7,15 @@ namespace Paxi.Protocols.WPaxos;
 /// <summary>The parts that messages are made of. The journal writes proposals in the same form.</summary>
 internal static partial class WPaxosWire
 {
-    /// <summary>
-    /// The encoded form costs extra memory for as long as the vote exists, so large proposals have none.
-    /// </summary>
-    private const int LargestForm = 1024;
+    /// <summary>A cached encoding uses memory for as long as the vote exists, so larger proposals get none.</summary>
+    private const int MaxCachedBytes = 1024;
 
     private delegate T ItemReader<out T>(ref WireReader reader);
 
-    /// <summary>The proposal with its encoded form, if it is small.</summary>
+    /// <summary>Returns the proposal with its encoding cached, if it is small.</summary>
     public static Proposal Formed(Proposal proposal)
     {
-        if (proposal.Size > LargestForm)
+        if (proposal.Size > MaxCachedBytes)
         {
             return proposal;
         }
@@ -52,8 +50,8 @@ internal static partial class WPaxosWire
     }
 
     /// <summary>
-    /// An object's state, and the transaction that its last slot is of: what <see cref="ReadTie"/> and then
-    /// <see cref="ObjectStates.ReadObject"/> take.
+    /// Writes the object's tie to a transaction, if any, and then its state. Read them with <see cref="ReadTie"/> and
+    /// <see cref="ObjectStates.ReadObject"/>.
     /// </summary>
     public static void WriteTied(ObjectKey key, ObjectStates states, Share? tie, WireWriter writer)
     {
@@ -61,7 +59,7 @@ internal static partial class WPaxosWire
         states.WriteObject(key, writer.Buffer);
     }
 
-    /// <returns>The transaction, and the rest of the bytes.</returns>
+    /// <returns>The tie, and the remaining bytes, which are the object's state.</returns>
     public static (Share? Tie, ReadOnlyMemory<byte> State) ReadTie(ReadOnlyMemory<byte> tied)
     {
         var reader = new WireReader(tied);

@@ -11,7 +11,7 @@ namespace Paxi.Protocols.WPaxos;
 /// </summary>
 internal static partial class WPaxosWire
 {
-    /// <summary>How many digests a table of objects has: <see cref="TableDigests"/>.</summary>
+    /// <summary>The number of hash buckets in a learner's table. See <see cref="TableDigests"/>.</summary>
     public const int Buckets = 256;
 
     /// <summary>
@@ -22,10 +22,10 @@ internal static partial class WPaxosWire
 
     private const byte FirstTag = 64;
 
-    /// <summary>The fewest bytes of a place: an empty object, a ballot, a slot.</summary>
+    /// <summary>The minimum size of a place, whose object has an empty name.</summary>
     private const int MinPlaceBytes = 10;
 
-    /// <summary>The fewest bytes of a proposal: a place, a no-op, no share.</summary>
+    /// <summary>The minimum size of a proposal, which is a no-op without a share.</summary>
     private const int MinProposalBytes = MinPlaceBytes + 4;
 
     public static void Register(WireRegistry registry)
@@ -237,7 +237,7 @@ internal static partial class WPaxosWire
 
     /// <summary>The number of parts from that index on that fit into a message; at least one.</summary>
     /// <param name="max">The maximum number of parts.</param>
-    /// <param name="room">In bytes.</param>
+    /// <param name="room">The available bytes.</param>
     public static int CountFitting<T>(IReadOnlyList<T> parts, int from, int max, int room, Func<T, int> size)
     {
         var to = from;

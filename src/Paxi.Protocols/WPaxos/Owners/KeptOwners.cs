@@ -4,19 +4,19 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.WPaxos.Owners;
 
 /// <summary>
-/// What a router leaves to that of an epoch with the same quorums. Its phase 1 remains valid there, so its objects stay
-/// available even if a zone that phase 1 needs is down.
+/// The state that a router passes in memory to the router of an epoch with the same quorums. Phase 1 remains valid
+/// there, so its objects stay available even if a zone that phase 1 needs is down.
 /// </summary>
 /// <param name="Unexecuted">The decisions that may not have reached the learner.</param>
 internal sealed record KeptOwners(
     OwnerTable Table, Neighbours Neighbours, OwnerLeases Leases, long LastRound, Proposal[] Unexecuted)
 {
-    /// <summary>As <see cref="Inheritance.IsComplete"/>.</summary>
+    /// <summary>The last value of <see cref="Inheritance.IsComplete"/>.</summary>
     public bool HasInherited { get; init; }
 
     /// <summary>
-    /// A ballot has only one proposal for a slot. So an object is given up unless all its proposals after the executed
-    /// slots are known.
+    /// Prepares the owned objects to continue from the learner's executed slots. An owner must never propose two values
+    /// for a slot in one ballot, so it gives an object up unless all its later proposals are known.
     /// </summary>
     public void Align(List<ObjectKey> erased, Func<ObjectKey, long> executedOf, Func<Place, Proposal?> voteAt)
     {

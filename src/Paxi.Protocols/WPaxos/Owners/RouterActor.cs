@@ -10,9 +10,15 @@ using Paxi.Protocols.WPaxos.Shared;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// The role <c>owners</c>. It splits client requests by object, and routes each part to a local owner actor or another
-/// replica. As the parent of the owner actors, it sends their messages, combines their proposals into rounds, and
-/// counts the votes.
+/// The role <c>owners</c>, which gets every client request that needs an owner. It is the parent of the owner actors,
+/// and exchanges their messages with other replicas. To batch messages, it sends them at a flush, which follows the
+/// messages that are already in its mailbox. A write passes through it as these messages:
+/// <code>
+/// Propose          Routes       gives each object's commands to its OwnerActor, or forwards them to its owner
+/// Offer            VoteRounds   adds the OwnerActor's proposal to the next round of phase 2
+/// Accepted         VoteRounds   counts the vote, and tells the OwnerActor when it has a quorum
+/// DecidedInOrder   Announcer    passes the decision to the learner and to the other replicas
+/// </code>
 /// </summary>
 internal sealed class RouterActor : RoleActor
 {
@@ -20,12 +26,12 @@ internal sealed class RouterActor : RoleActor
     private readonly WPaxosOptions _options;
     private readonly RouterContext _router;
     private readonly Neighbours _neighbours;
-    private readonly SweepFilter _filter;
+    private readonly SweepFilter _sweepFilter;
     private readonly ObjectSplitter _splitter;
     private readonly OwnerPool _owners;
     private readonly ObjectMoves _moves;
     private readonly Routes _routes;
-    private readonly QuorumFilter _quorums;
+    private readonly QuorumFilter _quorumFilter;
     private readonly Announcer _announcer;
     private readonly OwnerLeases _leases;
     private readonly VoteRounds _votes;
@@ -44,19 +50,20 @@ internal sealed class RouterActor : RoleActor
         (_context, _options) = (context, options);
         _router = new RouterContext(context, options, Context, this);
         _neighbours = _router.Neighbours;
-        _filter = new SweepFilter(context);
+        _sweepFilter = new SweepFilter(context);
         _splitter = new ObjectSplitter(context, (IObjectStateMachine)context.OwnStateMachine, Route);
+        var hasFixedOwners = map is not null;
         var kept = KeptTables.Take<KeptOwners>(context);
-        _owners = new OwnerPool(_router, Context, isPlaced: map is not null) { Table = kept?.Table ?? new() };
-        _quorums = new QuorumFilter(_router, _owners);
+        _owners = new OwnerPool(_router, Context, hasFixedOwners) { Table = kept?.Table ?? new() };
+        _quorumFilter = new QuorumFilter(_router, _owners);
         _announcer = new Announcer(_router);
         _leases = new OwnerLeases(_router, _owners);
         _votes = new VoteRounds(_router, _owners, _announcer, _leases.OnVoted);
         _reads = new ReadRounds(_router, _owners, _leases, Reroute);
-        _moves = new ObjectMoves(_router, _owners.Table, isPlaced: map is not null, _splitter.StaysWithHolder);
+        _moves = new ObjectMoves(_router, _owners.Table, hasFixedOwners, _splitter.StaysWithHolder);
         _routes = new Routes(_router, _owners, _reads, _moves, map);
         _coordinator = new Coordinator(_router, _owners, _routes, _moves);
-        _stop = new OrderlyStop(_router, _owners, _coordinator, _votes, _announcer, isPlaced: map is not null);
+        _stop = new OrderlyStop(_router, _owners, _coordinator, _votes, _announcer, hasFixedOwners);
         _inheritance = map is null ? new Inheritance(_router, _owners) : null;
         _changes = new OwnershipChanges(_router, _owners, _routes, _coordinator, _stop, _inheritance);
         if (kept is not null)
@@ -112,12 +119,12 @@ internal sealed class RouterActor : RoleActor
                 _owners.SeeBallot(seen.Object, seen.Ballot);
                 break;
             default:
-                OnEvent(message);
+                OnOtherMessage(message);
                 break;
         }
     }
 
-    private void OnEvent(object message)
+    private void OnOtherMessage(object message)
     {
         switch (message)
         {
@@ -152,10 +159,10 @@ internal sealed class RouterActor : RoleActor
                 _inheritance?.OnOrphans(known);
                 break;
             case Freeze freeze:
-                _filter.OnFreeze(freeze);
+                _sweepFilter.OnFreeze(freeze);
                 break;
             case ErasedSessionsKnown known:
-                _filter.Sessions = known.Sessions;
+                _sweepFilter.Sessions = known.Sessions;
                 break;
             case OlderObjectsKnown:
                 _reads.Absence.KnowsOlderObjects = true;
@@ -204,7 +211,7 @@ internal sealed class RouterActor : RoleActor
     /// <summary>A child's failure escalates to the replica, which restarts its roles.</summary>
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(static _ => Directive.Escalate);
 
-    /// <summary>The owner actors have stopped by now. If the quorums change, phase 1 must be won again.</summary>
+    /// <summary>Saves the state for the next epoch. The owner actors have stopped by now.</summary>
     protected override void PostStop()
     {
         _router.Counts.ShowOwned(0);
@@ -223,10 +230,10 @@ internal sealed class RouterActor : RoleActor
         }
 
         _commands += propose.Batch.Count;
-        if (_filter.Admit(propose) is { } admitted)
+        if (_sweepFilter.Admit(propose) is { } admitted)
         {
             _splitter.Split(admitted);
-            _quorums.Report();
+            _quorumFilter.Report();
         }
     }
 
@@ -237,7 +244,7 @@ internal sealed class RouterActor : RoleActor
             _router.Demand?.Count();
         }
 
-        if (_quorums.Refuses(part, request) || _filter.IsFrozen(part))
+        if (_quorumFilter.Refuses(part, request) || _sweepFilter.IsFrozen(part))
         {
             _router.Counts.Dropped.Add(request.Batch.Count);
         }
@@ -253,7 +260,10 @@ internal sealed class RouterActor : RoleActor
 
     private void Reroute(ObjectKey key, OwnedRequest request, bool hasLost) => _routes.Route(key, request, hasLost);
 
-    /// <summary>A restarted replica has no rows for its objects, and must still hand them over.</summary>
+    /// <summary>
+    /// Counts another replica's quorum reads for the steal policy. It records the ballot first, because a restarted
+    /// replica has no rows for its objects, and must still hand them over.
+    /// </summary>
     private void OnReadByQuorum(ReadByQuorum read)
     {
         foreach (var (key, ballot) in read.Objects.Where(read => !_splitter.StaysWithHolder(read.Object)))
@@ -278,7 +288,7 @@ internal sealed class RouterActor : RoleActor
         _owners.Unload(dropped.Object, dropped.Commands);
     }
 
-    /// <summary>Decisions lead to new votes and to room in the pipelines, so they are announced last.</summary>
+    /// <summary>The learner must get the decisions before the reads and queries that depend on them.</summary>
     private void OnFlush()
     {
         _router.Flusher.OnFlush();

@@ -5,7 +5,10 @@ using Paxi.Shared;
 
 namespace Paxi.Protocols.WPaxos.Shared;
 
-/// <summary>The keys that one role has frozen for a sweep. Once sealed, they are exactly the keys to erase.</summary>
+/// <summary>
+/// The keys that a role does not serve because a sweep is about to erase them (SweepMessages.cs). A sealed list has
+/// exactly the keys to erase, and stays frozen after a restart.
+/// </summary>
 internal sealed class FrozenKeys
 {
     private HashSet<ObjectKey> _keys = [];

@@ -5,8 +5,8 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Protocols.WPaxos.Shared;
 
 /// <summary>
-/// Keeps tables in memory through an epoch change, because reading them from the journal would take most of the pause.
-/// The learner decides whether they can be used. If not, all roles start from the journal.
+/// Keeps the roles' tables in memory while the roles restart for a new epoch, because reading them from the journal
+/// would take most of that pause. The learner decides whether they can be used. If not, all roles load the journal.
 /// </summary>
 internal static class KeptTables
 {
@@ -30,12 +30,12 @@ internal static class KeptTables
         }
     }
 
-    /// <summary>Null if the role must start from the journal.</summary>
+    /// <summary>Returns the kept table, or null if the role must load the journal.</summary>
     public static T? Find<T>(ReplicaContext context)
         where T : class =>
         PermissionOf(context) is null ? null : context.KeptFromLastEpoch<StrongBox<T?>>(typeof(T).Name)?.Value;
 
-    /// <summary>Also removes the table, so that it does not use memory until the next epoch.</summary>
+    /// <summary>Returns the kept table and removes it, so that it does not use memory until the next epoch.</summary>
     public static T? Take<T>(ReplicaContext context)
         where T : class
     {
@@ -48,7 +48,10 @@ internal static class KeptTables
     public static bool QuorumsRemain(ReplicaContext context) =>
         PermissionOf(context) is { } permit && HaveSameQuorums(permit.Before, context.Epoch);
 
-    /// <summary>Quorums change only through a joint epoch, which begins no generation.</summary>
+    /// <summary>
+    /// Quorums change only through a joint epoch, and such an epoch never begins a key generation. So if epochs were
+    /// skipped, and each began a generation, none of them was joint.
+    /// </summary>
     private static bool HaveSameQuorums(Epoch before, Epoch next) =>
         !before.IsJoint && !next.IsJoint && next.Voters.SequenceEqual(before.Voters)
         && next.Number - before.Number == Math.Max(1, next.Generation.Number - before.Generation.Number);

@@ -5,7 +5,7 @@ namespace Paxi.Protocols.WPaxos;
 /// <summary>The rows of one object in the tables of all roles.</summary>
 internal static class ObjectRows
 {
-    /// <summary>About what they take in memory, also after the object was deleted.</summary>
+    /// <summary>Their approximate size in memory, which remains after the object is deleted.</summary>
     public const int Bytes = 256;
 }
 
@@ -33,16 +33,13 @@ internal sealed class ObjectTable<T>
     private readonly List<int[]> _heads = [new int[SegmentSize]];
     private int _buckets = SegmentSize;
 
-    /// <summary>2^(n+1) - 1.</summary>
+    /// <summary>The value 2^(n+1) - 1, with n as in the formula above.</summary>
     private uint _mask = (2 * SegmentSize) - 1;
 
-    /// <summary>
-    /// The last name found, and its row. A role often looks up the same name several times in succession.
-    /// </summary>
+    /// <summary>The last name found, and its row. A role often looks up one name several times in succession.</summary>
     private byte[]? _lastName;
     private int _lastRow;
 
-    /// <summary>Rows.</summary>
     public int Count { get; private set; }
 
     /// <summary>The reference stays valid until a row is removed.</summary>
@@ -56,7 +53,7 @@ internal sealed class ObjectTable<T>
     /// <summary>A copy of the row; all zero when there is none.</summary>
     public T GetValueOrDefault(ObjectKey key) => Find(key) is >= 0 and var number ? this[number] : default;
 
-    /// <summary>The row's number; the row is made when there is none.</summary>
+    /// <summary>Returns the number of the object's row, which is created if necessary.</summary>
     public int GetOrAdd(ObjectKey key, out bool isKnown)
     {
         if (IsLast(key))

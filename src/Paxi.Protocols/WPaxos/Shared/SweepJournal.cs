@@ -7,7 +7,10 @@ using static Paxi.Shared.SweepRecords;
 
 namespace Paxi.Protocols.WPaxos.Shared;
 
-/// <summary>Stores the lists of sweeps, and erases their keys. SweepRecords.cs has the format.</summary>
+/// <summary>
+/// Stores the lists of keys that sweeps erase, and erases those keys from the journal before an epoch's roles start.
+/// SweepMessages.cs describes the protocol, and SweepRecords.cs the format.
+/// </summary>
 internal static class SweepJournal
 {
     public const byte ListTable = 5;
@@ -15,7 +18,10 @@ internal static class SweepJournal
     /// <summary>Deleted ranges slow down RocksDB's reads, so up to this many votes are deleted one by one.</summary>
     private const int MaxSingleVotes = 16;
 
-    /// <summary>Missed lists up to this size are read into memory. Most names of longer ones are not stored.</summary>
+    /// <summary>
+    /// The lists of missed sweeps are read into memory up to this size. Longer ones are filtered by the stored keys,
+    /// because this replica has never stored most of their keys.
+    /// </summary>
     private const int MaxLoadedBytes = 4 << 20;
 
     private static readonly byte[] s_next = "next"u8.ToArray();
@@ -54,11 +60,13 @@ internal static class SweepJournal
     public static IEnumerable<FrozenLog> ReadList(IJournalStore store) =>
         store.ReadDurable(ListTable).SelectMany(static record => Parse(record.Value, ReadLogs));
 
-    /// <summary>Null if the replica has joined since the last sweep, and has not got them from a voter yet.</summary>
+    /// <summary>
+    /// Returns null if the replica has joined since the last sweep, and has not fetched the sessions.
+    /// </summary>
     public static ErasedSessions? ReadSessions(IJournalStore store, Epoch epoch) =>
         epoch.Generation.SweptEpoch == 0 ? ErasedSessions.None : Find(store, SessionsKey, ErasedSessions.Read);
 
-    /// <summary>What <see cref="Prepare"/> will erase; null if that is everything, or too much to list.</summary>
+    /// <summary>The keys that <see cref="Prepare"/> will erase; null if it erases all, or too many to list.</summary>
     public static List<FrozenLog>? ErasedBy(IJournalStore store, KeyGeneration next) =>
         ReadSwept(store) is var applied && applied == next.SweptEpoch ? []
         : HasSealOf(store, next) ? [.. ReadList(store)]
@@ -84,7 +92,7 @@ internal static class SweepJournal
             return EraseMissed(store, applied, swept, areMany: bytes > MaxLoadedBytes);
         }
 
-        // The replica was no voter then. It does not know which keys were erased, and would bring them back.
+        // The replica was not a voter at that sweep. It does not know the erased keys, and would bring them back.
         return [.. WPaxosJournal.EraseAll(store), JournalWrite.Delete(RecordTable, SessionsKey), .. Applied(swept)];
     }
 
@@ -106,7 +114,7 @@ internal static class SweepJournal
         return writes;
     }
 
-    /// <summary>An absent voter may lag, or have votes that were never decided, so the slots do not matter.</summary>
+    /// <summary>Erases all slots of the keys, because an absent voter may lag or have undecided votes.</summary>
     private static List<JournalWrite> EraseMissed(IJournalStore store, long applied, long swept, bool areMany)
     {
         // An object with votes always has a promise.

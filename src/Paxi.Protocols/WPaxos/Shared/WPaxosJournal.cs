@@ -14,7 +14,7 @@ namespace Paxi.Protocols.WPaxos;
 /// table 3   object                         slot u64, ballot u64, state   the learner's checkpoint: the object and its
 ///                                                                        sessions after that slot, and its ballot
 /// table 4   (empty)                        epoch u64                     the last epoch in which the sync completed
-/// tables 5, 6, 7 and 9 are described in SweepRecords.cs
+/// tables 5, 6, 7 and 9 are described in SweepRecords.cs, and table 8 in LossJournal.cs
 /// </code>
 /// The keys of table 2 use big-endian numbers, so that the votes of one object's log are adjacent and sorted by slot. A
 /// vote is deleted only when its object's checkpoint covers it, so after a restart the checkpoints show which votes
@@ -43,7 +43,7 @@ internal static class WPaxosJournal
         return JournalWrite.Put(SyncTable, ReadOnlyMemory<byte>.Empty, value);
     }
 
-    /// <summary>Without a record it is epoch 1, before which there is nothing to copy.</summary>
+    /// <summary>The last epoch in which the sync completed. The default is 1, which has nothing to copy.</summary>
     /// <exception cref="JournalException">The stored data is inconsistent.</exception>
     public static long ReadSynced(IJournalStore store) => store.Read(SyncTable).Select(static record =>
         record.Value.Length == NumberBytes
@@ -78,7 +78,7 @@ internal static class WPaxosJournal
             table, default,
             (byte[])[.. store.Read(table, new[] { byte.MaxValue }).LastOrDefault().Key ?? [], byte.MaxValue]));
 
-    /// <summary>A checkpoint of the object as it is.</summary>
+    /// <summary>Creates a checkpoint of the object's current state.</summary>
     public static JournalWrite State(Place place, ObjectStates states, Share? tie)
     {
         var writer = new WireWriter();
@@ -105,7 +105,7 @@ internal static class WPaxosJournal
         }
     }
 
-    /// <summary>The votes, object by object, and in each in the order of the slots.</summary>
+    /// <summary>Reads the votes, grouped by object and sorted by slot.</summary>
     /// <exception cref="JournalException">The stored data is inconsistent.</exception>
     public static IEnumerable<(Place Place, Proposal Proposal)> ReadVotes(IJournalStore store, ObjectKey? only = null)
     {
@@ -123,12 +123,14 @@ internal static class WPaxosJournal
         }
     }
 
-    /// <summary>The first object with votes, from this one on among the names of its length; null if none.</summary>
+    /// <summary>
+    /// The first object with votes at or after this one, among names of the same length; null if none.
+    /// </summary>
     public static ObjectKey? FindVoted(IJournalStore store, ObjectKey first) =>
         store.Read(VoteTable, VoteKey(first, 0)).FirstOrDefault().Key is { } key
             && ParseVoteKey(key).Name is var name && name.Length == first.Length ? name : null;
 
-    /// <summary>The checkpoints; the states are what <see cref="WPaxosWire.WriteTied"/> wrote.</summary>
+    /// <summary>Reads the checkpoints, whose states have the format of <see cref="WPaxosWire.WriteTied"/>.</summary>
     /// <exception cref="JournalException">The stored data is inconsistent.</exception>
     public static IEnumerable<(Place Place, ReadOnlyMemory<byte> State)> ReadStates(
         IJournalStore store, ObjectKey first = default)

@@ -5,9 +5,7 @@ using static Paxi.Actors.Configuration.OptionReader;
 
 namespace Paxi.Protocols.WPaxos;
 
-/// <summary>
-/// The settings of WPaxos and its family, from the section <c>paxi</c>; each is described in <c>reference.conf</c>.
-/// </summary>
+/// <summary>The settings of WPaxos, M2Paxos and KPaxos. <c>reference.conf</c> describes each of them.</summary>
 public sealed record WPaxosOptions : ProtocolOptions
 {
     private WPaxosOptions(Config paxi)
@@ -46,7 +44,7 @@ public sealed record WPaxosOptions : ProtocolOptions
     /// <summary>Whether the replica takes part in sweeps of deleted keys.</summary>
     internal bool Reclaims { get; init; }
 
-    /// <summary>What those keys must take before a sweep begins; 0 if that follows from the quota.</summary>
+    /// <summary>The size of the deleted keys at which a sweep begins; 0 to derive it from the quota.</summary>
     internal long ReclaimBytes { get; init; }
 
     /// <summary>No sweep begins while the lists for absent voters take this much disk space.</summary>
@@ -58,7 +56,7 @@ public sealed record WPaxosOptions : ProtocolOptions
     /// <summary>How long an owner relies on a lease, on its own clock.</summary>
     internal TimeSpan LeaseTerm { get; }
 
-    /// <summary>The most slots of one object in flight at a time.</summary>
+    /// <summary>The pipeline depth: the maximum number of slots of one object in flight.</summary>
     public int Pipeline { get; init; }
 
     /// <summary>
@@ -67,37 +65,37 @@ public sealed record WPaxosOptions : ProtocolOptions
     /// </summary>
     public bool IsAdaptive { get; init; }
 
-    /// <summary>fz: whole zones that may fail.</summary>
+    /// <summary>The number of entire zones that may fail, which the paper calls fz.</summary>
     public int ZoneFaults { get; init; }
 
-    /// <summary>fn: replicas of each other zone that may fail; -1 for a minority.</summary>
+    /// <summary>The number of replicas that may fail in each other zone (fn); -1 for a minority.</summary>
     public int NodeFaults { get; init; }
 
-    /// <summary>Rows and columns instead of the flexible grid.</summary>
+    /// <summary>Whether phase 1 needs one replica of every zone, and phase 2 all replicas of one zone.</summary>
     public bool HasRows { get; init; }
 
-    /// <summary>Who owns what in kpaxos: hash, or ranges.</summary>
+    /// <summary>The partitioning of <c>kpaxos</c>: <c>hash</c>, or key ranges such as <c>1:,2:h,3:q</c>.</summary>
     public string Partition { get; init; }
 
-    /// <summary>One of <see cref="Policies.StealPolicies"/>.</summary>
+    /// <summary>The name of the steal policy, from <see cref="Policies.StealPolicies"/>.</summary>
     public string Policy { get; init; }
 
     /// <summary>The policy's threshold: consecutive requests, seconds, or alpha.</summary>
     public double Threshold { get; init; }
 
-    /// <summary>An owner actor without work for this time is passivated.</summary>
+    /// <summary>The idle timeout, after which an owner actor is passivated.</summary>
     public TimeSpan OwnerIdle { get; init; }
 
     /// <summary>How long decisions are batched before they are announced to the members that have not voted.</summary>
     public TimeSpan AnnounceDelay { get; init; }
 
-    /// <summary>
-    /// The most owner actors at a time. Beyond it, those that have been idle longest are passivated early.
-    /// </summary>
+    /// <summary>The maximum number of owner actors. Beyond it, the least recently used are passivated early.</summary>
     public int MaxOwners { get; init; }
 
+    /// <summary>Reads the settings from the section <c>paxi</c>.</summary>
     /// <exception cref="ArgumentException">A value is out of range. The message is one line for the user.</exception>
     public static WPaxosOptions Create(Config paxi) => new(paxi);
 
+    /// <summary>Releases up to 0.3.0 do not honor leases, and cannot enter an epoch with a placement.</summary>
     internal bool HasLeasesIn(Epoch epoch) => epoch.HasPlacement && LeaseDuration > TimeSpan.Zero;
 }

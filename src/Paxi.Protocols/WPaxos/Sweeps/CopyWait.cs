@@ -4,22 +4,22 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Protocols.WPaxos.Sweeps;
 
 /// <summary>
-/// Decides for which replicas without a vote this voter postpones sweeps, because a sweep erases their copies. It
-/// outlasts an epoch. A copy counts only while it advances, and only in two cases:
+/// Postpones sweeps while a joining replica copies the keys, because a sweep makes it start again. This state survives
+/// epoch changes. A copy postpones a sweep only while it advances, and only in two cases:
 /// <list type="bullet">
-/// <item>This voter drives a change that lacks nothing but the copy. Even urgent sweeps wait then, so that a
+/// <item>This voter drives a membership change that waits for the copy. Even urgent sweeps wait then, so that a
 /// replacement finishes. If the replica still gets no vote, sweeps then run for as long as they have waited.</item>
 /// <item>It is the replica's first copy, for which no vote may have been requested yet. Urgent sweeps go on.</item>
 /// </list>
 /// </summary>
-/// <param name="silenceTimeout">How long a request shows that a copy advances.</param>
-/// <param name="progressTimeout">How long progress shows that, and the limit for requests without it.</param>
+/// <param name="silenceTimeout">How long a copy counts as advancing after a request.</param>
+/// <param name="progressTimeout">How long it counts after a progress report, or with requests alone.</param>
 internal sealed class CopyWait(TimeSpan silenceTimeout, TimeSpan progressTimeout)
 {
-    /// <summary>In progress timeouts. A replica asks the voters in turn, each for up to one such timeout.</summary>
+    /// <summary>The progress timeouts for which a vote is expected. A replica asks each voter for up to one.</summary>
     private const int ExpectedTimeouts = 2;
 
-    /// <summary>In progress timeouts. A replica that has not copied for so long is forgotten.</summary>
+    /// <summary>A replica that has not copied for this many progress timeouts is forgotten.</summary>
     private const int ForgottenTimeouts = 10;
 
     private readonly SortedDictionary<ReplicaId, Copy> _copies = [];
@@ -89,7 +89,7 @@ internal sealed class CopyWait(TimeSpan silenceTimeout, TimeSpan progressTimeout
     private Copy Find(ReplicaId replica) =>
         _copies.TryGetValue(replica, out var copy) ? copy : _copies[replica] = new Copy { IsFirst = true };
 
-    /// <summary>What a replica has done since the last sweep.</summary>
+    /// <summary>A replica's copying since the last sweep.</summary>
     private sealed class Copy
     {
         public bool IsFirst { get; init; }
@@ -97,7 +97,7 @@ internal sealed class CopyWait(TimeSpan silenceTimeout, TimeSpan progressTimeout
         /// <summary>Before this time, it postpones no sweep.</summary>
         public TimeSpan PausedUntil { get; init; }
 
-        /// <summary>Its last progress, or the first of its requests.</summary>
+        /// <summary>The time of the last progress report, or of the first request.</summary>
         public TimeSpan Since { get; set; }
 
         public TimeSpan Until { get; set; }

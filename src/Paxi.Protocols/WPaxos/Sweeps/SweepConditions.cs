@@ -17,13 +17,15 @@ internal sealed class SweepConditions(
     /// <summary>Until then, this voter counts as catching up because it copies a table.</summary>
     public TimeSpan CopiesUntil { get; set; }
 
-    /// <summary>The voters because of which the last sweep has failed.</summary>
+    /// <summary>The voters that caused the last sweep to fail.</summary>
     public VoteSet Blocking { get; set; }
 
     public SweepTrigger Trigger =>
         new(Dead.Bytes, context.QuotaUsage.Used, context.QuotaUsage.Quota, options.ReclaimBytes);
 
-    /// <summary>Why this replica takes part in no sweep of this epoch; null if it does.</summary>
+    /// <summary>
+    /// The missing precondition for any sweep in this epoch, as text for the user; null if there is none.
+    /// </summary>
     public string? Obstacle =>
         !options.Reclaims ? "store.reclaim = on"
         : options.HasRows && !context.Epoch.HasPlacement ? "a restore into a cluster with grid.rows = off"
@@ -45,7 +47,7 @@ internal sealed class SweepConditions(
     public bool IsBlocked(TimeSpan now) => Trigger.Wanted != DeadKeyAge.None
         && (!MayDrive(now) || !Blocking.IsEmpty || (Trigger.IsUrgent && !Suspected.IsEmpty));
 
-    /// <summary>What must happen before dead keys are reclaimed; null if there are none.</summary>
+    /// <summary>Describes for the user what reclaiming waits for; null if it waits for nothing.</summary>
     public string? WaitsFor(TimeSpan now) => Obstacle ?? (
         Dead.Bytes == 0 ? null
         : Trigger.Wanted == DeadKeyAge.None ? FormattableString.Invariant(

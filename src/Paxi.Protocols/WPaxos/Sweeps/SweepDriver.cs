@@ -7,9 +7,9 @@ using Paxi.Protocols.WPaxos.Messages;
 
 namespace Paxi.Protocols.WPaxos.Sweeps;
 
-/// <summary>Leads the participants through the three steps of one sweep: join, freeze and seal.</summary>
+/// <summary>Coordinates the three steps of one sweep: join, freeze and seal. See SweepMessages.cs.</summary>
 /// <param name="keys">The candidates, each listed once.</param>
-/// <param name="minBytes">What the sweep must free to be worth its pause.</param>
+/// <param name="minBytes">The space that the sweep must free to be worth pausing the requests.</param>
 /// <param name="invited">The voters that are asked to join.</param>
 internal sealed class SweepDriver(
     ReplicaContext context, ulong id, IReadOnlyList<DeadKey> keys, long minBytes, VoteSet invited, TimeSpan began)
@@ -28,7 +28,7 @@ internal sealed class SweepDriver(
 
     public SweepStep Step { get; private set; } = new(context.Self, id, 0, [], []);
 
-    /// <summary>They do not change after the first step.</summary>
+    /// <summary>The voters that take part. They do not change after the first step.</summary>
     public VoteSet Participants { get; private set; } = invited;
 
     public VoteSet Absent => VoteSet.All(context.Members.Length).Except(Participants);
@@ -44,7 +44,7 @@ internal sealed class SweepDriver(
     /// <summary>In the last step, the keys that every participant has frozen.</summary>
     public IReadOnlyList<ObjectKey> Agreed => [.. _keys.Select(static key => key.Key)];
 
-    /// <summary>Sends the current step, with growing pauses, so that copies do not pile up on a slow link.</summary>
+    /// <summary>Sends the current step, with a backoff, so that duplicates do not pile up on a slow link.</summary>
     public void SendIfDue(TimeSpan now, TimeSpan interval)
     {
         if (now < _repeatAt)
@@ -90,7 +90,7 @@ internal sealed class SweepDriver(
         return Advance(now);
     }
 
-    /// <param name="blocking">The voters because of which the sweep fails.</param>
+    /// <param name="blocking">The voters that caused the sweep to fail.</param>
     public void Cancel(VoteSet blocking)
     {
         foreach (var member in context.Members.Where(member => member != context.Self))

@@ -8,8 +8,9 @@ using Paxi.Shared;
 namespace Paxi.Protocols.WPaxos.Sweeps;
 
 /// <summary>
-/// Measures the lists that are kept for absent voters, and deletes them when every voter has started its roles in this
-/// epoch. The voters pass that knowledge on, because some of them may have no link to each other.
+/// Tracks the size of the lists of erased keys, which are kept for voters that have missed a sweep. It deletes them
+/// when every voter has started its roles in this epoch. The voters gossip which ones have, because some of them may
+/// have no link to each other.
 /// </summary>
 internal sealed class SweepHistory
 {
@@ -38,7 +39,9 @@ internal sealed class SweepHistory
 
     private long Swept => _context.Epoch.Generation.SweptEpoch;
 
-    /// <summary>A replica that is joining may still fetch older lists, so it counts all of them again.</summary>
+    /// <summary>
+    /// Saves the size for the next epoch. A joining replica may fetch older lists, so it counts again.
+    /// </summary>
     public void Keep() =>
         _context.KeepForNextEpoch(nameof(SweepHistory), _present.IsEmpty ? new Size(0, 0) : new Size(Swept, Bytes));
 

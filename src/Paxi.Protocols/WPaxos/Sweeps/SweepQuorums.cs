@@ -5,10 +5,10 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.WPaxos.Sweeps;
 
-/// <summary>Which voters a sweep needs.</summary>
+/// <summary>Decides which voters a sweep needs.</summary>
 internal static class SweepQuorums
 {
-    /// <summary>The level at which every voter can apply the sweeps that it has missed.</summary>
+    /// <summary>From this level on, every voter can apply sweeps that it has missed. Release 0.4.0 cannot.</summary>
     private const int AbsenceLevel = 5;
 
     public static bool AllowsAbsence(Epoch epoch) => epoch.Level >= AbsenceLevel;

@@ -18,7 +18,7 @@ internal readonly record struct SweepTrigger(long Dead, long Used, long? Quota, 
     /// <summary>A large quota does not postpone a sweep beyond this, which is enough for a full list.</summary>
     private const long LargeBytes = 8 << 20;
 
-    /// <summary>By default, a quarter of the room that the live keys leave.</summary>
+    /// <summary>The size of the dead keys at which a sweep begins.</summary>
     public long Threshold => Configured > 0 ? Configured
         : Quota is not { } quota ? long.MaxValue
         : Math.Clamp(Math.Max((quota - Live) / 4, quota / MaxSweepsPerQuota), 1, LargeBytes);
@@ -34,7 +34,10 @@ internal readonly record struct SweepTrigger(long Dead, long Used, long? Quota, 
     /// <summary>A sweep that would free less is cancelled.</summary>
     public long MinBytes => (Threshold / 2) + 1;
 
-    /// <summary>Only an urgent sweep begins without a margin for the keys that voters refuse.</summary>
+    /// <summary>
+    /// The size of the candidates that a sweep needs. Unless it wants young keys too, this includes a margin for the
+    /// keys that voters refuse.
+    /// </summary>
     public long MinListedBytes => Wanted == DeadKeyAge.Acknowledged ? MinBytes : Threshold;
 
     private long Live => Math.Max(0, Used - Dead);

@@ -11,7 +11,7 @@ using Paxi.Protocols.WPaxos.Shared;
 namespace Paxi.Protocols.WPaxos.Sweeps;
 
 /// <summary>
-/// A voter's part in one sweep. Each step passes through the roles and then the journal.
+/// A participant in one sweep (SweepMessages.cs). Each step passes through the roles and then the journal.
 /// <code>
 /// Answered → Freezing   the next step arrives
 /// Freezing → Storing    the learner reports what the roles have frozen
@@ -27,7 +27,7 @@ internal sealed class SweepVoter(ReplicaContext context, IActorRef self, ulong i
 
     public ulong Id => id;
 
-    /// <summary>Null after a restart.</summary>
+    /// <summary>The replica that coordinates the sweep; null after a restart.</summary>
     public ReplicaId? Driver => (_state as InStep)?.Step.From;
 
     public bool HasFrozenKeys => _state is not InStep { Step.Number: 0 };
@@ -68,7 +68,7 @@ internal sealed class SweepVoter(ReplicaContext context, IActorRef self, ulong i
             context.Links.Send(step.From, answer);
         }
 
-        // A voter that has restarted and got copies of the steps may have frozen less than it once reported.
+        // A voter that has restarted and received duplicates of the steps may have frozen fewer keys than it reported.
         if (IsSealed || step.Number != last.Number + 1 || answer.Staying.Except(step.Staying).Any())
         {
             return;

@@ -27,10 +27,12 @@ namespace Paxi.Protocols.WPaxos.Sweeps;
 /// </summary>
 internal sealed class SweeperActor : RoleActor
 {
-    /// <summary>In election timeouts. A voter waits longer than the driver, which usually cancels in time.</summary>
+    /// <summary>
+    /// The election timeouts for a step. A voter waits longer than the driver, which usually cancels.
+    /// </summary>
     private const int DriverTimeout = 8, VoterTimeout = 12;
 
-    /// <summary>In election timeouts: for a voter that the sweep does not need, or a driver that seems lost.</summary>
+    /// <summary>The election timeouts to wait for a voter that is not needed, or for a suspected driver.</summary>
     private const int ShortTimeout = 3;
 
     /// <summary>The pause after a failed sweep doubles at most this often.</summary>
@@ -168,7 +170,7 @@ internal sealed class SweeperActor : RoleActor
                 _copies.OnProgress(copy.From, Now);
                 break;
             case ErasedSessionsRequest request when _state is not Joining:
-                // This is the first step of a copy. Frequent sweeps would otherwise never let it take the next.
+                // This request begins a copy. Unless it postpones sweeps, frequent ones would stop the copy here.
                 NonVoterCopies.Report(_context, request.From);
                 _context.Links.Send(request.From, new ErasedSessionsKnown(_context.Self, _sessions));
                 break;
@@ -319,7 +321,8 @@ internal sealed class SweeperActor : RoleActor
             keys.Count, voter.Next.SweptEpoch, absent.IsEmpty ? "" : $", without {_context.Quorums.Show(absent)}");
         _context.Observer.Sweeps(_context.Self, voter.Next.SweptEpoch, keys);
 
-        // An epoch of format 2 needs a placement for its generation. This one has the quorums of the configuration.
+        // The epoch format of release 0.4.0 stores a generation only with a placement. The default placement has the
+        // configured quorums.
         End(voter, voter.Next, _context.Epoch.Placement
             ?? new Placement(_options.ZoneFaults, _options.NodeFaults < 0 ? null : _options.NodeFaults, []));
     }
@@ -400,7 +403,7 @@ internal sealed class SweeperActor : RoleActor
 
     private abstract record State;
 
-    /// <summary>The replica was no voter at the last sweep, and lacks the erased sessions.</summary>
+    /// <summary>The replica was not a voter at the last sweep, and lacks the erased sessions.</summary>
     private sealed record Joining : State;
 
     /// <param name="Until">It drives no sweep before this time.</param>

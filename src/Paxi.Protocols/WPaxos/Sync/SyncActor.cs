@@ -11,17 +11,19 @@ using Paxi.Protocols.WPaxos.Shared;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// During a change of quorums, copies the old voters' state of every object durably to this replica, and notifies the
-/// epochs when it is done. The file of <see cref="HoldingsRequest"/> describes the protocol and why it is sufficient.
-/// The actor reads only as many voters as necessary, one chunk of each at a time, and adds the others if that takes
-/// long. All replicas do this at once, so each table that is not read reduces the load that competes with clients.
+/// Copies the old voters' state of every object durably to this replica when the quorums change, and then notifies the
+/// role <c>epochs</c>. SyncMessages.cs has the protocol and its safety argument. The actor reads only as many voters as
+/// necessary, one chunk of each at a time, and adds the others if that takes long. All replicas copy at once, so each
+/// table that is not read reduces the load that competes with clients.
 /// </summary>
 internal sealed class SyncActor : RoleActor
 {
     /// <summary>Progress is reported after this many bytes, and at most once per retransmit interval.</summary>
     private const int ProgressBytes = 64 << 10;
 
-    /// <summary>Each start reads the tables again, so a replica that keeps failing would advance forever.</summary>
+    /// <summary>
+    /// Progress is ignored after this many starts, or a replica in a crash loop would report it forever.
+    /// </summary>
     private const int MaxStartsPerCopy = 3;
 
     private readonly ReplicaContext _context;
@@ -33,7 +35,9 @@ internal sealed class SyncActor : RoleActor
     /// <summary>While a lost zone is removed, the voters that must all be read. Otherwise null.</summary>
     private readonly VoteSet? _survivors;
 
-    /// <summary>For each replica that has reported progress in this epoch, its last start and their number.</summary>
+    /// <summary>
+    /// For each replica that has reported progress, its last incarnation and the number of its starts.
+    /// </summary>
     private readonly Dictionary<ReplicaId, (long Round, int Count)> _starts = [];
 
     private TimeSpan _startedAt;
@@ -57,7 +61,7 @@ internal sealed class SyncActor : RoleActor
     /// </summary>
     private bool IsNeeded => _context.Epoch.IsJoint == _context.Epoch.Voters.Contains(_context.Self);
 
-    /// <summary>The keys for which the epochs wait. The voters of the others may be down.</summary>
+    /// <summary>The groups of keys for which the change waits. The voters of other groups may be down.</summary>
     private IEnumerable<KeyGroup> Awaited => _groups.Where(
         group => _context.Epoch.IsJoint ? group.Changes : group.Rule?.Includes(_context.Self.Zone) != false);
 
@@ -66,7 +70,7 @@ internal sealed class SyncActor : RoleActor
         switch (message)
         {
             case RolesStarted when SweepJournal.ReadSessions(_context.Store, _context.Epoch) is null:
-                // The sweeper fetches them first. Otherwise all replicas that have them could leave.
+                // The sweeper first fetches the erased sessions. Otherwise all replicas that have them could leave.
                 break;
             case RolesStarted or ErasedSessionsKnown:
                 OnStarted();
@@ -94,7 +98,7 @@ internal sealed class SyncActor : RoleActor
                 break;
             case Adopted adopted when Session(adopted.Token) is { } session:
                 session.Take(adopted);
-                Note(session);
+                EndIfDone(session);
                 break;
             case CoverReached reached when Session(reached.Token) is { } session:
                 session.AdoptAgain();
@@ -114,7 +118,7 @@ internal sealed class SyncActor : RoleActor
         var synced = WPaxosJournal.ReadSynced(_context.Store);
         if (KeptTables.Take<Progress>(_context) is { } kept && KeptTables.QuorumsRemain(_context) && !IsNeeded)
         {
-            // What was copied under the same quorums need not be copied again.
+            // Tables that were copied under the same quorums need not be copied again.
             _done = kept.Done;
             if (synced == _context.Epoch.Number - 2)
             {
@@ -138,12 +142,12 @@ internal sealed class SyncActor : RoleActor
 
     private void Begin()
     {
-        // This replica already has its own state, because the roles of an epoch start from the disk.
+        // This replica already has its own promises and votes.
         var self = _context.Quorums.IndexOf(_context.Self);
         _done = self < 0 ? VoteSet.Empty : _done.With(self);
         Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, _options.RetransmitInterval);
         _startedAt = Now;
-        Read(group => Fewest(group, self));
+        Read(group => ChooseSources(group, self));
         EndIfEnough();
     }
 
@@ -153,19 +157,19 @@ internal sealed class SyncActor : RoleActor
         : group.Old.IsPhase1Quorum(_done) && group.Old.BlocksPhase1(_done);
 
     /// <summary>A small set of members that suffices. Each requester starts at a different member.</summary>
-    private VoteSet Fewest(KeyGroup group, int self)
+    private VoteSet ChooseSources(KeyGroup group, int self)
     {
         var count = _sessions.Length;
         var first = group.OldVoters.Contains(self) ? self
             : Enumerable.Range(0, count).Where(group.OldVoters.Contains)
                 .ElementAt((int)(_round % group.OldVoters.Count));
-        var some = group.Old.SmallestPhase1(first);
-        for (var next = 0; next < count && !group.Old.BlocksPhase1(some); next++)
+        var sources = group.Old.SmallestPhase1(first);
+        for (var next = 0; next < count && !group.Old.BlocksPhase1(sources); next++)
         {
-            some = some.With((first + next) % count);
+            sources = sources.With((first + next) % count);
         }
 
-        return some.Intersect(group.OldVoters);
+        return sources.Intersect(group.OldVoters);
     }
 
     /// <summary>Starts reading the members that are neither in progress nor done.</summary>
@@ -240,7 +244,7 @@ internal sealed class SyncActor : RoleActor
 
     private SyncSession? Session(long token) => Array.Find(_sessions, session => session?.Token == token);
 
-    private void Note(SyncSession session)
+    private void EndIfDone(SyncSession session)
     {
         if (session.IsDone)
         {
@@ -267,7 +271,10 @@ internal sealed class SyncActor : RoleActor
         }
     }
 
-    /// <summary>The record of the sync must be durable first, because a journal without it starts empty.</summary>
+    /// <summary>
+    /// After the loss of a zone, delays the report until that zone's locks have expired. The record of the sync must be
+    /// durable first, because <see cref="LossJournal"/> erases a journal that lacks it.
+    /// </summary>
     private void WaitForLostLocks()
     {
         if (_context.Epoch.Generation.PendingLoss is { } loss)
@@ -276,7 +283,7 @@ internal sealed class SyncActor : RoleActor
         }
     }
 
-    /// <param name="delay">Counts from the start of the sync.</param>
+    /// <param name="delay">The delay from the start of the sync.</param>
     private void ReportSyncedAfter(TimeSpan delay)
     {
         if (_startedAt + delay - Now is { Ticks: > 0 } rest)

@@ -6,18 +6,19 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Reads one voter's table. One chunk at a time is adopted and covered by states, while the next one is requested.
+/// Copies one voter's table in chunks. The local acceptor adopts a chunk's promises and votes, and the learner fetches
+/// the checkpoints that the chunk refers to. Meanwhile, the next chunk is requested.
 /// </summary>
 /// <param name="peer">The voter whose table is read.</param>
 /// <param name="member">Its index among the members.</param>
-/// <param name="round">Identifies this start of the requester.</param>
+/// <param name="round">This replica's incarnation ID.</param>
 internal sealed class SyncSession(
     ReplicaContext context, WPaxosOptions options, ITimeProvider clock, ReplicaId peer, int member, long round)
 {
     /// <summary>A table with several chunks has large answers, which should not be sent twice on a long link.</summary>
     private const int LaterChunkIntervals = 4;
 
-    /// <summary>A voter that loads its journal later answers every repetition, so they become rarer.</summary>
+    /// <summary>The limit of the backoff. A voter that is loading its journal later answers every duplicate.</summary>
     private const int MaxIntervals = 16;
 
     private int _unanswered;

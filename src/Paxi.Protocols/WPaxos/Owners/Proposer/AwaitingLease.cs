@@ -4,11 +4,12 @@ using Paxi.Actors.Quorums;
 namespace Paxi.Protocols.WPaxos.Owners;
 
 /// <summary>
-/// Phase 2 could begin, but the previous owner may still read under its lease. Not even the reported votes are proposed
-/// again, because the next thief would conclude from them that this one has waited.
+/// The state in which phase 1 is won, but the previous owner may still read under its lease (rule 4 in
+/// LeaseMessages.cs). Not even the reported votes are proposed again, because a later owner would conclude from a vote
+/// in this ballot that the wait was over.
 /// </summary>
 /// <param name="covered">The last slot that is not proposed again.</param>
-/// <param name="learned">What the learner has executed, which includes that slot.</param>
+/// <param name="learned">The learner's last executed slot, which is at least that slot.</param>
 internal sealed class AwaitingLease(
     IOwnerHost host, ObjectPhase1 promises, PreviousLease lease, long covered, TieKnown learned)
     : OwnerState.Elected(promises, lease)

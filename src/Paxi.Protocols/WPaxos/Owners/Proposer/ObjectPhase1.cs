@@ -17,17 +17,17 @@ namespace Paxi.Protocols.WPaxos;
 /// </summary>
 internal sealed class ObjectPhase1
 {
-    /// <summary>Slots that acceptors may have voted in above the last one that a state covers.</summary>
-    private const int LargestWindow = 1 << 20;
+    /// <summary>The limit for the slots with votes after the last slot that a checkpoint covers.</summary>
+    private const int MaxWindow = 1 << 20;
 
     private readonly QuorumSystem _quorums;
     private readonly SlotRing<Proposal> _votes;
     private readonly SlotRing<Ballot> _ballots;
-    private readonly long[] _next;
+    private readonly long[] _nextSlots;
     private long _covered;
     private long? _lastLive;
-    private ReplicaId? _coverer;
-    private ReplicaId? _decider;
+    private ReplicaId? _coveredBy;
+    private ReplicaId? _decidedBy;
 
     /// <param name="decided">
     /// Slots up to this one are known to be decided, and the learner of this replica was told of them.
@@ -37,20 +37,20 @@ internal sealed class ObjectPhase1
         Ballot = ballot;
         (Decided, _covered) = (decided, decided);
         _quorums = quorums;
-        _votes = new SlotRing<Proposal>(decided + 1, LargestWindow);
-        _ballots = new SlotRing<Ballot>(decided + 1, LargestWindow);
-        _next = new long[quorums.Members.Length];
-        Array.Fill(_next, decided + 1);
+        _votes = new SlotRing<Proposal>(decided + 1, MaxWindow);
+        _ballots = new SlotRing<Ballot>(decided + 1, MaxWindow);
+        _nextSlots = new long[quorums.Members.Length];
+        Array.Fill(_nextSlots, decided + 1);
     }
 
     public Ballot Ballot { get; }
 
-    /// <summary>The last slot that somebody knows to be decided, and with it all before.</summary>
+    /// <summary>The last slot up to which some acceptor knows the log to be decided.</summary>
     public long Decided { get; private set; }
 
     /// <summary>
-    /// Slots up to this one are decided and are not proposed again. It is the last slot that a durable state covers. If
-    /// a later slot were known to be decided but had no vote, which a quorum rules out, it would be the last such slot.
+    /// The last slot that is not proposed again, which is the last one that a checkpoint covers. As a precaution, it
+    /// also includes any decided slot for which no vote was reported, although a quorum rules that out.
     /// </summary>
     public long Base
     {
@@ -66,19 +66,17 @@ internal sealed class ObjectPhase1
         }
     }
 
-    /// <summary>
-    /// The replica that reported the highest of those slots; null if the local acceptor did so before phase 1.
-    /// </summary>
-    public ReplicaId? Knows => Base > _covered ? _decider : _coverer;
+    /// <summary>The replica that reported <see cref="Base"/>; null if the local acceptor did before phase 1.</summary>
+    public ReplicaId? Knows => Base > _covered ? _decidedBy : _coveredBy;
 
-    /// <summary>The last slot that somebody voted in or that is decided.</summary>
+    /// <summary>The last slot that has a vote or is decided.</summary>
     public long Last => Math.Max(_lastLive is { } last ? last : _votes.Last, Decided);
 
     /// <summary>The members that have reported all their votes.</summary>
     public VoteSet Complete { get; private set; }
 
     /// <summary>The first slot of the next request to this member.</summary>
-    public long NextOf(int member) => _next[member];
+    public long NextOf(int member) => _nextSlots[member];
 
     /// <summary>
     /// Whether a quorum has promised. It must include this replica, which ensures that a restarted replica never
@@ -88,7 +86,7 @@ internal sealed class ObjectPhase1
 
     public PromiseOutcome Add(int member, Promise promise)
     {
-        if (promise.FirstSlot != _next[member] || Complete.Contains(member) || !IsValid(promise))
+        if (promise.FirstSlot != _nextSlots[member] || Complete.Contains(member) || !IsValid(promise))
         {
             return PromiseOutcome.Ignored;
         }
@@ -96,7 +94,7 @@ internal sealed class ObjectPhase1
         if (promise.Truncated > _covered)
         {
             // The window moves too, because this replica may be any number of slots behind.
-            (_covered, _coverer) = (promise.Truncated, promise.From);
+            (_covered, _coveredBy) = (promise.Truncated, promise.From);
             _votes.DropTo(_covered);
             _ballots.DropTo(_covered);
         }
@@ -114,7 +112,7 @@ internal sealed class ObjectPhase1
 
         if (promise.Decided > Decided)
         {
-            (Decided, _decider) = (promise.Decided, promise.From);
+            (Decided, _decidedBy) = (promise.Decided, promise.From);
         }
 
         if (promise.IsLast)
@@ -123,24 +121,25 @@ internal sealed class ObjectPhase1
             return PromiseOutcome.Taken;
         }
 
-        _next[member] = promise.Votes[^1].Place.Slot + 1;
+        _nextSlots[member] = promise.Votes[^1].Place.Slot + 1;
         return PromiseOutcome.AskNext;
     }
 
-    /// <summary>The vote of the highest ballot in that slot, null when nobody voted there.</summary>
+    /// <summary>The vote with the highest ballot in that slot; null if none was reported.</summary>
     public Proposal? VoteIn(long slot) => _votes.Contains(slot) ? _votes[slot] : null;
 
     /// <summary>
-    /// Discards the votes that were not decided and must not be proposed again. No later slot of the same ballot is in
-    /// flight together with the start of a transaction. So if a later vote was proposed before that slot was decided,
-    /// its proposer had something else in the slot. Of those two proposals, the one with the lower ballot was not seen
-    /// by the proposer of the other, so it is not decided and never will be.
+    /// Discards the votes that conflict with a transaction, and so must not be proposed again. An owner proposes after
+    /// a hold or a commit only when it knows that slot to be decided, and records that in
+    /// <see cref="Proposal.Decided"/>. If a later vote records less, its proposer had another value in that slot. The
+    /// proposer with the higher ballot would have adopted the other vote if that had been decided. So the vote with the
+    /// lower ballot is not decided, and never will be.
     /// </summary>
-    /// <param name="executed">A decided slot, up to which the log is known.</param>
-    /// <param name="isTied">Whether a transaction begins in that slot.</param>
+    /// <param name="executed">The last slot that the learner has executed.</param>
+    /// <param name="isTied">Whether that slot has a hold or a commit.</param>
     public void DiscardDeadVotes(long executed, bool isTied)
     {
-        var begun = new List<long>();
+        var tyingSlots = new List<long>();
         for (var slot = executed + 1; slot <= _votes.Last; slot++)
         {
             if (VoteIn(slot) is not { } vote)
@@ -148,16 +147,15 @@ internal sealed class ObjectPhase1
                 continue;
             }
 
-            // Check only the slots that the vote does not know to be decided, which are at most those that its proposer
-            // had in flight.
-            var first = begun.BinarySearch(vote.Decided + 1);
+            // A conflict is possible only in the slots that the vote's proposer still had in flight.
+            var first = tyingSlots.BinarySearch(vote.Decided + 1);
             var isDead = isTied && vote.Decided < executed;
-            for (var index = first < 0 ? ~first : first; !isDead && index < begun.Count; index++)
+            for (var index = first < 0 ? ~first : first; !isDead && index < tyingSlots.Count; index++)
             {
-                isDead = _ballots[slot] < _ballots[begun[index]];
-                if (_ballots[slot] > _ballots[begun[index]])
+                isDead = _ballots[slot] < _ballots[tyingSlots[index]];
+                if (_ballots[slot] > _ballots[tyingSlots[index]])
                 {
-                    _votes[begun[index]] = null;
+                    _votes[tyingSlots[index]] = null;
                 }
             }
 
@@ -167,7 +165,7 @@ internal sealed class ObjectPhase1
             }
             else if (vote.Share is { Ties: true })
             {
-                begun.Add(slot);
+                tyingSlots.Add(slot);
             }
         }
 
@@ -180,7 +178,7 @@ internal sealed class ObjectPhase1
 
     private bool IsValid(Promise promise)
     {
-        var (last, highest) = (promise.FirstSlot - 1, Math.Max(_covered, promise.Truncated) + LargestWindow);
+        var (last, highest) = (promise.FirstSlot - 1, Math.Max(_covered, promise.Truncated) + MaxWindow);
         foreach (var vote in promise.Votes)
         {
             if (vote.Place is var place

@@ -5,12 +5,14 @@ using Paxi.Shared;
 
 namespace Paxi.Protocols.WPaxos;
 
-/// <summary>The slots of one object that its owner has proposed and that are not decided in order yet.</summary>
+/// <summary>
+/// An owner's open proposals for one object. They may reach a quorum in any order, but leave in order.
+/// </summary>
 internal sealed class ObjectSlots(Ballot ballot, long decided)
 {
-    private const int LargestWindow = 1 << 20;
+    private const int MaxWindow = 1 << 20;
 
-    private readonly SlotRing<Entry> _open = new(decided + 1, LargestWindow);
+    private readonly SlotRing<Entry> _open = new(decided + 1, MaxWindow);
 
     public Ballot Ballot { get; } = ballot;
 
@@ -28,8 +30,8 @@ internal sealed class ObjectSlots(Ballot ballot, long decided)
     /// <summary>The size of the open proposals.</summary>
     public long Bytes { get; private set; }
 
-    /// <param name="proposal">For the slot after the last one.</param>
-    /// <param name="requests">The requests that it was built from; empty for what phase 1 found.</param>
+    /// <param name="proposal">The proposal for the slot after <see cref="Last"/>.</param>
+    /// <param name="requests">The requests that it was built from; empty for a vote that phase 1 found.</param>
     /// <param name="isOwn">Whether clients of this replica wait for the results.</param>
     public void Add(Proposal proposal, OwnedRequest[] requests, bool isOwn)
     {
@@ -56,7 +58,7 @@ internal sealed class ObjectSlots(Ballot ballot, long decided)
     public Proposal[] OpenProposals() =>
         Open == 0 ? [] : [.. Enumerable.Range(1, Open).Select(index => _open[Decided + index].Proposal!)];
 
-    /// <summary>A quorum has voted.</summary>
+    /// <summary>Records that a quorum has voted for the proposal in that slot.</summary>
     public void Decide(long slot, VoteSet told)
     {
         if (_open.Contains(slot))

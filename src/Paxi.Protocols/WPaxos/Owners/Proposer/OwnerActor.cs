@@ -35,7 +35,7 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
     /// <summary>The highest ballot seen or chosen. It never decreases, and is this replica's from phase 1 on.</summary>
     private Ballot _highest;
 
-    /// <summary>The ballots lost, minus the slots that were decided here since. It lengthens the backoff.</summary>
+    /// <summary>The number of lost ballots, less one for each slot decided since. It lengthens the backoff.</summary>
     private int _losses;
 
     /// <summary>The round-trip time to the farthest members, as of the last request.</summary>
@@ -72,7 +72,7 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
 
     public void TellRole(string role, object message) => Start.Context.Role(role).Tell(message, Self);
 
-    /// <summary>Interrupted proposals are made again in their ballot, as if its phase 1 had found them.</summary>
+    /// <summary>Repeats the proposals that an epoch change interrupted, as if phase 1 had just found them.</summary>
     protected override void PreStart()
     {
         if (Start is { Interrupted: { } open, Context: var replica, Owned: var ballot, Decided: var decided })
@@ -81,7 +81,7 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
             var outcome = found.Add(
                 replica.Quorums.IndexOf(replica.Self), new(replica.Self, Key, ballot, decided + 1, true, 0, 0, open));
 
-            // It has already waited for the previous owner's lease, so no holder is listed.
+            // This replica has already waited for the previous owner's lease, so no holder is listed.
             var lease = new PreviousLease(this, ballot);
             lease.OnWon();
             _state = outcome == PromiseOutcome.Taken
@@ -160,7 +160,7 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
                 break;
             case SlotDecided or BackOffEnded or ObjectKnown or Promise or Preparing.RetransmitDue or Put or TieKnown
                 or AwaitingLease.CheckDue or Preparing.Deferred or Preparing.Resumed:
-                // The state that waited for it has ended.
+                // The state that waited for this message has ended.
                 break;
             default:
                 Unhandled(message);
@@ -198,7 +198,7 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
         var now = Now;
         if (Waiting.TryPeek(out var oldest) && now - oldest.Since > Options.MaxWait)
         {
-            // The client of a request that is queued behind it would time out before the request completes.
+            // The queue is so slow that this request's client would time out before the request completes.
             (_state as Ownership)?.RecheckTie();
             TellRouter(new Dropped(Key, request.Batch.Count));
             return;
@@ -281,7 +281,7 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
     private void BeginPhase1(ObjectKnown known, bool mustSteal)
     {
         _highest = known.Ballot > _highest ? known.Ballot : _highest;
-        if (!mustSteal && !Start.IsPlaced && !_highest.IsZero && _highest.Owner != Start.Context.Self)
+        if (!mustSteal && !Start.HasFixedOwners && !_highest.IsZero && _highest.Owner != Start.Context.Self)
         {
             BecomeIdle([]);
         }
@@ -332,6 +332,7 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
         }
     }
 
+    /// <summary>A promise after the quorum matters if it is the previous owner's, whose lease it ends.</summary>
     private void OnLatePromise(OwnerState.Elected elected, Promise promise)
     {
         elected.Lease.OnPromise(promise);
@@ -364,6 +365,7 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
         _state = Ownership.Begin(this, promises, awaiting.Covered, awaiting.Learned);
     }
 
+    /// <summary>Handles the learner's report of the last executed slot, and of any transaction in it.</summary>
     private void OnTieKnown(TieKnown known)
     {
         switch (_state)
@@ -466,7 +468,9 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
         }
     }
 
-    /// <summary>Returns the commands for the new owner, including those in flight.</summary>
+    /// <summary>
+    /// Returns all requests to the router, including those in flight, so that the new owner gets them.
+    /// </summary>
     private void Lose()
     {
         var requests = new List<OwnedRequest>();

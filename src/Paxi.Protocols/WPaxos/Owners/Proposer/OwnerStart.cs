@@ -9,21 +9,21 @@ namespace Paxi.Protocols.WPaxos;
 
 /// <summary>The initial state of an owner actor. As a message, it gives a retired actor its next object.</summary>
 /// <param name="Owned">The ballot in which this replica owns the object; zero when it does not.</param>
-/// <param name="Decided">When owned: the last decided slot.</param>
+/// <param name="Decided">The last decided slot, if the object is owned.</param>
 internal sealed record OwnerStart(
-    ObjectKey Object, ReplicaContext Context, WPaxosOptions Options, bool IsPlaced, Ballot Owned, long Decided)
+    ObjectKey Object, ReplicaContext Context, WPaxosOptions Options, bool HasFixedOwners, Ballot Owned, long Decided)
     : INoSerializationVerificationNeeded
 {
-    /// <summary>When owned: as <see cref="Ownership.HasNewSlot"/>.</summary>
+    /// <summary>The initial value of <see cref="Ownership.HasNewSlot"/>, if the object is owned.</summary>
     public bool HasNewSlot { get; init; }
 
-    /// <summary>When owned: what the last epoch has proposed after the decided slots; null if it was at rest.</summary>
+    /// <summary>The proposals that the previous epoch left open; null if nothing was in progress.</summary>
     public Proposal[]? Interrupted { get; init; }
 
-    /// <summary>As <see cref="ActiveOwner.Stopped"/>.</summary>
+    /// <summary>The actor stores its state here when it stops, because it can no longer send a message then.</summary>
     public StrongBox<StoppedOwner?> Stopped { get; } = new();
 }
 
-/// <summary>The phase 2 of an owner actor that has stopped.</summary>
-/// <param name="Open">Everything that it has proposed after the decided slots, in order.</param>
+/// <summary>The state of phase 2 at the moment when an owner actor stopped, for the next epoch.</summary>
+/// <param name="Open">The proposals after the decided slots, in order.</param>
 internal sealed record StoppedOwner(Ballot Ballot, long Decided, bool HasNewSlot, bool IsAtRest, Proposal[] Open);

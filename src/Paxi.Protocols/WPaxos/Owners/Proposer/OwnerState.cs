@@ -21,7 +21,7 @@ internal abstract class OwnerState
         public bool MustSteal { get; set; } = mustSteal;
     }
 
-    /// <summary>The winner of the last ballot gets time for a decision.</summary>
+    /// <summary>The actor waits after a lost ballot, so that the winner has time for a decision.</summary>
     public sealed class BackingOff(bool mustSteal) : Acquiring(mustSteal);
 
     /// <summary>The local acceptor is asked for the highest ballot that it knows.</summary>
@@ -61,7 +61,7 @@ internal sealed class Reservation(long number)
     public bool IsConfirmed { get; set; }
 }
 
-/// <summary>What the states of an owner actor need from it.</summary>
+/// <summary>The parts of an owner actor that its states use.</summary>
 internal interface IOwnerHost
 {
     OwnerStart Start { get; }
@@ -73,7 +73,7 @@ internal interface IOwnerHost
     /// <summary>The requests that are not proposed yet, in the order of their arrival.</summary>
     Queue<(OwnedRequest Request, TimeSpan Since)> Waiting { get; }
 
-    /// <summary>It may begin before phase 1, and ends at the latest when the object is lost.</summary>
+    /// <summary>The current reservation. It may begin before phase 1, and ends if the object is lost.</summary>
     Reservation? Reservation { get; }
 
     /// <summary>How long a state waits without progress before the actor drops its requests.</summary>

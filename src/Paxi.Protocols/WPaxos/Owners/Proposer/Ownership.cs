@@ -6,17 +6,18 @@ using Paxi.Shared;
 namespace Paxi.Protocols.WPaxos.Owners;
 
 /// <summary>
-/// Phase 2 of one object, in one ballot. It first proposes again what phase 1 found, and then the waiting requests.
-/// While a transaction has reserved the object, it makes only that transaction's proposals.
+/// Phase 2 of one object in one ballot, like a Raft leader's term. It first proposes the votes that phase 1 found
+/// again, and then the waiting requests. Without transactions, the object has no reservation, and its
+/// <see cref="TieState"/> is free. While a transaction has reserved the object, only that transaction proposes.
 /// </summary>
 internal sealed class Ownership : OwnerState
 {
-    /// <summary>Open proposals of one object are at most this many bytes, or one command.</summary>
+    /// <summary>The size limit for one object's open proposals. A single request may exceed it.</summary>
     private const long MaxOpenBytes = 1 << 20;
 
     /// <summary>
-    /// The most slots that are proposed again at a time. After an epoch change or a crash, that is every slot since the
-    /// last checkpoint, and requests wait behind them, so the limit is far above the pipeline's.
+    /// The limit for the slots that are proposed again at a time. After an epoch change or a crash, every slot since
+    /// the last checkpoint is proposed again while requests wait, so the limit is far above the pipeline's.
     /// </summary>
     private const int MaxOpenRecovered = 4096;
 
@@ -53,8 +54,9 @@ internal sealed class Ownership : OwnerState
     public bool CanRead => Slots.Decided >= _lastRecovered && _tie is TieState.Free && _host.Reservation is null;
 
     /// <summary>
-    /// Whether a slot after those that phase 1 found is decided. A lease requires that, because a thief recognizes the
-    /// previous owner by such a slot. One that was only proposed again may be known to others in an earlier ballot.
+    /// Whether a slot after those that phase 1 found is decided. A lease requires that, because the next owner finds
+    /// the lease holder by that slot's ballot. Others may know a slot that was only proposed again by an earlier
+    /// ballot.
     /// </summary>
     public bool HasNewSlot
     {
@@ -77,7 +79,7 @@ internal sealed class Ownership : OwnerState
 
     /// <summary>Begins phase 2 after a won phase 1.</summary>
     /// <param name="covered">The last slot that is not proposed again.</param>
-    /// <param name="learned">What the learner has executed, which includes that slot.</param>
+    /// <param name="learned">The learner's last executed slot, which is at least that slot.</param>
     public static Ownership Begin(IOwnerHost host, ObjectPhase1 promises, long covered, TieKnown learned)
     {
         promises.DiscardDeadVotes(learned.Executed, learned.Tie is not null);
@@ -104,7 +106,7 @@ internal sealed class Ownership : OwnerState
     public static Ownership Resume(IOwnerHost host, Ballot ballot, long decided, bool hasNewSlot = false) =>
         new(host, new ObjectSlots(ballot, decided), decided, TieState.Free.Instance) { HasNewSlot = hasNewSlot };
 
-    /// <summary>Null while some votes that phase 1 found have not been proposed again.</summary>
+    /// <summary>The state for the next epoch; null while some votes of phase 1 have not been proposed again.</summary>
     public StoppedOwner? ToStopped() =>
         _recovery is null ? new(Slots.Ballot, Slots.Decided, HasNewSlot, IsAtRest, Slots.OpenProposals()) : null;
 
@@ -159,14 +161,13 @@ internal sealed class Ownership : OwnerState
         var found = _recovery?.VoteIn(Slots.Last + 1);
         if (Math.Max(Slots.Decided, found?.Decided ?? 0) < Slots.LastTying)
         {
-            // A proposal after a hold or commit must know it to be decided, so that a later owner can tell which votes
-            // are dead.
+            // A proposal after a hold or a commit must record that slot as decided. See ObjectPhase1.DiscardDeadVotes.
             return false;
         }
 
         if (_recovery is not null)
         {
-            // Paxos, rule P2c: the vote of the highest ballot, or a no-op in a slot without one.
+            // Paxos, rule P2c: propose the vote with the highest ballot, or a no-op if the slot has none.
             Propose(found?.Batch ?? Batch.NoOp, found?.Share, [], isOwn: false, found?.Decided ?? 0);
             _recovery = Slots.Last < _lastRecovered ? _recovery : null;
             return true;
@@ -247,7 +248,7 @@ internal sealed class Ownership : OwnerState
         InquireIfUnknown();
     }
 
-    /// <summary>Nobody may have resolved the transaction yet, or this replica may not have been told.</summary>
+    /// <summary>Asks the learner again. The transaction may be unresolved, or resolved without this replica.</summary>
     public void RecheckTie()
     {
         if (_tie is TieState.TiedTo && _host.Reservation is null)
@@ -262,9 +263,9 @@ internal sealed class Ownership : OwnerState
 
     public void OnTieKnown(TieKnown known)
     {
-        var isNews = _tie is TieInquiry
+        var isUpdate = _tie is TieInquiry
             || (_tie is TieState.TiedTo tied && _host.Reservation is null && known.Tie?.Id != tied.Share.Id);
-        if (isNews && known.Executed == Slots.Decided)
+        if (isUpdate && known.Executed == Slots.Decided)
         {
             Inquiry?.End();
             SetTie(known.Tie);
@@ -303,7 +304,9 @@ internal sealed class Ownership : OwnerState
         Propose(put.Batch, put.Share, [], isOwn: put.Share is { Kind: ShareKind.Commit or ShareKind.Refusal });
     }
 
-    /// <summary>A tie that remains is found and reported again.</summary>
+    /// <summary>
+    /// Resumes the requests. If the object is still tied, the learner is asked, and the tie is reported.
+    /// </summary>
     public void OnUnreserved()
     {
         _tie = _tie is TieState.TiedTo ? TieState.Unknown.Instance : _tie;

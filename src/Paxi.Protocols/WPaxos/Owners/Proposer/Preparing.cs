@@ -5,7 +5,9 @@ using Paxi.Actors.Replicas;
 
 namespace Paxi.Protocols.WPaxos.Owners;
 
-/// <summary>Phase 1 of one object: asks its voters for a promise, and repeats that until a quorum gave one.</summary>
+/// <summary>
+/// Phase 1a of one object: asks its voters for promises, and retransmits until a quorum has promised.
+/// </summary>
 internal sealed class Preparing : OwnerState
 {
     private readonly IOwnerHost _host;
@@ -91,7 +93,7 @@ internal sealed class Preparing : OwnerState
     private void ScheduleRetransmit() =>
         _host.Timers.StartSingleTimer(RetransmitDue.Instance, RetransmitDue.Instance, _pause);
 
-    /// <summary>Members that are at the same slot get the same message.</summary>
+    /// <summary>Requests the next chunk of votes from each member. Members at the same slot share a message.</summary>
     private void SendPrepare(VoteSet members, bool isFirst)
     {
         while (!members.IsEmpty)

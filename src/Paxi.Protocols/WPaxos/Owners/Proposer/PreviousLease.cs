@@ -5,7 +5,7 @@ using Paxi.Shared;
 
 namespace Paxi.Protocols.WPaxos.Owners;
 
-/// <summary>What the promises of a ballot show about the previous owner's lease: rule 4 in LeaseMessages.cs.</summary>
+/// <summary>Finds from the promises whether the previous owner may hold a lease (rule 4 in LeaseMessages.cs).</summary>
 internal sealed class PreviousLease(IOwnerHost host, Ballot ballot)
 {
     private LeaseHolders _listed;
@@ -20,7 +20,7 @@ internal sealed class PreviousLease(IOwnerHost host, Ballot ballot)
 
     private QuorumSystem Quorums => host.Start.Context.Quorums;
 
-    /// <param name="promise">From a member. It may arrive after phase 1 is won.</param>
+    /// <param name="promise">A member's promise, which may arrive after phase 1 is won.</param>
     public void OnPromise(Promise promise)
     {
         if (promise.Ballot != ballot)

@@ -3,8 +3,8 @@ using Akka.Actor;
 namespace Paxi.Protocols.WPaxos.Owners;
 
 /// <summary>
-/// What an owner knows about the last slot of its object. A hold or a commit there ties the object to a transaction,
-/// and no command may be proposed until that is resolved.
+/// An owner's knowledge of whether a transaction locks its object. A hold or a commit in the last slot ties the object
+/// to that transaction, and no command may be proposed until the transaction is resolved.
 /// <code>
 /// Unknown    → TieInquiry      every proposal is decided, so the learner is asked
 /// Unknown    → Free            a proposal of the reserving transaction that does not tie is decided

@@ -16,7 +16,7 @@ namespace Paxi.Protocols.WPaxos.Owners;
 // has copied the rows of the older objects (SyncActor).
 
 /// <summary>Answers the reads of objects that have no known owner, if a quorum confirms that they are absent.</summary>
-/// <param name="route">Takes a read that needs an owner after all.</param>
+/// <param name="route">Routes a read that needs an owner after all.</param>
 internal sealed class AbsenceRounds(RouterContext router, OwnerPool owners, Action<ObjectKey, OwnedRequest> route)
 {
     private readonly OpenRounds<ReadRound> _rounds = new(router.Replica);
@@ -29,7 +29,7 @@ internal sealed class AbsenceRounds(RouterContext router, OwnerPool owners, Acti
     /// <summary>An unanswered round without reads. While it exists, too few members can confirm an absence.</summary>
     private ReadRound? _probe;
 
-    /// <summary>Whether the own acceptor has a row for each object that was written before the last epoch.</summary>
+    /// <summary>Whether the local acceptor has a row for each object written before the last epoch.</summary>
     public bool KnowsOlderObjects { get; set; }
 
     private Retransmissions<ReadRound> Retransmissions => field ??= new(router, _rounds);
@@ -87,12 +87,12 @@ internal sealed class AbsenceRounds(RouterContext router, OwnerPool owners, Acti
         return round;
     }
 
-    /// <summary>Retransmits to all members, and falls back to phase 1 if too few of them know the question.</summary>
+    /// <summary>Retransmits to all members, or falls back to phase 1 if too many may run 0.3.0 or earlier.</summary>
     public void AskAgain()
     {
         var now = router.Now;
 
-        // With a placement, every member knows the question. Without one, all objects have the same voters.
+        // An epoch with a placement has no such member. Without a placement, all objects have the same voters.
         var voters = router.VotersOf(default);
         var needsOwners = router.Replica.Epoch.Placement is null && voters.HasQuorums
             && !IsQuorum(voters, _answering.Except(router.Neighbours.Suspected));

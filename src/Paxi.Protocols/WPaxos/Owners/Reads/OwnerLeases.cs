@@ -7,7 +7,7 @@ using Paxi.Shared;
 namespace Paxi.Protocols.WPaxos.Owners;
 
 /// <summary>
-/// The leases that this replica holds, and the objects that they cover: rule 2 in LeaseMessages.cs.
+/// The read leases that this replica holds, and the objects that they cover (rule 2 in LeaseMessages.cs).
 /// <code>
 /// Idle           → Renewing   a read in the mode "leader" arrives for an owned object
 /// Renewing       → Idle       none has arrived for the idle timeout
@@ -115,10 +115,13 @@ internal sealed class OwnerLeases(RouterContext router, OwnerPool owners)
     }
 
     /// <summary>
-    /// Between two epochs, ends the leases of erased objects, and of those that the own acceptor has promised to
-    /// another replica. Its notice may have been lost, and a thief does not wait after that promise.
+    /// Between two epochs, ends the leases of erased objects, and of those that the local acceptor has promised to
+    /// another replica. Its <see cref="BallotSeen"/> may have been lost, and the new owner does not wait after that
+    /// promise.
     /// </summary>
-    /// <param name="ownLosses">The own acceptor's losses in the given stream; null if that has ended.</param>
+    /// <param name="ownLosses">
+    /// Returns the local acceptor's losses in a stream, or null if the stream has ended.
+    /// </param>
     public void Revoke(List<ObjectKey> erased, Func<ulong, Place[]?> ownLosses)
     {
         if (_state is Renewing { Confirmations: var table }
@@ -210,7 +213,7 @@ internal sealed class OwnerLeases(RouterContext router, OwnerPool owners)
     {
         public TimeSpan ReadAt { get; set; }
 
-        /// <summary>The last one of each object. It outlasts the passivation of the owner actor.</summary>
+        /// <summary>The last confirmation of each object. It survives the passivation of the owner actor.</summary>
         public ObjectTable<Confirmation> Confirmations { get; } = new();
     }
 }

@@ -30,7 +30,7 @@ namespace Paxi.Protocols.WPaxos.Owners;
 // never counted on. It therefore needs no feature level.
 
 /// <summary>Answers reads from the local learner if that is faster than asking the owner.</summary>
-/// <param name="route">Takes a read that needs the owner after all.</param>
+/// <param name="route">Routes a read that needs the owner after all.</param>
 internal sealed class QuorumReads(RouterContext router, OwnerPool owners, Action<ObjectKey, OwnedRequest> route)
 {
     private readonly OpenRounds<ReadRound> _rounds = new(router.Replica);
@@ -41,7 +41,7 @@ internal sealed class QuorumReads(RouterContext router, OwnerPool owners, Action
     /// <summary>The last round without reads, which measures the distances for a replica that only reads.</summary>
     private (long Round, TimeSpan SentAt)? _probe;
 
-    /// <summary>The members that have ever answered a probe, and so know the zero ballot.</summary>
+    /// <summary>The members that have ever answered a probe. Releases up to 0.3.0 never do.</summary>
     private VoteSet _answering;
 
     /// <summary>The number of requests that went to the owner after an attempt.</summary>

@@ -9,14 +9,14 @@ namespace Paxi.Protocols.WPaxos.Owners;
 internal sealed class ReadRound : Round
 {
     /// <summary>
-    /// In election timeouts. A read that is not confirmed in this time is dropped, and its client retries.
+    /// A read that is not confirmed within this many election timeouts is dropped. Its client retries.
     /// </summary>
     private const int ReadTimeouts = 4;
 
     private readonly OwnedRequest?[] _requests;
     private readonly OwnerPool _owners;
 
-    /// <param name="requests">One for each place. They count as waiting until they are taken.</param>
+    /// <param name="requests">The read for each place. Each counts as waiting until <see cref="Take"/>.</param>
     public ReadRound(Place[] places, OwnedRequest?[] requests, RouterContext router, OwnerPool owners)
         : this(new Confirm(router.Self, router.Start, router.NextRound(), places), requests, owners) =>
         Began = SentAt = router.Now;

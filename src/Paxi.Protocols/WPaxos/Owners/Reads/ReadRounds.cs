@@ -6,10 +6,11 @@ using Paxi.Protocols.WPaxos.Owners;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Reads without a slot: a quorum of phase 2, or a lease, confirms that this replica still owns their objects. It also
-/// passes the reads that need no owner to the learner.
+/// Serves linearizable reads without a log entry. A phase-2 quorum, as in Raft's ReadIndex, or a lease confirms that
+/// this replica still owns the objects, and the learner then answers. The reads that <see cref="AbsenceRounds"/> and
+/// <see cref="QuorumReads"/> confirm without an owner also reach the learner through this class.
 /// </summary>
-/// <param name="reroute">Takes an unconfirmed read, and whether this replica has just lost its object.</param>
+/// <param name="reroute">Routes an unconfirmed read. The flag says that this replica has just lost the object.</param>
 internal sealed class ReadRounds(
     RouterContext router, OwnerPool owners, OwnerLeases leases, Action<ObjectKey, OwnedRequest, bool> reroute)
 {

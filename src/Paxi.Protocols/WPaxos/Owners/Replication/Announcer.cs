@@ -5,8 +5,8 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Announces the decisions of the owner actors: to the local roles at the end of the burst, and to the peers with the
-/// next round or shortly after. While decisions are frequent, those for other zones share the packets of the
+/// Announces the decisions of the owner actors. The local roles get them at the router's next flush, and the peers with
+/// the next round or after a short delay. While decisions are frequent, those for other zones share the packets of the
 /// heartbeats instead.
 /// </summary>
 internal sealed class Announcer(RouterContext router)
@@ -14,15 +14,15 @@ internal sealed class Announcer(RouterContext router)
     /// <summary>Announcements for the same members are sent immediately once they reach this size.</summary>
     private const int MaxBytes = 256 << 10;
 
-    /// <summary>Nothing waits for a heartbeat whose interval is longer than this many announcement delays.</summary>
+    /// <summary>If the heartbeat interval exceeds this many announcement delays, no decision waits for it.</summary>
     private const int MaxDelaysPerHeartbeat = 10;
 
     private readonly List<(Proposal Proposal, bool IsOwn)> _decided = [];
 
-    /// <summary>Keyed by the members that were asked for a vote.</summary>
+    /// <summary>The unsent announcements, keyed by the members that were asked to vote for them.</summary>
     private readonly Dictionary<VoteSet, Pending> _announcements = [];
 
-    /// <summary>For each member, as in <see cref="Announced"/>.</summary>
+    /// <summary>The checksum of all announcements to each member, with which it detects a lost one.</summary>
     private readonly ulong[] _checksums = new ulong[router.Replica.Members.Length];
 
     private readonly Queue<ExecuteDecided> _sent = new();
@@ -47,14 +47,14 @@ internal sealed class Announcer(RouterContext router)
     {
         _decided.Add((decided.Proposal, decided.IsOwn));
         router.Flusher.Queue();
-        var told = decided.Told;
-        var pending = CollectionsMarshal.GetValueRefOrAddDefault(_announcements, told, out _) ??= new(new(), new());
-        pending.Local.Add(decided.Proposal, toOthers: !OwnZone.Except(told).IsEmpty);
-        pending.Remote.Add(decided.Proposal, toOthers: !OtherZones.Except(told).IsEmpty);
+        var asked = decided.Told;
+        var pending = CollectionsMarshal.GetValueRefOrAddDefault(_announcements, asked, out _) ??= new(new(), new());
+        pending.Local.Add(decided.Proposal, toOthers: !OwnZone.Except(asked).IsEmpty);
+        pending.Remote.Add(decided.Proposal, toOthers: !OtherZones.Except(asked).IsEmpty);
         if (Math.Max(pending.Local.Bytes, pending.Remote.Bytes) >= MaxBytes)
         {
-            Announce(told, pending.Local, OwnZone);
-            Announce(told, pending.Remote, OtherZones);
+            Announce(asked, pending.Local, OwnZone);
+            Announce(asked, pending.Remote, OtherZones);
         }
         else if (!router.Timers.IsTimerActive(AnnounceDue.Instance))
         {
@@ -118,7 +118,7 @@ internal sealed class Announcer(RouterContext router)
     public void OnDue()
     {
         // A decision that only this zone has voted for would be lost with the zone, so it does not wait.
-        if (router.Now >= _batchUntil || _announcements.Keys.Any(told => told.Except(OwnZone).IsEmpty))
+        if (router.Now >= _batchUntil || _announcements.Keys.Any(asked => asked.Except(OwnZone).IsEmpty))
         {
             AnnounceAll();
             return;
@@ -126,9 +126,9 @@ internal sealed class Announcer(RouterContext router)
 
         TellOwnRoles();
         var informed = VoteSet.Empty;
-        foreach (var (told, pending) in _announcements)
+        foreach (var (asked, pending) in _announcements)
         {
-            informed = informed.Union(Announce(told, pending.Local, OwnZone));
+            informed = informed.Union(Announce(asked, pending.Local, OwnZone));
         }
 
         SendChecksums(informed);
@@ -147,10 +147,10 @@ internal sealed class Announcer(RouterContext router)
     {
         // A peer that finds a gap asks the learner, which must know these decisions by then.
         TellOwnRoles();
-        foreach (var (told, pending) in _announcements)
+        foreach (var (asked, pending) in _announcements)
         {
-            Announce(told, pending.Local, OwnZone);
-            Announce(told, pending.Remote, OtherZones);
+            Announce(asked, pending.Local, OwnZone);
+            Announce(asked, pending.Remote, OtherZones);
         }
 
         _announcements.Clear();
@@ -193,14 +193,14 @@ internal sealed class Announcer(RouterContext router)
         }
     }
 
-    /// <returns>Those of the receivers that were sent anything.</returns>
-    private VoteSet Announce(VoteSet told, Announcements announcements, VoteSet receivers)
+    /// <returns>The receivers to which anything was sent.</returns>
+    private VoteSet Announce(VoteSet asked, Announcements announcements, VoteSet receivers)
     {
         var places = announcements.TakePlaces();
         var proposals = announcements.TakeProposals();
         var peers = receivers.Without(router.Quorums.IndexOf(router.Self));
-        var voters = places.Count > 0 ? peers.Intersect(told) : VoteSet.Empty;
-        var others = proposals.Count > 0 ? peers.Except(told) : VoteSet.Empty;
+        var voters = places.Count > 0 ? peers.Intersect(asked) : VoteSet.Empty;
+        var others = proposals.Count > 0 ? peers.Except(asked) : VoteSet.Empty;
         for (var (from, count) = (0, 0); from < places.Count; from += count)
         {
             count = WPaxosWire.CountFitting(places, from, places.Count, VoteRounds.MaxBytes, WPaxosWire.SizeOf);
@@ -219,8 +219,8 @@ internal sealed class Announcer(RouterContext router)
         return voters.Union(others);
     }
 
-    /// <param name="Local">For this replica's zone.</param>
-    /// <param name="Remote">For the other zones. Its places include the local ones.</param>
+    /// <param name="Local">The announcements for this replica's zone.</param>
+    /// <param name="Remote">The announcements for the other zones. Their places include the local ones.</param>
     private sealed record Pending(Announcements Local, Announcements Remote);
 }
 
@@ -240,8 +240,8 @@ internal sealed class Announcements
     /// <summary>The size of the proposals.</summary>
     public int Bytes { get; private set; }
 
-    /// <param name="proposal">Decided, and so is everything before it.</param>
-    /// <param name="toOthers">Whether there are members that were not asked.</param>
+    /// <param name="proposal">A proposal that is decided, as are all earlier slots of its object.</param>
+    /// <param name="toOthers">Whether some receivers were not asked to vote, and so need the commands.</param>
     public void Add(Proposal proposal, bool toOthers)
     {
         Add(proposal.Place);
@@ -267,7 +267,7 @@ internal sealed class Announcements
         return proposals;
     }
 
-    /// <summary>Only the last place of an object counts.</summary>
+    /// <summary>A place implies the earlier slots of its object, so it replaces an earlier place.</summary>
     private void Add(Place place)
     {
         if (_indexes.TryGetValue(place.Object, out var index))

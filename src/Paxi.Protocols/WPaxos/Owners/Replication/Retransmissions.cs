@@ -20,7 +20,9 @@ internal sealed class Retransmissions<T>(RouterContext router, OpenRounds<T> rou
     /// <summary>For each member, the highest round that it has answered.</summary>
     private readonly long[] _answered = new long[router.Replica.Members.Length];
 
-    /// <summary>Rounds are first repeated in the order of their numbers.</summary>
+    /// <summary>
+    /// The highest round that was retransmitted. First retransmissions are in the order of the rounds.
+    /// </summary>
     private long _lastRepeated;
 
     /// <summary>Call this for each answer to an open round.</summary>

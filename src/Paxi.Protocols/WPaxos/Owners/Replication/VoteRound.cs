@@ -4,7 +4,7 @@ using Paxi.Actors.Rounds;
 
 namespace Paxi.Protocols.WPaxos;
 
-/// <summary>Proposals that are voted for together: one message to each acceptor, one answer.</summary>
+/// <summary>Counts the votes for one <see cref="Accepts"/>, which has proposals for any number of objects.</summary>
 /// <param name="owners">The owner actor of each proposal.</param>
 internal sealed class VoteRound(Accepts accepts, IActorRef[] owners, KeyVoters voters, VoteSet targets)
     : Round(accepts.Round, accepts)
@@ -12,7 +12,7 @@ internal sealed class VoteRound(Accepts accepts, IActorRef[] owners, KeyVoters v
     /// <summary>A larger round is retransmitted with exponential backoff, so that duplicates do not pile up.</summary>
     private const int LargeBytes = 64 << 10;
 
-    private const int LargestDoubling = 3;
+    private const int MaxDoublings = 3;
 
     private readonly bool[] _isDecided = new bool[owners.Length];
     private Dictionary<int, VoteSet>? _refused;
@@ -21,25 +21,23 @@ internal sealed class VoteRound(Accepts accepts, IActorRef[] owners, KeyVoters v
 
     public KeyVoters Voters => voters;
 
-    /// <summary>Whom it was sent to.</summary>
+    /// <summary>The members to which the round was sent.</summary>
     public VoteSet Targets { get; set; } = targets;
 
-    /// <summary>Whom it was sent to before any retransmission.</summary>
+    /// <summary>The members to which it was sent before any retransmission.</summary>
     public VoteSet FirstTargets { get; } = targets;
 
-    /// <summary>How often it was sent again.</summary>
+    /// <summary>The number of retransmissions.</summary>
     public int Resent { get; set; }
 
-    /// <summary>Proposals that are not decided.</summary>
+    /// <summary>The number of undecided proposals.</summary>
     public int Left { get; private set; } = owners.Length;
 
     /// <summary>The delay before the next retransmission.</summary>
     public TimeSpan Pause(TimeSpan interval) =>
-        Resent == 0 || Accepts.SizeHint <= LargeBytes ? interval : (1 << Math.Min(Resent, LargestDoubling)) * interval;
+        Resent == 0 || Accepts.SizeHint <= LargeBytes ? interval : (1 << Math.Min(Resent, MaxDoublings)) * interval;
 
-    /// <summary>
-    /// Whether some proposal that is not decided is still wanted: this replica owns its object in the same ballot.
-    /// </summary>
+    /// <summary>Whether this replica still owns the object of an undecided proposal, in the same ballot.</summary>
     public bool IsWanted(OwnerTable table) => Accepts.Proposals.Where((_, index) => !_isDecided[index])
         .Any(proposal => table[proposal.Place.Object] is { IsOwned: true } row && row.Ballot == proposal.Place.Ballot);
 
@@ -59,7 +57,7 @@ internal sealed class VoteRound(Accepts accepts, IActorRef[] owners, KeyVoters v
     /// <summary>The members that have voted for the proposal at this index.</summary>
     public VoteSet VotesFor(int index) => Answered.Except(_refused?.GetValueOrDefault(index) ?? VoteSet.Empty);
 
-    /// <summary>Tells the owner of each proposal that a quorum has voted for now.</summary>
+    /// <summary>Notifies the owner actor of each proposal that has just reached a quorum.</summary>
     public void Decide()
     {
         var quorums = voters.Quorums;

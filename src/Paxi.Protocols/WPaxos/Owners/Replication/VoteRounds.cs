@@ -5,7 +5,8 @@ using Paxi.Protocols.WPaxos.Owners;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Phase 2 of all objects: what the owner actors offer goes out together in rounds, and the votes are counted.
+/// Phase 2a for all objects. It batches the proposals of the owner actors into rounds, each of which costs an acceptor
+/// one message and one disk sync. It counts the answers, and retransmits.
 /// </summary>
 /// <param name="onDecided">Called when all proposals of a round are decided.</param>
 internal sealed class VoteRounds(
@@ -14,17 +15,17 @@ internal sealed class VoteRounds(
     /// <summary>The size limit of a round or an announcement.</summary>
     public const int MaxBytes = 1 << 20;
 
-    /// <summary>Proposals or reads in a round.</summary>
+    /// <summary>The limit for the proposals or reads in a round.</summary>
     public const int MaxItems = 1024;
 
-    /// <summary>A larger round is not worth sending to zones only to measure them.</summary>
+    /// <summary>A larger round is never sent to additional zones to measure their distance.</summary>
     private const int MaxProbeBytes = 64 << 10;
 
     private readonly OpenRounds<VoteRound> _rounds = new(router.Replica);
     private readonly RoundQueue<(Proposal Proposal, IActorRef Owner)> _offers =
         new(router, static offer => offer.Proposal.Size);
 
-    /// <summary>Rounds under way.</summary>
+    /// <summary>The number of rounds in flight.</summary>
     public int Count => _rounds.Count;
 
     /// <summary>Whether an owner actor still waits for a round.</summary>

@@ -7,12 +7,13 @@ using Paxi.Protocols.WPaxos.Owners;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Starts a router's owner actors, gives them work, notifies them of other ballots, and passivates them.
+/// Starts the router's owner actors on demand, and passes requests and ballots to them. An idle actor is passivated:
+/// its state moves into a row of the <see cref="OwnerTable"/>, and the actor is stopped or reused.
 /// </summary>
-/// <param name="isPlaced">The owners are fixed by a <see cref="PartitionMap"/>.</param>
-internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool isPlaced)
+/// <param name="hasFixedOwners">Whether the owners are fixed by a <see cref="PartitionMap"/>.</param>
+internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool hasFixedOwners)
 {
-    /// <summary>Enough for the actors that one burst of requests evicts.</summary>
+    /// <summary>The limit for spare actors, which is enough for those that one burst of requests evicts.</summary>
     private const int MaxSpares = 1024;
 
     /// <summary>
@@ -24,7 +25,7 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool
 
     public OwnerTable Table { get; init; } = new();
 
-    /// <summary>Commands that wait at this replica: in owner actors, in rounds of reads, in transactions.</summary>
+    /// <summary>The number of commands that wait in owner actors, rounds of reads and transactions.</summary>
     public int Waiting { get; set; }
 
     /// <summary>Continues the proposals that the last epoch has left open.</summary>
@@ -41,7 +42,7 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool
 
         var row = Table[key];
         var start = new OwnerStart(
-            key, router.Replica, router.Options, isPlaced, row.IsOwned ? row.Ballot : default, row.Decided)
+            key, router.Replica, router.Options, hasFixedOwners, row.IsOwned ? row.Ballot : default, row.Decided)
         {
             HasNewSlot = row.HasNewSlot,
             Interrupted = Table.Interrupted.Remove(key, out var open) && row.IsOwned ? open : null,
@@ -50,15 +51,15 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool
         Table.Add(added);
         if (Table.TooMany(router.Options.MaxOwners) is { } oldest)
         {
-            Ask(oldest, now);
+            RequestRetirement(oldest, now);
         }
 
         return added;
     }
 
     /// <summary>
-    /// An actor never gets the same object twice in a row. What it returns after retiring would otherwise pass
-    /// <see cref="FindSender"/>, and be counted twice.
+    /// Reuses or starts an actor. An actor never gets the same object twice in a row. The requests that it returns
+    /// after retiring would otherwise pass <see cref="FindSender"/>, and be counted twice.
     /// </summary>
     private IActorRef ActorFor(OwnerStart start)
     {
@@ -75,11 +76,13 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool
         return spare.Actor;
     }
 
-    /// <summary>Null if the current message is from an actor that has since been passivated.</summary>
+    /// <summary>
+    /// The object's owner actor if it sent the current message; null if the sender has been passivated.
+    /// </summary>
     public ActiveOwner? FindSender(ObjectKey key) =>
         Table.Find(key) is { } owner && owner.Actor.Equals(parent.Sender) ? owner : null;
 
-    /// <summary>Records that the sending owner actor has returned this many commands.</summary>
+    /// <summary>Records that this many commands no longer wait in the sending owner actor.</summary>
     public void Unload(ObjectKey key, int commands)
     {
         if (FindSender(key) is { } owner)
@@ -117,7 +120,7 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool
 
     public void SeeBallot(ObjectKey key, Ballot ballot)
     {
-        // Its owner may have left since.
+        // Only the counter is validated, because the ballot's owner may have left the cluster since.
         if (ballot.Counter >= Ballot.LargestCounter)
         {
             router.Counts.Refused++;
@@ -148,7 +151,7 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool
             left > 0 && Table.LongestUnused is { } owner && now - owner.UsedAt >= router.Options.OwnerIdle;
             left--)
         {
-            Ask(owner, now);
+            RequestRetirement(owner, now);
         }
 
         while (now - _activatedAt >= router.Options.OwnerIdle && _spares.TryDequeue(out var spare))
@@ -157,7 +160,7 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool
         }
     }
 
-    private void Ask(ActiveOwner owner, TimeSpan now)
+    private void RequestRetirement(ActiveOwner owner, TimeSpan now)
     {
         Table.Postpone(owner, now);
         if (now >= owner.RememberedUntil)
@@ -180,7 +183,7 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool
         }
         else
         {
-            // The messages in its mailbox are returned first.
+            // The actor first returns the requests that are in its mailbox.
             owner.Actor.Tell(PoisonPill.Instance, router.Actor);
         }
     }

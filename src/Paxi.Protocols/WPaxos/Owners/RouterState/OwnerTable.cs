@@ -7,7 +7,7 @@ using Paxi.Protocols.WPaxos.Owners;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// What a replica knows about an object's owner. It is a struct of 16 bytes, because there may be a million of them.
+/// A replica's view of who owns an object. It has only 16 bytes, because there may be a million rows.
 /// </summary>
 internal readonly record struct OwnerRow
 {
@@ -21,13 +21,13 @@ internal readonly record struct OwnerRow
     /// <summary>The highest ballot seen. Its owner owns the object, or wanted to.</summary>
     public Ballot Ballot { get; }
 
-    /// <summary>This replica has won phase 1 in that ballot.</summary>
+    /// <summary>Whether this replica has won phase 1 in that ballot.</summary>
     public bool IsOwned => (_packed & 1) != 0;
 
     /// <summary>The last decided slot, if the object is owned here and has no actor.</summary>
     public long Decided => IsOwned ? _packed >> 2 : 0;
 
-    /// <summary>As <see cref="OfferRead.HasNewSlot"/>, if the object is owned here and has no actor.</summary>
+    /// <summary>The saved <see cref="Ownership.HasNewSlot"/>, if the object is owned here and has no actor.</summary>
     public bool HasNewSlot => (_packed & 2) != 0;
 
     /// <summary>When this replica learned of the ballot, if another replica owns the object.</summary>
@@ -42,21 +42,21 @@ internal readonly record struct OwnerRow
 /// <summary>How an object was used in its current ballot. It affects latency, and never what is decided.</summary>
 internal struct ObjectUsage
 {
-    /// <summary>At the owner.</summary>
+    /// <summary>Used while this replica owns the object.</summary>
     public ZoneStreak Streak;
 
-    /// <summary>At other replicas.</summary>
+    /// <summary>Used while another replica owns the object.</summary>
     public QuorumReadBackOff Reads;
 }
 
-/// <summary>An owner actor and what its parent keeps beside it.</summary>
+/// <summary>A running owner actor, with the router's bookkeeping for it.</summary>
 internal sealed class ActiveOwner(ObjectKey key, IActorRef actor)
 {
     public ObjectKey Key { get; } = key;
 
     public IActorRef Actor { get; } = actor;
 
-    /// <summary>Commands that were given to the actor and have not come back from it.</summary>
+    /// <summary>The number of commands that the actor has not yet proposed, returned or dropped.</summary>
     public int Waiting { get; set; }
 
     public TimeSpan UsedAt { get; set; }
@@ -69,7 +69,7 @@ internal sealed class ActiveOwner(ObjectKey key, IActorRef actor)
     /// <summary>The last ballot that acceptors were asked to promise.</summary>
     public Ballot Solicited { get; set; }
 
-    /// <summary>When they were first asked for it.</summary>
+    /// <summary>When the acceptors were first asked to promise that ballot.</summary>
     public TimeSpan SolicitedAt { get; set; }
 
     /// <summary>The ballot that waits for room in the window of phase 1; zero if none does.</summary>
@@ -81,7 +81,7 @@ internal sealed class ActiveOwner(ObjectKey key, IActorRef actor)
     /// </summary>
     public TimeSpan? PreparedAt { get; set; }
 
-    /// <summary>How often the object was lost lately.</summary>
+    /// <summary>The number of consecutive ballots that were lost.</summary>
     public int Losses { get; set; }
 
     /// <summary>Until then, this replica does not take the object back from a live winner.</summary>
@@ -108,27 +108,26 @@ internal sealed class OwnerTable
     private const int OnceShare = 16;
 
     private readonly ObjectTable<(OwnerRow Row, ObjectUsage Usage)> _rows = new();
-    private readonly SortedDictionary<ReplicaId, int> _census = [];
+    private readonly SortedDictionary<ReplicaId, int> _objectsByOwner = [];
     private readonly Dictionary<ObjectKey, LinkedListNode<ActiveOwner>> _active = [];
 
     /// <summary>
     /// The actors that were used once, and those used again, each with the least recently used first.
     /// </summary>
-    private readonly LinkedList<ActiveOwner> _once = new();
-    private readonly LinkedList<ActiveOwner> _again = new();
+    private readonly LinkedList<ActiveOwner> _usedOnce = new();
+    private readonly LinkedList<ActiveOwner> _usedAgain = new();
 
-    /// <summary>A sample of the objects that were read last without an actor, indexed by their row numbers.</summary>
+    /// <summary>A sample of the objects that were recently read without an actor, for an orderly stop.</summary>
     private readonly ObjectKey?[] _read = new ObjectKey?[MaxRecentReads];
 
-    /// <summary>Objects that have a row.</summary>
     public int Objects => _rows.Count;
 
-    /// <summary>Objects owned by this replica.</summary>
+    /// <summary>The number of objects that this replica owns.</summary>
     public int Owned { get; private set; }
 
-    /// <summary>Who owns how many, as far as this replica has heard: <c>1.1=12 2.3=7</c>, ascending.</summary>
+    /// <summary>The number of objects of each known owner, sorted by ID, as in <c>1.1=12 2.3=7</c>.</summary>
     public string Owners =>
-        string.Join(' ', _census.Where(static owner => owner.Value > 0)
+        string.Join(' ', _objectsByOwner.Where(static owner => owner.Value > 0)
             .Select(static owner => FormattableString.Invariant($"{owner.Key}={owner.Value}")));
 
     public int Active => _active.Count;
@@ -136,7 +135,7 @@ internal sealed class OwnerTable
     /// <summary>The proposals that the last epoch has left open, until their objects have actors again.</summary>
     public Dictionary<ObjectKey, Proposal[]> Interrupted { get; } = [];
 
-    public ActiveOwner? LongestUnused => (_once.First?.Value, _again.First?.Value) switch
+    public ActiveOwner? LongestUnused => (_usedOnce.First?.Value, _usedAgain.First?.Value) switch
     {
         ({ } once, { } again) => once.UsedAt <= again.UsedAt ? once : again,
         var (once, again) => once ?? again,
@@ -192,13 +191,13 @@ internal sealed class OwnerTable
     public ActiveOwner? Find(ObjectKey key) => _active.TryGetValue(key, out var node) ? node.Value : null;
 
     /// <summary>
-    /// The owned objects whose actors were used repeatedly, by their last use, alternating with those that were read
-    /// without an actor. Those of the other actors follow.
+    /// Lists the owned objects that an orderly stop should hand over, the most important first. Objects whose actors
+    /// were used repeatedly alternate with objects that were read without an actor. Objects that were used once follow.
     /// </summary>
     public IEnumerable<ObjectKey> RecentlyUsed() =>
-        _again.Reverse().Select(static owner => owner.Key).Index().Concat(_read.OfType<ObjectKey>().Index())
+        _usedAgain.Reverse().Select(static owner => owner.Key).Index().Concat(_read.OfType<ObjectKey>().Index())
             .OrderBy(static ranked => ranked.Index).Select(static ranked => ranked.Item)
-            .Union(_once.Reverse().Select(static owner => owner.Key))
+            .Union(_usedOnce.Reverse().Select(static owner => owner.Key))
             .Where(key => this[key].IsOwned);
 
     public void Erase(ObjectKey key)
@@ -218,12 +217,12 @@ internal sealed class OwnerTable
 
         Interrupted.Clear();
         _active.Clear();
-        _once.Clear();
-        _again.Clear();
+        _usedOnce.Clear();
+        _usedAgain.Clear();
         return stopped;
     }
 
-    public void Add(ActiveOwner owner) => _active.Add(owner.Key, _once.AddLast(owner));
+    public void Add(ActiveOwner owner) => _active.Add(owner.Key, _usedOnce.AddLast(owner));
 
     public void Remove(ActiveOwner owner)
     {
@@ -236,23 +235,23 @@ internal sealed class OwnerTable
     /// <summary>The actor to evict if there are too many; otherwise null.</summary>
     /// <param name="max">The limit for all actors. The limit for those used once is a sixteenth of it.</param>
     public ActiveOwner? TooMany(int max) =>
-        _once.Count > max / OnceShare ? _once.First!.Value
-        : _again.Count > max - (max / OnceShare) ? _again.First!.Value
+        _usedOnce.Count > max / OnceShare ? _usedOnce.First!.Value
+        : _usedAgain.Count > max - (max / OnceShare) ? _usedAgain.First!.Value
         : null;
 
-    /// <summary>Records another request for it.</summary>
+    /// <summary>Records another request for the actor.</summary>
     public void Use(ActiveOwner owner, TimeSpan now)
     {
         owner.IsUsedAgain = true;
         Postpone(owner, now);
     }
 
-    /// <summary>Moves it to the end of its eviction queue.</summary>
+    /// <summary>Moves the actor to the end of its eviction queue.</summary>
     public void Postpone(ActiveOwner owner, TimeSpan now)
     {
         owner.UsedAt = now;
         var node = _active[owner.Key];
-        var list = owner.IsUsedAgain ? _again : _once;
+        var list = owner.IsUsedAgain ? _usedAgain : _usedOnce;
         if (node.List != list || node.Next is not null)
         {
             node.List!.Remove(node);
@@ -264,7 +263,7 @@ internal sealed class OwnerTable
     {
         if (!ballot.IsZero)
         {
-            _census[ballot.Owner] = _census.GetValueOrDefault(ballot.Owner) + objects;
+            _objectsByOwner[ballot.Owner] = _objectsByOwner.GetValueOrDefault(ballot.Owner) + objects;
         }
     }
 }

@@ -8,10 +8,7 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.WPaxos;
 
-/// <summary>
-/// What the components of a <see cref="RouterActor"/> share: the actor in whose mailbox they run, and the other
-/// replicas.
-/// </summary>
+/// <summary>The state and services that the components of a <see cref="RouterActor"/> share.</summary>
 internal sealed class RouterContext
 {
     private readonly IScheduler _clock;
@@ -48,17 +45,17 @@ internal sealed class RouterContext
 
     public Random Random { get; }
 
-    /// <summary>Identifies this start of the roles.</summary>
+    /// <summary>The incarnation ID, which is chosen at random whenever the roles start.</summary>
     public ulong Start { get; }
 
     public Flusher Flusher { get; }
 
-    /// <summary>Leases compare the numbers of rounds, so both outlast an epoch together.</summary>
+    /// <summary>The number of the last round. Leases refer to it, so it passes to the next epoch with them.</summary>
     public long LastRound { get; set; }
 
     public ReplicaId Self => Replica.Self;
 
-    /// <summary>Use it for the members and their indexes. Votes count by <see cref="VotersOf"/>.</summary>
+    /// <summary>The members and their indexes. To count votes, use the quorums of <see cref="VotersOf"/>.</summary>
     public QuorumSystem Quorums => Replica.Quorums;
 
     public TimeSpan Now => _clock.MonotonicClock;

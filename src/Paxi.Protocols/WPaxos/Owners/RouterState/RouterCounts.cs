@@ -4,10 +4,7 @@ using Paxi.Actors.Replicas;
 
 namespace Paxi.Protocols.WPaxos;
 
-/// <summary>
-/// What the router counts: for its status, and most of it as instruments of the meter <c>Paxi</c>, tagged with the
-/// replica.
-/// </summary>
+/// <summary>The counters in the router's status. Most are also metrics of the meter <c>Paxi</c>.</summary>
 internal sealed class RouterCounts(ReplicaId self)
 {
     private static readonly Meter s_meter = new("Paxi");

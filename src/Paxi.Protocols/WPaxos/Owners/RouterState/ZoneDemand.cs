@@ -25,7 +25,7 @@ internal sealed class ZoneDemand(ReplicaId self, TimeSpan lifetime, TimeSpan sta
     public void Hear(Demand demand, TimeSpan now) => _replicas[demand.From] = (demand.PerSecond, now);
 
     /// <summary>Updates the rates.</summary>
-    /// <returns>What to tell the other replicas; null while this one is idle.</returns>
+    /// <returns>The report for the other replicas; null while this one is idle.</returns>
     public Demand? Tick(TimeSpan now)
     {
         _rate = ((_rate * s_window.TotalSeconds) + _requests) / (s_window + (now - _tickedAt)).TotalSeconds;

@@ -15,27 +15,27 @@ namespace Paxi.Protocols.WPaxos.Owners;
 /// </item>
 /// </list>
 /// </summary>
-/// <param name="isPlaced">The owners are fixed by a <see cref="PartitionMap"/>.</param>
+/// <param name="hasFixedOwners">Whether the owners are fixed by a <see cref="PartitionMap"/>.</param>
 /// <param name="hasHolder">
 /// Whether an object is a lock or has a time to live. Rare writes from another zone may be attempts that fail.
 /// </param>
 internal sealed class ObjectMoves(
-    RouterContext router, OwnerTable table, bool isPlaced, Func<ObjectKey, bool> hasHolder)
+    RouterContext router, OwnerTable table, bool hasFixedOwners, Func<ObjectKey, bool> hasHolder)
 {
-    /// <summary>In election timeouts.</summary>
+    /// <summary>How long a <see cref="ReplicaStreak"/> must last, in election timeouts.</summary>
     private const int ReplicaStreakLength = 4;
 
-    /// <summary>In retransmit intervals.</summary>
+    /// <summary>How long requests follow a handover that has not completed, in retransmit intervals.</summary>
     private const int MoveTimeout = 4;
 
     /// <summary>Null if objects never move.</summary>
-    private readonly Func<IStealPolicy>? _createPolicy = !isPlaced && router.Options.IsAdaptive
+    private readonly Func<IStealPolicy>? _createPolicy = !hasFixedOwners && router.Options.IsAdaptive
         ? StealPolicies.Find(router.Options.Policy, router.Options.Threshold)
         : null;
 
     private readonly Dictionary<ObjectKey, LinkedListNode<Period>> _periods = [];
 
-    /// <summary>The period with the oldest last request is first.</summary>
+    /// <summary>The periods, with the least recently requested first.</summary>
     private readonly LinkedList<Period> _byAge = new();
 
     /// <summary>Counts a request, and hands the object over if it should move.</summary>
@@ -135,7 +135,7 @@ internal sealed class ObjectMoves(
         }
     }
 
-    /// <summary>A time in which other replicas keep requesting an object that this one owns in one ballot.</summary>
+    /// <summary>A period in which other replicas keep requesting an object that this one owns in one ballot.</summary>
     private sealed class Period(ObjectKey key, Ballot ballot)
     {
         public ReplicaStreak Replicas;

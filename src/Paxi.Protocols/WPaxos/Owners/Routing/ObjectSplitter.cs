@@ -7,8 +7,8 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.WPaxos;
 
-/// <summary>Splits requests by object.</summary>
-/// <param name="take">Receives a block's commands for one object, or one transaction.</param>
+/// <summary>Splits a batch of client commands by object, because each object has its own log and owner.</summary>
+/// <param name="take">Receives one session's commands for one object, or one transaction.</param>
 internal sealed class ObjectSplitter(
     ReplicaContext context, IObjectStateMachine machine, Action<OwnedPart, OwnedRequest> take)
     : BatchSplitter(context, machine)
@@ -20,12 +20,12 @@ internal sealed class ObjectSplitter(
     /// The limit for a command plus twice the names of its objects. The rest is reserved for the other fields of a
     /// proposal.
     /// </summary>
-    private const int LargestCommand = WPaxosWire.LargestPart - 1024;
+    private const int MaxCommandBytes = WPaxosWire.LargestPart - 1024;
 
     private static readonly byte[] s_tooLarge = Encoding.UTF8.GetBytes(
         string.Create(
             CultureInfo.InvariantCulture,
-            $"the command is too large: it has at most {LargestCommand} bytes, with the names of its objects twice"));
+            $"the command is too large: it has at most {MaxCommandBytes} bytes, with the names of its objects twice"));
 
     private static readonly byte[] s_notARead = "only a read can be answered outside the log"u8.ToArray();
 
@@ -34,7 +34,7 @@ internal sealed class ObjectSplitter(
     private readonly KeyFloors _floors = new(context, machine);
     private Propose? _propose;
 
-    /// <summary>Whether a command of the current batch has changed, so that the batch cannot be reused.</summary>
+    /// <summary>Whether <see cref="KeyFloors"/> has rewritten a command, so that the batch cannot be reused.</summary>
     private bool _isStamped;
 
     public void Split(Propose propose)
@@ -47,6 +47,9 @@ internal sealed class ObjectSplitter(
     /// <summary>Whether the object is a lock or has a time to live.</summary>
     public bool StaysWithHolder(ObjectKey key) => HasHolder(key);
 
+    /// <summary>
+    /// Adds a command to the part for its object. Returns an error if it is invalid, and otherwise null.
+    /// </summary>
     protected override (CommandStatus Status, byte[] Result)? Place(
         long sequence, ReadOnlyMemory<byte> body, IReadOnlyList<ObjectKey> objects)
     {
@@ -113,7 +116,7 @@ internal sealed class ObjectSplitter(
     }
 
     /// <summary>
-    /// Whether a proposal with only this command fits into a message. The names of its objects appear in both.
+    /// Whether a proposal with this command fits into a message, with each object's name added twice.
     /// </summary>
     private static bool Fits(long bytes, IReadOnlyList<ObjectKey> objects)
     {
@@ -122,17 +125,17 @@ internal sealed class ObjectSplitter(
             bytes += 2L * objects[index].Length;
         }
 
-        return bytes <= LargestCommand;
+        return bytes <= MaxCommandBytes;
     }
 }
 
-/// <summary>The commands of a block for one object, or one command for several objects.</summary>
+/// <summary>One session's commands for one object, or one command for several objects.</summary>
 internal sealed record OwnedPart(ObjectKey Object, List<(long Sequence, ReadOnlyMemory<byte> Body)> Commands)
 {
-    /// <summary>The objects of a command over several, null for one.</summary>
+    /// <summary>The objects of a command that has several; otherwise null.</summary>
     public ObjectKey[]? Transaction { get; init; }
 
-    /// <summary>None of the commands changes anything.</summary>
+    /// <summary>Whether all commands are read-only.</summary>
     public bool IsRead { get; set; }
 
     /// <summary>The size of the commands.</summary>

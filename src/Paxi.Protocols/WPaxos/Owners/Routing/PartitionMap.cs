@@ -21,7 +21,7 @@ internal sealed class PartitionMap
     private readonly List<(ulong Point, ushort Zone)> _ring = [];
     private readonly List<(ObjectKey First, ushort Zone)> _ranges = [];
 
-    /// <param name="members">Ascending.</param>
+    /// <param name="members">The members, in ascending order.</param>
     /// <param name="ranges">
     /// Empty for consistent hashing. Otherwise a comma-separated list of <c>zone:first-key</c>, such as
     /// <c>1:,2:h,3:q</c>. Each range ends at the next one's first key.
@@ -77,7 +77,7 @@ internal sealed class PartitionMap
         return _ring[(index < 0 ? ~index : index) % _ring.Count].Zone;
     }
 
-    /// <summary>Keys before the first range belong to it.</summary>
+    /// <summary>Keys that sort before the first range belong to that range.</summary>
     private ushort InRange(ObjectKey key) =>
         _ranges[Math.Max(0, _ranges.FindLastIndex(range => range.First <= key))].Zone;
 
@@ -90,19 +90,19 @@ internal sealed class PartitionMap
                 || !ushort.TryParse(item[..colon].Trim(), NumberStyles.None, CultureInfo.InvariantCulture, out var zone)
                 || !_zones.Contains(zone))
             {
-                throw Fault(text, $"'{item}' is not an existing zone with its first key");
+                throw InvalidRanges(text, $"'{item}' is not an existing zone with its first key");
             }
 
             var first = new ObjectKey(item[(colon + 1)..].Trim());
             if (_ranges.Count > 0 && _ranges[^1].First >= first)
             {
-                throw Fault(text, $"'{item}' does not come after the range before it");
+                throw InvalidRanges(text, $"'{item}' does not come after the range before it");
             }
 
             _ranges.Add((first, zone));
         }
     }
 
-    private static ArgumentException Fault(string text, string what) =>
+    private static ArgumentException InvalidRanges(string text, string what) =>
         new($"paxi.partition = {text}: {what}; it must be hash, or ranges such as 1:,2:h,3:q");
 }

@@ -16,7 +16,7 @@ internal struct ReplicaStreak
     private int _hits;
     private TimeSpan _since;
 
-    /// <summary>A request came through that replica.</summary>
+    /// <summary>Counts a request that came through that replica.</summary>
     /// <returns>True if all requests have come through it for the given time.</returns>
     public bool Hit(ReplicaId asked, TimeSpan now, TimeSpan time)
     {

@@ -7,7 +7,9 @@ using Paxi.Protocols.WPaxos.Owners;
 
 namespace Paxi.Protocols.WPaxos;
 
-/// <summary>Decides who serves a request: a local owner actor, or another replica to which it is forwarded.</summary>
+/// <summary>
+/// Decides where a request is served: by a local owner actor, or by a replica to which it is forwarded.
+/// </summary>
 /// <param name="map">The fixed owners; null if objects are stolen.</param>
 internal sealed class Routes(
     RouterContext router, OwnerPool owners, ReadRounds reads, ObjectMoves moves, PartitionMap? map)
@@ -18,22 +20,25 @@ internal sealed class Routes(
     /// </summary>
     private const int FirstRoundTrips = 4;
 
-    /// <summary>In election timeouts. By then, every replica has either received a ballot or missed it.</summary>
+    /// <summary>After this many election timeouts, a replica that does not know a ballot has missed it.</summary>
     private const int StaleAfter = 4;
 
-    private readonly List<Passing> _passing = [];
+    private readonly List<ForwardBatch> _forwards = [];
 
-    /// <summary>Finds who serves the request.</summary>
+    /// <summary>
+    /// Serves the request if this replica owns the object, forwards it if another live replica does, and otherwise
+    /// steals the object. The exceptions come first: a stopping or leaving replica, reads, and fixed owners.
+    /// </summary>
     /// <param name="hasLost">
     /// Whether this replica has just lost the object. If so, the winner should serve the request.
     /// </param>
     public void Route(ObjectKey key, OwnedRequest request, bool hasLost)
     {
-        var mayPass = request.Hops < GatewayActor.MaxHops;
+        var mayForward = request.Hops < GatewayActor.MaxHops;
         var voters = router.VotersOf(key);
         if (router.Neighbours is { IsStopping: true, HasAnnouncedStop: false } && owners.Table[key].IsOwned)
         {
-            // The heir would send it back until it has begun phase 1, which it may never do.
+            // The next owner would send the request back until it has begun phase 1, which it may never do.
             owners.Give(key, request, ServeMode.IfOwned);
             return;
         }
@@ -43,14 +48,16 @@ internal sealed class Routes(
             return;
         }
 
-        if (Home(key) is { } home)
+        if (Home(key) is { } fixedOwner)
         {
-            if (mayPass && home != router.Self)
+            if (mayForward && fixedOwner != router.Self)
             {
-                PassOn(home, request);
+                PassOn(fixedOwner, request);
             }
-            else if (mayPass && owners.Table[key].Ballot is var ballot && MayServe(voters, ballot, isPreferred: false))
+            else if (mayForward && owners.Table[key].Ballot is var ballot
+                && MayServe(voters, ballot, isPreferred: false))
             {
+                // Phase 1 has no quorum, so only the substitute that owns the object now can serve it.
                 PassOn(ballot.Owner, request);
             }
             else
@@ -61,7 +68,7 @@ internal sealed class Routes(
             return;
         }
 
-        if (mayPass && Successor(key) is { } successor)
+        if (mayForward && Successor(key) is { } successor)
         {
             PassOn(successor, request);
             return;
@@ -70,20 +77,21 @@ internal sealed class Routes(
         var row = owners.Table[key];
         var active = row.IsOwned ? null : owners.Table.Find(key);
         hasLost |= active is not null && router.Now < active.BackOffUntil;
-        if (mayPass && moves.TargetOf(key, row.Ballot) is { } to && !voters.IsGone(to))
+        if (mayForward && moves.TargetOf(key, row.Ballot) is { } to && !voters.IsGone(to))
         {
+            // A handover to that replica is in progress.
             PassOn(to, request);
         }
         else if (row.IsOwned && !voters.CanCommit && router.Neighbours.Groups.Length > 1)
         {
-            // It would wait until the quorum returns, in the room that the keys of other rules need.
+            // The request would wait until the quorum returns, in queue space that the keys of other rules need.
             router.Counts.Dropped.Add(request.Batch.Count);
         }
         else if (row.IsOwned)
         {
             ServeOwned(key, row, request);
         }
-        else if (active is not { IsPreparing: true } && mayPass
+        else if (active is not { IsPreparing: true } && mayForward
             && MayServe(voters, row.Ballot, hasLost || router.Options.IsAdaptive || request.KeepsOwner || IsNew(row)))
         {
             PassOn(row.Ballot.Owner, request);
@@ -92,18 +100,19 @@ internal sealed class Routes(
         else if (active is not { IsPreparing: true } && request is { KeepsOwner: true, Hops: 0 }
             && voters.RemoteSubstitute(row.Ballot) is { } substitute)
         {
-            // The owner has failed, but the key's holder is probably still in that zone.
+            // The owner has failed, but the client that holds the lock or expiring key is probably still in its zone.
             PassOn(substitute, request);
         }
-        else if (!mayPass && MayServe(voters, row.Ballot, isPreferred: false))
+        else if (!mayForward && MayServe(voters, row.Ballot, isPreferred: false))
         {
             // The request has reached the hop limit, and taking the object would leave it without an owner.
             router.Counts.Dropped.Add(request.Batch.Count);
         }
         else
         {
-            // Without quorums only an owner can serve it, and the acceptor may know one.
-            var asksFirst = row.Ballot.IsZero && mayPass
+            // Unless the request must steal, the local acceptor is asked first, because it may know an owner. Without
+            // quorums, only an existing owner can serve the request.
+            var asksFirst = row.Ballot.IsZero && mayForward
                 && (router.Options.IsAdaptive || request.KeepsOwner || !voters.HasQuorums);
             owners.Give(key, request, asksFirst ? ServeMode.IfUnknown : ServeMode.Steal);
         }
@@ -133,8 +142,8 @@ internal sealed class Routes(
     }
 
     /// <summary>
-    /// Notifies a replica that has missed a ballot, and so forwards to this one an object that another has long owned.
-    /// It would otherwise take the detour forever, even if the owner can hear it but not this replica.
+    /// Sends the current ballot to a replica that has missed it, and so still forwards the object's requests here. It
+    /// would otherwise take this detour forever, even if the owner can hear it but not this replica.
     /// </summary>
     /// <param name="to">The replica to which the request is forwarded.</param>
     public void CorrectRoute(ObjectKey key, ReplicaId to, OwnedRequest request)
@@ -149,8 +158,7 @@ internal sealed class Routes(
     }
 
     /// <summary>
-    /// Whether the owner has not had time for a decision yet. A replica that took the object now would achieve just as
-    /// little.
+    /// Whether the owner is too new to have decided anything. Stealing from it could cause a livelock.
     /// </summary>
     /// <param name="objects">The number of other objects that it must take first, one after another.</param>
     public bool IsNew(OwnerRow row, int objects = 0) =>
@@ -182,9 +190,9 @@ internal sealed class Routes(
             return null;
         }
 
-        if (router.Neighbours.IsStopping && Home(key) is { } home)
+        if (router.Neighbours.IsStopping && Home(key) is { } fixedOwner)
         {
-            return home;
+            return fixedOwner;
         }
 
         if (owners.Table[key].Ballot.Owner is var owner && !voters.IsGone(owner))
@@ -195,7 +203,7 @@ internal sealed class Routes(
         return router.Neighbours.IsStopping ? voters.Heir : voters.FallbackOwner(key);
     }
 
-    /// <summary>Null where owners are not fixed.</summary>
+    /// <summary>The owner that the <see cref="PartitionMap"/> assigns; null if owners are not fixed.</summary>
     public ReplicaId? Home(ObjectKey key) => map?.Home(key, router.VotersOf(key).IsGone);
 
     public OwnerAnswer OwnerOf(ObjectKey key)
@@ -205,7 +213,7 @@ internal sealed class Routes(
     }
 
     /// <summary>
-    /// The replica that should resolve the object's open slots: the owner of that ballot, or its substitute.
+    /// The replica that should get the object's open slots decided: the ballot's owner or a substitute.
     /// </summary>
     public ReplicaId Settler(ObjectKey key, Ballot ballot) =>
         Home(key)
@@ -213,46 +221,43 @@ internal sealed class Routes(
             ? router.VotersOf(key).FallbackOwner(key) ?? router.Self
             : ballot.Owner);
 
-    /// <summary>
-    /// Queues a request until the end of the burst, so that requests for the same replica and gateway are forwarded
-    /// together.
-    /// </summary>
+    /// <summary>Forwards a request at the next flush, together with others for the same replica and gateway.</summary>
     public void PassOn(ReplicaId to, OwnedRequest request)
     {
         router.Counts.PassedOn.Add(request.Batch.Count);
         router.Flusher.Queue();
-        foreach (var passing in _passing)
+        foreach (var forward in _forwards)
         {
-            if (passing.To == to && passing.Asked == request.Asked && passing.Hops == request.Hops
-                && passing.Mode == request.Mode
-                && passing.Bytes + request.Batch.Payload.Length <= ObjectSplitter.MaxPassedBytes)
+            if (forward.To == to && forward.Asked == request.Asked && forward.Hops == request.Hops
+                && forward.Mode == request.Mode
+                && forward.Bytes + request.Batch.Payload.Length <= ObjectSplitter.MaxPassedBytes)
             {
-                passing.Add(request.Batch);
+                forward.Add(request.Batch);
                 return;
             }
         }
 
-        var added = new Passing(to, request.Asked, request.Hops, request.Mode);
+        var added = new ForwardBatch(to, request.Asked, request.Hops, request.Mode);
         added.Add(request.Batch);
-        _passing.Add(added);
+        _forwards.Add(added);
     }
 
     public void SendPassedOn()
     {
-        foreach (var passing in _passing)
+        foreach (var forward in _forwards)
         {
             router.Tell(
                 KernelRoles.Gateway,
-                new PassOn(passing.To, passing.Asked, passing.Hops, BatchWriter.Join(passing.Batches))
+                new PassOn(forward.To, forward.Asked, forward.Hops, BatchWriter.Join(forward.Batches))
                 {
-                    Mode = passing.Mode,
+                    Mode = forward.Mode,
                 });
         }
 
-        _passing.Clear();
+        _forwards.Clear();
     }
 
-    private sealed record Passing(ReplicaId To, ReplicaId Asked, byte Hops, ReadMode Mode)
+    private sealed record ForwardBatch(ReplicaId To, ReplicaId Asked, byte Hops, ReadMode Mode)
     {
         public List<Batch> Batches { get; } = [];
 

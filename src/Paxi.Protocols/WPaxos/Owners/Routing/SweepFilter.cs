@@ -11,14 +11,16 @@ using Paxi.Protocols.WPaxos.Shared;
 namespace Paxi.Protocols.WPaxos.Owners;
 
 /// <summary>
-/// The router's part in sweeps. It keeps requests for frozen keys, and late copies of erased commands, away from the
-/// owners.
+/// The router's part in sweeps (SweepMessages.cs). It stops requests for keys that are about to be erased. It also
+/// stops late duplicates of commands whose key is erased, because that key could no longer deduplicate them.
 /// </summary>
 internal sealed class SweepFilter(ReplicaContext context)
 {
     private readonly FrozenKeys _frozen = new(context);
 
-    /// <summary>Null until a replica that has joined gets them. It proposes nothing until then.</summary>
+    /// <summary>
+    /// The sessions of erased keys. A new replica has null, and proposes nothing, until it fetches them.
+    /// </summary>
     public ErasedSessions? Sessions { get; set; } = SweepJournal.ReadSessions(context.Store, context.Epoch);
 
     public void OnFreeze(Freeze freeze)
@@ -27,7 +29,7 @@ internal sealed class SweepFilter(ReplicaContext context)
         context.Role(WPaxosRoles.Acceptor).Tell(freeze, ActorRefs.NoSender);
     }
 
-    /// <summary>Such a request is dropped. Its client retries, and does so at once when the epoch ends.</summary>
+    /// <summary>A request for a frozen key is dropped. Its client retries, at once if the epoch ends.</summary>
     public bool IsFrozen(OwnedPart part) => part.Transaction?.Any(_frozen.Contains) ?? _frozen.Contains(part.Object);
 
     /// <summary>Answers the writes that may have been executed in a key that is erased.</summary>

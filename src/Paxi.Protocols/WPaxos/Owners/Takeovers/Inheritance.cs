@@ -3,15 +3,14 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Takes over the objects of replicas that have left. While a zone leaves, requested objects move to the remaining
-/// replicas (<see cref="Routes.Successor"/>). The others follow when the new epoch begins: each replica scans its
-/// acceptor's table for objects whose owner is no longer a voter, and takes those for which it is the fallback owner, a
-/// bounded number at a time. Phase 1 in the joint epoch would not work, because the roles restart with each epoch and
-/// then own nothing.
+/// Takes over the objects of replicas that have left (orphans). While a zone leaves, requested objects move to the
+/// remaining replicas (<see cref="Routes.Successor"/>). The others follow when the new epoch begins: each replica scans
+/// its acceptor's table for orphans, and takes those for which it is the fallback owner, a bounded number at a time.
+/// Phase 1 in the joint epoch would not help, because all ownership ends when the quorums change.
 /// </summary>
 internal sealed class Inheritance(RouterContext router, OwnerPool owners)
 {
-    /// <summary>The most inherited objects in phase 1 at a time.</summary>
+    /// <summary>The limit for the orphans in phase 1 at a time.</summary>
     private const int MaxInheriting = 64;
 
     private readonly Queue<ObjectKey> _orphans = new();
@@ -59,7 +58,7 @@ internal sealed class Inheritance(RouterContext router, OwnerPool owners)
             if (row.IsOwned || (!row.Ballot.IsZero && router.Quorums.IndexOf(row.Ballot.Owner) >= 0)
                 || owners.Table.Find(key) is { IsPreparing: true })
             {
-                // A request came first.
+                // A request has already caused a takeover.
                 continue;
             }
 

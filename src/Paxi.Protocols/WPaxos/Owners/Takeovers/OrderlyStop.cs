@@ -12,17 +12,15 @@ namespace Paxi.Protocols.WPaxos;
 /// still in transit to it. It keeps voting throughout. Objects move by phase 1 as always, so any step may be lost,
 /// repeated or cut short without affecting safety.
 /// </summary>
-/// <param name="isPlaced">
-/// The owners are fixed. Nothing is handed over then, because all peers choose the same substitute.
-/// </param>
+/// <param name="hasFixedOwners">If true, nothing is handed over, because all peers choose the same substitute.</param>
 internal sealed class OrderlyStop(
     RouterContext router, OwnerPool owners, Coordinator coordinator, VoteRounds votes, Announcer announcer,
-    bool isPlaced)
+    bool hasFixedOwners)
 {
-    /// <summary>The most objects that are handed over. The others move when they are requested.</summary>
+    /// <summary>The limit for the objects that are handed over. The others move when they are requested.</summary>
     public const int MaxObjects = OwnerTable.MaxRecentReads;
 
-    /// <summary>The most handovers at a time, which limits the delay for the heir's other requests.</summary>
+    /// <summary>Limits concurrent handovers, which delay other requests at the <see cref="KeyVoters.Heir"/>.</summary>
     private const int MaxMoving = 128;
 
     private static readonly TimeSpan s_pollInterval = TimeSpan.FromMilliseconds(2);
@@ -91,7 +89,7 @@ internal sealed class OrderlyStop(
         {
             _step = Step.HandingOver;
             announcer.AnnounceAll();
-            foreach (var key in owners.Table.RecentlyUsed().Take(isPlaced ? 0 : MaxObjects))
+            foreach (var key in owners.Table.RecentlyUsed().Take(hasFixedOwners ? 0 : MaxObjects))
             {
                 _busy.Enqueue(key);
             }

@@ -4,8 +4,8 @@ using Paxi.Actors;
 namespace Paxi.Protocols.WPaxos.Owners;
 
 /// <summary>
-/// The router's part when an object changes its owner. It carries the phase 1 of the owner actors, records who has won,
-/// routes the requests of an actor that has lost, and takes the objects that other replicas hand over.
+/// The router's part when an object changes its owner. It relays the phase 1 messages of the owner actors, records the
+/// winner, routes the requests of an actor that has lost, and takes the objects that other replicas hand over.
 /// </summary>
 /// <param name="inheritance">Null where the owners are fixed.</param>
 internal sealed class OwnershipChanges(
@@ -16,10 +16,10 @@ internal sealed class OwnershipChanges(
     /// With a probability of one in this many, a replica takes an unsettled object that another one should settle, in
     /// case that one cannot.
     /// </summary>
-    private const int OthersShare = 16;
+    private const int TakeOverOdds = 16;
 
-    /// <summary>The objects of one report that get that chance. Steals slow an overloaded owner further.</summary>
-    private const int MaxChances = 64;
+    /// <summary>The limit for such attempts in one report, because steals slow an overloaded owner further.</summary>
+    private const int MaxRandomTakeOvers = 64;
 
     /// <summary>
     /// How many times a replica takes an object back for one request. Two replicas that each have a duplicate at the
@@ -30,9 +30,7 @@ internal sealed class OwnershipChanges(
     private readonly Phase1Window[] _windows =
         [.. router.Neighbours.Groups.Select(voters => new Phase1Window(router, owners, voters))];
 
-    /// <summary>
-    /// Every phase 1 passes through here, so no ballot is sent without quorums. The owner actor retries for a while.
-    /// </summary>
+    /// <summary>Sends an owner actor's prepare. A new ballot needs reachable quorums, and the actor retries.</summary>
     public void OnSolicit(Solicit solicit)
     {
         var ballot = solicit.Prepare.Ballot;
@@ -211,7 +209,7 @@ internal sealed class OwnershipChanges(
             return;
         }
 
-        var chances = unsettled.AreRecovered ? 0 : MaxChances;
+        var draws = unsettled.AreRecovered ? 0 : MaxRandomTakeOvers;
 
         // Without a quorum nothing can be settled, and an owner that can still commit would lose the object.
         foreach (var (key, reported) in unsettled.Objects.Where(open => router.VotersOf(open.Object).CanPrepare))
@@ -222,7 +220,7 @@ internal sealed class OwnershipChanges(
             // slow links.
             if (routes.Settler(key, ballot) is var settler
                 && (settler == router.Self || unsettled.AreOverlooked
-                    || (chances-- > 0 && router.Random.Next(OthersShare) == 0)))
+                    || (draws-- > 0 && router.Random.Next(TakeOverOdds) == 0)))
             {
                 owners.TakeOver(key);
             }

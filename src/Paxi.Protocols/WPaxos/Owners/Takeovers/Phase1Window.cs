@@ -17,7 +17,9 @@ internal sealed class Phase1Window(RouterContext router, OwnerPool owners, KeyVo
 {
     private const int MinLimit = 16, InitialLimit = 128, MaxLimit = 8192;
 
-    /// <summary>The factor for a round trip without queues. Clients try other replicas if a burst waits long.</summary>
+    /// <summary>
+    /// The growth factor while nothing queues. It is high, because waiting clients try other replicas.
+    /// </summary>
     private const int FastGrowth = 8;
 
     private readonly Dictionary<ObjectKey, Run> _running = [];
@@ -25,7 +27,9 @@ internal sealed class Phase1Window(RouterContext router, OwnerPool owners, KeyVo
     /// <summary>For each member, the number of the latest run that it has answered.</summary>
     private readonly long[] _answered = new long[router.Replica.Members.Length];
 
-    /// <summary>An entry is obsolete unless its ballot is the owner's <see cref="ActiveOwner.Deferred"/>.</summary>
+    /// <summary>
+    /// The waiting ballots. An entry is obsolete unless it equals <see cref="ActiveOwner.Deferred"/>.
+    /// </summary>
     private readonly Queue<(ObjectKey Object, Ballot Ballot)> _deferred = new();
 
     /// <summary>The retransmissions that were not sent, by the number of their run.</summary>
@@ -156,6 +160,7 @@ internal sealed class Phase1Window(RouterContext router, OwnerPool owners, KeyVo
         }
     }
 
+    /// <summary>The phase 1 of one object. Runs are numbered in the order of their admission.</summary>
     /// <param name="Load">How many objects were in phase 1 when this one began.</param>
     private readonly record struct Run(long Number, TimeSpan Since, int Load);
 }

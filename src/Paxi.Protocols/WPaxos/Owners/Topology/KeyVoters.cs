@@ -17,12 +17,12 @@ internal sealed class KeyVoters(ReplicaId self, KeyGroup group, Neighbours neigh
     private readonly int _self = group.Quorums.IndexOf(self);
 
     /// <summary>The peers that report that they reach no phase-2 quorum of these voters.</summary>
-    private VoteSet _stranded;
+    private VoteSet _withoutQuorum;
 
     private bool _needsOtherZone;
     private bool _writesSpanZones;
 
-    /// <summary>As <see cref="Neighbours.DistanceTo"/>, for the farthest of the <see cref="ReadTargets"/>.</summary>
+    /// <summary>The <see cref="Neighbours.DistanceTo"/> of the farthest of the <see cref="ReadTargets"/>.</summary>
     private double _readDistance;
     private TimeSpan? _probedAt;
 
@@ -33,9 +33,9 @@ internal sealed class KeyVoters(ReplicaId self, KeyGroup group, Neighbours neigh
     public VoteSet All => group.Voters;
 
     /// <summary>
-    /// A phase-2 quorum of whole zones that is believed to be alive: the local zone, and then the nearest ones. All
-    /// voters if there is none. With <c>thrifty</c>, it has only as many members of those zones as a quorum needs.
-    /// <see cref="Neighbours.Slow"/> members are asked in addition, which shows when they have recovered.
+    /// The members that are asked to vote: the live members of the local zone, and then of the nearest zones, until
+    /// they form a phase-2 quorum. If they form none, all voters are asked. With <c>thrifty</c>, only as many as a
+    /// quorum needs are asked. <see cref="Neighbours.Slow"/> members are added, which shows when they have recovered.
     /// </summary>
     public VoteSet Targets { get; private set; }
 
@@ -83,7 +83,7 @@ internal sealed class KeyVoters(ReplicaId self, KeyGroup group, Neighbours neigh
     /// or does not vote on them.
     /// </summary>
     public bool IsGone(ReplicaId id) => (neighbours.IsStopping && id == self)
-        || !group.NewVoters.Except(neighbours.Suspected).Except(_stranded).Contains(Quorums.IndexOf(id));
+        || !group.NewVoters.Except(neighbours.Suspected).Except(_withoutQuorum).Contains(Quorums.IndexOf(id));
 
     /// <summary>
     /// The remaining replica that takes the object over. All replicas with the same suspicions choose the same one.
@@ -91,8 +91,8 @@ internal sealed class KeyVoters(ReplicaId self, KeyGroup group, Neighbours neigh
     /// </summary>
     public ReplicaId? FallbackOwner(ObjectKey key)
     {
-        ReplicaId[] stay = [.. Quorums.Members.Where(member => !IsGone(member))];
-        return stay.Length == 0 ? null : stay[StableHash.Of(key) % (ulong)stay.Length];
+        ReplicaId[] remaining = [.. Quorums.Members.Where(member => !IsGone(member))];
+        return remaining.Length == 0 ? null : remaining[StableHash.Of(key) % (ulong)remaining.Length];
     }
 
     /// <summary>A live replica in the zone of the ballot's owner; null if that is this replica's zone.</summary>
@@ -111,11 +111,11 @@ internal sealed class KeyVoters(ReplicaId self, KeyGroup group, Neighbours neigh
 
     /// <summary>Records the members with which a peer exchanges messages.</summary>
     public void SetReach(int peer, VoteSet reached) =>
-        _stranded = Quorums.IsPhase2Quorum(reached) ? _stranded.Without(peer) : _stranded.With(peer);
+        _withoutQuorum = Quorums.IsPhase2Quorum(reached) ? _withoutQuorum.Without(peer) : _withoutQuorum.With(peer);
 
     /// <summary>
-    /// Whom to ask for the votes of the next small round. Only zones that are asked get measured, so while the quorum
-    /// needs another zone, one round in each <see cref="ProbeInterval"/> goes to all. A nearer zone answers first.
+    /// The targets of the next small round. Only zones that are asked get measured, so while the quorum needs another
+    /// zone, one round in each <see cref="ProbeInterval"/> goes to all. A nearer zone answers first.
     /// </summary>
     public VoteSet TargetsWithProbe(TimeSpan now)
     {

@@ -10,19 +10,19 @@ namespace Paxi.Protocols.WPaxos;
 /// </summary>
 internal sealed class Neighbours
 {
-    private const double Weight = 0.2;
+    private const double SmoothingFactor = 0.2;
 
     /// <summary>
-    /// An answer that is this many times faster than the earlier ones shows that those were delayed by something else.
+    /// A sample that is this many times below the average replaces it, because the average was inflated.
     /// </summary>
-    private const int Stale = 8;
+    private const int ResetFactor = 8;
 
     private readonly ReplicaId _self;
     private readonly QuorumSystem _quorums;
     private readonly ushort[] _zones;
     private readonly double[] _roundTrips;
     private readonly long[] _estimates;
-    private readonly TimeSpan _longest;
+    private readonly TimeSpan _maxRoundTrip;
 
     /// <param name="longest">
     /// The cap for a measurement. A slower answer indicates a paused replica, and backoffs last many round trips.
@@ -30,7 +30,7 @@ internal sealed class Neighbours
     public Neighbours(ReplicaId self, KeyQuorums keys, TimeSpan longest, bool isThrifty)
     {
         var quorums = keys.Groups[0].Quorums;
-        (_self, _quorums, _longest) = (self, quorums, longest);
+        (_self, _quorums, _maxRoundTrip) = (self, quorums, longest);
         ushort[] zones = [.. quorums.Members.Select(static member => member.Zone).Distinct()];
         var home = Math.Max(0, Array.IndexOf(zones, self.Zone));
         _zones = [.. zones[home..], .. zones[..home]];
@@ -42,7 +42,6 @@ internal sealed class Neighbours
         ChooseTargets();
     }
 
-    /// <summary>Every member.</summary>
     public VoteSet All { get; }
 
     public VoteSet OwnZone { get; }
@@ -68,7 +67,9 @@ internal sealed class Neighbours
     /// <summary>Whether, in addition, it has told its peers to treat it as failed.</summary>
     public bool HasAnnouncedStop { get; set; }
 
-    /// <summary>Orders the zones: the local one first, and those that were never measured last.</summary>
+    /// <summary>
+    /// The round-trip time in ticks, for sorting. It is -1 for the local zone, and largest if unknown.
+    /// </summary>
     public double DistanceTo(ushort zone) => zone == _self.Zone ? -1 : _roundTrips[Array.IndexOf(_zones, zone)];
 
     /// <summary>Continues with the distances and suspicions of an epoch with the same members.</summary>
@@ -97,7 +98,7 @@ internal sealed class Neighbours
         }
     }
 
-    /// <summary>It takes effect with the next <see cref="ChooseTargets"/>.</summary>
+    /// <summary>The change takes effect with the next <see cref="ChooseTargets"/>.</summary>
     public void RemoveSlow(int member) => Slow = Slow.Without(member);
 
     public void SetReach(ReplicaId peer, VoteSet reached) =>
@@ -114,7 +115,7 @@ internal sealed class Neighbours
             return;
         }
 
-        var (zone, ticks) = (Array.IndexOf(_zones, peer.Zone), Math.Min(roundTrip.Ticks, _longest.Ticks));
+        var (zone, ticks) = (Array.IndexOf(_zones, peer.Zone), Math.Min(roundTrip.Ticks, _maxRoundTrip.Ticks));
         if (_roundTrips[zone] == double.MaxValue)
         {
             _roundTrips[zone] = ticks;
@@ -122,7 +123,8 @@ internal sealed class Neighbours
         }
         else
         {
-            _roundTrips[zone] += (Stale * ticks < _roundTrips[zone] ? 1 : Weight) * (ticks - _roundTrips[zone]);
+            var weight = ResetFactor * ticks < _roundTrips[zone] ? 1 : SmoothingFactor;
+            _roundTrips[zone] += weight * (ticks - _roundTrips[zone]);
         }
 
         LongestRoundTrip = TimeSpan.FromTicks((long)_roundTrips.Where(static ticks => ticks < double.MaxValue).Max());
@@ -136,7 +138,7 @@ internal sealed class Neighbours
     {
         if (peer != _self && Array.IndexOf(_zones, peer.Zone) is var zone && _roundTrips[zone] == double.MaxValue)
         {
-            _estimates[zone] = Math.Min(atMost.Ticks, _longest.Ticks);
+            _estimates[zone] = Math.Min(atMost.Ticks, _maxRoundTrip.Ticks);
         }
     }
 
@@ -167,7 +169,7 @@ internal sealed class Neighbours
     /// </summary>
     /// <param name="losses">The number of consecutive losses, from 1.</param>
     /// <param name="unit">Half of the first backoff between nearby replicas.</param>
-    /// <param name="roundTrip">As <see cref="LongestRoundTrip"/>.</param>
+    /// <param name="roundTrip">The round-trip time to the farthest zone.</param>
     public static TimeSpan MaxBackOff(int losses, TimeSpan unit, TimeSpan roundTrip)
     {
         const int MaxDoublings = 6;

@@ -8,8 +8,8 @@ using static Paxi.Protocols.WPaxos.Owners.TransactionStep;
 namespace Paxi.Protocols.WPaxos.Owners;
 
 /// <summary>
-/// Runs transactions over several objects, and settles those that were left unfinished. The file of
-/// <see cref="Accepts"/> describes the protocol and why it is safe.
+/// Runs transactions over several objects as a two-phase commit, and settles (completes or abandons) those that were
+/// left unfinished. "Transactions" in WPaxosMessages.cs defines holds, homes and ties, and has the safety argument.
 /// <code>
 /// ClientTransaction   Reserving → Reading → PlacingHolds → Committing → Executing → Releasing → Closing
 ///                                 Reading → Closing                 if it is too large or spans placement rules
@@ -21,21 +21,19 @@ namespace Paxi.Protocols.WPaxos.Owners;
 /// </summary>
 internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes routes, ObjectMoves moves)
 {
-    /// <summary>The most transactions that may wait for objects or be in progress.</summary>
+    /// <summary>The limit for the transactions that wait for objects or are in progress.</summary>
     private const int MaxTransactions = 1024;
 
 
     /// <summary>With more objects in the running transactions, a new one takes its objects one after another.</summary>
     private const int MaxParallelObjects = 1024;
     private const int MaxAttempts = 6;
-    private const int LargestBackOff = 5;
+    private const int MaxDoublings = 5;
 
     /// <summary>The election timeouts for which an attempt may make no progress.</summary>
     private const int ProgressTimeouts = 3;
 
-    /// <summary>
-    /// The round trips from asking a replica to settle a transaction until its last object is free again.
-    /// </summary>
+    /// <summary>The round trips from asking a replica to settle a transaction until its last object is free.</summary>
     private const int RoundTrips = 6;
 
     private readonly SortedDictionary<long, Transaction> _running = [];
@@ -55,7 +53,7 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
     private readonly List<Transaction> _toAsk = [];
     private long _lastNumber;
 
-    /// <summary>Transactions under way.</summary>
+    /// <summary>The number of transactions in progress.</summary>
     public int Count => _running.Count;
 
     /// <summary>Whether no transaction is under way or waits for another attempt.</summary>
@@ -67,11 +65,8 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
 
     public long Failed { get; private set; }
 
-    /// <summary>
-    /// Release 0.1.0 knows neither brief holds nor refusals. None of its replicas takes part in a cluster with a
-    /// cluster ID.
-    /// </summary>
-    private bool AreAllUpgraded => router.Replica.Epoch.Identity is not null;
+    /// <summary>Release 0.1.0 knows neither brief holds nor refusals, and never runs with a cluster ID.</summary>
+    private bool HasClusterId => router.Replica.Epoch.Identity is not null;
 
     /// <summary>Returns false if the message is not about a transaction.</summary>
     public bool Receive(object message)
@@ -115,7 +110,9 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
         }
     }
 
-    /// <summary>Null if all objects have the same placement rule.</summary>
+    /// <summary>
+    /// The error message for objects under different placement rules; null if they have the same rule.
+    /// </summary>
     private string? ExplainMixedRules(ObjectKey[] objects)
     {
         var first = router.VotersOf(objects[0]).Group.Rule;
@@ -152,7 +149,7 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
             if (failures == 0)
             {
                 Array.ForEach(objects, key => moves.CountTransaction(key, request.Asked));
-                TakeOverAtOnce(objects);
+                TakeOverInParallel(objects);
             }
         }
     }
@@ -188,7 +185,7 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
     /// disturb a competing transaction before it has won the objects in front. So does a transaction in a burst, whose
     /// objects would otherwise fill the <see cref="Phase1Window"/> for longer than other requests can wait.
     /// </summary>
-    private void TakeOverAtOnce(ObjectKey[] objects)
+    private void TakeOverInParallel(ObjectKey[] objects)
     {
         var foreign = objects.Skip(1).Where(key => !owners.Table[key].IsOwned).ToList();
         if (foreign.Count > 0 && _running.Values.Sum(static other => other.Objects.Length) <= MaxParallelObjects)
@@ -265,11 +262,11 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
         _toAsk.Clear();
     }
 
-    /// <summary>With two objects, only one is held, and a brief hold would save nothing.</summary>
+    /// <summary>A brief hold needs a dry run. With two objects, only one is held, so it would save nothing.</summary>
     private void AskLearner(Transaction transaction) =>
         router.Tell(WPaxosRoles.Learner, transaction is ClientTransaction { Step: Reading } client
             ? new StatesQuery(client.Number, client.Places(after: 0), TransactionShares.MaxStateBytes,
-                Tried: client.Objects.Length > 2 && AreAllUpgraded ? client.Request.Batch : null)
+                Tried: client.Objects.Length > 2 && HasClusterId ? client.Request.Batch : null)
             : new TieQuery(transaction.Objects[0], 0));
 
     private void OnStatesKnown(StatesKnown known)
@@ -298,12 +295,12 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
     }
 
     /// <summary>
-    /// A refusal is decided in a slot of the home, or not reported at all. Another attempt may have taken effect, or
-    /// could once the objects have shrunk.
+    /// Proposes the refusal in the home's log. It must not be reported without being decided, because another attempt
+    /// may have taken effect, or could do so once the objects have shrunk.
     /// </summary>
     private void Refuse(ClientTransaction transaction, Share refusal)
     {
-        if (AreAllUpgraded)
+        if (HasClusterId)
         {
             transaction.Step = new Closing();
             Propose(transaction, 0, transaction.Request.Batch, refusal);
@@ -403,7 +400,7 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
 
         if (!isCommitted)
         {
-            // Each brief hold is abandoned separately, and each one checks the home first.
+            // Each brief hold is abandoned by a separate settlement, which must reserve the home first.
             Unreserve(transaction, transaction.Objects[0]);
         }
 
@@ -437,8 +434,8 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
     }
 
     /// <summary>
-    /// Two replicas that settle the same transaction steal the objects from each other, so the one that began it, or
-    /// its substitute, tries first.
+    /// Begins to settle a transaction. Two replicas that did so at once would steal its objects from each other, so the
+    /// replica that began the transaction, or its substitute, tries first.
     /// </summary>
     /// <param name="found">The object that was found tied.</param>
     private void Settle(ObjectKey found, Share tie, int failures)
@@ -495,8 +492,9 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
     }
 
     /// <summary>
-    /// Decides a no-op in the commit's slot, so that the commit can never be decided. The slots before it were decided,
-    /// so a no-op that is decided in one of them shows that the home's log was erased or lost, with that commit.
+    /// Makes sure that a missing commit can never be decided, by deciding a no-op in the home's next slot. That is
+    /// normally the commit's slot, because all earlier ones were decided before the transaction. If the no-op is
+    /// decided in an earlier slot, the home's log was erased or lost, together with any commit.
     /// </summary>
     /// <param name="last">The last slot of the home.</param>
     private void Fence(Settlement settlement, long last)
@@ -513,7 +511,7 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
     }
 
     /// <summary>
-    /// Another replica may have settled it during the backoff, unknown to the owner actor that found the tie.
+    /// Another replica may have settled the transaction during the backoff, unknown to the owner actor.
     /// </summary>
     private void SettleIfStillTied(TieKnown known)
     {
@@ -569,7 +567,7 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
         }
     }
 
-    /// <summary>A transaction that has lost an object has lost them all.</summary>
+    /// <summary>Fails the attempt that has reserved the lost object.</summary>
     public void OnLost(ObjectKey key)
     {
         if (_reservations.HolderOf(key) is { } transaction)
@@ -631,7 +629,7 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
         _backingOff.Add(transaction);
         var meanwhile = RoundTrips * router.Neighbours.LongestRoundTrip;
         var longest = Neighbours.MaxBackOff(
-            Math.Min(transaction.Failures + 1, LargestBackOff), router.Options.HeartbeatInterval, meanwhile);
+            Math.Min(transaction.Failures + 1, MaxDoublings), router.Options.HeartbeatInterval, meanwhile);
         var retry = new Retry(transaction);
         router.Timers.StartSingleTimer(retry, retry, meanwhile
             + TimeSpan.FromTicks(TimeSpan.TicksPerMillisecond + router.Random.NextInt64(longest.Ticks)));

@@ -3,7 +3,7 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.WPaxos.Owners;
 
-/// <summary>Gives each object to one of this replica's transactions at a time, in the order of asking.</summary>
+/// <summary>A lock table, which grants each object to one local transaction at a time, in FIFO order.</summary>
 internal sealed class Reservations
 {
     private readonly Dictionary<ObjectKey, Transaction> _holders = [];

@@ -3,9 +3,9 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.WPaxos.Owners;
 
 /// <summary>One attempt of the <see cref="Coordinator"/> at a transaction over several objects.</summary>
-/// <param name="number">Never used again by this start of the roles.</param>
-/// <param name="objects">Ascending. The first one is the transaction's home.</param>
-/// <param name="failures">Attempts that failed before this one.</param>
+/// <param name="number">The attempt's number, which is unique until the roles restart.</param>
+/// <param name="objects">The objects in ascending order. The first is the home, whose log gets the commit.</param>
+/// <param name="failures">The number of attempts that failed before this one.</param>
 internal abstract class Transaction(long number, ObjectKey[] objects, int failures)
 {
     public long Number => number;
@@ -31,13 +31,13 @@ internal abstract class Transaction(long number, ObjectKey[] objects, int failur
     /// <summary>The objects in which a proposal of the current step is undecided.</summary>
     public SortedSet<ObjectKey> Undecided { get; } = [];
 
-    /// <summary>For each reserved object, the slot that lies so far after its last decided one.</summary>
+    /// <summary>For each reserved object, the place that is this many slots after its last decided one.</summary>
     public Place[] Places(int after) =>
         [.. Reserved.Select(reserved => new Place(reserved.Object, reserved.Ballot, reserved.Decided + after))];
 }
 
 /// <summary>A transaction that a client has requested.</summary>
-/// <param name="request">Has one command.</param>
+/// <param name="request">A request with exactly one command.</param>
 /// <param name="since">When the request arrived.</param>
 internal sealed class ClientTransaction(
     long number, ObjectKey[] objects, OwnedRequest request, int failures, TimeSpan since)
@@ -47,7 +47,9 @@ internal sealed class ClientTransaction(
 
     public TimeSpan Since => since;
 
-    /// <summary>Why it must be refused whatever the state of its objects; it then has only its home.</summary>
+    /// <summary>
+    /// The reason to refuse it regardless of any state, or null. With a reason, only the home is used.
+    /// </summary>
     public string? Refusal { get; init; }
 }
 
@@ -67,11 +69,13 @@ internal sealed class Settlement : Transaction
     /// <summary>Whether the home was found with the commit in its last slot.</summary>
     public bool IsCommitted { get; private set; }
 
-    /// <summary>The home is freed only when all objects are released, and a brief hold does not name them.</summary>
+    /// <summary>
+    /// Takes the full list of objects from the commit. All must be released, and a brief hold omits them.
+    /// </summary>
     public void LearnCommit(Share commit) => (Share, Objects, IsCommitted) = (commit, commit.Objects(), true);
 }
 
-/// <summary>What an attempt is waiting for. <see cref="Coordinator"/> shows the transitions.</summary>
+/// <summary>The step for which an attempt waits. <see cref="Coordinator"/> shows the transitions.</summary>
 internal abstract record TransactionStep
 {
     /// <summary>The owner actor of the next object must reserve it.</summary>
@@ -81,7 +85,7 @@ internal abstract record TransactionStep
     internal sealed record Reading : TransactionStep;
 
     /// <summary>The holds must be decided.</summary>
-    /// <param name="Commit">What is then proposed at the home.</param>
+    /// <param name="Commit">The share that is proposed at the home afterwards.</param>
     internal sealed record PlacingHolds(Share Commit) : TransactionStep;
 
     /// <summary>The commit must be decided.</summary>
@@ -90,7 +94,7 @@ internal abstract record TransactionStep
     /// <summary>The learner must execute the commit.</summary>
     internal sealed record Executing(Place Home) : TransactionStep;
 
-    /// <summary>A no-op must be decided at the home, on the way to the slot that the commit would need.</summary>
+    /// <summary>A no-op must be decided at the home, so that the commit can never be.</summary>
     internal sealed record Fencing : TransactionStep;
 
     /// <summary>The releases must be decided, or the abandonments if there was no commit.</summary>
