@@ -3,15 +3,15 @@ using Microsoft.Extensions.Caching.Distributed;
 
 namespace Paxi.Caching;
 
-/// <summary>When an entry expires, in ticks of UTC.</summary>
-/// <param name="At">Unless it is used before.</param>
-/// <param name="Limit">However it is used.</param>
-/// <param name="Sliding">How far a use puts it off; 0 for not at all.</param>
+/// <summary>The expiration of a cache entry. Times are in UTC ticks.</summary>
+/// <param name="At">When the entry expires, unless it is used before then.</param>
+/// <param name="Limit">The absolute expiration, which no use extends.</param>
+/// <param name="Sliding">The sliding expiration, or 0 if there is none.</param>
 internal readonly record struct Expiry(long At, long Limit, long Sliding)
 {
     public const int Bytes = 3 * sizeof(long);
 
-    /// <summary>Anything longer, as <see cref="TimeSpan.MaxValue"/>, means never.</summary>
+    /// <summary>A longer time, such as <see cref="TimeSpan.MaxValue"/>, means no expiration.</summary>
     private static readonly TimeSpan Longest = TimeSpan.FromDays(3650);
 
     /// <summary>Null for an entry that does not expire.</summary>
@@ -34,7 +34,7 @@ internal readonly record struct Expiry(long At, long Limit, long Sliding)
         return limit == long.MaxValue ? null : new Expiry(limit, limit, 0);
     }
 
-    /// <summary>What the cache did not write has expired.</summary>
+    /// <summary>A value of the wrong length was not written by the cache, and counts as expired.</summary>
     public static Expiry Read(ReadOnlySpan<byte> bytes) => bytes.Length == Bytes
         ? new Expiry(
             BinaryPrimitives.ReadInt64BigEndian(bytes),
@@ -44,11 +44,11 @@ internal readonly record struct Expiry(long At, long Limit, long Sliding)
 
     public Expiry UsedAt(DateTimeOffset now) => this with { At = Math.Max(At, Math.Min(Limit, now.UtcTicks + Sliding)) };
 
-    /// <summary>Rounded up, so that a lease of this time outlasts the entry.</summary>
+    /// <summary>The remaining time, rounded up so that a lease of that length outlasts the entry.</summary>
     public TimeSpan LeftAt(DateTimeOffset now) =>
         TimeSpan.FromSeconds((long)Math.Ceiling(new TimeSpan(At - now.UtcTicks).TotalSeconds));
 
-    /// <summary>The later one has the greater bytes, which the store can compare.</summary>
+    /// <summary>The encoding is big-endian, so that the store can compare two expirations as bytes.</summary>
     public byte[] ToBytes()
     {
         var bytes = new byte[Bytes];

@@ -6,20 +6,22 @@ using Paxi.Shared;
 namespace Paxi.Caching;
 
 /// <summary>
-/// A cache in the store, for keys of any text and values as large as the store accepts. Thread-safe; it does not
-/// dispose of the client. When the store refuses or does not answer, its methods throw a <see cref="PaxiException"/>.
-/// A cancelled call throws an <see cref="OperationCanceledException"/>, and a cancelled write may still take effect.
+/// A distributed cache in Paxi. Keys may be any text, and values as large as the store accepts. Thread-safe; it does
+/// not dispose of the client. When the store refuses or does not answer, its methods throw a
+/// <see cref="PaxiException"/>. A cancelled call throws an <see cref="OperationCanceledException"/>, and a cancelled
+/// write may still take effect.
 /// </summary>
 /// <remarks>
-/// An entry is the key <c>NAME/value</c> and, if it expires, <c>NAME/expiry</c>, both on a lease of their own. The lease takes
-/// them out of the store, but may be late, so readers go by the time in the second key. That is apart from the value so that
-/// sliding writes only a few bytes. Where each key has its own log, an entry is the one key <c>NAME/entry</c>.
+/// An entry is the key <c>NAME/value</c> and, if it expires, <c>NAME/expiry</c>. Both are attached to the entry's own
+/// lease. The lease deletes them, but may do so late, so readers check the time in the second key. That key is separate
+/// so that sliding the expiration writes only a few bytes. With a per-object protocol, an entry is the single key
+/// <c>NAME/entry</c>.
 /// </remarks>
 public sealed class PaxiCache : IDistributedCache
 {
     /// <summary>
-    /// Always holds. A protocol without revisions takes writes of single keys, but not the scan that reads an entry; with this it
-    /// refuses both.
+    /// A condition that is always true. A protocol without revisions accepts single-key writes, but not the scan that
+    /// reads an entry. This condition makes it reject the writes too.
     /// </summary>
     private static readonly Condition HasRevisions =
         new(KeyRange.Between("none", "none"), EntryField.ModRevision, Relation.Less) { Number = long.MaxValue };
@@ -61,7 +63,7 @@ public sealed class PaxiCache : IDistributedCache
             return await _singleKeys.UseAsync(keys.Entry, needsRoom: false, token).ConfigureAwait(false);
         }
 
-        // The value and its expiry must be of one instant, which ScanPageAsync does not give without a total order.
+        // The value and its expiry must be read atomically, which ScanPageAsync does not do without a total order.
         var folder = new Scan(KeyRange.Prefix(keys.Folder));
         var found = (await StoreClient.Of(_client).DoAsync<ScanResult>(folder, token).ConfigureAwait(false)).Entries;
         var expiry = found.FirstOrDefault(entry => entry.Key == keys.Expiry);
@@ -122,13 +124,13 @@ public sealed class PaxiCache : IDistributedCache
         }
         catch (PaxiFailedException fault) when (HasEnded(fault))
         {
-            // It expired on its way; what it was to replace must go all the same.
+            // The new entry expired before it was written. The old entry must still be removed.
             await RemoveAsync(key, token).ConfigureAwait(false);
         }
         catch (Exception fault) when (fault is PaxiFailedException
             or OperationCanceledException { InnerException: not PaxiUnknownOutcomeException })
         {
-            // Only if the entry was certainly not written: revoking would delete it.
+            // Revoking deletes the entry, so it is safe only if the entry was certainly not written.
             await RevokeAsync(lease, token).ConfigureAwait(false);
             throw;
         }
@@ -161,7 +163,7 @@ public sealed class PaxiCache : IDistributedCache
         return new Keys(folder, folder + "expiry", folder + "value", folder + "entry");
     }
 
-    /// <summary>Both keys leave their lease at once, which is then empty for good.</summary>
+    /// <summary>Writes both keys atomically, and revokes their previous lease, which is never used again.</summary>
     private async Task ReplaceAsync(StoreOperation expiry, StoreOperation value, CancellationToken token)
     {
         var result = await WriteAsync([HasRevisions], [expiry, value], token).ConfigureAwait(false);
@@ -174,7 +176,7 @@ public sealed class PaxiCache : IDistributedCache
         await RevokeAsync(previous?.Lease ?? 0, token).ConfigureAwait(false);
     }
 
-    /// <summary>Slides the expiry; false when it has passed.</summary>
+    /// <summary>Extends a sliding expiration. Returns false if the entry has expired.</summary>
     private async Task<bool> UseAsync(Keys keys, StoreEntry stored, CancellationToken token)
     {
         var (now, expiry) = (_clock.GetUtcNow(), Expiry.Read(stored.Value.Span));
@@ -189,7 +191,7 @@ public sealed class PaxiCache : IDistributedCache
             return true;
         }
 
-        // The lease tells this entry from one that has replaced it; of two readers the one with the later time wins.
+        // The lease distinguishes this entry from a replacement. If two readers race, the later expiry wins.
         var bytes = later.ToBytes();
         Condition[] when =
         [
@@ -205,7 +207,7 @@ public sealed class PaxiCache : IDistributedCache
             return true;
         }
 
-        // A renewal would keep the keys past the limit, for up to the sliding time.
+        // A renewal would keep the keys past the absolute expiration, so they move to a shorter lease.
         var last = await GrantAsync(later.LeftAt(now), token).ConfigureAwait(false);
         try
         {
@@ -243,8 +245,8 @@ public sealed class PaxiCache : IDistributedCache
             .ConfigureAwait(false)).Id;
 
     /// <summary>
-    /// Of a lease without keys, whatever comes of it: it ends by itself too. It is sent also for a caller that no longer waits,
-    /// or cancelled requests would leave leases behind.
+    /// Revokes a lease that has no keys. Errors are ignored, because the lease expires anyway. The command is sent even
+    /// if the caller has cancelled, so that cancelled requests leave no leases behind.
     /// </summary>
     private async Task RevokeAsync(long lease, CancellationToken token)
     {
@@ -264,7 +266,7 @@ public sealed class PaxiCache : IDistributedCache
             return (T)reply.Store!;
         }
 
-        // Neither a grant nor a renewal changes what the cache answers.
+        // A grant or renewal does not change the cache's content, so a cancelled one needs no outcome.
         token.ThrowIfCancellationRequested();
         throw reply.Outcome == Outcome.Failed ? new PaxiFailedException(reply) : new PaxiUnknownOutcomeException(reply);
     }

@@ -1,11 +1,11 @@
 namespace Paxi.Caching;
 
-/// <summary>For <see cref="PaxiCache"/>.</summary>
+/// <summary>The options of a <see cref="PaxiCache"/>.</summary>
 public sealed class PaxiCacheOptions
 {
-    /// <summary>What stands before each key in the store; at most 256 bytes of UTF-8. Caches with the same prefix are one.</summary>
+    /// <summary>The key prefix, at most 256 bytes of UTF-8. Caches with the same prefix share entries.</summary>
     public string Prefix { get; set; } = "cache/";
 
-    /// <summary>The clock by which entries expire. Those of all processes that share the cache should agree.</summary>
+    /// <summary>The clock for expirations. It should agree among all processes that share the cache.</summary>
     public TimeProvider Clock { get; set; } = TimeProvider.System;
 }

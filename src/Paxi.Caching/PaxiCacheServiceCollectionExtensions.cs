@@ -5,12 +5,12 @@ using Paxi.Actors.Clients;
 
 namespace Paxi.Caching;
 
-/// <summary>Paxi as the application's <see cref="IDistributedCache"/>.</summary>
+/// <summary>Registers Paxi as the application's <see cref="IDistributedCache"/>.</summary>
 public static class PaxiCacheServiceCollectionExtensions
 {
     /// <summary>
-    /// On the <see cref="IPaxiClient"/> of the services, as <c>AddPaxiClient</c> adds it. It takes the place of a cache that was
-    /// added before.
+    /// Registers a cache that uses the <see cref="IPaxiClient"/> from <c>AddPaxiClient</c>. It replaces any cache that
+    /// was registered before.
     /// </summary>
     public static IServiceCollection AddPaxiCache(this IServiceCollection services, Action<PaxiCacheOptions>? configure = null)
     {

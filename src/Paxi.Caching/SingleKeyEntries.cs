@@ -5,8 +5,8 @@ using Paxi.Actors.Store;
 namespace Paxi.Caching;
 
 /// <summary>
-/// The entries of the cache where each key has its own log. Two keys cannot expire together there, so an entry is one
-/// key: its <see cref="Expiry"/>, followed by its value. Sliding writes both again.
+/// Stores cache entries on a per-object protocol, where each key has its own log. Two keys cannot expire together
+/// there, so an entry is one key: its <see cref="Expiry"/>, followed by its value. Sliding rewrites both.
 /// </summary>
 /// <param name="write">Sends a transaction with these conditions and operations.</param>
 internal sealed class SingleKeyEntries(

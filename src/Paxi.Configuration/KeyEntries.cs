@@ -3,12 +3,12 @@ using Paxi.Actors.Store;
 namespace Paxi.Configuration;
 
 /// <summary>
-/// The keys of a protocol that has no revision of the whole store. It merges a watch's changes with scans that run at
-/// the same time, by the revision of each key. Not thread-safe.
+/// The provider's copy of the keys on a per-object protocol, which has no store-wide revision. It merges a watch's
+/// changes with concurrent scans, by the revision of each key. Not thread-safe.
 /// </summary>
 internal sealed class KeyEntries
 {
-    /// <summary>So many deleted keys are remembered, so that a scan that is behind does not bring them back.</summary>
+    /// <summary>The limit of deleted keys that are remembered so that a stale scan does not restore them.</summary>
     private const int MaxDeleted = 65_536;
 
     private readonly Dictionary<string, Row> _rows = new(StringComparer.Ordinal);
@@ -67,7 +67,7 @@ internal sealed class KeyEntries
         }
     }
 
-    /// <summary>A local scan may be stale, so it removes nothing and replaces only older revisions.</summary>
+    /// <summary>Merges a scan of one replica. It may be stale, so it removes nothing and keeps newer entries.</summary>
     /// <returns>The keys that it lacks, and whose revisions can show whether they were deleted.</returns>
     public List<string> MergeLocal(long scan, Dictionary<string, StoreEntry> entries)
     {

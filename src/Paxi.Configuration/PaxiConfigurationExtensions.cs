@@ -7,8 +7,8 @@ using Paxi.Actors.Hosting;
 namespace Paxi.Configuration;
 
 /// <summary>
-/// Adds a <see cref="PaxiConfigurationSource"/>. Unless it is optional, loading throws an <see cref="InvalidOperationException"/>
-/// when the store cannot be read.
+/// Adds a <see cref="PaxiConfigurationSource"/>. Unless it is optional, loading throws an
+/// <see cref="InvalidOperationException"/> when the store cannot be read.
 /// </summary>
 public static class PaxiConfigurationExtensions
 {
@@ -31,8 +31,8 @@ public static class PaxiConfigurationExtensions
             source => (source.Connection, source.Prefix, source.Optional) = (options, prefix, optional));
     }
 
-    /// <summary>With a client of its own, since configuration is read before there are services.</summary>
-    /// <param name="connection">The properties of <see cref="PaxiConnectionOptions"/>, as for <c>AddPaxiClient</c>.</param>
+    /// <summary>Adds the keys below a prefix, with a separate client, because no services exist yet.</summary>
+    /// <param name="connection">A section with the properties of <see cref="PaxiConnectionOptions"/>.</param>
     public static IConfigurationBuilder AddPaxi(
         this IConfigurationBuilder builder, IConfiguration connection, string prefix, bool optional = false) =>
         builder.AddPaxi(connection, prefix, NullLoggerFactory.Instance, optional);
@@ -53,7 +53,7 @@ public static class PaxiConfigurationExtensions
         });
     }
 
-    /// <summary>With a client that the application has and disposes of.</summary>
+    /// <summary>Adds the keys below a prefix, with a client that the application owns and disposes of.</summary>
     public static IConfigurationBuilder AddPaxi(
         this IConfigurationBuilder builder, IPaxiClient client, string prefix, bool optional = false)
     {
@@ -61,7 +61,7 @@ public static class PaxiConfigurationExtensions
         return builder.AddPaxi(source => (source.Client, source.Prefix, source.Optional) = (client, prefix, optional));
     }
 
-    /// <summary>With all that can be said of the source.</summary>
+    /// <summary>Adds a source whose properties are set by a callback.</summary>
     public static IConfigurationBuilder AddPaxi(this IConfigurationBuilder builder, Action<PaxiConfigurationSource> configure)
     {
         ArgumentNullException.ThrowIfNull(builder);

@@ -9,8 +9,8 @@ using Paxi.Actors.Store;
 namespace Paxi.Configuration;
 
 /// <summary>
-/// Scans the prefix at one revision and watches it from the next. What it shows is always the store at some revision.
-/// Per-object protocols have no such revision, so there it merges the watch's changes and its scans key by key.
+/// Loads configuration by scanning the prefix at one revision and watching it from the next, so the data is always a
+/// consistent snapshot. Per-object protocols have no store-wide revision, so there it merges changes key by key.
 /// </summary>
 internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) : ConfigurationProvider, IDisposable
 {
@@ -104,7 +104,7 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
         own?.Dispose();
     }
 
-    /// <param name="revision">Of the scan that was made; null when there is none.</param>
+    /// <param name="revision">The revision of the initial scan, or null if that scan failed.</param>
     private async Task FollowAsync(long? revision, CancellationToken disposed)
     {
         for (var pause = FirstPause; !disposed.IsCancellationRequested; revision = null)
@@ -156,7 +156,7 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
         }
     }
 
-    /// <summary>Applies the changes of a watch without a total order. They never wait for a scan.</summary>
+    /// <summary>Watches the prefix on a per-object protocol. Changes are applied without waiting for a scan.</summary>
     private async Task FollowKeysAsync(IPaxiClient client, Action progressed, CancellationToken disposed)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(disposed);
@@ -200,7 +200,7 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
         }
     }
 
-    /// <summary>After each gap, scans until a complete scan succeeds. It reports the first failure.</summary>
+    /// <summary>Rescans after each gap in the watch until a complete scan succeeds. Reports the first error.</summary>
     private async Task ReconcileAsync(IPaxiClient client, ChannelReader<bool> gaps, CancellationToken ended)
     {
         await foreach (var _ in gaps.ReadAllAsync(ended).ConfigureAwait(false))
@@ -274,8 +274,8 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
             }
             else if (revision >= before && revision < _revision)
             {
-                // The watch has overtaken a scan that the application asked for. A scan that is behind what was known
-                // before it began is of a store that was reset.
+                // The watch has overtaken a scan that the application asked for. In contrast, a scan that is older than
+                // the revision known at its start means that the store was reset, and is applied.
                 return new Scanned(revision);
             }
 
@@ -355,7 +355,7 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
         return (entries, scan.Revision);
     }
 
-    /// <summary>Takes the changes up to that revision out of the list; whether the configuration is another now.</summary>
+    /// <summary>Applies and removes the changes up to that revision. Returns whether the data has changed.</summary>
     private bool Apply(List<KeyChange> waiting, long revision)
     {
         lock (_gate)
@@ -412,7 +412,7 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
         }
         catch (AggregateException fault)
         {
-            // As options that are not valid: the change that mends them must be heard.
+            // A listener failed, for example on invalid options. The watch continues, to deliver the correction.
             Report(fault);
         }
     }
@@ -434,7 +434,7 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
         }
         catch (Exception) when (_isFollowing == 1)
         {
-            // There is nobody to throw it to, and reloading must go on.
+            // The background task has no caller to throw to, and reloading must continue.
         }
     }
 

@@ -6,34 +6,34 @@ using Paxi.Actors.Hosting;
 namespace Paxi.Configuration;
 
 /// <summary>
-/// The keys below a prefix as configuration: with the prefix <c>shop</c>, <c>shop/Mail/Host</c> is <c>Mail:Host</c>. Values are
-/// UTF-8. Of keys that are one to configuration, since they differ only by case or by <c>/</c> for <c>:</c>, the one written
-/// last counts.
+/// A configuration source for the keys below a prefix. With the prefix <c>shop</c>, the key <c>shop/Mail/Host</c>
+/// becomes <c>Mail:Host</c>. Values are UTF-8. If several keys map to one setting, because they differ only by case or
+/// by <c>/</c> versus <c>:</c>, the one written last wins.
 /// </summary>
 public sealed class PaxiConfigurationSource : IConfigurationSource
 {
-    /// <summary>A client that the application has and disposes of; instead of <see cref="Connection"/>.</summary>
+    /// <summary>A client that the application disposes of. Set either this or <see cref="Connection"/>.</summary>
     public IPaxiClient? Client { get; set; }
 
-    /// <summary>For a client of the source's own, which ends with the configuration; instead of <see cref="Client"/>.</summary>
+    /// <summary>The options of a separate client, which is disposed of with the configuration.</summary>
     public PaxiConnectionOptions? Connection { get; set; }
 
-    /// <summary>A slash is added where it does not end in one. Empty for the whole store.</summary>
+    /// <summary>The key prefix, or empty for the whole store. A missing trailing slash is added.</summary>
     public string Prefix { get; set; } = "";
 
     /// <summary>
-    /// Whether the application starts without these keys when the store cannot be read; with <see cref="ReloadOnChange"/> they come
-    /// when it can. A prefix without keys is never an error.
+    /// Whether the application starts without these keys if the store cannot be read. With
+    /// <see cref="ReloadOnChange"/>, they are loaded once it can. A prefix without keys is never an error.
     /// </summary>
     public bool Optional { get; set; }
 
-    /// <summary>Whether changes are followed.</summary>
+    /// <summary>Whether the configuration is reloaded when a key changes. The default is true.</summary>
     public bool ReloadOnChange { get; set; } = true;
 
     /// <summary>How long loading waits for the store; from 1 ms to a day.</summary>
     public TimeSpan LoadTimeout { get; set; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>Hears of the faults that are not thrown: of an optional load, of a reload, and of those who listen to one.</summary>
+    /// <summary>Receives the errors that are not thrown: from an optional load, a reload or a listener.</summary>
     public Action<Exception>? OnError { get; set; }
 
     /// <summary>
@@ -42,7 +42,7 @@ public sealed class PaxiConfigurationSource : IConfigurationSource
     /// </summary>
     public ILoggerFactory? LoggerFactory { get; set; }
 
-    /// <exception cref="InvalidOperationException">One line that names the property that is wrong.</exception>
+    /// <exception cref="InvalidOperationException">A property is invalid. The message names it.</exception>
     public IConfigurationProvider Build(IConfigurationBuilder builder)
     {
         var wrong = this switch

@@ -4,10 +4,10 @@ using Paxi.Actors.Hosting;
 
 namespace Paxi.Coordination;
 
-/// <summary>Reads the section <c>client</c> of a lease.</summary>
+/// <summary>Parses the HOCON section <c>client</c> of an Akka lease into connection options.</summary>
 internal static class ClientSection
 {
-    /// <exception cref="ConfigurationException">A key is unknown, or its value is no text.</exception>
+    /// <exception cref="ConfigurationException">A key is unknown, or its value is not a string.</exception>
     public static PaxiConnectionOptions Read(Config client)
     {
         var options = new PaxiConnectionOptions();

@@ -11,15 +11,15 @@ internal interface ILeaseKey
     /// </summary>
     Task<LeaseRenewal?> TakeAsync(CancellationToken cancellation);
 
-    /// <summary>Afterwards the last <see cref="TakeAsync"/> has no effect, and will have none.</summary>
+    /// <summary>Undoes the last <see cref="TakeAsync"/>, even if its write is still in flight.</summary>
     Task RevokeAsync(CancellationToken cancellation);
 
-    /// <summary>Starts the same, and does not wait.</summary>
+    /// <summary>Starts <see cref="RevokeAsync"/> without waiting for the result.</summary>
     void Abandon();
 
     /// <summary>
-    /// Releases what an earlier process of this owner's name has left. Once this process has written, it does nothing,
-    /// because a key with its name is then a later process's.
+    /// Releases a lease left by an earlier process with the same owner name. It does nothing once this process has
+    /// written the key, because a key with that owner name then belongs to a later process.
     /// </summary>
     Task RemoveLeftoverAsync(CancellationToken cancellation);
 }

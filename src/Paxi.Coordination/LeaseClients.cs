@@ -16,8 +16,9 @@ using Paxi.Core.Commands;
 namespace Paxi.Coordination;
 
 /// <summary>
-/// The clients of one actor system's leases. Each has an actor system of its own, so that neither a quarantine, nor being downed,
-/// nor the shutdown of the host cuts it off. They end after the host's actors, whose last act may be a release.
+/// Owns the Paxi clients that the leases of one actor system use. Each client has its own actor system, so it keeps
+/// working when the host is quarantined, downed or shutting down. The clients are disposed of after the host's actors
+/// have stopped, because those may release a lease as they stop.
 /// </summary>
 internal sealed class LeaseClients : IExtension, IDisposable
 {
@@ -40,7 +41,7 @@ internal sealed class LeaseClients : IExtension, IDisposable
 
     public static LeaseClients Of(ExtendedActorSystem system) => system.WithExtension<LeaseClients, Provider>();
 
-    /// <exception cref="ConfigurationException">The way to the store is not said, or wrongly.</exception>
+    /// <exception cref="ConfigurationException">The connection settings are missing or invalid.</exception>
     public IPaxiClient For(LeaseSettings settings)
     {
         var config = settings.LeaseConfig;
@@ -77,7 +78,7 @@ internal sealed class LeaseClients : IExtension, IDisposable
     }
 
     /// <summary>
-    /// Blocks, for one operation's timeout at most: the process may exit as soon as its actor system has terminated.
+    /// Blocks for at most one operation timeout, because the process may exit as soon as its actor system terminates.
     /// </summary>
     public void Dispose()
     {
@@ -123,7 +124,7 @@ internal sealed class LeaseClients : IExtension, IDisposable
         var loggers = logging.HasValue ? logging.Value.LoggerFactory : null;
         try
         {
-            // Leases are made inside of actors, whose context must not become that of another system.
+            // Leases are created inside actors. A new thread keeps that actor's context out of the new actor system.
             var client = Task.Factory
                 .StartNew(
                     () => options?.Connect(loggers) ?? ConnectToEmbedded(loggers),
@@ -139,8 +140,8 @@ internal sealed class LeaseClients : IExtension, IDisposable
     }
 
     /// <summary>
-    /// The split-brain resolver first asks for its lease in a partition. That is too late to learn of a wrong address or protocol,
-    /// and too late for the store to begin its revisions, for which it needs all of its voters.
+    /// Probes the store until it can grant leases. The split-brain resolver first uses its lease during a partition.
+    /// That is too late to detect a wrong address or protocol, or to enable revisions, which needs all voters.
     /// </summary>
     private async Task GreetAsync(IPaxiClient client, TimeSpan pause)
     {

@@ -7,15 +7,15 @@ using Paxi.Actors.Store;
 namespace Paxi.Coordination;
 
 /// <summary>
-/// The key of one Akka lease: it holds the owner's name and ends with a lease of the store, here called a grant. Every write names
-/// the revision that it replaces, so one that arrives late changes nothing of a later owner's. What is not done is a
-/// <see cref="LeaseException"/>.
+/// An Akka lease on a protocol with a total order: a key that holds the owner's name and is attached to a lease of the
+/// store, here called a grant. Every write is conditional on the revision that it replaces, so a delayed write cannot
+/// affect a later owner. A command that does not succeed throws a <see cref="LeaseException"/>.
 /// </summary>
 internal sealed class LeaseKey(IPaxiClient client, string key, LeaseSettings settings) : ILeaseKey
 {
     private readonly byte[] _owner = Encoding.UTF8.GetBytes(settings.OwnerName);
 
-    /// <summary>The grant that the key is on, or may come on by a write of unknown outcome; 0 for none.</summary>
+    /// <summary>The grant that the key is attached to, or may be after an unknown outcome; 0 for none.</summary>
     private long _grant;
     private bool _hasAskedForKey;
 
@@ -23,8 +23,8 @@ internal sealed class LeaseKey(IPaxiClient client, string key, LeaseSettings set
     private bool _isContended;
 
     /// <summary>
-    /// Repeats only while the key keeps changing, and until it is cancelled. The first write assumes that the key is
-    /// absent, which saves a read. It waits for the grant, or a late pair could take the key after its revocation.
+    /// Retries while the key keeps changing, until cancelled. The first write assumes an absent key, to save a read. It
+    /// waits for the grant, because a delayed grant and write could otherwise take the key after a revocation.
     /// </summary>
     public async Task<LeaseRenewal?> TakeAsync(CancellationToken cancellation)
     {
@@ -81,7 +81,7 @@ internal sealed class LeaseKey(IPaxiClient client, string key, LeaseSettings set
 
     private bool IsOwn(StoreEntry entry) => entry.Value.Span.SequenceEqual(_owner);
 
-    /// <summary>By the log, whatever the client's default is.</summary>
+    /// <summary>Reads the key through the log, regardless of the client's default read mode.</summary>
     private async Task<StoreEntry?> ReadAsync(CancellationToken cancellation) =>
         await SendAsync(new Scan(KeyRange.Of(key)) { Mode = ReadMode.Log }, cancellation).ConfigureAwait(false)
             is ScanResult { Entries: [var entry] } ? entry : null;
@@ -92,7 +92,7 @@ internal sealed class LeaseKey(IPaxiClient client, string key, LeaseSettings set
         return ((LeaseResult)await SendAsync(grant, cancellation).ConfigureAwait(false)).Id;
     }
 
-    /// <summary>Whether the grant still stands, and the key is on it.</summary>
+    /// <summary>Renews the grant. Returns whether it still exists and the key is attached to it.</summary>
     private async Task<bool> RenewAsync(long grant, CancellationToken cancellation) =>
         await SendAsync(new RenewLeases([grant]), cancellation).ConfigureAwait(false) is RenewResult { TimesToLive: [{ Ticks: > 0 }] }
         && (await ReadAsync(cancellation).ConfigureAwait(false))?.Lease == grant;
@@ -104,7 +104,7 @@ internal sealed class LeaseKey(IPaxiClient client, string key, LeaseSettings set
     private async Task<StoreResult> SendAsync(StoreCommand command, CancellationToken cancellation) =>
         ResultOf(await AskAsync(command, cancellation).ConfigureAwait(false));
 
-    /// <summary>With priority, because the application may use the same client for its own traffic.</summary>
+    /// <summary>Sends with priority, because the application may use the same client for its own traffic.</summary>
     private Task<Reply> AskAsync(StoreCommand command, CancellationToken cancellation)
     {
         var sent = command with { Timeout = settings.TimeoutSettings.OperationTimeout, HasPriority = true };

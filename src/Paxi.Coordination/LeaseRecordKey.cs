@@ -66,8 +66,8 @@ internal sealed class LeaseRecordKey(KeyLockClient locks, string name, LeaseSett
     }
 
     /// <summary>
-    /// Looks at the nearest replica's copy. Only who has seen a record unchanged for its time to live may replace it,
-    /// and the split-brain resolver asks once, with no time to wait for that.
+    /// Reads the nearest replica's copy in advance. A client may replace a lock record only after seeing it unchanged
+    /// for its time to live, and the split-brain resolver asks once, with no time to wait for that.
     /// </summary>
     public async Task ObserveAsync(CancellationToken cancellation)
     {

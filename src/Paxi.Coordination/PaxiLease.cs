@@ -8,16 +8,18 @@ using Paxi.Actors.Store;
 namespace Paxi.Coordination;
 
 /// <summary>
-/// Akka's lease as one key in Paxi, which holds the owner's name and ends <c>heartbeat-timeout</c> after its last renewal. Take it
-/// from <see cref="LeaseProvider"/>. Thread-safe: calls take effect in their order, and each ends within
+/// An Akka lease, stored as one key that holds the owner's name and expires <c>heartbeat-timeout</c> after its last
+/// renewal. Get it from <see cref="LeaseProvider"/>. Thread-safe: calls take effect in order, and each completes within
 /// <c>lease-operation-timeout</c>.
 /// </summary>
 /// <remarks>
-/// A lease that is held when the actor system terminates is not released but runs out: the split-brain resolver relies on that.
+/// A lease that is held when the actor system terminates is left to expire. The split-brain resolver relies on that.
 /// </remarks>
 public sealed class PaxiLease : Lease
 {
-    /// <summary>Where <see cref="PaxiLeaseOption"/> puts its section; in HOCON any path will do.</summary>
+    /// <summary>
+    /// The HOCON path that <see cref="PaxiLeaseOption"/> uses. A section may also have any other path.
+    /// </summary>
     public const string ConfigPath = "akka.coordination.lease.paxi";
 
     private readonly KeyLockClient _locks;
@@ -27,12 +29,12 @@ public sealed class PaxiLease : Lease
     private readonly Lock _gate = new();
     private Task _queue = Task.CompletedTask;
 
-    // These change only in the queue.
+    // Only queued operations change these fields.
     private volatile Tenure? _tenure;
     private bool _isClosed;
 
-    /// <summary>For <see cref="LeaseProvider"/>.</summary>
-    /// <exception cref="ConfigurationException">One line that says what is wrong with the lease's section.</exception>
+    /// <summary>Creates the lease. <see cref="LeaseProvider"/> calls this constructor.</summary>
+    /// <exception cref="ConfigurationException">The lease's section is invalid. The message says why.</exception>
     public PaxiLease(LeaseSettings settings, ExtendedActorSystem system)
         : base(settings)
     {
@@ -52,9 +54,9 @@ public sealed class PaxiLease : Lease
     }
 
     /// <summary>
-    /// True when this owner holds the lease, also if it did before, or an earlier process of its name; false when another does.
-    /// Fails with a <see cref="LeaseException"/> when that cannot be told, a <see cref="LeaseTimeoutException"/> if for lack of an
-    /// answer.
+    /// Acquires the lease. Returns true if this owner holds it, even if it or an earlier process with its name already
+    /// did, and false if another owner does. If the result is unknown, the task fails with a
+    /// <see cref="LeaseException"/>, which is a <see cref="LeaseTimeoutException"/> if the store did not answer.
     /// </summary>
     public override Task<bool> Acquire() => Enqueue(timeout => AcquireAsync(null, timeout));
 
@@ -77,17 +79,19 @@ public sealed class PaxiLease : Lease
     }
 
     /// <summary>
-    /// True when this owner does not hold the lease afterwards, also if it did not before, or by an <see cref="Acquire()"/> that
-    /// failed. Fails with a <see cref="LeaseException"/> when that cannot be told; the lease is no longer renewed then.
+    /// Releases the lease. Returns true if this owner does not hold it afterwards, even if it never did. This also
+    /// undoes a failed <see cref="Acquire()"/>. If the result is unknown, the task fails with a
+    /// <see cref="LeaseException"/>, and the lease is no longer renewed.
     /// </summary>
     public override Task<bool> Release() => Enqueue(ReleaseAsync);
 
     /// <summary>
-    /// False from four fifths of <c>heartbeat-timeout</c> after the last renewal was sent: before another can acquire it.
+    /// Returns whether the lease is held. It becomes false at 80% of <c>heartbeat-timeout</c> after the last successful
+    /// renewal was sent, which is before another owner can acquire it.
     /// </summary>
     public override bool CheckLease() => _tenure is { IsValid: true };
 
-    /// <summary>After what was asked before.</summary>
+    /// <summary>Reports a held lease as lost, once the queued operations have completed.</summary>
     internal Task CloseAsync() => Enqueue(_ =>
     {
         _isClosed = true;
@@ -114,7 +118,7 @@ public sealed class PaxiLease : Lease
         }
     }
 
-    /// <summary>The time of each operation begins when it is asked for, so those before it have ended by its end.</summary>
+    /// <summary>The timeout starts when an operation is queued, so all earlier ones time out before it does.</summary>
     private async Task<bool> RunAsync(Task before, Func<CancellationToken, Task<bool>> operation)
     {
         using var timeout = new CancellationTokenSource(Settings.TimeoutSettings.OperationTimeout);
@@ -173,7 +177,8 @@ public sealed class PaxiLease : Lease
         }
         finally
         {
-            // A resolver that is not told true downs its side, and releases nothing: the other side must not find the key taken.
+            // A split-brain resolver that fails to acquire downs its side without a release. The other side must find
+            // the key free.
             if (_tenure is null)
             {
                 key.Abandon();
@@ -209,7 +214,7 @@ public sealed class PaxiLease : Lease
         }
     }
 
-    /// <param name="call">Gives the task of the <c>Acquire</c> that set the callback, which must end first.</param>
+    /// <param name="call">Yields the task of the <c>Acquire</c> that set the callback. It must complete first.</param>
     private void Tell(Action<Exception> onLost, Exception reason, Task<Task> call)
     {
         try

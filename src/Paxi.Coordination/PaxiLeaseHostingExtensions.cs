@@ -2,12 +2,14 @@ using Akka.Hosting;
 
 namespace Paxi.Coordination;
 
-/// <summary>Leases in Paxi for Akka.Hosting.</summary>
+/// <summary>Configures Akka leases in Paxi with Akka.Hosting.</summary>
 public static class PaxiLeaseHostingExtensions
 {
-    /// <summary>Sets up the lease at <see cref="PaxiLease.ConfigPath"/>; nothing uses it until it is named.</summary>
+    /// <summary>Configures the lease at <see cref="PaxiLease.ConfigPath"/>, for other modules to refer to.</summary>
     /// <exception cref="ArgumentException">Both a connection and a client are given.</exception>
-    /// <exception cref="Akka.Configuration.ConfigurationException">The connection was set to null, and there is no other way to the store.</exception>
+    /// <exception cref="Akka.Configuration.ConfigurationException">
+    /// The connection was set to null, and no other connection is configured.
+    /// </exception>
     public static AkkaConfigurationBuilder WithPaxiLease(this AkkaConfigurationBuilder builder, PaxiLeaseOption option)
     {
         ArgumentNullException.ThrowIfNull(option);

@@ -10,10 +10,11 @@ using Paxi.Actors.Hosting;
 namespace Paxi.Coordination;
 
 /// <summary>
-/// <see cref="PaxiLease"/> for Akka.Hosting: give it to <see cref="PaxiLeaseHostingExtensions.WithPaxiLease"/>, and name it as the
-/// <c>LeaseImplementation</c> of a split-brain resolver, singleton or shard region. What is null is left to HOCON.
-/// Without any other connection, the lease uses <c>ConnectionStrings:paxi</c> of the application's configuration,
-/// or else the replicas of <c>WithPaxi</c> or <c>WithPaxiClient</c>.
+/// The Akka.Hosting options of <see cref="PaxiLease"/>. Pass them to
+/// <see cref="PaxiLeaseHostingExtensions.WithPaxiLease"/>, and set them as the <c>LeaseImplementation</c> of a
+/// split-brain resolver, singleton or shard region. A null property keeps its HOCON value. Without any other
+/// connection, the lease uses <c>ConnectionStrings:paxi</c> of the application's configuration, or else the replicas of
+/// <c>WithPaxi</c> or <c>WithPaxiClient</c>.
 /// </summary>
 public sealed class PaxiLeaseOption : LeaseOptionBase
 {
@@ -29,18 +30,19 @@ public sealed class PaxiLeaseOption : LeaseOptionBase
     /// <inheritdoc cref="PaxiLeaseSetup(IPaxiClient)" path="/summary"/>
     public IPaxiClient? Client { get; set; }
 
-    /// <summary>What stands before the name of each lease in the store; <c>akka/leases/</c> by default.</summary>
+    /// <summary>The key prefix of the leases. The default is <c>akka/leases/</c>.</summary>
     public string? Prefix { get; set; }
 
-    /// <summary>How long a lease outlasts an owner that has died or is cut off; 120 s by Akka's default.</summary>
+    /// <summary>How long a lease lasts after its owner crashes or is partitioned. Akka's default is 120 s.</summary>
     public TimeSpan? HeartbeatTimeout { get; set; }
 
     /// <summary>
-    /// How often it is renewed, less than half of the timeout; a tenth of <see cref="HeartbeatTimeout"/> where that is set.
+    /// The renewal interval, which must be less than half of the timeout. If <see cref="HeartbeatTimeout"/> is set, the
+    /// default is a tenth of it.
     /// </summary>
     public TimeSpan? HeartbeatInterval { get; set; }
 
-    /// <summary>After this time acquiring or releasing has failed; 5 s by Akka's default.</summary>
+    /// <summary>The timeout for acquiring or releasing the lease. Akka's default is 5 s.</summary>
     public TimeSpan? OperationTimeout { get; set; }
 
     /// <inheritdoc/>
@@ -51,7 +53,7 @@ public sealed class PaxiLeaseOption : LeaseOptionBase
 
     /// <inheritdoc/>
     /// <exception cref="ArgumentException">Both a connection and a client are given.</exception>
-    /// <exception cref="ConfigurationException">The connection was set to null, and the builder has no other way to the store.</exception>
+    /// <exception cref="ConfigurationException">The connection was set to null, and no other is configured.</exception>
     public override void Apply(AkkaConfigurationBuilder builder, Setup? setup = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
@@ -60,7 +62,7 @@ public sealed class PaxiLeaseOption : LeaseOptionBase
             throw new ArgumentException("PaxiLeaseOption takes either Connection or Client");
         }
 
-        // A section that is missing binds to null. Later the lease is made inside of Akka's actors, whose failures bury the cause.
+        // A missing section binds to null. Fail now, because later Akka's own actor failures would hide the cause.
         if (_isConnectionAssigned && Connection is null && Client is null && !HasWayToStore(builder))
         {
             throw new ConfigurationException(

@@ -4,10 +4,10 @@ using Paxi.Actors.Hosting;
 
 namespace Paxi.Coordination;
 
-/// <summary>The way to the store for the leases of an actor system whose HOCON has no section <c>client</c>.</summary>
+/// <summary>The connection to Paxi for leases whose HOCON has no <c>client</c> section.</summary>
 public sealed class PaxiLeaseSetup : Setup
 {
-    /// <summary>A client of the leases' own, which ends after the actor system.</summary>
+    /// <summary>Connects a separate client, which is disposed of after the actor system terminates.</summary>
     public PaxiLeaseSetup(PaxiConnectionOptions connection)
     {
         ArgumentNullException.ThrowIfNull(connection);
@@ -15,8 +15,8 @@ public sealed class PaxiLeaseSetup : Setup
     }
 
     /// <summary>
-    /// A client that the application disposes of, after the actor system. It must not live in that system: leases are released
-    /// while that is being shut down.
+    /// Uses an existing client, which the application disposes of after the actor system terminates. The client must
+    /// not run in that actor system, because leases are released during its shutdown.
     /// </summary>
     public PaxiLeaseSetup(IPaxiClient client)
     {

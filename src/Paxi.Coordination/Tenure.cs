@@ -3,16 +3,17 @@ using Akka.Coordination;
 namespace Paxi.Coordination;
 
 /// <summary>
-/// One unbroken time of holding a lease. It renews the grant itself, and not by the client's <c>ILease</c>: Akka sets the interval,
-/// and <see cref="IsValid"/> must go by the clock, since after a pause of the process no timer has fired yet.
+/// One continuous period of holding an Akka lease. It sends its own renewals instead of using the client's
+/// <c>ILease</c>, because Akka sets the interval, and because <see cref="IsValid"/> must read the clock: right after a
+/// process pause, no timer has fired yet.
 /// </summary>
-/// <param name="sent">When the grant was asked for, as a timestamp of <paramref name="time"/>.</param>
-/// <param name="time">Its timestamps must go on while the machine is suspended, as the grant's time does.</param>
+/// <param name="sent">When the lease was requested, as a timestamp of <paramref name="time"/>.</param>
+/// <param name="time">A clock that keeps running while the machine is suspended, as the store's clock does.</param>
 internal sealed class Tenure(LeaseRenewal renew, LeaseSettings settings, long sent, TimeProvider time) : IDisposable
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);
 
-    // The last fifth is for those who hear of the loss to stop, and for clocks that differ in speed.
+    // The remaining 20% gives the holder time to stop after a loss, and allows for clock drift.
     private readonly TimeSpan _validity = settings.TimeoutSettings.HeartbeatTimeout * 0.8;
     private readonly CancellationTokenSource _ended = new();
     private readonly Lock _gate = new();
@@ -24,10 +25,10 @@ internal sealed class Tenure(LeaseRenewal renew, LeaseSettings settings, long se
 
     public bool IsValid => !_ended.IsCancellationRequested && Left > TimeSpan.Zero;
 
-    /// <summary>The time until it is lost, unless it is renewed.</summary>
+    /// <summary>The time until the lease is lost, unless it is renewed.</summary>
     public TimeSpan Left => _validity - time.GetElapsedTime(Interlocked.Read(ref _sent));
 
-    /// <summary>Returns false if it is no longer valid. Otherwise the callback replaces the earlier one.</summary>
+    /// <summary>Replaces the callback for a loss. Returns false if the lease is no longer valid.</summary>
     /// <param name="onLost">Runs on a thread of its own, and must not throw. Null keeps the earlier one.</param>
     public bool TrySetCallback(Action<Exception>? onLost)
     {
@@ -43,10 +44,10 @@ internal sealed class Tenure(LeaseRenewal renew, LeaseSettings settings, long se
         }
     }
 
-    /// <summary>Ends the renewals without the callback, and leaves the grant as it is.</summary>
+    /// <summary>Stops the renewals, without calling the callback or releasing the lease.</summary>
     public void Dispose() => End();
 
-    /// <summary>Ends the renewals and calls the callback, unless it has ended. The grant is left to run out.</summary>
+    /// <summary>Stops the renewals and calls the callback, at most once. The lease is left to expire.</summary>
     public void Lose(LeaseException reason)
     {
         if (End() is { } onLost)
@@ -55,7 +56,7 @@ internal sealed class Tenure(LeaseRenewal renew, LeaseSettings settings, long se
         }
     }
 
-    /// <summary>Returns whether it has ended, now or before.</summary>
+    /// <summary>Ends the tenure if it was not renewed in time. Returns whether it has ended.</summary>
     public bool EndIfOverdue()
     {
         if (Left <= TimeSpan.Zero)
@@ -88,7 +89,7 @@ internal sealed class Tenure(LeaseRenewal renew, LeaseSettings settings, long se
                         $"lease {settings.LeaseName} is lost: its key has expired, or was deleted or overwritten"));
                 }
 
-                // Who was told that it is not held must not be told otherwise without acquiring it.
+                // Once the lease was reported as not held, a late renewal must not make it valid again.
                 if (IsValid)
                 {
                     Interlocked.Exchange(ref _sent, now);
@@ -103,7 +104,7 @@ internal sealed class Tenure(LeaseRenewal renew, LeaseSettings settings, long se
         }
     }
 
-    /// <summary>Returns the callback to the first caller alone.</summary>
+    /// <summary>Stops the renewals. Only the first caller gets the callback.</summary>
     private Action<Exception>? End()
     {
         lock (_gate)

@@ -1,12 +1,12 @@
 namespace Paxi.Coordination;
 
 /// <summary>
-/// Ends tenures that were not renewed in time. It has a dedicated thread while any lease is held, because a starved
-/// thread pool stops both the renewals and the timers that would report the loss.
+/// Ends each <see cref="Tenure"/> that was not renewed in time. It has a dedicated thread while any lease is held,
+/// because a starved thread pool stops both the renewals and the timers that would report the loss.
 /// </summary>
 internal static class TenureWatchdog
 {
-    /// <summary>Waits stand still while the machine is suspended, so the clock is read at least this often.</summary>
+    /// <summary>Timeouts pause while the machine is suspended, so the clock is read at least this often.</summary>
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(1);
 
     private static readonly object Gate = new();

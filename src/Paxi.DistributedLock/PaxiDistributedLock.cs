@@ -5,8 +5,8 @@ using Paxi.Actors.Store;
 namespace Paxi.DistributedLock;
 
 /// <summary>
-/// A lock that is granted in order of arrival and is not reentrant. A timeout bounds the wait for other holders: however short it
-/// is, the store is asked once, within the client's own timeout. When the store refuses or does not answer, a
+/// A lock that is granted in order of arrival and is not reentrant. A timeout limits only the wait for other holders:
+/// one attempt is always made, within the client's own timeout. If the store refuses or does not answer, a
 /// <see cref="PaxiException"/> is thrown, and the lock is not held.
 /// </summary>
 public sealed class PaxiDistributedLock : IDistributedLock
@@ -17,7 +17,7 @@ public sealed class PaxiDistributedLock : IDistributedLock
     internal PaxiDistributedLock(IPaxiClient client, string name, LockOptions options) =>
         (_client, Name, _options) = (client, name, options);
 
-    /// <summary>As the store has it, with the prefix: the name for <c>AcquireLockAsync</c> and <c>etcdctl lock</c>.</summary>
+    /// <summary>The name including the prefix, as used by <c>AcquireLockAsync</c> and <c>etcdctl lock</c>.</summary>
     public string Name { get; }
 
     /// <inheritdoc cref="IDistributedLock.TryAcquire"/>
@@ -83,7 +83,7 @@ public sealed class PaxiDistributedLock : IDistributedLock
         var isWaiting = false;
         try
         {
-            // A free lock is taken also where the timeout is shorter than the way to the store.
+            // A free lock is acquired even if the timeout is shorter than a round trip to the store.
             if (timeout != Timeout.InfiniteTimeSpan)
             {
                 var free = await _client.TryAcquireLockAsync(Name, _options, cancellation).ConfigureAwait(false);
@@ -100,7 +100,7 @@ public sealed class PaxiDistributedLock : IDistributedLock
         catch (Exception fault) when (fault is OperationCanceledException or PaxiUnknownOutcomeException
             && (isWaiting ? patience.Token : cancellation).IsCancellationRequested)
         {
-            // A place in the queue that was written all the same is renewed by nobody.
+            // If the waiter's queue entry was written anyway, it expires, because nothing renews it.
             cancellation.ThrowIfCancellationRequested();
             return null;
         }

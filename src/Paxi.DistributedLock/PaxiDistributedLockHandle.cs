@@ -10,7 +10,7 @@ namespace Paxi.DistributedLock;
 /// </summary>
 public sealed class PaxiDistributedLockHandle : IDistributedSynchronizationHandle
 {
-    /// <summary>Only for an application's own <see cref="IHeldLock"/>, whose token a release cancels too.</summary>
+    /// <summary>Set only for a custom <see cref="IHeldLock"/>, whose token is also cancelled by a release.</summary>
     private readonly CancellationTokenSource? _linked;
     private IHeldLock? _held;
 
@@ -35,14 +35,15 @@ public sealed class PaxiDistributedLockHandle : IDistributedSynchronizationHandl
     }
 
     /// <summary>
-    /// Greater than that of every earlier holder. A resource that remembers the greatest can refuse a holder that is late.
+    /// The fencing token, which is greater than that of every earlier holder. A resource that remembers the greatest
+    /// token can reject a stale holder.
     /// </summary>
     public long Fence { get; }
 
-    /// <summary>For a transaction in the same store that must take effect only while the lock is held.</summary>
+    /// <summary>A condition that makes a transaction in the same store apply only while the lock is held.</summary>
     public Condition IsHeld { get; }
 
-    /// <summary>Cancelled when the lock could not be renewed in time, or is found gone; not by disposing of the handle.</summary>
+    /// <summary>Cancelled if the lock is not renewed in time or no longer exists, but not by a release.</summary>
     /// <exception cref="ObjectDisposedException">The handle was disposed of.</exception>
     public CancellationToken HandleLostToken
     {
@@ -51,7 +52,7 @@ public sealed class PaxiDistributedLockHandle : IDistributedSynchronizationHandl
             var held = _held;
             ObjectDisposedException.ThrowIf(held is null, this);
 
-            // Asking the lock looks at the clock, which is right also when the process has just woken from a pause.
+            // Reading the lock's token checks the clock, so the result is correct even right after a process pause.
             if (held is IClientLock own)
             {
                 return own.LostUnreleased;
@@ -73,7 +74,7 @@ public sealed class PaxiDistributedLockHandle : IDistributedSynchronizationHandl
         BlockingCall.Run(() => DisposeAsync().AsTask());
     }
 
-    /// <summary>Releases the lock. If the store cannot be reached, the lock ends with its time to live.</summary>
+    /// <summary>Releases the lock. If the store cannot be reached, the lock expires after its time to live.</summary>
     public async ValueTask DisposeAsync()
     {
         GC.SuppressFinalize(this);

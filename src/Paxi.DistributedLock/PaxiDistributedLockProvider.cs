@@ -5,7 +5,7 @@ using Paxi.Shared;
 
 namespace Paxi.DistributedLock;
 
-/// <summary>Paxi's locks behind the interfaces of DistributedLock. Thread-safe; it does not dispose of the client.</summary>
+/// <summary>Provides Paxi locks to the DistributedLock library. Thread-safe; it never disposes of the client.</summary>
 public sealed class PaxiDistributedLockProvider : IDistributedLockProvider
 {
     private readonly IPaxiClient _client;
@@ -23,7 +23,7 @@ public sealed class PaxiDistributedLockProvider : IDistributedLockProvider
         _options = new LockOptions { TimeToLive = options.TimeToLive };
     }
 
-    /// <summary>Sends nothing.</summary>
+    /// <summary>Creates a lock object, without contacting the store.</summary>
     /// <param name="name">Any text; case matters.</param>
     public PaxiDistributedLock CreateLock(string name)
     {

@@ -27,13 +27,13 @@ internal sealed class EventLog(IPaxiClient client, string root, string persisten
     /// <summary>The size of a value that every cluster accepts.</summary>
     public const int MaxRecordBytes = 1 << 20;
 
-    /// <summary>Their keys and <see cref="MaxRecordBytes"/> of values stay below the limits of a command.</summary>
+    /// <summary>This many keys and <see cref="MaxRecordBytes"/> of values fit into one command.</summary>
     private const int KeysPerAppend = 512;
 
     private const int RecordsPerPage = 4096;
     private const int RecordsPerDelete = 1024;
 
-    /// <summary>The most that a condition or operation needs besides the entity's prefix and a record.</summary>
+    /// <summary>The maximum size of a condition or operation, without the entity's prefix and the record.</summary>
     private const int BytesPerPart = 64;
 
     private readonly string _prefix = EntityPrefix(root, persistenceId);
@@ -163,7 +163,7 @@ internal sealed class EventLog(IPaxiClient client, string root, string persisten
         return sequencer.CommitAsync(client, append, cancellation);
     }
 
-    /// <summary>It repeats only if another deletion has shortened the record, so it ends.</summary>
+    /// <summary>Removes deleted events from the oldest record. Retries only if another deletion shortened it.</summary>
     private async Task TrimOldestAsync(long to, CancellationToken cancellation)
     {
         var oldest = new Scan(Records(0, long.MaxValue)) { Limit = 1 };

@@ -2,7 +2,7 @@ using Paxi.Shared;
 
 namespace Paxi.Persistence;
 
-/// <summary>Proposes offsets that are likely to exceed those of all other processes.</summary>
+/// <summary>Proposes offsets for tagged events that are likely to exceed those of all other processes.</summary>
 /// <remarks>
 /// With a plain counter, every write of one process would invalidate the next write of all others, and a process far
 /// from the leader would never succeed. So each process adds the elapsed microseconds, and a write loses only if a
@@ -26,7 +26,7 @@ internal sealed class OffsetClock
     /// <summary>The revision from which the floor is outdated, or 0 before the first observation.</summary>
     public long NextStep { get; private set; }
 
-    /// <summary>What the next offset of a new process exceeds, even if the store has lost all offsets.</summary>
+    /// <summary>The lower bound of a new process's offsets, even if the store has lost all offsets.</summary>
     public static long Floor(long revision, DateTimeOffset wallTime) =>
         Scaled(Math.Max(StepOf(revision), ClockFloor.At(wallTime)));
 
@@ -61,7 +61,7 @@ internal sealed class OffsetClock
         _atTimeZero = Math.Max(_atTimeZero, Math.Max(highest, Scaled(step)) + 1 - Microseconds(since));
     }
 
-    /// <summary>A floor rises seldom, because each step can cost the other processes an attempt.</summary>
+    /// <summary>Rounds down, so that the floor rises seldom. Each rise can cost other processes an attempt.</summary>
     private static long StepOf(long revision) => revision - (revision % ClockFloor.Step);
 
     private static long Scaled(long revision) => Math.Min(revision, MaxRevision) * OffsetsPerRevision;

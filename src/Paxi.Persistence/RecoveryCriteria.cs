@@ -9,7 +9,7 @@ namespace Paxi.Persistence;
 /// </summary>
 internal sealed class RecoveryCriteria
 {
-    /// <summary>Forgetting is safe. At worst, a recovery that is in progress fails once.</summary>
+    /// <summary>The table is cleared at this size. At worst, a recovery in progress then fails once.</summary>
     private const int Capacity = 10_000;
 
     private readonly ConcurrentDictionary<string, SnapshotSelectionCriteria> _custom = new();

@@ -188,7 +188,7 @@ internal sealed class SnapshotSet(IPaxiClient client, string prefix, string pers
         }
     }
 
-    /// <summary>An upload is abandoned, or belongs to a writer on another node, whose save then fails.</summary>
+    /// <summary>Removes unfinished uploads. If another node is still writing one, its save fails.</summary>
     private async Task AbortUploadsAsync(CancellationToken cancellation)
     {
         await foreach (var upload in client.ScanAsync(_uploads, cancellation: cancellation).ConfigureAwait(false))

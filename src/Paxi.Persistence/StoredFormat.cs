@@ -6,10 +6,10 @@ using Paxi.Shared;
 
 namespace Paxi.Persistence;
 
-/// <summary>What the stored forms of events, tags and snapshots share.</summary>
+/// <summary>The key names and encodings that stored events, tags and snapshots share.</summary>
 internal static partial class StoredFormat
 {
-    /// <summary>The first byte of an event record, its tags, a pointer to it, and a snapshot.</summary>
+    /// <summary>The format version: the first byte of an event record, its tags, a pointer and a snapshot.</summary>
     public const byte Number = 1;
 
     public const int Digits = 19;

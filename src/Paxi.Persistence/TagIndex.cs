@@ -67,7 +67,7 @@ internal sealed class TagIndex(IPaxiClient client, string root, string? marker =
     {
         await foreach (var page in PagesAsync(TagsBetween(persistenceId, 0, to), cancellation).ConfigureAwait(false))
         {
-            // The tags go after their pointers, so that the next deletion can finish an interrupted one.
+            // The tags are deleted after their pointers, so that the next deletion can finish an interrupted one.
             var keys = page.SelectMany(entry => EventTags.Decode(entry.Key, entry.Value).Distinct
                 .Select(tag => PointersOf(root, tag) + Sortable(OffsetIn(entry.Key))).Append(entry.Key));
             foreach (var step in keys.Select(static key => new DeleteRange(KeyRange.Of(key))).Chunk(KeysPerDelete))

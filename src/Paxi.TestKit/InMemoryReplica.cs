@@ -22,18 +22,18 @@ public sealed class InMemoryReplica : IAsyncDisposable
 
     private InMemoryReplica(ActorSystem system) => _system = system;
 
-    /// <summary>A client beside the replica.</summary>
+    /// <summary>A client in the replica's actor system.</summary>
     public IPaxiClient Client => PaxiExtension.Get(_system).Client;
 
-    /// <summary>Where it listens: the value of <c>Replicas:1.1</c> in the configuration of an application under test.</summary>
+    /// <summary>The replica's address. Use it as <c>Replicas:1.1</c> in the application under test.</summary>
     public string Address => ((ExtendedActorSystem)_system).Provider.DefaultAddress.ToString();
 
-    /// <summary>Starts one, and waits until it takes requests.</summary>
-    /// <param name="protocol">As <c>ProtocolList.Find("paxos")</c>.</param>
-    /// <param name="stateMachine">Makes the empty state machine; null for the key-value store.</param>
+    /// <summary>Starts a replica, and waits until it accepts requests.</summary>
+    /// <param name="protocol">The protocol, such as <c>ProtocolList.Find("paxos")</c>.</param>
+    /// <param name="stateMachine">Creates the empty state machine; null for the key-value store.</param>
     /// <param name="settings">The content of a section <c>paxi</c>, in HOCON.</param>
     /// <exception cref="Actors.Configuration.ConfigurationException">A setting is wrong.</exception>
-    /// <exception cref="TimeoutException">It was not ready within a minute.</exception>
+    /// <exception cref="TimeoutException">The replica was not ready within a minute.</exception>
     public static async Task<InMemoryReplica> StartAsync(
         IProtocol protocol, Func<IStateMachine>? stateMachine = null, string settings = "")
     {
@@ -53,7 +53,7 @@ public sealed class InMemoryReplica : IAsyncDisposable
         }
     }
 
-    /// <summary>Ends the replica; what it stored is gone.</summary>
+    /// <summary>Stops the replica and discards its data.</summary>
     public async ValueTask DisposeAsync() => await _system.Terminate().ConfigureAwait(false);
 
     private static Config Configuration(string settings)

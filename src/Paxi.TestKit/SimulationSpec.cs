@@ -6,13 +6,13 @@ using Akka.TestKit.Xunit2;
 namespace Paxi.TestKit.World;
 
 /// <summary>
-/// Base of tests on a simulated world: Akka's TestKit with probes and <c>ExpectMsg</c>, on virtual time. Nothing runs
-/// by itself: pump with <c>World.Run()</c>, <c>World.Advance(..)</c> or <c>World.Settle()</c> and then expect, or use
-/// <see cref="Expect{T}"/>, which pumps. Akka's own Expect methods read what has arrived; their timeouts are real time.
+/// The base class for tests that use Akka's TestKit in a deterministic simulation, on virtual time. Actors run only
+/// during <c>World.Run()</c>, <c>World.Advance(..)</c>, <c>World.Settle()</c> or <see cref="Expect{T}"/>. Akka's own
+/// Expect methods see only the messages that have already arrived, and their timeouts are in real time.
 /// </summary>
 public abstract class SimulationSpec : Akka.TestKit.Xunit2.TestKit
 {
-    /// <summary>How long, in virtual time, <see cref="Expect{T}"/> waits when nothing else is said.</summary>
+    /// <summary>The default timeout of <see cref="Expect{T}"/>, in virtual time.</summary>
     public static readonly TimeSpan DefaultPatience = TimeSpan.FromSeconds(10);
 
     private static readonly Config s_testConfig = ConfigurationFactory
@@ -35,14 +35,12 @@ public abstract class SimulationSpec : Akka.TestKit.Xunit2.TestKit
         World = world;
     }
 
-    /// <summary>The world; the test's own system, <c>Sys</c>, is the first in it.</summary>
+    /// <summary>The simulation. Its first actor system is the test's own, <c>Sys</c>.</summary>
     protected SimulatedWorld World { get; }
 
-    /// <summary>
-    /// Runs the world until a message lies at <paramref name="probe"/> (null: at the test actor) and takes it.
-    /// </summary>
+    /// <summary>Runs the simulation until <paramref name="probe"/> has a message, and returns it.</summary>
     /// <typeparam name="T">The type that the message must have.</typeparam>
-    /// <param name="probe">Whose message.</param>
+    /// <param name="probe">The receiver, or null for the test actor.</param>
     /// <param name="within">Virtual time to wait; <see cref="DefaultPatience"/> when null.</param>
     protected T Expect<T>(TestKitBase? probe = null, TimeSpan? within = null)
     {
@@ -51,7 +49,7 @@ public abstract class SimulationSpec : Akka.TestKit.Xunit2.TestKit
         return receiver.ExpectMsg<T>(TimeSpan.Zero);
     }
 
-    /// <summary>Runs the world for <paramref name="span"/> of virtual time and checks that nothing came.</summary>
+    /// <summary>Runs the simulation for <paramref name="span"/>, and asserts that no message arrives.</summary>
     protected void ExpectNothing(TimeSpan span, TestKitBase? probe = null)
     {
         var receiver = probe ?? this;

@@ -26,12 +26,12 @@ internal static class ClockFloor
     /// <summary>The highest floor that the store accepts.</summary>
     public const long Max = 1L << 58;
 
-    /// <summary>About one second of the clock.</summary>
+    /// <summary>The unit to which floors are rounded, which is about one second of the clock.</summary>
     public const long Step = 1 << 20;
 
     private const long Lead = TimeSpan.MicrosecondsPerDay;
 
-    /// <summary>Allows for the numbers that followed a known one, if the clock cannot.</summary>
+    /// <summary>Added to a known number that is ahead of the clock, to skip any numbers issued after it.</summary>
     private const long Margin = 1_000_000_000;
 
     public static long Microseconds(DateTimeOffset time) =>
@@ -46,8 +46,8 @@ internal static class ClockFloor
         IsAhead(known, now) ? Math.Min(known, Max - Margin) + Margin : At(now);
 
     /// <summary>
-    /// What a saved number may have become. One that was ahead keeps its lead, because the clock that made it has run
-    /// on, and the same file may have been restored before.
+    /// Estimates how far a number in a backup may have advanced since. A number that was ahead of the clock stays as
+    /// far ahead, because the clock that issued it has kept running, and the file may have been restored before.
     /// </summary>
     /// <param name="savedAt">In microseconds; null if it is not known.</param>
     public static long Aged(long saved, long? savedAt, DateTimeOffset now)
@@ -67,8 +67,8 @@ internal static class ClockFloor
     /// <summary>The next floor that applies in full to existing keys.</summary>
     public static long RoundUp(long floor) => OfExistingKeys(floor + Step - 1);
 
-    /// <summary>Null unless JavaScript cannot read the numbers above the floor.</summary>
-    /// <param name="name">What has that value, as the subject of a sentence.</param>
+    /// <summary>Returns a warning if JavaScript cannot represent the numbers above the floor, or else null.</summary>
+    /// <param name="name">The name of the value, which starts the warning.</param>
     public static string? PrecisionWarning(string name, long floor) => floor < MaxExact ? null
         : $"{name} is {floor}, which is not below 2^53, so JavaScript cannot tell the following numbers apart; "
             + "HTTP clients must parse revisions and fencing tokens as 64-bit integers";

@@ -6,12 +6,12 @@ using System.Text;
 namespace Paxi.Shared;
 
 /// <summary>
-/// Makes one part of a key of any text: never empty, without a slash, valid UTF-8, short, and different for different texts.
-/// Processes of all versions must come to the same key, so the form is fixed.
+/// Encodes any text as one segment of a key. The result is short, non-empty, valid UTF-8, has no slash, and differs for
+/// different texts. The encoding must never change, because all releases must compute the same key.
 /// </summary>
 internal static class SafeName
 {
-    /// <summary>With the longest name it leaves room, in a key of 1,024 bytes, for what is put behind that.</summary>
+    /// <summary>Together with the longest name, this leaves room for a suffix in a key of 1,024 bytes.</summary>
     public const int MaxPrefixBytes = 256;
 
     private const int MaxBytes = 700;
@@ -53,7 +53,7 @@ internal static class SafeName
         return safe.ToString();
     }
 
-    /// <exception cref="ArgumentException">It is null or too long.</exception>
+    /// <exception cref="ArgumentException">The prefix is null or too long.</exception>
     public static string CheckPrefix(string prefix, string parameter) =>
         prefix is not null && Encoding.UTF8.GetByteCount(prefix) <= MaxPrefixBytes
             ? prefix

@@ -9,8 +9,8 @@ namespace Paxi.Shared;
 internal readonly record struct ErasedList(long Epoch, long Previous, ReadOnlyMemory<byte> Keys);
 
 /// <summary>
-/// The records of the sweeps of WPaxos. The epochs copy them to a voter that has missed sweeps, without reading the
-/// keys or the sessions. Each value begins with the format, which is 1.
+/// The journal records of a WPaxos sweep, which erases the logs of deleted keys (see SweepMessages.cs). The membership
+/// code copies them, unparsed, to a voter that has missed sweeps. Each value begins with the format version, 1.
 /// <code>
 /// table 5   step u64     (key, truncated varint, last varint)*   a part of the list of keys to erase
 /// table 6   "seal"       epoch varint, sweep u64                 the list is complete, and that epoch may erase it

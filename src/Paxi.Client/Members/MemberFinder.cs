@@ -20,10 +20,10 @@ namespace Paxi.Client.Members;
 /// </summary>
 internal sealed class MemberFinder : UntypedActor, IWithTimers
 {
-    /// <summary>Round trips that are measured at once, because the first ones include compilation.</summary>
+    /// <summary>The number of round trips measured at the start. The first ones include JIT compilation.</summary>
     private const int FirstSamples = 3;
 
-    /// <summary>One more is measured in each refresh up to this number. After that the nearest zone is fixed.</summary>
+    /// <summary>Each refresh measures one more round trip, up to this number. Then the nearest zone is fixed.</summary>
     private const int MaxSamples = 8;
 
     /// <summary>How many refreshes in a row may fail before they are repeated at the usual interval.</summary>
@@ -52,7 +52,7 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
     /// <summary>The replicas that are still to be asked in this refresh.</summary>
     private Queue<Address> _sources = new();
 
-    /// <summary>The client's list. It is empty while the first commands wait for it.</summary>
+    /// <summary>The list last sent to the client. It is empty while the first commands wait for it.</summary>
     private ImmutableArray<Member> _listed;
     private int _failures;
 

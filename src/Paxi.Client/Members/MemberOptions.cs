@@ -17,7 +17,7 @@ internal sealed record MemberOptions
     /// <summary>Whether the client also uses addresses that it was not given.</summary>
     public bool LearnsMembers { get; init; } = true;
 
-    /// <summary>The client's zone. Null for that of the first address if it has an ID, or else the nearest.</summary>
+    /// <summary>The client's zone. Null means the first address's zone if it has an ID, or else the nearest.</summary>
     public int? Zone { get; init; }
 
     public static MemberOptions Of(PaxiSettings settings) =>

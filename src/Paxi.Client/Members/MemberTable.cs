@@ -76,7 +76,7 @@ internal sealed class MemberTable(ImmutableArray<Member> configured, MemberOptio
         _roundTrips[address] = (time < shortest ? time : shortest, samples + 1);
     }
 
-    /// <summary>The listed replicas with fewer samples of the round trip, if the zone depends on them.</summary>
+    /// <summary>The replicas that need more round-trip samples before the nearest zone can be chosen.</summary>
     public IEnumerable<Address> Unmeasured(int samples) =>
         SeeksNearestZone && Announced.DistinctBy(static replica => replica.Id.Zone).Count() > 1
             ? List().Select(static one => one.Address)
