@@ -148,5 +148,6 @@ public static class DetectorWire
         writer.Bool(message.Agrees);
     }
 
-    private static PollAnswer ReadPollAnswer(ref WireReader reader, ReplicaId from) => new(from, reader.VarInt(), reader.Bool());
+    private static PollAnswer ReadPollAnswer(ref WireReader reader, ReplicaId from) =>
+        new(from, reader.VarInt(), reader.Bool());
 }

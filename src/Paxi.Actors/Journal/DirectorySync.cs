@@ -26,7 +26,8 @@ public static class DirectorySync
     /// <exception cref="IOException">The disk failed.</exception>
     public static void One(string path)
     {
-        if (OperatingSystem.IsWindows() || Open(Encoding.UTF8.GetBytes(path + '\0'), 0) is not (>= 0 and var descriptor))
+        if (OperatingSystem.IsWindows()
+            || Open(Encoding.UTF8.GetBytes(path + '\0'), 0) is not (>= 0 and var descriptor))
         {
             return;
         }

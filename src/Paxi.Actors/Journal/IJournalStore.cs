@@ -17,7 +17,8 @@ public interface IJournalStore : IDisposable
     /// As <see cref="Read"/>, without waiting for commits that are under way: what was reported durable before the call is there, and what was not may be.
     /// </summary>
     /// <exception cref="JournalException">What was stored is damaged; the message names what and where.</exception>
-    IEnumerable<KeyValuePair<byte[], byte[]>> ReadDurable(byte table, ReadOnlyMemory<byte> from = default) => Read(table, from);
+    IEnumerable<KeyValuePair<byte[], byte[]>> ReadDurable(byte table, ReadOnlyMemory<byte> from = default) =>
+        Read(table, from);
 
     /// <summary>
     /// As <see cref="Read"/>, for the keys below <paramref name="until"/>. The built-in stores do not touch a record
@@ -50,7 +51,8 @@ public interface IJournalStore : IDisposable
 /// </param>
 /// <param name="Key">The key; for a range the first key that goes.</param>
 /// <param name="Value">The value of a put; for a range the first key that stays; else empty.</param>
-public readonly record struct JournalWrite(JournalWriteKind Kind, byte Table, ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value)
+public readonly record struct JournalWrite(
+    JournalWriteKind Kind, byte Table, ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value)
 {
     /// <summary>Whether the kernel's log has made this write. It is not stored.</summary>
     internal bool IsOfLog { get; private init; }
@@ -63,7 +65,8 @@ public readonly record struct JournalWrite(JournalWriteKind Kind, byte Table, Re
         new(JournalWriteKind.Put, table, key, value);
 
     /// <summary>Takes a key away; nothing happens when it is not there.</summary>
-    public static JournalWrite Delete(byte table, ReadOnlyMemory<byte> key) => new(JournalWriteKind.Delete, table, key, default);
+    public static JournalWrite Delete(byte table, ReadOnlyMemory<byte> key) =>
+        new(JournalWriteKind.Delete, table, key, default);
 
     /// <summary>Takes away every key from <paramref name="from"/> on and below <paramref name="until"/>.</summary>
     public static JournalWrite DeleteRange(byte table, ReadOnlyMemory<byte> from, ReadOnlyMemory<byte> until) =>

@@ -60,7 +60,8 @@ internal sealed class JournalDirectory : IDisposable
         }
         catch (Exception cause) when (cause is IOException or UnauthorizedAccessException)
         {
-            throw new JournalException($"{path} cannot be used for the journal of {identity}: {OneLine(cause.Message)}", cause);
+            throw new JournalException(
+                $"{path} cannot be used for the journal of {identity}: {OneLine(cause.Message)}", cause);
         }
     }
 
@@ -132,7 +133,8 @@ internal sealed class JournalDirectory : IDisposable
         if (format != JournalIdentity.Format)
         {
             throw new JournalException(string.Create(CultureInfo.InvariantCulture,
-                $"{path} has the journal format {format}; this program reads and writes format {JournalIdentity.Format}"));
+                $"{path} has the journal format {format}; "
+                + $"this program reads and writes format {JournalIdentity.Format}"));
         }
 
         ChangedSetting? gridMismatch = null;
@@ -182,7 +184,8 @@ internal sealed class JournalDirectory : IDisposable
 
     /// <summary>EWOULDBLOCK of Linux or of macOS, or a sharing violation of Windows; a read-only or full disk has another number.</summary>
     internal static bool IsLockedByAnother(IOException cause) =>
-        cause.HResult == (OperatingSystem.IsWindows() ? unchecked((int)0x80070020) : OperatingSystem.IsLinux() ? 11 : 35);
+        cause.HResult == (OperatingSystem.IsWindows() ? unchecked((int)0x80070020)
+            : OperatingSystem.IsLinux() ? 11 : 35);
 
     private void Claim(JournalIdentity identity, bool isNew)
     {
@@ -193,7 +196,8 @@ internal sealed class JournalDirectory : IDisposable
         }
 
         File.WriteAllText(
-            System.IO.Path.Combine(Path, ProcessFile), Environment.ProcessId.ToString(CultureInfo.InvariantCulture) + "\n");
+            System.IO.Path.Combine(Path, ProcessFile),
+            Environment.ProcessId.ToString(CultureInfo.InvariantCulture) + "\n");
     }
 
     private void WriteIdentity(JournalIdentity identity)

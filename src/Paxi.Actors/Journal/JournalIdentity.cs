@@ -21,7 +21,8 @@ public sealed record JournalIdentity(ReplicaId Replica, string Algorithm, string
 
     /// <summary>The identity file's text: one line.</summary>
     internal string ToText() =>
-        string.Create(CultureInfo.InvariantCulture, $"{Header} format={Format} replica={Replica} algorithm={Algorithm}{(Settings.Length > 0 ? " " : "")}{Settings}\n");
+        string.Create(CultureInfo.InvariantCulture, $"{Header} format={Format} replica={Replica} algorithm={Algorithm}")
+        + (Settings.Length > 0 ? $" {Settings}\n" : "\n");
 
     /// <summary>Whether a placement in the journal's epoch replaces the setting.</summary>
     internal bool IsPlacementSetting(string key) => Algorithm == "wpaxos" && key is "grid.fz" or "grid.fn";
@@ -41,8 +42,10 @@ public sealed record JournalIdentity(ReplicaId Replica, string Algorithm, string
         }
     }
 
-    private static Dictionary<string, string> Pairs(string settings) => settings.Split(' ', StringSplitOptions.RemoveEmptyEntries)
-        .Select(static pair => pair.Split('=', 2)).ToDictionary(static pair => pair[0], static pair => pair.Length > 1 ? pair[1] : "", StringComparer.Ordinal);
+    private static Dictionary<string, string> Pairs(string settings) => settings
+        .Split(' ', StringSplitOptions.RemoveEmptyEntries)
+        .Select(static pair => pair.Split('=', 2))
+        .ToDictionary(static pair => pair[0], static pair => pair.Length > 1 ? pair[1] : "", StringComparer.Ordinal);
 
     /// <summary>The inverse of <see cref="ToText"/>; false when the text is not an identity of any format.</summary>
     internal static bool TryParse(string text, out JournalIdentity? identity, out int format)

@@ -24,7 +24,8 @@ internal static class JournalRecovery
         {
             if (mark.Commits > 0)
             {
-                using var found = RocksDb.OpenReadOnly(RocksDbTuning.Options().SetCreateIfMissing(false), directory.Database, false);
+                using var found = RocksDb.OpenReadOnly(
+                    RocksDbTuning.Options().SetCreateIfMissing(false), directory.Database, false);
                 CheckManifest(directory, Read(found, directory, mark).Commits);
             }
 
@@ -38,7 +39,8 @@ internal static class JournalRecovery
         {
             database?.Dispose();
             throw new JournalException(
-                $"{directory.Database}: the journal cannot be opened: {JournalDirectory.OneLine(cause.Message)}", cause);
+                $"{directory.Database}: the journal cannot be opened: {JournalDirectory.OneLine(cause.Message)}",
+                cause);
         }
         catch (JournalException)
         {
@@ -95,8 +97,8 @@ internal static class JournalRecovery
         {
             throw new JournalException(string.Create(CultureInfo.InvariantCulture,
                 $"{directory.Database}: the log is damaged or truncated after commit {commits}: "
-                + $"commits {commits + 1} to {mark.Commits} ")
-                + string.Create(CultureInfo.InvariantCulture, $"({mark.Records - records} records) were synced and cannot be read"));
+                + $"commits {commits + 1} to {mark.Commits} "
+                + $"({mark.Records - records} records) were synced and cannot be read"));
         }
 
         return (commits, records);

@@ -126,7 +126,8 @@ internal sealed class JournalWriter : IDisposable, IRunnable
             if (_queue.Count == 0 && !_closed)
             {
                 // A wait may end a moment early.
-                var left = TimeSpan.FromSeconds(Math.Max(0.001, SettleSeconds - JournalClock.SecondsSince(_unsettledSince)));
+                var left = TimeSpan.FromSeconds(
+                    Math.Max(0.001, SettleSeconds - JournalClock.SecondsSince(_unsettledSince)));
                 Monitor.Wait(_gate, _unsettled ? left : Timeout.InfiniteTimeSpan);
             }
 
@@ -209,7 +210,8 @@ internal sealed class JournalWriter : IDisposable, IRunnable
         }
         catch (Exception cause)
         {
-            _fault = new JournalException($"the journal cannot write any more: {JournalDirectory.OneLine(cause.Message)}", cause);
+            _fault = new JournalException(
+                $"the journal cannot write any more: {JournalDirectory.OneLine(cause.Message)}", cause);
         }
 
         return _fault;

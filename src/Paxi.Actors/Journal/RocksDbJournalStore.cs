@@ -257,7 +257,8 @@ public sealed class RocksDbJournalStore : IJournalStore
         catch (Exception cause) when (cause is RocksDbSharpException or IOException)
         {
             throw new JournalException(
-                $"{_directory.Path}: the journal cannot write any more: {JournalDirectory.OneLine(cause.Message)}", cause);
+                $"{_directory.Path}: the journal cannot write any more: {JournalDirectory.OneLine(cause.Message)}",
+                cause);
         }
 
         JournalMetrics.Commits.Add(1, _tag);

@@ -63,7 +63,8 @@ internal sealed class SortedPairs
     public void Delete(ReadOnlySpan<byte> key)
     {
         var head = HeadOf(key);
-        if (BlockOf(head, key) is >= 0 and var number && _blocks[number].CountBelow(head, key) is var index && _blocks[number].IsAt(index, head, key))
+        if (BlockOf(head, key) is >= 0 and var number && _blocks[number].CountBelow(head, key) is var index
+            && _blocks[number].IsAt(index, head, key))
         {
             Remove(number, index, 1);
             Merge(number);
@@ -158,7 +159,9 @@ internal sealed class SortedPairs
         {
             var middle = (low + high) >>> 1;
             var first = _firsts[middle];
-            var isBelow = first == head ? _blocks[middle].Pairs[0].Key.AsSpan().SequenceCompareTo(key) <= 0 : first < head;
+            var isBelow = first == head
+                ? _blocks[middle].Pairs[0].Key.AsSpan().SequenceCompareTo(key) <= 0
+                : first < head;
             (low, high) = isBelow ? (middle + 1, high) : (low, middle);
         }
 

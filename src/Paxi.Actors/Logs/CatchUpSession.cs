@@ -55,7 +55,8 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
 
     /// <summary>For the status: none, or what is fetched and from whom.</summary>
     public string State => !IsActive ? "none"
-        : Download is { } download ? $"snapshot {download.Slot} from {Peer}, {download.Taken} of {download.Length} bytes"
+        : Download is { } download
+            ? $"snapshot {download.Slot} from {Peer}, {download.Taken} of {download.Length} bytes"
         : _wantsSnapshot ? $"snapshot from {Peer}"
         : $"log from {Peer}";
 
@@ -225,7 +226,8 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
 
             // The first part, perhaps late, and who has it has the rest; or the peer has another snapshot, and nobody the one that was begun.
             _peer = context.Quorums.IndexOf(chunk.From);
-            isSane = chunk.Length is > 0 and <= LargestSnapshot && !chunk.Bytes.IsEmpty && chunk.Hash.Length == SnapshotHeader.HashBytes;
+            isSane = chunk.Length is > 0 and <= LargestSnapshot && !chunk.Bytes.IsEmpty
+                && chunk.Hash.Length == SnapshotHeader.HashBytes;
             Download = new SnapshotDownload(chunk);
         }
 
@@ -249,7 +251,9 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
         }
 
         _fruitless++;
-        Wait = _isRefused ? Wait : TimeSpan.FromTicks(Math.Min(2 * Wait.Ticks, LongestWait * options.RetransmitInterval.Ticks));
+        Wait = _isRefused
+            ? Wait
+            : TimeSpan.FromTicks(Math.Min(2 * Wait.Ticks, LongestWait * options.RetransmitInterval.Ticks));
         Download?.AskAgain();
         if ((Download is null && !IsTakingOver) || _fruitless % TriesForSnapshot == 0)
         {
@@ -285,6 +289,7 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
     }
 
     /// <summary>The same one where there is no other.</summary>
-    private int Next(int peer) => Enumerable.Range(peer + 1, context.Members.Length).Select(next => next % context.Members.Length)
+    private int Next(int peer) => Enumerable.Range(peer + 1, context.Members.Length)
+        .Select(next => next % context.Members.Length)
         .FirstOrDefault(next => MayAsk(context.Members[next]), peer);
 }

@@ -112,7 +112,8 @@ public sealed class LabelledSnapshots : IDisposable
         {
             var label = _labels[++_number] = _learner.Label();
             _due.Begin();
-            _store.Write(_number, Ballot.Zero, () => new LabelledParts(label, _state.BeginSnapshot()), isInstall: false, _self);
+            _store.Write(
+                _number, Ballot.Zero, () => new LabelledParts(label, _state.BeginSnapshot()), isInstall: false, _self);
         }
     }
 
@@ -218,7 +219,8 @@ public sealed class LabelledSnapshots : IDisposable
             DropAbandoned();
             var target = new LabelledTarget(_state.BeginRestore());
             var arrival = new SnapshotArrival(new SnapshotDownload(chunk), target, ++_number);
-            (_incoming, _store.Arriving) = (new Incoming(chunk.From, arrival, target), _number);
+            _store.BeginDownload(_number);
+            _incoming = new Incoming(chunk.From, arrival, target);
         }
 
         if (_incoming?.Peer != chunk.From || !_incoming.Arrival.Download.IsSane(chunk))
@@ -270,14 +272,16 @@ public sealed class LabelledSnapshots : IDisposable
     {
         foreach (var offset in _incoming?.Arrival.Download.Due() ?? [])
         {
-            _context.Links.Send(_incoming!.Peer, new SnapshotRequest(_context.Self, _incoming.Arrival.Download.Slot, offset));
+            _context.Links.Send(
+                _incoming!.Peer, new SnapshotRequest(_context.Self, _incoming.Arrival.Download.Slot, offset));
         }
     }
 
     private void EndDownload()
     {
         _incoming?.Arrival.Dispose();
-        (_incoming, _store.Arriving) = (null, null);
+        _incoming = null;
+        _store.EndDownload();
     }
 
     private sealed record Incoming(ReplicaId Peer, SnapshotArrival Arrival, LabelledTarget Target)

@@ -142,7 +142,8 @@ public static class LogJournal
         var commit = reader.VarInt();
         var count = (int)reader.VarInt();
         var payload = reader.Raw(reader.Remaining);
-        return (new LogEntry(JournalKey.ToInt64(key), ballot, count == 0 ? Batch.NoOp : new Batch(count, payload)), commit);
+        var batch = count == 0 ? Batch.NoOp : new Batch(count, payload);
+        return (new LogEntry(JournalKey.ToInt64(key), ballot, batch), commit);
     }
 
     private static byte[] Number(ulong value)

@@ -13,7 +13,8 @@ public sealed record CatchUp(ReplicaId From, long FirstSlot) : IWireMessage
 /// <param name="Truncated">Entries up to this slot are gone; when that is not below what was asked for, ask for the snapshot.</param>
 /// <param name="Decided">The sender knows that every slot up to this one is decided.</param>
 /// <param name="Entries">Consecutive, from the slot that was asked for.</param>
-public sealed record CatchUpEntries(ReplicaId From, long Truncated, long Decided, IReadOnlyList<LogEntry> Entries) : IWireMessage
+public sealed record CatchUpEntries(ReplicaId From, long Truncated, long Decided, IReadOnlyList<LogEntry> Entries)
+    : IWireMessage
 {
     /// <summary>Another chunk follows without being asked for.</summary>
     public bool HasMore { get; init; }
@@ -29,7 +30,8 @@ internal sealed record SnapshotRequest(ReplicaId From, long Slot, long Offset) :
 /// <param name="Length">Of the whole snapshot, bytes.</param>
 /// <param name="Hash">SHA-256 of the whole snapshot.</param>
 internal sealed record SnapshotChunk(
-    ReplicaId From, long Slot, Ballot Ballot, long Offset, long Length, ReadOnlyMemory<byte> Hash, ReadOnlyMemory<byte> Bytes) : IWireMessage
+    ReplicaId From, long Slot, Ballot Ballot, long Offset, long Length, ReadOnlyMemory<byte> Hash,
+    ReadOnlyMemory<byte> Bytes) : IWireMessage
 {
     public int SizeHint => 128 + Bytes.Length;
 }

@@ -18,7 +18,8 @@ public sealed record LogOptions
         VerifyInterval = Span(paxi, "snapshot.verify-interval", 0, 3_600_000);
         RetransmitInterval = Span(paxi, "retransmit-interval", 1, 600_000);
         LearnerPatience = 2 * Span(paxi, "election-timeout", 2, 600_000);
-        Sessions = new SessionLimits(Whole(paxi, "sessions.max", 1, 1 << 24), Whole(paxi, "sessions.max-outstanding", 1, 1 << 24));
+        Sessions = new SessionLimits(
+            Whole(paxi, "sessions.max", 1, 1 << 24), Whole(paxi, "sessions.max-outstanding", 1, 1 << 24));
     }
 
     /// <summary>Whom the log talks to.</summary>

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Journal;
 
 namespace Paxi.Actors.Logs;
 
@@ -36,7 +37,8 @@ public sealed record LearnerLate(Ballot Ballot) : INoSerializationVerificationNe
 /// <param name="Asked">
 /// Where somebody waits for the results, since this replica proposed it: what was asked for, which is the batch and the reads that took no place in it. Otherwise null.
 /// </param>
-public sealed record Learn(long Slot, Ballot Ballot, Batch Batch, Batch? Asked = null) : INoSerializationVerificationNeeded;
+public sealed record Learn(long Slot, Ballot Ballot, Batch Batch, Batch? Asked = null)
+    : INoSerializationVerificationNeeded;
 
 /// <summary>Acceptor → learner, at a start: stands for a <see cref="Learn"/> of each of these slots, which are durable.</summary>
 /// <param name="Asked">Somebody waits for the results of what this replica proposed; null when nobody waits.</param>
@@ -67,7 +69,13 @@ internal sealed record LogAsked(long FirstSlot) : INoSerializationVerificationNe
 /// <summary>
 /// Acceptor → learner: the log up to this slot is decided and cannot be read, so a snapshot must cover it.
 /// </summary>
-internal sealed record LogLost(long Slot, string Cause) : INoSerializationVerificationNeeded;
+internal sealed record LogLost(long Slot, string Cause) : INoSerializationVerificationNeeded
+{
+    public static LogLost Damaged(long slot, JournalException damage) =>
+        new(slot, $"the decided entry of slot {slot} is damaged: {damage.Message}");
+
+    public static LogLost Uncovered(long slot) => new(slot, $"no snapshot covers the log up to slot {slot}");
+}
 
 /// <summary>
 /// Learner → acceptor, during a repair: hand over again what is decided after this slot, if the log has it.

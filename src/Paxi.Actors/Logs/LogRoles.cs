@@ -40,10 +40,12 @@ public sealed record LogRoles(string Keeper, string? Proposer = null, string Lea
     public bool KeeperReplaysLog { get; init; }
 
     /// <summary>The learner, with the options that the settings give.</summary>
-    public RoleDefinition DefineLearner() => new(Learner, context => LogLearnerActor.Props(context, LogOptions.Create(context.Settings, this)));
+    public RoleDefinition DefineLearner() =>
+        new(Learner, context => LogLearnerActor.Props(context, LogOptions.Create(context.Settings, this)));
 
     /// <summary>For protocols whose members may change; the keeper then takes <see cref="SyncQuery"/> and <see cref="DurableQuery"/> as well.</summary>
-    public RoleDefinition DefineSync() => new(Sync, context => LogSyncActor.Props(context, LogOptions.Create(context.Settings, this)));
+    public RoleDefinition DefineSync() =>
+        new(Sync, context => LogSyncActor.Props(context, LogOptions.Create(context.Settings, this)));
 
     /// <summary>Registers the messages of catch-up and snapshots.</summary>
     /// <param name="firstTag">They take this tag and the next three.</param>

@@ -84,8 +84,9 @@ public class LogStore
     /// <param name="snapshot">The slot of the one there.</param>
     internal LogStore(LogStore last, long snapshot)
     {
-        (_votes, _store, _memoryBytes, _oldest, _durable) = (last._votes, last._store, last._memoryBytes, last._oldest, last._durable);
-        (Truncated, Decided, HighestBallot, Bytes, BytesInMemory) = (last.Truncated, last.Decided, last.HighestBallot, last.Bytes, last.BytesInMemory);
+        (_votes, _store, _memoryBytes) = (last._votes, last._store, last._memoryBytes);
+        (_oldest, _durable, Bytes, BytesInMemory) = (last._oldest, last._durable, last.Bytes, last.BytesInMemory);
+        (Truncated, Decided, HighestBallot) = (last.Truncated, last.Decided, last.HighestBallot);
         (_undecidedBytes, _damaged) = (last._undecidedBytes, last._damaged);
         for (var slot = Math.Max(_durable + 1, _votes.First); slot <= _votes.Last; slot++)
         {
@@ -135,7 +136,8 @@ public class LogStore
     /// all that comes behind it. There is always room for the next slot, and in the place of a vote, so the log goes on.
     /// </summary>
     public bool HasRoomFor(long slot) =>
-        CanHold(slot) && (_undecidedBytes < MostUndecidedBytes || slot <= Decided + 1 || (_votes.Contains(slot) && _votes[slot].IsThere));
+        CanHold(slot) && (_undecidedBytes < MostUndecidedBytes || slot <= Decided + 1
+            || (_votes.Contains(slot) && _votes[slot].IsThere));
 
     /// <summary>The vote of the slot; false when there is none, or none any more.</summary>
     public bool TryGet(long slot, out LogEntry entry)
@@ -336,7 +338,8 @@ public class LogStore
     /// <summary>The oldest decided commands leave memory when there are too many bytes of them; they are in the journal.</summary>
     private void Forget()
     {
-        for (_oldest = Math.Max(_oldest, _votes.First); BytesInMemory > _memoryBytes && _oldest <= Decided && _votes.Contains(_oldest); _oldest++)
+        _oldest = Math.Max(_oldest, _votes.First);
+        for (; BytesInMemory > _memoryBytes && _oldest <= Decided && _votes.Contains(_oldest); _oldest++)
         {
             ref var vote = ref _votes[_oldest];
             if (!vote.IsDurable)
@@ -379,7 +382,8 @@ public class LogStore
     /// A batch that came over the wire is a slice of what it came in, which may be a thousand times as long; kept for as long as the log is, it would keep all of that.
     /// </summary>
     private static Batch Compact(Batch batch) =>
-        MemoryMarshal.TryGetArray(batch.Payload, out var segment) && segment.Array!.Length > (2 * batch.Payload.Length) + 1024
+        MemoryMarshal.TryGetArray(batch.Payload, out var segment)
+        && segment.Array!.Length > (2 * batch.Payload.Length) + 1024
             ? new Batch(batch.Count, batch.Payload.ToArray())
             : batch;
 

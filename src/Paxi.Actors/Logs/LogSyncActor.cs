@@ -140,7 +140,8 @@ public sealed class LogSyncActor : UntypedActor, IWithTimers
         else
         {
             // Somebody of the quorum that answered can tell.
-            var peer = _old.Members.FirstOrDefault(member => member != _context.Self && _answered.Contains(_old.IndexOf(member)), _context.Self);
+            var peer = _old.Members.FirstOrDefault(
+                member => member != _context.Self && _answered.Contains(_old.IndexOf(member)), _context.Self);
             _context.Role(_options.Roles.Learner).Tell(new CommitSeen(_bound, peer), Self);
         }
     }

@@ -52,7 +52,8 @@ public static class LogWire
         writer.Ballot(message.Promised);
     }
 
-    private static SyncAnswer ReadSyncAnswer(ref WireReader reader, ReplicaId from) => new(from, reader.VarInt(), reader.VarInt(), reader.Ballot());
+    private static SyncAnswer ReadSyncAnswer(ref WireReader reader, ReplicaId from) =>
+        new(from, reader.VarInt(), reader.VarInt(), reader.Ballot());
 
     // What replicas of 0.1.0 do not know stands at the end, and only where it says more than its absence.
 
@@ -130,6 +131,7 @@ public static class LogWire
     private static SnapshotChunk ReadSnapshotChunk(ref WireReader reader, ReplicaId from)
     {
         var ballot = reader.Ballot();
-        return new SnapshotChunk(from, reader.VarInt(), ballot, reader.VarInt(), reader.VarInt(), reader.Bytes(), reader.Bytes());
+        return new SnapshotChunk(
+            from, reader.VarInt(), ballot, reader.VarInt(), reader.VarInt(), reader.Bytes(), reader.Bytes());
     }
 }

@@ -47,7 +47,8 @@ public sealed class SlotRing<T>(long first, int largest)
     {
         if (!CanHold(slot))
         {
-            throw new ArgumentOutOfRangeException(nameof(slot), slot, $"slots {First} to {First + largest - 1} can be kept");
+            throw new ArgumentOutOfRangeException(
+                nameof(slot), slot, $"slots {First} to {First + largest - 1} can be kept");
         }
 
         while (slot - First >= _items.Length)

@@ -5,7 +5,8 @@ namespace Paxi.Actors.Logs;
 
 /// <summary>What becomes of a downloaded snapshot: each part goes to the journal and into the state that takes the place of the present one, so none of them is kept in memory.</summary>
 /// <param name="slot">Under which the journal keeps it, where that is not the sender's.</param>
-internal sealed class SnapshotArrival(SnapshotDownload download, ISnapshotTarget target, long? slot = null) : IDisposable
+internal sealed class SnapshotArrival(SnapshotDownload download, ISnapshotTarget target, long? slot = null)
+    : IDisposable
 {
     private readonly SnapshotRows _rows = new(slot ?? download.Slot, download.Ballot);
 

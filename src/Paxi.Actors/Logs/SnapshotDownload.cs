@@ -56,7 +56,8 @@ internal sealed class SnapshotDownload(SnapshotChunk first)
 
     /// <summary>Whether the part belongs here, and is what no correct peer would have sent otherwise.</summary>
     public bool IsSane(SnapshotChunk chunk) =>
-        chunk.Length == Length && chunk.Hash.Span.SequenceEqual(Hash.Span) && chunk.Offset % ChunkBytes == 0 && chunk.Offset < Length
+        chunk.Length == Length && chunk.Hash.Span.SequenceEqual(Hash.Span)
+        && chunk.Offset % ChunkBytes == 0 && chunk.Offset < Length
         && chunk.Bytes.Length == Math.Min(ChunkBytes, Length - chunk.Offset);
 
     /// <summary>The parts that are next in order now that this one is here; none when it came too early, or again.</summary>

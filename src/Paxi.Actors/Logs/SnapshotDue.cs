@@ -55,7 +55,8 @@ internal sealed class SnapshotDue(LogOptions options, int place, int members, bo
         Add(LogGrowth.Of(entry, writes));
         var part = _isFirst ? _first : _sooner;
         var slots = entry.Slot - Math.Max(last, _failed);
-        var least = Math.Max(length / Share, isOnDisk && length >= CostlyBytes ? Math.Min(length * Share, MostSparingBytes) : 0);
+        var least = Math.Max(
+            length / Share, isOnDisk && length >= CostlyBytes ? Math.Min(length * Share, MostSparingBytes) : 0);
         if (isOnDisk && length > MostSparingBytes && _log.Commands < FewCommands && !keepsOlderLog)
         {
             least = Math.Max(least, Math.Min(length, MaxLongLogBytes));

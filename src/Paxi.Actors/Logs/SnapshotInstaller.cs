@@ -4,6 +4,7 @@ using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
+using Paxi.Shared;
 
 namespace Paxi.Actors.Logs;
 
@@ -101,7 +102,8 @@ internal sealed class SnapshotInstaller(
     public void EndDownload()
     {
         Dispose();
-        (_arrival, _store.Arriving) = (null, null);
+        _arrival = null;
+        _store.EndDownload();
         snapshots.ReportAvailability();
     }
 
@@ -115,7 +117,7 @@ internal sealed class SnapshotInstaller(
             EndDownload();
             unused = _store.DropUnused();
             _arrival = new SnapshotArrival(download, applied.State.BeginRestore());
-            _store.Arriving = download.Slot;
+            _store.BeginDownload(download.Slot);
             snapshots.ReportAvailability();
         }
 
@@ -137,8 +139,8 @@ internal sealed class SnapshotInstaller(
                 fetcher.RequestNext();
             }
         }
-        catch (Exception fault)
-            when (fault is WireFormatException || (repair.IsDiverged && fault is not OutdatedMachineException))
+        catch (Exception fault) when (fault is WireFormatException
+            || (repair.IsDiverged && fault is not (OutdatedMachineException or InvariantException)))
         {
             // A diverged state is discarded anyway, so an exception from its state machine must not stop a voter.
             host.Log.Warning("Refused a snapshot of slot {0} from {1}: {2}", download.Slot, chunk.From, fault.Message);

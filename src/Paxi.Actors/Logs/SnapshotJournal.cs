@@ -154,7 +154,8 @@ internal static class SnapshotJournal
         }
         catch (WireFormatException damage)
         {
-            throw new JournalException($"the snapshot of slot {header.Slot} in the journal cannot be read: {damage.Message}", damage);
+            throw new JournalException(
+                $"the snapshot of slot {header.Slot} in the journal cannot be read: {damage.Message}", damage);
         }
     }
 

@@ -4,6 +4,7 @@ using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Stamps;
 using Paxi.Actors.StateMachines;
+using Paxi.Shared;
 
 namespace Paxi.Actors.Logs;
 
@@ -12,7 +13,8 @@ namespace Paxi.Actors.Logs;
 /// before it as long as somebody downloads that.
 /// </summary>
 /// <param name="failed">Told the slot of a snapshot that was given up because the state machine threw, and what it threw.</param>
-internal sealed class SnapshotStore(ReplicaContext context, LogOptions options, Func<TimeSpan> now, Action<long, Exception> failed) : IDisposable
+internal sealed class SnapshotStore(
+    ReplicaContext context, LogOptions options, Func<TimeSpan> now, Action<long, Exception> failed) : IDisposable
 {
     /// <summary>An older snapshot that nobody has asked for in this time goes with the next one.</summary>
     private static readonly TimeSpan KeepTime = TimeSpan.FromSeconds(10);
@@ -63,7 +65,7 @@ internal sealed class SnapshotStore(ReplicaContext context, LogOptions options, 
     public SnapshotHeader? Intact => _stored is [.., { IsDamaged: false } newest] ? newest.Header : null;
 
     /// <summary>The slot of a snapshot whose parts come from another replica; they stay.</summary>
-    public long? Arriving { get; set; }
+    public long? Arriving { get; private set; }
 
     /// <summary>Whether an own snapshot of that slot may count; else it waits for <see cref="Resume"/>. Null: always.</summary>
     public Func<long, bool>? MayCount { get; set; }
@@ -151,6 +153,20 @@ internal sealed class SnapshotStore(ReplicaContext context, LogOptions options, 
             writing.Owed += 2 * bytes;
         }
     }
+
+    /// <summary>Call this before the first chunk of a download is written. Chunks are stored by their slot.</summary>
+    public void BeginDownload(long slot)
+    {
+        if (slot <= Intact?.Slot)
+        {
+            throw new InvariantException("a download is newer than the stored snapshot",
+                $"the chunks of slot {slot} would be written while the snapshot of slot {DurableSlot} is intact");
+        }
+
+        Arriving = slot;
+    }
+
+    public void EndDownload() => Arriving = null;
 
     /// <summary>All parts of a downloaded snapshot are handed to the journal: makes it count. <see cref="OnPersisted"/> tells when it does.</summary>
     public void Install(SnapshotHeader header, int chunkBytes, IActorRef self)
@@ -246,7 +262,9 @@ internal sealed class SnapshotStore(ReplicaContext context, LogOptions options, 
         }
 
         var header = asked.Header;
-        var offset = request.Slot == header.Slot && request.Offset >= 0 && request.Offset < header.Length ? request.Offset : 0;
+        var offset = request.Slot == header.Slot && request.Offset >= 0 && request.Offset < header.Length
+            ? request.Offset
+            : 0;
         asked.AskedAt = now();
         if (ReadPart(asked, (int)(offset / asked.ChunkBytes)) is { } part)
         {
@@ -256,7 +274,8 @@ internal sealed class SnapshotStore(ReplicaContext context, LogOptions options, 
             }
 
             context.Links.Send(request.From, new SnapshotChunk(
-                context.Self, header.Slot, header.Ballot, offset, header.Length, header.Hash, part.AsMemory((int)(offset % asked.ChunkBytes))));
+                context.Self, header.Slot, header.Ballot, offset, header.Length, header.Hash,
+                part.AsMemory((int)(offset % asked.ChunkBytes))));
         }
     }
 
@@ -266,7 +285,7 @@ internal sealed class SnapshotStore(ReplicaContext context, LogOptions options, 
     public void Stay(long firstSlot)
     {
         var last = _stored.FindLastIndex(stored => stored.Header.Slot < firstSlot);
-        if (last >= 0 && _stored.FindIndex(static stored => stored.AskedAt is not null) is var taken && taken >= 0 && taken <= last)
+        if (_stored.Take(last + 1).Any(static stored => stored.AskedAt is not null))
         {
             _stored[last].AskedAt = now();
         }
@@ -351,7 +370,8 @@ internal sealed class SnapshotStore(ReplicaContext context, LogOptions options, 
             writes.Add(rows.Add(writing.Buffer.WrittenMemory));
             writing.Owed = Math.Max(0, writing.Owed - options.ChunkBytes);
         }
-        while (writing is { Owed: > 0, Parts: not null } && (writes.Count + 1L) * options.ChunkBytes <= MostBytesAtOnce);
+        while (writing is { Owed: > 0, Parts: not null }
+            && (writes.Count + 1L) * options.ChunkBytes <= MostBytesAtOnce);
 
         context.Journal.Tell(new Persist(before is null ? writes : [.. before, .. writes], writing), self);
     }
@@ -379,6 +399,14 @@ internal sealed class SnapshotStore(ReplicaContext context, LogOptions options, 
 
     private void Complete(Writing writing, SnapshotHeader header, IActorRef self)
     {
+        // The log may be truncated up to the stored snapshot, so an older one would lose the slots in between. A
+        // damaged snapshot is exempt: its repair may install an older one, and then fetch those slots.
+        if (header.Slot < Intact?.Slot)
+        {
+            throw new InvariantException("a snapshot never replaces a newer one",
+                $"the snapshot of slot {header.Slot} would replace that of slot {DurableSlot}");
+        }
+
         (writing.Header, _counting, _isCountingDamaged) = (header, header.Slot, false);
         if (!writing.IsInstall)
         {
@@ -387,7 +415,8 @@ internal sealed class SnapshotStore(ReplicaContext context, LogOptions options, 
         }
 
         var slots = writing.Others.Select(static stored => stored.Header.Slot);
-        context.Journal.Tell(new Persist(SnapshotJournal.Complete(header, Arriving is { } slot ? slots.Append(slot) : slots), writing), self);
+        var writes = SnapshotJournal.Complete(header, Arriving is { } slot ? slots.Append(slot) : slots);
+        context.Journal.Tell(new Persist(writes, writing), self);
     }
 
     private sealed class Stored(SnapshotHeader header, int chunkBytes)

@@ -13,7 +13,8 @@ namespace Paxi.Actors.Rounds;
 /// <param name="Sequence">Its number in the session.</param>
 /// <param name="Given">What a replica had given the client along with <see cref="CommandStatus.Continue"/>; empty when the command comes for the first time.</param>
 /// <param name="Body">The command, without that.</param>
-public readonly record struct ClientRequest(ulong Session, long Sequence, ReadOnlyMemory<byte> Given, ReadOnlyMemory<byte> Body);
+public readonly record struct ClientRequest(
+    ulong Session, long Sequence, ReadOnlyMemory<byte> Given, ReadOnlyMemory<byte> Body);
 
 /// <summary>
 /// For a role that serves each command by itself, in any order: takes the batches of the gateway apart, bounds what is under way, and sends the answers of a turn together. There is no session table: whatever tells a repeated command
@@ -37,7 +38,8 @@ public sealed class RequestDesk(ReplicaContext context, int maxCommands, long ma
         ArgumentNullException.ThrowIfNull(batch);
         if (Open > 0 && (isLate || Open + batch.Count > maxCommands || _bytes + batch.Payload.Length > maxBytes))
         {
-            context.Role(KernelRoles.Gateway).Tell(new ProposalRefused(batch, RefusalReason.Overloaded, null), ActorRefs.NoSender);
+            context.Role(KernelRoles.Gateway)
+                .Tell(new ProposalRefused(batch, RefusalReason.Overloaded, null), ActorRefs.NoSender);
             return [];
         }
 
@@ -63,7 +65,8 @@ public sealed class RequestDesk(ReplicaContext context, int maxCommands, long ma
     }
 
     /// <inheritdoc cref="Answer(in ClientRequest, CommandStatus, ReadOnlySpan{byte})"/>
-    public void Answer(in ClientRequest request, CommandStatus status, string reason) => Answer(request, status, Encoding.UTF8.GetBytes(reason));
+    public void Answer(in ClientRequest request, CommandStatus status, string reason) =>
+        Answer(request, status, Encoding.UTF8.GetBytes(reason));
 
     /// <summary>It is not answered: the client asks again.</summary>
     public void Drop(in ClientRequest request)
@@ -78,7 +81,8 @@ public sealed class RequestDesk(ReplicaContext context, int maxCommands, long ma
         if (_results is { } results)
         {
             _results = null;
-            context.Role(KernelRoles.Gateway).Tell(new Executed(0, Ballot.Zero, 0, results.ToBlocks()), ActorRefs.NoSender);
+            context.Role(KernelRoles.Gateway)
+                .Tell(new Executed(0, Ballot.Zero, 0, results.ToBlocks()), ActorRefs.NoSender);
         }
     }
 

@@ -27,14 +27,17 @@ public sealed class RoundQueue<T>(int pipeline, TimeSpan pace, int maxCount, lon
 
     /// <summary>How long what waits has to wait still; null when nothing waits, or a question must end first.</summary>
     public TimeSpan? Wait(TimeSpan now) =>
-        _waiting.Count == 0 || Open >= pipeline ? null : Pacing.Wait(Open == 0, _waiting.Count >= maxCount || _bytes >= maxBytes, _beganAt, pace, now);
+        _waiting.Count == 0 || Open >= pipeline
+            ? null
+            : Pacing.Wait(Open == 0, _waiting.Count >= maxCount || _bytes >= maxBytes, _beganAt, pace, now);
 
     /// <summary>The oldest, and those behind it as far as they fit, for a question that begins now.</summary>
     public List<T> Take(TimeSpan now)
     {
         var taken = new List<T>(Math.Min(_waiting.Count, maxCount));
         var bytes = 0L;
-        while (taken.Count < maxCount && _waiting.TryPeek(out var next) && (taken.Count == 0 || bytes + next.Bytes <= maxBytes))
+        while (taken.Count < maxCount && _waiting.TryPeek(out var next)
+            && (taken.Count == 0 || bytes + next.Bytes <= maxBytes))
         {
             _waiting.Dequeue();
             taken.Add(next.Request);

@@ -15,7 +15,8 @@ namespace Paxi.Actors.Rounds;
 /// <param name="name">The role's; seeds the numbers.</param>
 /// <param name="interval">A member that is silent is asked again after half of this to all of it, and later where answers take longer.</param>
 /// <param name="patience">A question that is open for so long is given up, once all were asked; at least the interval.</param>
-public sealed class RoundTable(ReplicaContext context, IWithTimers role, string name, TimeSpan interval, TimeSpan patience)
+public sealed class RoundTable(
+    ReplicaContext context, IWithTimers role, string name, TimeSpan interval, TimeSpan patience)
 {
     /// <summary>However long a question was open, a lost message is made up for after two intervals.</summary>
     private const int MostUsualAge = 2;

@@ -28,7 +28,9 @@ internal static class PaxosJournal
     {
         foreach (var (key, value) in store.Read(LogJournal.StateTable, PromiseKey))
         {
-            return key.AsSpan().SequenceEqual(PromiseKey) ? Ballot.FromPacked(BinaryPrimitives.ReadUInt64LittleEndian(value)) : default;
+            return key.AsSpan().SequenceEqual(PromiseKey)
+                ? Ballot.FromPacked(BinaryPrimitives.ReadUInt64LittleEndian(value))
+                : default;
         }
 
         return default;

@@ -26,7 +26,8 @@ internal static class PaxosMetrics
         Meter.CreateCounter<long>("paxi.paxos.elections", "{election}", "Elections that the replica started");
 
     internal static readonly Counter<long> Resent =
-        Meter.CreateCounter<long>("paxi.paxos.resent", "{message}", "Accepts sent again because they were not answered");
+        Meter.CreateCounter<long>("paxi.paxos.resent", "{message}",
+            "Accepts sent again because they were not answered");
 
     internal static readonly Histogram<int> BatchCommands =
         Meter.CreateHistogram<int>("paxi.paxos.batch", "{command}", "Commands that share a slot");

@@ -30,7 +30,8 @@ public sealed class PaxosProtocol : IProtocol
             DetectorActor.Props(context, PaxosOptions.Create(context.Settings).Detector)),
         new(PaxosRoles.Leader, static context => LeaderActor.Props(context, PaxosOptions.Create(context.Settings))),
         new(PaxosRoles.Acceptor, static context => AcceptorActor.Props(context, PaxosOptions.Create(context.Settings))),
-        new(PaxosRoles.Learner, static context => LogLearnerActor.Props(context, PaxosOptions.Create(context.Settings).Log)),
+        new(PaxosRoles.Learner, static context =>
+            LogLearnerActor.Props(context, PaxosOptions.Create(context.Settings).Log)),
         new(PaxosRoles.Reader, static context => ReaderActor.Props(context, PaxosOptions.Create(context.Settings))),
         PaxosRoles.Log.DefineSync(),
     ];
@@ -50,7 +51,8 @@ public sealed class PaxosProtocol : IProtocol
     public QuorumSystem CreateQuorums(ImmutableArray<ReplicaId> members, Config settings)
     {
         var majority = (members.Length / 2) + 1;
-        return QuorumSystem.Flexible(members, Size(settings, "q1", majority, members.Length), Size(settings, "q2", majority, members.Length));
+        return QuorumSystem.Flexible(
+            members, Size(settings, "q1", majority, members.Length), Size(settings, "q2", majority, members.Length));
     }
 
     public void RegisterMessages(WireRegistry registry) => PaxosWire.Register(registry);

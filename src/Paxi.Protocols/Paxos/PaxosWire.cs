@@ -79,7 +79,8 @@ internal static class PaxosWire
     }
 
     private static Promise ReadPromise(ref WireReader reader, ReplicaId from) => new(
-        from, reader.Ballot(), reader.VarInt(), reader.Bool(), reader.VarInt(), reader.VarInt(), LogWire.ReadEntries(ref reader));
+        from, reader.Ballot(), reader.VarInt(), reader.Bool(), reader.VarInt(), reader.VarInt(),
+        LogWire.ReadEntries(ref reader));
 
     private static void WriteReject(Reject message, WireWriter writer)
     {
@@ -87,7 +88,8 @@ internal static class PaxosWire
         writer.Ballot(message.Promised);
     }
 
-    private static Reject ReadReject(ref WireReader reader, ReplicaId from) => new(from, reader.Ballot(), reader.Ballot());
+    private static Reject ReadReject(ref WireReader reader, ReplicaId from) =>
+        new(from, reader.Ballot(), reader.Ballot());
 
     private static void WriteReadAnswer(ReadAnswer message, WireWriter writer)
     {
@@ -95,5 +97,6 @@ internal static class PaxosWire
         writer.VarInt(message.Slot);
     }
 
-    private static ReadAnswer ReadReadAnswer(ref WireReader reader, ReplicaId from) => new(from, reader.VarInt(), reader.VarInt());
+    private static ReadAnswer ReadReadAnswer(ref WireReader reader, ReplicaId from) =>
+        new(from, reader.VarInt(), reader.VarInt());
 }

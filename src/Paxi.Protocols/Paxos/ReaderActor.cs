@@ -73,8 +73,8 @@ internal sealed class ReaderActor : RoleActor
                 ServeLeaseReads();
                 break;
             case LeadershipWon won:
-                (_leads, _ballot, _barrier, _leaseUntil, _leader) = (true, won.Ballot, won.Barrier, TimeSpan.MinValue, _context.Self);
-                _isTooFar = false;
+                (_leads, _ballot, _barrier, _leader) = (true, won.Ballot, won.Barrier, _context.Self);
+                (_leaseUntil, _isTooFar) = (TimeSpan.MinValue, false);
                 break;
             case LeadershipLost lost:
                 (_leads, _leader) = (false, lost.Leader);
@@ -111,7 +111,8 @@ internal sealed class ReaderActor : RoleActor
             case ReadMode.Leader when Now < _leaseUntil:
                 Read(requests.Batch, _barrier, isLeased: true);
                 break;
-            case ReadMode.Leader or ReadMode.Quorum when _waitingCommands + requests.Batch.Count > _options.MaxWaiting && _waitingCommands > 0:
+            case ReadMode.Leader or ReadMode.Quorum
+                when _waitingCommands + requests.Batch.Count > _options.MaxWaiting && _waitingCommands > 0:
                 Refuse(requests.Batch, RefusalReason.Overloaded);
                 break;
             case ReadMode.Leader:

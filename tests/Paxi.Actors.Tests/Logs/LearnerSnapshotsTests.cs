@@ -1,4 +1,5 @@
 using Paxi.Actors.Logs;
+using Paxi.Actors.Replicas;
 using Xunit;
 using static Paxi.Actors.Tests.Logs.TestLearner;
 
@@ -34,5 +35,57 @@ public sealed class LearnerSnapshotsTests
         }
 
         Assert.Equal([new Installing(true), new Installing(false)], learner.Take<Installing>("proposer"));
+    }
+
+    [Fact]
+    public void A_snapshot_never_replaces_a_newer_one()
+    {
+        using var learner = WithSnapshotOfSlot4();
+        var applied = learner.Parts.Applied;
+        learner.Parts.Snapshots.Store.Write(3, applied.Ballot, applied.State, isInstall: false, learner.Self);
+
+        Assert.ThrowsAny<InvariantViolationException>(learner.Sync);
+        learner.Sync();
+        learner.Restart(isNextEpoch: false);
+        Assert.Equal(4, learner.Parts.Applied.Slot);
+    }
+
+    [Fact]
+    public void A_download_never_overwrites_the_stored_snapshot()
+    {
+        using var learner = WithSnapshotOfSlot4();
+        var store = learner.Parts.Snapshots.Store;
+        Assert.ThrowsAny<InvariantViolationException>(() => store.BeginDownload(4));
+        store.BeginDownload(5);
+        Assert.Equal(5, store.Arriving);
+    }
+
+    [Theory]
+    [InlineData(4)]
+    [InlineData(6)]
+    public void A_damaged_snapshot_may_be_replaced_by_one_that_is_not_newer(long damaged)
+    {
+        using var peer = WithSnapshotOfSlot4();
+        using var learner = new TestLearner(B);
+        learner.LearnTo(damaged);
+        learner.Parts.Snapshots.Write(isInstall: false);
+        learner.Sync();
+        learner.Context.Store.Commit([SnapshotJournal.Drop(damaged)], Assert.Null);
+        learner.Restart(isNextEpoch: false);
+        Assert.Equal((0, damaged), (learner.Parts.Applied.Slot, learner.Parts.SnapshotSlot));
+
+        learner.Parts.Fetcher.Want(damaged, A);
+        learner.Parts.Executor.OnFetched(new CatchUpEntries(A, Truncated: 4, Decided: 4, []));
+        learner.DownloadFrom(peer);
+        learner.Sync();
+        Assert.Equal(4, learner.Parts.Snapshots.Store.Intact?.Slot);
+    }
+
+    private static TestLearner WithSnapshotOfSlot4()
+    {
+        var learner = new TestLearner(A);
+        learner.LearnTo(4);
+        learner.Sync();
+        return learner;
     }
 }
