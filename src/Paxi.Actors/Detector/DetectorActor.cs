@@ -7,9 +7,10 @@ using static Paxi.Actors.Detector.DetectorState;
 namespace Paxi.Actors.Detector;
 
 /// <summary>
-/// Sends and watches heartbeats, and polls the other replicas before an election; see <see cref="Heartbeat"/>. A wrong
-/// suspicion costs an election, never a command. Leases rely on one thing only: the time of a heartbeat is read before
-/// it is sent.
+/// The failure detector. It sends and monitors heartbeats, and runs the pre-vote (a poll) before an election. The file
+/// of <see cref="Heartbeat"/> shows the messages. A wrong suspicion only causes an election, so it cannot lose a
+/// command. A lease counts from a time that is read before its heartbeat is sent. Every acceptor starts its grant after
+/// that time, so no delay can make the leader's lease outlast the grants.
 /// <code>
 /// Idle      -> Watching      Watch, if this replica is a voter
 /// Watching  -> Watching      the leader is silent for an election timeout: a poll begins; a heartbeat ends it
@@ -21,7 +22,7 @@ namespace Paxi.Actors.Detector;
 /// </summary>
 public sealed class DetectorActor : UntypedActor, IWithTimers
 {
-    private const int LargestBackOff = 8;
+    private const int MaxBackOff = 8;
 
     /// <summary>The leader is suspected after this many missed heartbeats. An election waits longer.</summary>
     private const int HeartbeatsMissed = 3;
@@ -44,7 +45,7 @@ public sealed class DetectorActor : UntypedActor, IWithTimers
     private ReplicaId? _heardFrom;
 
     /// <summary>When this replica last gave way to a candidate; null once it has heard a leader.</summary>
-    private TimeSpan? _gaveWayAt;
+    private TimeSpan? _yieldedAt;
     private readonly SentTimes _polls = new();
 
     /// <summary>
@@ -72,12 +73,12 @@ public sealed class DetectorActor : UntypedActor, IWithTimers
     private static TimeSpan Now => Context.System.Scheduler.MonotonicClock;
 
     /// <summary>Whether the promises for a candidate may still be waiting for slow disks or saturated links.</summary>
-    private bool AwaitsCandidate => _gaveWayAt is { } since
+    private bool AwaitsCandidate => _yieldedAt is { } since
         && (_context.Saturation.MayBeQueued(since, Now)
             || (_context.DiskAllowance(_options.ElectionTimeout) is { Ticks: > 0 } allowance
                 && Now - since < _options.ElectionTimeout + allowance));
 
-    /// <summary>The leader's last sign of life: a heartbeat, or the bytes behind which the next one waits.</summary>
+    /// <summary>When the leader last sent a heartbeat, or other data that delays the next heartbeat.</summary>
     private TimeSpan? AliveAt => _heard is { } heard && _heardFrom is { } leader
         ? _context.Saturation.InboundTimeoutStart(heard, leader)
         : _heard;
@@ -146,11 +147,11 @@ public sealed class DetectorActor : UntypedActor, IWithTimers
                 Become(new Campaigning(), null);
                 break;
             case StandDown down:
-                _gaveWayAt = down.Lost ? _gaveWayAt : Now;
+                _yieldedAt = down.Lost ? _yieldedAt : Now;
                 Follow(down.Lost);
                 break;
             case GiveWay when _state is Watching:
-                _gaveWayAt = Now;
+                _yieldedAt = Now;
                 Become(new Watching(), RandomTimeout());
                 break;
             case Eligible eligible:
@@ -183,7 +184,7 @@ public sealed class DetectorActor : UntypedActor, IWithTimers
     private void Follow(bool lost)
     {
         _lost = lost ? Math.Min(_lost + 1, 30) : 0;
-        var factor = Math.Min(1 << Math.Min(_lost, LargestBackOff), LargestBackOff);
+        var factor = Math.Min(1 << Math.Min(_lost, MaxBackOff), MaxBackOff);
         Become(new Watching(), lost ? RandomBelow(factor * _options.ElectionTimeout) : RandomTimeout());
     }
 
@@ -206,7 +207,7 @@ public sealed class DetectorActor : UntypedActor, IWithTimers
             return;
         }
 
-        (_heard, _heardFrom, _gaveWayAt) = (Now, acknowledge.From, null);
+        (_heard, _heardFrom, _yieldedAt) = (Now, acknowledge.From, null);
         Timers.StartSingleTimer(
             HeartbeatLate.Instance, HeartbeatLate.Instance, HeartbeatsMissed * _options.HeartbeatInterval);
         if (acknowledge.Ballot != _leader)
@@ -292,7 +293,8 @@ public sealed class DetectorActor : UntypedActor, IWithTimers
         _context.Links.Send(poll.From, new PollAnswer(_context.Self, poll.Round, agrees));
         if (agrees && _state is Watching { HasYielded: false } watching)
         {
-            // It yields only once. A replica that receives nothing polls forever, and must not block elections.
+            // This replica delays its own poll only once. A peer that receives nothing polls forever, and must not
+            // block elections.
             watching.HasYielded = true;
             watching.EndPoll();
             var half = _options.ElectionTimeout / 2;
@@ -319,7 +321,7 @@ public sealed class DetectorActor : UntypedActor, IWithTimers
 
     private void CampaignIfAgreed(Watching watching)
     {
-        if (_context.Quorums.IsPhase1Quorum(watching.AgreedLately))
+        if (_context.Quorums.IsPhase1Quorum(watching.AgreedRecently))
         {
             _elections++;
             Become(new Campaigning(), null);
@@ -343,7 +345,7 @@ public sealed class DetectorActor : UntypedActor, IWithTimers
         var number = beating.AddHeartbeat(now);
         _context.Role(_options.Responder).Tell(new HeartbeatHeard(_context.Self, ballot, number), Self);
         _context.Links.Broadcast(new Heartbeat(_context.Self, ballot, number));
-        TellContact(beating, now);
+        ReportContact(beating, now);
 
         // An acceptor may have to store a new ballot before it acknowledges the first heartbeat.
         if (!_context.Quorums.IsPhase2Quorum(beating.AliveSince(now - _options.ContactTimeout - _roundTrip, _context))
@@ -377,7 +379,7 @@ public sealed class DetectorActor : UntypedActor, IWithTimers
 
         if (!beating.Contact.Contains(member) || beating.RoundTrip != _roundTrip)
         {
-            TellContact(beating, Now);
+            ReportContact(beating, Now);
         }
 
         if (_options.LeaseHolder is { } holder && isLater)
@@ -386,7 +388,7 @@ public sealed class DetectorActor : UntypedActor, IWithTimers
         }
     }
 
-    private void TellContact(Beating beating, TimeSpan now)
+    private void ReportContact(Beating beating, TimeSpan now)
     {
         var contact = beating.HeardSince(now - _options.ElectionTimeout - _roundTrip, _context);
         if (contact != beating.Contact || _roundTrip != beating.RoundTrip)
@@ -397,7 +399,10 @@ public sealed class DetectorActor : UntypedActor, IWithTimers
         }
     }
 
-    /// <summary>It is bounded, because answers that waited during a pause say nothing about the link.</summary>
+    /// <summary>
+    /// Rounds a round trip down to heartbeat intervals. The result is capped, because answers that waited during a
+    /// pause say nothing about the link.
+    /// </summary>
     private TimeSpan InIntervals(TimeSpan time) =>
         Math.Min(time.Ticks, _options.LongestRoundTrip.Ticks) / _options.HeartbeatInterval.Ticks
         * _options.HeartbeatInterval;

@@ -5,10 +5,11 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Detector;
 
-// Who leads, is it alive, and may somebody else try? For every protocol that elects.
+// Failure detection and pre-vote, for protocols that elect a leader. The detector works with two roles of its replica:
+// the listener runs elections and leads, and the responder is the acceptor.
 //
-// A leader shows itself by heartbeats; the acceptor of each replica acknowledges those that it stands by, so an acknowledgement says more than "alive": it says
-// that nobody with a higher ballot has this acceptor's promise. A leader without fresh acknowledgements of a phase-2 quorum cannot decide anything and steps down.
+// The leader sends heartbeats. An acceptor acknowledges one only if it has not promised a higher ballot. A leader
+// without recent acknowledgements from a phase-2 quorum cannot decide anything, so it steps down (check-quorum).
 //
 //   Detector (leader)      Detector (follower)      Responder (its acceptor)
 //        | Heartbeat -----------> |                        |
@@ -16,102 +17,112 @@ namespace Paxi.Actors.Detector;
 //        |                        | <--------- Acknowledge |   a lease is granted in the same step
 //        | <-------- HeartbeatAck |                        |
 //
-// A follower that hears nothing for an election timeout (drawn from once to twice the setting) does not stand for election at once. It asks the others whether
-// they miss the leader as well, and stands only when a phase-1 quorum does. A replica that cannot hear, but can be heard, therefore never deposes a leader that
-// the others hear, and one that comes back after a partition does not disturb them with a high ballot. This is the pre-vote of Raft
-// (Ongaro, Consensus: Bridging Theory and Practice, 2014, section 9.6), here without a log comparison, which Paxos does not need.
+// A follower that hears no leader for a random time of one to two election timeouts first polls the other replicas. It
+// becomes a candidate only if a phase-1 quorum hears no leader either. So a replica that can send but not receive does
+// not depose a working leader, and one that returns from a partition brings no higher ballot. This is Raft's pre-vote
+// (Ongaro, Consensus: Bridging Theory and Practice, 2014, section 9.6). It compares no logs, because a Paxos candidate
+// learns the entries that it lacks in phase 1.
 //
 //   Detector (suspects)      Detector (another)
 //        | Poll ---------------> |
 //        | <--------- PollAnswer |   agrees: it hears no leader either
 //        | a phase-1 quorum agrees: ElectionDue to the listener
 //
-// A replica that could not serve if it led, for the time being, is not eligible: it agrees to the polls of others and
-// has none of its own.
+// A replica that could not serve requests as the leader is ineligible. It answers polls, but starts none.
 
 /// <summary>The owner of the ballot leads and is alive.</summary>
-/// <param name="Number">Counts the heartbeats of this ballot, from 1.</param>
+/// <param name="Number">The sequence number of the heartbeat within its ballot, from 1.</param>
 public sealed record Heartbeat(ReplicaId From, Ballot Ballot, long Number) : IWireMessage;
 
-/// <summary>The acceptor of <paramref name="From"/> stands by the ballot.</summary>
+/// <summary>Acknowledges a heartbeat: the sender's acceptor has not promised a higher ballot.</summary>
 public sealed record HeartbeatAck(ReplicaId From, Ballot Ballot, long Number) : IWireMessage;
 
-/// <summary>Do you miss the leader too?</summary>
-/// <param name="Round">The asker's number for this question.</param>
+/// <summary>A pre-vote request. It asks whether the receiver has lost contact with the leader too.</summary>
+/// <param name="Round">The request number, which the answer repeats.</param>
 public sealed record Poll(ReplicaId From, long Round) : IWireMessage;
 
-/// <summary>Whether the sender misses the leader too.</summary>
-/// <param name="Round">As in the <see cref="Poll"/> that it answers.</param>
+/// <summary>A pre-vote response. The sender agrees if it has lost contact with the leader too.</summary>
+/// <param name="Round">The number of the <see cref="Poll"/>.</param>
 public sealed record PollAnswer(ReplicaId From, long Round, bool Agrees) : IWireMessage;
 
 // Between the detector and the other roles of its replica.
 
-/// <summary>Listener → detector: watch from now on.</summary>
-/// <param name="IsNew">The replica has never voted: nobody can be leading unless the others know of it, so the first election may be quick.</param>
+/// <summary>Listener → detector: starts monitoring the leader.</summary>
+/// <param name="IsNew">
+/// Whether no leader is expected, as in a new cluster. The first poll then starts early. If there is a leader after
+/// all, the peers refuse that poll.
+/// </param>
 public sealed record Watch(bool IsNew) : INoSerializationVerificationNeeded
 {
-    /// <summary>It led until a moment ago, before the members changed: it asks the others first.</summary>
+    /// <summary>Whether this replica led before the membership change. It then polls before the others do.</summary>
     public bool WasLeading { get; init; }
 }
 
-/// <summary>Listener → detector, at every heartbeat interval while this replica leads: show it.</summary>
+/// <summary>Listener → detector: sends a heartbeat. The leader requests one in every heartbeat interval.</summary>
 public sealed record Beat(Ballot Ballot) : INoSerializationVerificationNeeded;
 
-/// <summary>Listener → detector: this replica stands for election, so it does not poll until <see cref="Beat"/> or <see cref="StandDown"/>.</summary>
+/// <summary>
+/// Listener → detector: this replica is a candidate. The detector is idle until <see cref="Beat"/> or
+/// <see cref="StandDown"/>.
+/// </summary>
 public sealed record Campaign : INoSerializationVerificationNeeded
 {
     public static readonly Campaign Instance = new();
 }
 
-/// <summary>Listener → detector: this replica follows.</summary>
-/// <param name="Lost">It stood for election and did not win; the next try comes later, and later each time.</param>
+/// <summary>Listener → detector: this replica has stepped down, and is a follower.</summary>
+/// <param name="Lost">Whether it lost an election. Consecutive losses cause an exponential back-off.</param>
 public sealed record StandDown(bool Lost) : INoSerializationVerificationNeeded;
 
-/// <summary>Listener → detector: another replica stands for election with this acceptor's promise; give it time.</summary>
+/// <summary>Listener → detector: restarts the election timeout after a promise to another candidate.</summary>
 public sealed record GiveWay : INoSerializationVerificationNeeded
 {
     public static readonly GiveWay Instance = new();
 }
 
 /// <summary>
-/// Listener → detector: whether this replica may stand for election; it may until the detector is told otherwise.
-/// While it may not, it acknowledges leaders and answers the polls of others as ever. As soon as it may again it asks
-/// whether the others miss the leader, if it does.
+/// Listener → detector: whether this replica may become a candidate, which it initially may. An ineligible replica
+/// still acknowledges heartbeats and answers polls. When it becomes eligible, it polls soon if it hears no leader.
 /// </summary>
 public sealed record Eligible(bool IsEligible) : INoSerializationVerificationNeeded;
 
-/// <summary>Detector → responder: a heartbeat came, also for the replica's own.</summary>
+/// <summary>Detector → responder: a heartbeat has arrived, from a peer or from this replica.</summary>
 public sealed record HeartbeatHeard(ReplicaId From, Ballot Ballot, long Number) : INoSerializationVerificationNeeded;
 
-/// <summary>Responder → detector: it stands by the ballot. No answer: it does not.</summary>
+/// <summary>Responder → detector: acknowledges a heartbeat. To refuse one, the responder does not answer.</summary>
 public sealed record Acknowledge(ReplicaId From, Ballot Ballot, long Number) : INoSerializationVerificationNeeded;
 
-/// <summary>Detector → listener: another replica leads with this ballot; told once a ballot, and again when it comes back after a suspicion.</summary>
+/// <summary>Detector → listener: a peer leads. It is sent once for each ballot, and again after a suspicion.</summary>
 public sealed record LeaderHeard(Ballot Ballot) : INoSerializationVerificationNeeded;
 
-/// <summary>Detector → listener: the leader of this ballot is late with three heartbeats. Not yet a reason to stand for election.</summary>
+/// <summary>Detector → listener: the leader has missed three heartbeats. No election is due yet.</summary>
 public sealed record LeaderSuspected(Ballot Ballot) : INoSerializationVerificationNeeded;
 
-/// <summary>Detector → listener: a phase-1 quorum misses the leader; stand for election.</summary>
+/// <summary>Detector → listener: a phase-1 quorum has granted the pre-vote, so an election should start.</summary>
 public sealed record ElectionDue : INoSerializationVerificationNeeded
 {
     public static readonly ElectionDue Instance = new();
 
-    /// <summary>What the members took to answer, in whole heartbeat intervals: who waits for them waits for as long on top.</summary>
+    /// <summary>The measured round trip, rounded down to heartbeat intervals. Add it to request timeouts.</summary>
     public TimeSpan RoundTrip { get; init; }
 }
 
-/// <summary>Detector → listener: for some election timeouts no phase-2 quorum has acknowledged a heartbeat of this ballot.</summary>
+/// <summary>
+/// Detector → listener: no phase-2 quorum has acknowledged a heartbeat of this ballot within
+/// <see cref="DetectorOptions.ContactTimeout"/>.
+/// </summary>
 public sealed record ContactLost(Ballot Ballot) : INoSerializationVerificationNeeded;
 
-/// <summary>Detector → listener: which members have acknowledged lately; told when it changes.</summary>
+/// <summary>
+/// Detector → listener: the set of members that acknowledge heartbeats, or the round trip, has changed.
+/// </summary>
 public sealed record ContactChanged(Ballot Ballot, VoteSet Members) : INoSerializationVerificationNeeded
 {
-    /// <summary>What a phase-2 quorum takes to answer, as in <see cref="ElectionDue.RoundTrip"/>.</summary>
+    /// <summary>The round trip to a phase-2 quorum, rounded like <see cref="ElectionDue.RoundTrip"/>.</summary>
     public TimeSpan RoundTrip { get; init; }
 }
 
-/// <summary>Detector → lease holder: this replica holds the lease of its ballot until that time of its monotonic clock.</summary>
+/// <summary>Detector → lease holder: the leader lease lasts until this time on the local monotonic clock.</summary>
 public sealed record LeaseExtended(Ballot Ballot, TimeSpan Until) : INoSerializationVerificationNeeded;
 
 /// <summary>The detector's wire messages, for a protocol that has this role.</summary>

@@ -1,35 +1,35 @@
 namespace Paxi.Actors.Detector;
 
-/// <summary>How a detector watches, and whom it tells.</summary>
+/// <summary>The timeouts of a failure detector, and the names of the roles that it works with.</summary>
 public sealed record DetectorOptions
 {
-    /// <summary>The role that is told who leads and when to stand for election, and that asks for heartbeats.</summary>
+    /// <summary>The role that runs elections. It is told who leads, and requests heartbeats as the leader.</summary>
     public required string Listener { get; init; }
 
     /// <summary>The role that acknowledges heartbeats.</summary>
     public required string Responder { get; init; }
 
-    /// <summary>The role that is told of leases; null when there are none.</summary>
+    /// <summary>The role that receives <see cref="LeaseExtended"/>; null if leases are off.</summary>
     public string? LeaseHolder { get; init; }
 
     /// <summary>The time between two heartbeats of a leader.</summary>
     public required TimeSpan HeartbeatInterval { get; init; }
 
-    /// <summary>At which place, from 0, this replica stands for the first election when all are new; null: in the order of the members' ids.</summary>
+    /// <summary>This replica's rank in a new cluster's first election, from 0; null for the order of IDs.</summary>
     public int? Place { get; init; }
 
-    /// <summary>For a replica that is to lead only if others do not: it waits so much longer before it stands.</summary>
+    /// <summary>An extra election delay, for a replica that should lead only if no other does.</summary>
     public TimeSpan Deference { get; init; }
 
-    /// <summary>A leader is suspected after a time drawn from this to twice this.</summary>
+    /// <summary>The election timeout. A pre-vote starts after a random silence of one to two times this.</summary>
     public required TimeSpan ElectionTimeout { get; init; }
 
-    /// <summary>How long a lease lasts for its holder, counted from the sending of the heartbeat; already shortened by the clock bound.</summary>
+    /// <summary>The leader's lease duration from the sending of a heartbeat, already reduced for clock drift.</summary>
     public TimeSpan LeaseTerm { get; init; }
 
-    /// <summary>A leader without acknowledgements of a phase-2 quorum for this time cannot lead.</summary>
+    /// <summary>The check-quorum timeout: how long a leader may go without a phase-2 quorum's answers.</summary>
     public TimeSpan ContactTimeout => 2 * ElectionTimeout;
 
-    /// <summary>What took longer to answer tells nothing of the present.</summary>
+    /// <summary>The maximum round trip. Later answers to a poll are ignored as stale.</summary>
     public TimeSpan LongestRoundTrip => 2 * ElectionTimeout;
 }

@@ -6,7 +6,7 @@ namespace Paxi.Actors.Detector;
 /// <summary>What the failure detector is doing. <see cref="DetectorActor"/> lists the transitions.</summary>
 internal abstract class DetectorState
 {
-    /// <summary>As the status shows it.</summary>
+    /// <summary>The name that the status shows.</summary>
     public abstract string Name { get; }
 
     /// <summary>The roles have not started, or this replica is not a voter.</summary>
@@ -29,7 +29,7 @@ internal abstract class DetectorState
         /// The members that have missed the leader since the previous poll began. On a slow link, the next poll begins
         /// before the answers arrive.
         /// </summary>
-        public VoteSet AgreedLately => Agreed.Union(_agreedBefore);
+        public VoteSet AgreedRecently => Agreed.Union(_agreedBefore);
 
         public void BeginPoll(int self) => (_agreedBefore, Agreed) = (Agreed, VoteSet.Empty.With(self));
 
@@ -108,7 +108,10 @@ internal abstract class DetectorState
         public VoteSet HeardSince(TimeSpan time, ReplicaContext context) =>
             AliveSince(time, context).Intersect(_answering);
 
-        /// <summary>Includes the members whose link was saturated since then, so a lease must not rely on it.</summary>
+        /// <summary>
+        /// The members that have acknowledged a heartbeat sent since this time, or whose link was saturated since then.
+        /// Saturation grants nothing, so a lease must not rely on this set.
+        /// </summary>
         public VoteSet AliveSince(TimeSpan time, ReplicaContext context)
         {
             var set = Since(time);

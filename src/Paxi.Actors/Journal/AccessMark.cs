@@ -4,8 +4,9 @@ using Paxi.Remoting.Security;
 namespace Paxi.Actors.Journal;
 
 /// <summary>
-/// A file beside a journal that was served with access control. It stops a start with the wrong configuration
-/// even if no other replica can be reached. It is empty until all voters have had users. Earlier releases ignore it.
+/// A marker file beside a journal that was served with access control. It stops a start with the wrong configuration
+/// even if no other replica can be reached. It is empty until all voters have had users. Releases before 0.5.0 ignore
+/// it.
 /// </summary>
 internal static class AccessMark
 {

@@ -4,15 +4,15 @@ using System.Text;
 namespace Paxi.Actors.Journal;
 
 /// <summary>
-/// Makes the names in a directory durable, which syncing the files does not (fsync(2)). .NET opens no directory. Windows has no
-/// such call; NTFS logs the names.
+/// Syncs directories, because syncing a file does not make its directory entry durable (see fsync(2)). It calls libc,
+/// since .NET cannot open a directory. On Windows it does nothing, because NTFS logs directory changes.
 /// </summary>
 public static class DirectorySync
 {
     private const int InputOutputError = 5;
     private const int NoSpace = 28;
 
-    /// <summary>The directory and all above it, of which any may be new.</summary>
+    /// <summary>Syncs the directory and all its ancestors, any of which may be new.</summary>
     /// <exception cref="IOException">The disk failed.</exception>
     public static void WithParents(string path)
     {
@@ -22,7 +22,7 @@ public static class DirectorySync
         }
     }
 
-    /// <summary>One that may not be read, or whose file system syncs no directories, is passed over: nothing more can be done.</summary>
+    /// <summary>Syncs one directory, unless it cannot be opened or its file system does not support that.</summary>
     /// <exception cref="IOException">The disk failed.</exception>
     public static void One(string path)
     {

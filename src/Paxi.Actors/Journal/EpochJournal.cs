@@ -43,11 +43,13 @@ internal static class EpochJournal
 
     public static JournalWrite Created(long unixSeconds) => Put(CreatedKey, (ulong)unixSeconds);
 
-    /// <summary>The journal ID; 0 if the journal is new or predates journal IDs.</summary>
+    /// <summary>The journal ID; 0 if the journal is new, or was last used by release 0.1.0.</summary>
     /// <exception cref="JournalException">The record cannot be read.</exception>
     public static ulong FindId(IJournalStore store) => FindNumber(store, IdKey, "id");
 
-    /// <summary>When the journal was made, in Unix seconds; 0 if that was not recorded.</summary>
+    /// <summary>
+    /// The creation time in Unix seconds; 0 if it is unknown. Releases before 0.3.0 did not store it.
+    /// </summary>
     /// <exception cref="JournalException">The record cannot be read.</exception>
     public static long FindCreated(IJournalStore store) => (long)FindNumber(store, CreatedKey, "creation time");
 

@@ -1,22 +1,23 @@
 namespace Paxi.Actors.Journal;
 
 /// <summary>
-/// Where a replica keeps what must survive: ordered tables of byte keys and values, changed by atomic batches. Live: RocksDB; simulated: a
-/// disk that fails; for experiments: memory. Not for concurrent callers.
+/// The durable storage of a replica: ordered tables of binary keys and values, changed by atomic batches. Production
+/// uses RocksDB, simulations use a disk with faults, and experiments may use memory. It is not thread-safe.
 /// </summary>
 public interface IJournalStore : IDisposable
 {
     /// <summary>True when nothing survives the process: <c>--journal memory</c>.</summary>
     bool IsVolatile { get; }
 
-    /// <summary>Every durable pair of <paramref name="table"/> whose key is at or above <paramref name="from"/>, in the order of the keys (bytes, unsigned).</summary>
-    /// <exception cref="JournalException">What was stored is damaged; the message names what and where.</exception>
+    /// <summary>Reads the durable records of a table from this key on, in unsigned byte order.</summary>
+    /// <exception cref="JournalException">A record is damaged. The message says which one.</exception>
     IEnumerable<KeyValuePair<byte[], byte[]>> Read(byte table, ReadOnlyMemory<byte> from = default);
 
     /// <summary>
-    /// As <see cref="Read"/>, without waiting for commits that are under way: what was reported durable before the call is there, and what was not may be.
+    /// Reads like <see cref="Read"/>, but does not wait for pending commits. It sees every commit that was reported
+    /// durable before the call, and may see later ones.
     /// </summary>
-    /// <exception cref="JournalException">What was stored is damaged; the message names what and where.</exception>
+    /// <exception cref="JournalException">A record is damaged. The message says which one.</exception>
     IEnumerable<KeyValuePair<byte[], byte[]>> ReadDurable(byte table, ReadOnlyMemory<byte> from = default) =>
         Read(table, from);
 
@@ -28,16 +29,16 @@ public interface IJournalStore : IDisposable
     /// <param name="from">The first key of the range.</param>
     /// <param name="until">The first key after the range.</param>
     /// <param name="waits">False to read as <see cref="ReadDurable"/> does.</param>
-    /// <exception cref="JournalException">What was stored is damaged; the message names what and where.</exception>
+    /// <exception cref="JournalException">A record is damaged. The message says which one.</exception>
     IEnumerable<KeyValuePair<byte[], byte[]>> ReadRange(
         byte table, ReadOnlyMemory<byte> from, ReadOnlyMemory<byte> until, bool waits) =>
         (waits ? Read(table, from) : ReadDurable(table, from))
         .TakeWhile(pair => pair.Key.AsSpan().SequenceCompareTo(until.Span) < 0);
 
     /// <summary>
-    /// Applies all writes atomically and in order, syncs, then calls <paramref name="done"/> once: with null when they are durable, with the fault when
-    /// they may not be. After a fault every later commit fails too. Commits finish in the order of their calls; <paramref name="done"/> may be called
-    /// before this returns, or later, from another thread.
+    /// Applies the writes atomically and in order, syncs, and calls <paramref name="done"/> once. The argument is null
+    /// if the writes are durable, or the error if they may not be. After an error, every later commit fails too.
+    /// Commits complete in call order, either before this method returns or later, possibly on another thread.
     /// </summary>
     void Commit(IReadOnlyList<JournalWrite> writes, Action<JournalException?> done);
 }
@@ -49,8 +50,8 @@ public interface IJournalStore : IDisposable
 /// "truncated" and "snapshot" of table 1, belong to the kernel's log if the protocol uses it. A role that sends such
 /// a write to the journal gets an <see cref="InvalidOperationException"/>.
 /// </param>
-/// <param name="Key">The key; for a range the first key that goes.</param>
-/// <param name="Value">The value of a put; for a range the first key that stays; else empty.</param>
+/// <param name="Key">The key, or the inclusive start of a range.</param>
+/// <param name="Value">The value of a put, or the exclusive end of a range; otherwise empty.</param>
 public readonly record struct JournalWrite(
     JournalWriteKind Kind, byte Table, ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value)
 {
@@ -60,15 +61,15 @@ public readonly record struct JournalWrite(
     /// <summary>The same write, permitted in the tables of the log (<see cref="ProtocolJournal"/>).</summary>
     internal JournalWrite OfLog() => this with { IsOfLog = true };
 
-    /// <summary>Writes a pair, whether the key is there or not.</summary>
+    /// <summary>Inserts or replaces a record.</summary>
     public static JournalWrite Put(byte table, ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value) =>
         new(JournalWriteKind.Put, table, key, value);
 
-    /// <summary>Takes a key away; nothing happens when it is not there.</summary>
+    /// <summary>Deletes a record, if it exists.</summary>
     public static JournalWrite Delete(byte table, ReadOnlyMemory<byte> key) =>
         new(JournalWriteKind.Delete, table, key, default);
 
-    /// <summary>Takes away every key from <paramref name="from"/> on and below <paramref name="until"/>.</summary>
+    /// <summary>Deletes the keys from <paramref name="from"/> up to but excluding <paramref name="until"/>.</summary>
     public static JournalWrite DeleteRange(byte table, ReadOnlyMemory<byte> from, ReadOnlyMemory<byte> until) =>
         new(JournalWriteKind.DeleteRange, table, from, until);
 }
@@ -81,7 +82,10 @@ public enum JournalWriteKind : byte
     DeleteRange,
 }
 
-/// <summary>The journal cannot keep its promise: damaged, full, failing, or another replica's. The message is one line for people.</summary>
+/// <summary>
+/// A storage error: the journal is damaged, full, failing, or belongs to another replica. The message is one line for
+/// the operator.
+/// </summary>
 public sealed class JournalException(string message, Exception? cause = null) : Exception(message, cause)
 {
     /// <summary>

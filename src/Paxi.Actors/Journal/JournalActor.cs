@@ -6,9 +6,14 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Actors.Journal;
 
 /// <summary>
-/// Group commit. One commit is in flight at a time; whatever arrives meanwhile goes together into the next one, so that a lone request waits for nobody
-/// and a crowd shares a sync. Answers each <see cref="Persist"/> with <see cref="Persisted"/>, in order, once its writes are durable. After the
-/// first fault it tells the replica <see cref="JournalFailed"/> once and never answers again. What waits is bounded by the windows of the roles.
+/// Writes to the journal with group commit. One commit runs at a time, and the requests that arrive meanwhile share the
+/// next one. A single request therefore never waits, and concurrent requests share a sync.
+/// <para>
+/// Each <see cref="Persist"/> is answered with <see cref="Persisted"/> when it is durable, in request order. Roles rely
+/// on that order: an answer also confirms all earlier writes. After an error, the contents of the disk are unknown, so
+/// the actor sends <see cref="JournalFailed"/> once and confirms nothing more. The roles limit their pending writes,
+/// which bounds the queue.
+/// </para>
 /// </summary>
 public sealed class JournalActor : UntypedActor
 {
@@ -39,8 +44,8 @@ public sealed class JournalActor : UntypedActor
         _timer = timer;
     }
 
-    /// <param name="store">Stays the caller's, who disposes it after the actor has stopped.</param>
-    /// <param name="replica">Is told <see cref="JournalFailed"/>.</param>
+    /// <param name="store">The store. The caller disposes of it after the actor has stopped.</param>
+    /// <param name="replica">The actor that receives <see cref="JournalFailed"/>.</param>
     public static Props Props(IJournalStore store, IActorRef replica) => Props(store, replica, timer: null);
 
     internal static Props Props(IJournalStore store, IActorRef replica, SyncTimer? timer) =>
@@ -71,12 +76,12 @@ public sealed class JournalActor : UntypedActor
         }
     }
 
-    /// <summary>Commits until nothing waits or the store takes its time; a store that completes inside its call costs a turn of this loop, not a message.</summary>
+    /// <summary>Commits until the queue is empty or a commit is pending. Synchronous commits need no message.</summary>
     private void CommitWaiting()
     {
         while (_inFlight.Count == 0 && _waiting.Count > 0 && _fault is null)
         {
-            var writes = Gather();
+            var writes = TakeBatch();
             var call = new CommitCall(Self, ++_call);
             _timer?.Begin(hasWrites: writes.Count > 0);
             try
@@ -94,7 +99,7 @@ public sealed class JournalActor : UntypedActor
                 return;
             }
 
-            if (!call.EndedInside)
+            if (!call.CompletedSynchronously)
             {
                 return;
             }
@@ -103,8 +108,8 @@ public sealed class JournalActor : UntypedActor
         }
     }
 
-    /// <summary>Moves what waits into the next commit, up to its size, and at least one request.</summary>
-    private IReadOnlyList<JournalWrite> Gather()
+    /// <summary>Moves at least one request into the next commit, and more up to its size limit.</summary>
+    private IReadOnlyList<JournalWrite> TakeBatch()
     {
         _inFlightRecords = 0;
         _inFlightBytes = 0;
@@ -177,13 +182,14 @@ public sealed class JournalActor : UntypedActor
 
     private readonly record struct Request(Persist Persist, IActorRef Sender);
 
-    /// <summary>The store has ended commit number <paramref name="Call"/> after its call had returned.</summary>
+    /// <summary>The commit with this number has completed asynchronously.</summary>
     private sealed record CommitEnded(long Call, JournalException? Fault)
         : INoSerializationVerificationNeeded, IDeadLetterSuppression;
 
     /// <summary>
-    /// One call of the store. Its end is seen either inside the call, and then handled at once, or later and perhaps on another thread, and then it comes
-    /// as a message. Which of the two is decided once, atomically.
+    /// Receives the completion of one commit, which may race with the return from <see cref="IJournalStore.Commit"/>. A
+    /// compare-and-swap decides which came first, so the completion is handled exactly once: directly if it came first,
+    /// and otherwise as a message.
     /// </summary>
     private sealed class CommitCall(IActorRef journal, long number)
     {
@@ -194,8 +200,8 @@ public sealed class JournalActor : UntypedActor
 
         public JournalException? Fault { get; private set; }
 
-        /// <summary>To be asked once, when the call has returned.</summary>
-        public bool EndedInside => Interlocked.CompareExchange(ref _state, Returned, Inside) == Ended;
+        /// <summary>Whether the commit completed synchronously. Read it once, after the call returns.</summary>
+        public bool CompletedSynchronously => Interlocked.CompareExchange(ref _state, Returned, Inside) == Ended;
 
         public void Done(JournalException? fault)
         {

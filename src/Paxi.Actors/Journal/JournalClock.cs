@@ -3,7 +3,8 @@ using System.Diagnostics;
 namespace Paxi.Actors.Journal;
 
 /// <summary>
-/// Real time, for the metrics of the disk only: it is read on the writer's thread of the durable store, which has no place in a simulation.
+/// The real clock, for the disk metrics and the timer of <see cref="JournalWriter"/>. Only the RocksDB store uses it,
+/// and that store never runs in a simulation.
 /// </summary>
 #pragma warning disable RS0030
 internal static class JournalClock

@@ -1,8 +1,8 @@
 namespace Paxi.Actors.Journal;
 
 /// <summary>
-/// A private journal in a temporary directory, which is deleted with it. Opening a database changes its files, so the
-/// last copy of a cluster's data is read through one of these.
+/// A private journal in a temporary directory, which is deleted on disposal. Opening a database changes its files, so
+/// tools use such a copy to read what may be the last remaining data of a cluster.
 /// </summary>
 internal sealed class JournalCopy : IDisposable
 {

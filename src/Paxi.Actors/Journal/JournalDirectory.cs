@@ -3,9 +3,16 @@ using System.Globalization;
 namespace Paxi.Actors.Journal;
 
 /// <summary>
-/// A replica's directory: <c>replica</c> says whose it is, <c>lock</c> keeps other processes out, <c>process</c> names the one that is in,
-/// <c>synced</c> is the <see cref="SyncedMark"/>, <c>db</c> the database. <c>replica</c> is made last, so that a directory which has it is complete, and
-/// one which lacks it and holds anything that we did not make is somebody else's.
+/// Locks a replica's data directory, and checks that it belongs to that replica.
+/// <code>
+/// replica   the owner (JournalIdentity)
+/// lock      keeps other processes out
+/// process   the ID of the process that holds the lock
+/// synced    the number of the last synced commit (SyncedMark)
+/// db        the RocksDB database
+/// </code>
+/// <c>replica</c> is created atomically, after <c>synced</c> and before <c>db</c>. So a directory without it holds no
+/// votes, and can be initialized again after a crash. If such a directory has any other files, it is refused.
 /// </summary>
 internal sealed class JournalDirectory : IDisposable
 {
@@ -15,8 +22,8 @@ internal sealed class JournalDirectory : IDisposable
     private const string ProcessFile = "process";
     private const string SyncedFile = "synced";
     private const string DatabaseDirectory = "db";
-    private const int LongestIdentity = 4096;
-    private static readonly string[] MadeBeforeIdentity = [NewIdentityFile, LockFile, ProcessFile, SyncedFile];
+    private const int MaxIdentityBytes = 4096;
+    private static readonly string[] CreatedBeforeIdentity = [NewIdentityFile, LockFile, ProcessFile, SyncedFile];
     private readonly FileStream _lock;
 
     private JournalDirectory(string path, FileStream @lock)
@@ -34,9 +41,9 @@ internal sealed class JournalDirectory : IDisposable
 
     public string Synced => System.IO.Path.Combine(Path, SyncedFile);
 
-    /// <summary>Takes the directory for this process, making it if it is not there or empty. Writes nothing into one that is not the identity's.</summary>
+    /// <summary>Locks the directory, and initializes it if needed. Another replica's is left unchanged.</summary>
     /// <param name="joins">Whether any changed setting is reported as <see cref="Mismatch"/> and not thrown.</param>
-    /// <exception cref="JournalException">It is another's, in use, or cannot be made.</exception>
+    /// <exception cref="JournalException">The directory has another owner, is in use, or cannot be created.</exception>
     public static JournalDirectory Open(string path, JournalIdentity identity, bool joins = false)
     {
         try
@@ -46,7 +53,7 @@ internal sealed class JournalDirectory : IDisposable
             var directory = new JournalDirectory(path, Lock(path));
             try
             {
-                // Again under the lock: another process may have made it in between.
+                // Check again under the lock, because another process may have initialized the directory.
                 isNew = isNew && !Check(path, identity, joins, out mismatch);
                 directory.Mismatch = mismatch;
                 directory.Claim(identity, isNew);
@@ -65,7 +72,7 @@ internal sealed class JournalDirectory : IDisposable
         }
     }
 
-    /// <summary>A foreign message without its line ends, for a message of one line.</summary>
+    /// <summary>Joins the lines of an error message from RocksDB or the operating system.</summary>
     public static string OneLine(string message)
     {
         var text = message.ReplaceLineEndings(" ").Trim();
@@ -89,7 +96,7 @@ internal sealed class JournalDirectory : IDisposable
 
     public void Dispose() => _lock.Dispose();
 
-    /// <summary>True when the directory is the identity's; false when there is none yet.</summary>
+    /// <summary>Returns true if the directory belongs to this replica, and false if it is uninitialized.</summary>
     private static bool Check(string path, JournalIdentity identity, bool joins, out ChangedSetting? mismatch)
     {
         mismatch = null;
@@ -116,7 +123,7 @@ internal sealed class JournalDirectory : IDisposable
     /// <returns>See <see cref="Mismatch"/>.</returns>
     private static ChangedSetting? CheckIdentity(string path, string identityFile, JournalIdentity identity)
     {
-        if (new FileInfo(identityFile).Length > LongestIdentity
+        if (new FileInfo(identityFile).Length > MaxIdentityBytes
             || !JournalIdentity.TryParse(File.ReadAllText(identityFile), out var found, out var format))
         {
             throw new JournalException(
@@ -159,7 +166,7 @@ internal sealed class JournalDirectory : IDisposable
         foreach (var entry in Directory.EnumerateFileSystemEntries(path))
         {
             var name = System.IO.Path.GetFileName(entry);
-            if (!MadeBeforeIdentity.Contains(name, StringComparer.Ordinal))
+            if (!CreatedBeforeIdentity.Contains(name, StringComparer.Ordinal))
             {
                 throw new JournalException($"{path} contains files that are not part of a journal ({name}); "
                     + $"the journal of {identity} needs an empty directory or its own");
@@ -182,7 +189,10 @@ internal sealed class JournalDirectory : IDisposable
         }
     }
 
-    /// <summary>EWOULDBLOCK of Linux or of macOS, or a sharing violation of Windows; a read-only or full disk has another number.</summary>
+    /// <summary>
+    /// Whether the error is EWOULDBLOCK (Linux, macOS) or a sharing violation (Windows), and not a full or read-only
+    /// disk.
+    /// </summary>
     internal static bool IsLockedByAnother(IOException cause) =>
         cause.HResult == (OperatingSystem.IsWindows() ? unchecked((int)0x80070020)
             : OperatingSystem.IsLinux() ? 11 : 35);
@@ -202,16 +212,16 @@ internal sealed class JournalDirectory : IDisposable
 
     private void WriteIdentity(JournalIdentity identity)
     {
-        var made = System.IO.Path.Combine(Path, NewIdentityFile);
-        using (var file = new FileStream(made, FileMode.Create, FileAccess.Write))
+        var temporary = System.IO.Path.Combine(Path, NewIdentityFile);
+        using (var file = new FileStream(temporary, FileMode.Create, FileAccess.Write))
         {
             file.Write(System.Text.Encoding.UTF8.GetBytes(identity.ToText()));
             file.Flush(flushToDisk: true);
         }
 
-        // Before the identity: a start that finds it takes the directory for durable.
+        // This must precede the rename, because a start that finds the identity does not sync the parents again.
         DirectorySync.WithParents(Path);
-        File.Move(made, System.IO.Path.Combine(Path, IdentityFile), overwrite: true);
+        File.Move(temporary, System.IO.Path.Combine(Path, IdentityFile), overwrite: true);
     }
 
     /// <param name="IsGrid">Whether only settings differ that a placement in the journal replaces.</param>

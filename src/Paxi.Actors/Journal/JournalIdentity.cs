@@ -2,21 +2,21 @@ using System.Globalization;
 
 namespace Paxi.Actors.Journal;
 
-/// <summary>Whose journal a directory holds. A directory belongs to one replica and one algorithm for ever.</summary>
+/// <summary>The owner of a journal. A directory belongs to one replica and one protocol permanently.</summary>
 /// <param name="Replica">The replica that writes it.</param>
-/// <param name="Algorithm">The protocol's name, as in <c>--algorithm</c>; gives the tables their meaning.</param>
+/// <param name="Algorithm">The protocol's name, as in <c>--algorithm</c>. It defines the table formats.</param>
 /// <param name="Settings">
-/// What the log and the state in it depend on, as <c>key=value</c> parted by spaces; the directory cannot be opened with other values. See
-/// <see cref="Replicas.AgreedSettings.Durable"/>.
+/// The settings that the stored data depends on, as <c>key=value</c> pairs separated by spaces. The directory cannot be
+/// opened with other values. See <see cref="Replicas.AgreedSettings.Durable"/>.
 /// </param>
 public sealed record JournalIdentity(ReplicaId Replica, string Algorithm, string Settings = "")
 {
-    /// <summary>The version of the layout on disk; a program opens only its own.</summary>
+    /// <summary>The version of the stored format. A journal of any other version is refused.</summary>
     public const int Format = 2;
 
     private const string Header = "paxi-journal";
 
-    /// <summary>As in messages: <c>1.2 (paxos)</c>.</summary>
+    /// <summary>Formats the identity for messages, such as <c>1.2 (paxos)</c>.</summary>
     public override string ToString() => $"{Replica} ({Algorithm})";
 
     /// <summary>The identity file's text: one line.</summary>
@@ -27,7 +27,7 @@ public sealed record JournalIdentity(ReplicaId Replica, string Algorithm, string
     /// <summary>Whether a placement in the journal's epoch replaces the setting.</summary>
     internal bool IsPlacementSetting(string key) => Algorithm == "wpaxos" && key is "grid.fz" or "grid.fn";
 
-    /// <summary>The settings that another identity has with another value, with both values.</summary>
+    /// <summary>Lists the settings that differ from those of another identity, with both values.</summary>
     internal IEnumerable<(string Key, string Here, string There)> Differences(JournalIdentity other)
     {
         var (here, there) = (Pairs(Settings), Pairs(other.Settings));

@@ -4,11 +4,11 @@ using Akka.Actor;
 namespace Paxi.Actors.Journal;
 
 /// <summary>
-/// A role asks the journal to make writes durable. The journal answers the sender with <see cref="Persisted"/> in the order of the requests; it never
-/// answers when the disk failed: the replica stops its roles instead.
+/// Asks the journal to make writes durable. The journal answers the sender with <see cref="Persisted"/>, in request
+/// order. If the disk fails, there is no answer, and the replica stops its roles.
 /// </summary>
-/// <param name="Writes">Applied atomically and in order.</param>
-/// <param name="Token">Comes back in <see cref="Persisted"/>.</param>
+/// <param name="Writes">The writes, which are applied atomically and in order.</param>
+/// <param name="Token">Any object. It is returned in <see cref="Persisted"/>.</param>
 public sealed record Persist(IReadOnlyList<JournalWrite> Writes, object Token) : INoSerializationVerificationNeeded;
 
 /// <summary>The writes of <see cref="Persist"/> are durable.</summary>
@@ -17,10 +17,10 @@ public sealed record Persisted(object Token) : INoSerializationVerificationNeede
 /// <summary>The journal tells the replica that it cannot write any more.</summary>
 public sealed record JournalFailed(JournalException Fault) : INoSerializationVerificationNeeded;
 
-/// <summary>Keys whose byte order is the order of the numbers.</summary>
+/// <summary>Encodes numbers as keys that sort in numeric order.</summary>
 public static class JournalKey
 {
-    /// <summary>The number in eight bytes, the highest first.</summary>
+    /// <summary>Encodes the number as eight big-endian bytes.</summary>
     /// <exception cref="ArgumentOutOfRangeException">It is negative.</exception>
     public static byte[] Of(long number)
     {

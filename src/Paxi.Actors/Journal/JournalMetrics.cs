@@ -2,7 +2,7 @@ using System.Diagnostics.Metrics;
 
 namespace Paxi.Actors.Journal;
 
-/// <summary>What the journals of this process write: counters and a histogram of the meter <c>Paxi</c>, tagged with the replica.</summary>
+/// <summary>The journal's metrics, tagged with the replica.</summary>
 internal static class JournalMetrics
 {
     private static readonly Meter Meter = new("Paxi");

@@ -4,14 +4,14 @@ using System.Numerics;
 namespace Paxi.Actors.Journal;
 
 /// <summary>
-/// How a pair of a table lies in the one ordered key space of the disk: the key after a byte for the table; the value after four bytes of CRC-32C over
-/// table, key and value. The checksum is our own, on top of those of the storage engine: it also covers what the engine holds in memory on the way.
+/// The format of a record in RocksDB. The key is prefixed with the table number, and the value with a CRC-32C of the
+/// table, key and value. Unlike RocksDB's own checksums, this one also covers the time that a record spends in memory.
 /// </summary>
 internal static class JournalRecord
 {
     internal const int ChecksumLength = 4;
 
-    /// <summary>The key of the store's own record of commits: table 0, no key. No other record of table 0 may have an empty key.</summary>
+    /// <summary>The key of the store's commit counter: the empty key of table 0, which is reserved.</summary>
     internal static readonly byte[] CommitsKey = [0];
 
     internal static byte[] Key(byte table, ReadOnlySpan<byte> key)
@@ -35,7 +35,7 @@ internal static class JournalRecord
         value.CopyTo(stored[ChecksumLength..]);
     }
 
-    /// <summary>False when the stored value is not what was written under this key.</summary>
+    /// <summary>Extracts the value. Returns false if the checksum does not match.</summary>
     internal static bool TryValue(ReadOnlySpan<byte> storedKey, ReadOnlySpan<byte> stored, out ReadOnlySpan<byte> value)
     {
         value = default;
@@ -51,7 +51,7 @@ internal static class JournalRecord
     internal static uint Checksum(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second) =>
         ~Crc32C(Crc32C(uint.MaxValue, first), second);
 
-    /// <summary>Checks what no store can keep apart from its own records.</summary>
+    /// <summary>Refuses writes to the reserved key, so that all stores behave alike.</summary>
     /// <exception cref="ArgumentException">A write of table 0 without a key.</exception>
     internal static void Validate(IReadOnlyList<JournalWrite> writes)
     {
@@ -78,7 +78,7 @@ internal static class JournalRecord
         return size;
     }
 
-    /// <summary>The state of a checksum after these bytes; it begins with all bits set, and its complement is the checksum.</summary>
+    /// <summary>Updates a running CRC. Start with all bits set, and complement the final value.</summary>
     internal static uint Crc32C(uint crc, ReadOnlySpan<byte> bytes)
     {
         while (bytes.Length >= sizeof(ulong))

@@ -5,8 +5,10 @@ using RocksDbSharp;
 namespace Paxi.Actors.Journal;
 
 /// <summary>
-/// Opens a database whose log may be damaged. The engine takes the first damage for the end of its log, and opening for writing throws away what lies behind.
-/// So the database is first opened for reading only and asked for its last commit: if synced ones are missing, it stays as it is.
+/// Opens the database, and checks that no synced commit is missing. RocksDB treats the first damage in its write-ahead
+/// log as the end of that log, and opening it for writing discards the rest. A replica would then forget votes that it
+/// has sent. The database is therefore opened read-only first, and its commit counter is compared with the
+/// <see cref="SyncedMark"/>. If commits are missing, the start fails and the database stays unchanged.
 /// </summary>
 internal static class JournalRecovery
 {
@@ -15,7 +17,7 @@ internal static class JournalRecovery
     /// <summary>Bytes of <see cref="CommitsValue"/>.</summary>
     internal const int StoredCommitsLength = JournalRecord.ChecksumLength + CommitsLength;
 
-    /// <summary>The database, and how many commits and records it has taken since it was made.</summary>
+    /// <summary>Returns the database, with the total numbers of commits and records written to it.</summary>
     /// <exception cref="JournalException">It cannot be opened, or lost commits that were synced.</exception>
     public static (RocksDb Database, ulong Commits, ulong Records) Open(JournalDirectory directory, SyncedMark mark)
     {
@@ -31,7 +33,7 @@ internal static class JournalRecovery
 
             database = RocksDb.Open(RocksDbTuning.Options().SetCreateIfMissing(mark.Commits == 0), directory.Database);
             var (commits, records) = Read(database, directory, mark);
-            // RocksDB syncs its own directory, not the one that names it and the identity.
+            // RocksDB syncs its own directory, but not the parent, which has the entries "db" and "replica".
             DirectorySync.One(directory.Path);
             return (database, commits, records);
         }
@@ -49,7 +51,7 @@ internal static class JournalRecovery
         }
     }
 
-    /// <summary>The store's own record, written with each batch.</summary>
+    /// <summary>Encodes the commit counter, which is the last record of every batch.</summary>
     public static byte[] CommitsValue(ulong commits, ulong records)
     {
         var value = new byte[CommitsLength];

@@ -4,48 +4,54 @@ using Paxi.Actors.Scheduling;
 namespace Paxi.Actors.Journal;
 
 /// <summary>
-/// A thread with a bounded queue of commits: takes everything that waits, up to a size, writes it in one go, and then ends each commit in order. The
-/// first fault is kept, and ends every later commit.
+/// The journal's writer thread, with a bounded queue of commits. It writes the queued commits as one batch, up to a
+/// size limit, and then calls their callbacks in order. After the first error, all commits fail with that error.
 /// </summary>
 /// <remarks>
-/// What the end of a commit causes, the thread does itself, in a turn (<see cref="InlineExecution"/>) that lasts until
-/// there is the next one to write: so a lone vote goes from the disk to the socket without a wake-up. Whatever runs in
-/// that turn may read or close this journal or another one. So nobody waits for the thread: who needs the queue empty
-/// writes it.
+/// The thread also runs the actors that the callbacks wake (<see cref="InlineExecution"/>) until the next commit is
+/// queued. A single vote thus goes from the disk to the socket without a context switch. Those actors may read or close
+/// any journal, so waiting for a writer thread there could deadlock. <see cref="Flush"/> and <see cref="Dispose"/>
+/// therefore write the queue on the calling thread.
 /// </remarks>
 internal sealed class JournalWriter : IDisposable, IRunnable
 {
     /// <summary>Commits that may wait before a caller is blocked.</summary>
-    public const int LongestQueue = 1024;
+    public const int MaxQueued = 1024;
 
     /// <summary>The size of keys and values at which a write takes no further commit.</summary>
     public const long BytesPerWrite = 8 * 1024 * 1024;
 
-    /// <summary>How long what was written may stay unsettled, in seconds, while commits come or do not come.</summary>
-    public const int SettleSeconds = 1;
+    /// <summary>The time from a write to the deferred sync of the <see cref="SyncedMark"/>, under any load.</summary>
+    public const int SyncDelaySeconds = 1;
 
     private readonly object _gate = new();
 
-    /// <summary>Held from the taking of commits to their end, and while settling; taken before <see cref="_gate"/>.</summary>
+    /// <summary>
+    /// Held from dequeuing commits to their last callback, and during the deferred sync. Acquire it before
+    /// <see cref="_gate"/>.
+    /// </summary>
     private readonly Lock _writing = new();
     private readonly Queue<Entry> _queue = new();
     private readonly List<Entry> _taken = [];
     private readonly List<IReadOnlyList<JournalWrite>> _writes = [];
     private readonly Action<IReadOnlyList<IReadOnlyList<JournalWrite>>> _write;
-    private readonly Action _settle;
+    private readonly Action _deferredSync;
     private readonly Thread _thread;
     private JournalException? _fault;
-    private long _unsettledSince;
-    private bool _unsettled;
+    private long _dirtySince;
+    private bool _isDirty;
     private bool _closed;
 
-    /// <param name="name">The thread's.</param>
-    /// <param name="write">Makes commits durable together; throws <see cref="JournalException"/> when it cannot.</param>
-    /// <param name="settle">Called about a second after a write, and at the end; a <see cref="JournalException"/> counts as one of a write.</param>
-    public JournalWriter(string name, Action<IReadOnlyList<IReadOnlyList<JournalWrite>>> write, Action settle)
+    /// <param name="name">The name of the thread.</param>
+    /// <param name="write">Writes and syncs a batch of commits, or throws <see cref="JournalException"/>.</param>
+    /// <param name="deferredSync">
+    /// The deferred sync. It runs about a second after a write, and on disposal. If it throws
+    /// <see cref="JournalException"/>, later commits fail.
+    /// </param>
+    public JournalWriter(string name, Action<IReadOnlyList<IReadOnlyList<JournalWrite>>> write, Action deferredSync)
     {
         _write = write;
-        _settle = settle;
+        _deferredSync = deferredSync;
         _thread = new Thread(Run) { Name = name, IsBackground = true };
         _thread.Start();
     }
@@ -55,7 +61,7 @@ internal sealed class JournalWriter : IDisposable, IRunnable
         var isOwnThread = Thread.CurrentThread == _thread;
         lock (_gate)
         {
-            while (_queue.Count >= LongestQueue && !_closed && !isOwnThread && !_writing.IsHeldByCurrentThread)
+            while (_queue.Count >= MaxQueued && !_closed && !isOwnThread && !_writing.IsHeldByCurrentThread)
             {
                 Monitor.Wait(_gate);
             }
@@ -79,7 +85,9 @@ internal sealed class JournalWriter : IDisposable, IRunnable
         done(new JournalException("the journal is closed"));
     }
 
-    /// <summary>Returns when everything that was added has ended. Called by a commit's end it does not wait: that commit is durable.</summary>
+    /// <summary>
+    /// Completes all queued commits. Inside a commit's callback it returns at once, because that commit is durable.
+    /// </summary>
     public void Flush()
     {
         var isMore = !_writing.IsHeldByCurrentThread;
@@ -89,7 +97,7 @@ internal sealed class JournalWriter : IDisposable, IRunnable
         }
     }
 
-    /// <summary>Writes what waits; nothing is written or settled afterwards. Not to be called by a commit's end.</summary>
+    /// <summary>Writes the queued commits, and closes the writer. Do not call it from a commit's callback.</summary>
     public void Dispose()
     {
         lock (_gate)
@@ -99,7 +107,7 @@ internal sealed class JournalWriter : IDisposable, IRunnable
         }
 
         Flush();
-        Settle();
+        RunDeferredSync();
     }
 
     void IRunnable.Run() => WriteWaiting();
@@ -111,14 +119,14 @@ internal sealed class JournalWriter : IDisposable, IRunnable
         while (Wait())
         {
             InlineExecution.Run(this);
-            if (_unsettled && JournalClock.SecondsSince(_unsettledSince) >= SettleSeconds)
+            if (_isDirty && JournalClock.SecondsSince(_dirtySince) >= SyncDelaySeconds)
             {
-                Settle();
+                RunDeferredSync();
             }
         }
     }
 
-    /// <summary>Until there are commits, or it may be time to settle; false when the queue is closed.</summary>
+    /// <summary>Waits until a commit is queued or the deferred sync may be due. Returns false when closed.</summary>
     private bool Wait()
     {
         lock (_gate)
@@ -127,15 +135,15 @@ internal sealed class JournalWriter : IDisposable, IRunnable
             {
                 // A wait may end a moment early.
                 var left = TimeSpan.FromSeconds(
-                    Math.Max(0.001, SettleSeconds - JournalClock.SecondsSince(_unsettledSince)));
-                Monitor.Wait(_gate, _unsettled ? left : Timeout.InfiniteTimeSpan);
+                    Math.Max(0.001, SyncDelaySeconds - JournalClock.SecondsSince(_dirtySince)));
+                Monitor.Wait(_gate, _isDirty ? left : Timeout.InfiniteTimeSpan);
             }
 
             return !_closed;
         }
     }
 
-    /// <summary>One write, and the ends of its commits; false when nothing waited.</summary>
+    /// <summary>Writes one batch and calls its callbacks. Returns false if the queue was empty.</summary>
     private bool WriteWaiting()
     {
         lock (_writing)
@@ -161,7 +169,7 @@ internal sealed class JournalWriter : IDisposable, IRunnable
     {
         lock (_gate)
         {
-            var wasFull = _queue.Count >= LongestQueue;
+            var wasFull = _queue.Count >= MaxQueued;
             var bytes = 0L;
             _taken.Clear();
             while (_queue.Count > 0 && bytes < BytesPerWrite)
@@ -201,7 +209,7 @@ internal sealed class JournalWriter : IDisposable, IRunnable
             if (_writes.Count > 0)
             {
                 _write(_writes);
-                Unsettle();
+                MarkDirty();
             }
         }
         catch (JournalException fault)
@@ -217,30 +225,33 @@ internal sealed class JournalWriter : IDisposable, IRunnable
         return _fault;
     }
 
-    /// <summary>The thread may sleep without a limit, when somebody else has written.</summary>
-    private void Unsettle()
+    /// <summary>
+    /// Schedules the deferred sync. If another thread has written, the writer thread may be waiting without a timeout,
+    /// so it is woken.
+    /// </summary>
+    private void MarkDirty()
     {
-        if (!_unsettled)
+        if (!_isDirty)
         {
             lock (_gate)
             {
-                (_unsettledSince, _unsettled) = (JournalClock.Now, true);
+                (_dirtySince, _isDirty) = (JournalClock.Now, true);
                 Monitor.PulseAll(_gate);
             }
         }
     }
 
-    private void Settle()
+    private void RunDeferredSync()
     {
         lock (_writing)
         {
-            var isDue = _unsettled && _fault is null;
-            _unsettled = false;
+            var isDue = _isDirty && _fault is null;
+            _isDirty = false;
             try
             {
                 if (isDue)
                 {
-                    _settle();
+                    _deferredSync();
                 }
             }
             catch (JournalException fault)

@@ -37,7 +37,7 @@ internal sealed class ManualCompaction(RocksDb database) : IDisposable
                 return "the journal is closed";
             }
 
-            // Most blob files are then wholly garbage, and go without a copy of the live values.
+            // After this pass, most blob files hold only garbage, and are deleted without copying live values.
             var errors = Property("rocksdb.background-errors");
             Compact(LeavesBlobs);
             if (4 * Property("rocksdb.live-blob-file-garbage-size") > Property("rocksdb.live-blob-file-size"))

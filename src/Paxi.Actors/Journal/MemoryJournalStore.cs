@@ -1,6 +1,9 @@
 namespace Paxi.Actors.Journal;
 
-/// <summary>The journal of <c>--journal memory</c> and of tests: the same contract, but nothing survives the process. Commits complete before they return.</summary>
+/// <summary>
+/// An in-memory journal for tests and <c>--journal memory</c>. Its data is lost with the process, and its commits
+/// complete synchronously.
+/// </summary>
 public sealed class MemoryJournalStore : IJournalStore
 {
     private readonly SortedDictionary<byte, SortedPairs> _tables = [];

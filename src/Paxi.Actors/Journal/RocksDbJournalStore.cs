@@ -5,15 +5,19 @@ using RocksDbSharp;
 namespace Paxi.Actors.Journal;
 
 /// <summary>
-/// The durable journal: a RocksDB database per replica, all tables in one key space. Commits go through a queue to a thread of the store's own, which
-/// writes whatever waits as one batch with one sync. After a fault nothing is acknowledged any more.
+/// The durable journal: one RocksDB database for each replica, with all tables in one key space. A dedicated thread
+/// writes the queued commits as one batch with one sync. After a write error, no commit succeeds any more.
 /// </summary>
 /// <remarks>
-/// What is detected when the journal is opened or read, each named with what and where, before anything is changed: a record whose bytes changed; a
-/// damaged block of a table file; a missing file; a truncated MANIFEST; damage in the log, or a log cut off, at a commit which the <see cref="SyncedMark"/> knows to have been
-/// synced. After the end of the process that is every commit. After a loss of power it is every commit but those of the last second: should the disk
-/// lose one of these although it had synced it, that goes unseen. An old copy of the whole directory is found only by the peers. A commit that was
-/// being written when the process or the power went is dropped, in whole: it was never acknowledged.
+/// Opening or reading the journal detects a changed record, a damaged block, a missing file, a truncated MANIFEST, and
+/// a write-ahead log that has lost a commit which the <see cref="SyncedMark"/> records. The error names the damage and
+/// its location.
+/// <para>
+/// After a process crash, the mark covers every acknowledged commit. After a power failure, it may lack those of about
+/// the last second, so a disk that loses them despite the sync goes undetected. Only the peers can detect an old copy
+/// of the whole directory. A partly written commit is discarded entirely, which is safe because it was never
+/// acknowledged.
+/// </para>
 /// </remarks>
 public sealed class RocksDbJournalStore : IJournalStore
 {
@@ -30,9 +34,11 @@ public sealed class RocksDbJournalStore : IJournalStore
     private ulong _records;
     private bool _disposed;
 
-    /// <param name="directory">Made when it is not there; must be empty or the identity's own.</param>
-    /// <param name="identity">Whose journal it is.</param>
-    /// <exception cref="JournalException">Another's directory, in use, damaged, or not writable: one line that says which.</exception>
+    /// <param name="directory">The data directory. It must be missing, empty, or belong to this replica.</param>
+    /// <param name="identity">The replica and protocol that own the journal.</param>
+    /// <exception cref="JournalException">
+    /// The directory has another owner, or is in use, damaged or not writable.
+    /// </exception>
     public RocksDbJournalStore(string directory, JournalIdentity identity)
         : this(directory, identity, joins: false)
     {
@@ -85,7 +91,7 @@ public sealed class RocksDbJournalStore : IJournalStore
 
     public bool IsVolatile => false;
 
-    /// <remarks>Sees every commit that was called before the enumeration starts; that may wait for their sync.</remarks>
+    /// <remarks>The enumeration sees all commits queued before it starts, and may wait for their sync.</remarks>
     public IEnumerable<KeyValuePair<byte[], byte[]>> Read(byte table, ReadOnlyMemory<byte> from = default)
     {
         ObjectDisposedException.ThrowIf(_disposed, this);
@@ -105,7 +111,7 @@ public sealed class RocksDbJournalStore : IJournalStore
         return ReadPairs(table, JournalRecord.Key(table, from.Span), JournalRecord.Key(table, until.Span), waits);
     }
 
-    /// <remarks>The memory of keys and values must not change before <paramref name="done"/>. Blocks while the queue is full.</remarks>
+    /// <remarks>Keys and values must not change until <paramref name="done"/> is called. A full queue blocks.</remarks>
     public void Commit(IReadOnlyList<JournalWrite> writes, Action<JournalException?> done)
     {
         ArgumentNullException.ThrowIfNull(writes);
@@ -114,7 +120,10 @@ public sealed class RocksDbJournalStore : IJournalStore
         _writer.Add(writes, done);
     }
 
-    /// <summary>Writes what is queued, then closes. Enumerations that still run end with <see cref="ObjectDisposedException"/>.</summary>
+    /// <summary>
+    /// Writes the queued commits and closes the store. Open enumerations then throw
+    /// <see cref="ObjectDisposedException"/>.
+    /// </summary>
     public void Dispose()
     {
         if (_disposed)
@@ -210,7 +219,7 @@ public sealed class RocksDbJournalStore : IJournalStore
         return new KeyValuePair<byte[], byte[]>(stored[1..], value.ToArray());
     }
 
-    /// <summary>An iterator that met damage looks like one at its end until it is asked.</summary>
+    /// <summary>A failed iterator looks like a finished one, so its status must be checked.</summary>
     private void CheckReader(Iterator reader)
     {
         try
@@ -227,7 +236,9 @@ public sealed class RocksDbJournalStore : IJournalStore
         }
     }
 
-    /// <summary>By the writer, one at a time: one batch, one sync.</summary>
+    /// <summary>
+    /// Writes the commits as one batch with one sync. <see cref="JournalWriter"/> serializes the calls.
+    /// </summary>
     private void Write(IReadOnlyList<IReadOnlyList<JournalWrite>> commits)
     {
         using var batch = new WriteBatch();
@@ -266,7 +277,6 @@ public sealed class RocksDbJournalStore : IJournalStore
         JournalMetrics.Bytes.Add(bytes, _tag);
     }
 
-    /// <summary>By the writer, a while after a commit and at the end.</summary>
     private void SyncMark()
     {
         try
@@ -280,7 +290,7 @@ public sealed class RocksDbJournalStore : IJournalStore
         }
     }
 
-    /// <summary>An array of its own for each part of a snapshot would be a large object, and those cause full collections.</summary>
+    /// <summary>Uses a pooled buffer, because allocating large arrays for snapshots causes full collections.</summary>
     private static void Put(WriteBatch batch, byte[] key, ReadOnlySpan<byte> value)
     {
         var length = JournalRecord.ChecksumLength + value.Length;

@@ -20,7 +20,7 @@ public static class RocksDbLibrary
     /// </remarks>
     public static void IgnoreCurrentDirectory() => s_ignoresCurrentDirectory = true;
 
-    /// <summary>Loads it now, if it is not loaded yet. Opening a journal on disk does so too.</summary>
+    /// <summary>Loads the library, unless it is loaded. Opening a journal on disk calls this too.</summary>
     /// <exception cref="JournalException">The library cannot be loaded; the message is one line.</exception>
     public static void Load()
     {
@@ -90,7 +90,7 @@ public static class RocksDbLibrary
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {
-            // As after sudo from another user's home directory. Relative paths did not work before either.
+            // The directory may be inaccessible, for example after sudo. Relative paths did not work before either.
         }
     }
 }

@@ -4,7 +4,8 @@ using RocksDbSharp;
 namespace Paxi.Actors.Journal;
 
 /// <summary>
-/// How the database is set up: for a log that is written at its end, truncated at its start and read only on start, by a process that shall stay small.
+/// The RocksDB options. They favor low memory use, and a log that is appended to, truncated at its start and rarely
+/// read.
 /// </summary>
 internal static class RocksDbTuning
 {
@@ -14,23 +15,23 @@ internal static class RocksDbTuning
     private const ulong RecycledLogs = 3;
     private const ulong BlockCacheSize = 8 * Mebibyte;
     private const int OpenFiles = 64;
-    private const ulong SmallestBlob = 4 * 1024;
+    private const ulong MinBlobBytes = 4 * 1024;
     private const ulong BlobFileSize = 16 * Mebibyte;
 
-    /// <summary>Tables and blob files go to the disk in such pieces; a whole one at its end would hold up the syncs of votes.</summary>
-    private const ulong WrittenAtOnce = Mebibyte / 2;
+    /// <summary>Table and blob files are synced in steps of this size, so that they do not delay votes.</summary>
+    private const ulong BytesPerSync = Mebibyte / 2;
 
     /// <summary>
-    /// With so many tables that wait for a compaction, writes are slowed; with twice as many, stopped. RocksDB's 20 are for
-    /// the sake of reads, and are reached during one compaction that moves a gigabyte.
+    /// The number of level-0 files at which writes slow down; twice as many stop them. RocksDB's default of 20 favors
+    /// reads, and is reached during a single compaction of a gigabyte.
     /// </summary>
-    private const int WaitingTables = 128;
+    private const int Level0SlowdownFiles = 128;
 
-    /// <summary>The part of the blob files whose values compactions move: the oldest ones.</summary>
-    private const double OldBlobs = 0.25;
+    /// <summary>The oldest fraction of the blob files, whose live values a compaction relocates.</summary>
+    private const double BlobAgeCutoff = 0.25;
 
-    /// <summary>With a larger part of garbage in those, a compaction is made for their sake.</summary>
-    private const double MostBlobGarbage = 0.75;
+    /// <summary>The fraction of garbage in those files that forces a compaction.</summary>
+    private const double MaxBlobGarbage = 0.75;
 
     public static DbOptions Options()
     {
@@ -41,21 +42,21 @@ internal static class RocksDbTuning
         var options = new DbOptions()
             .SetCreateIfMissing(true)
             .SetParanoidChecks(true)
-            // Overwriting an old log file instead of growing a new one saves the file system's own log a write per sync (a third of the time of a sync).
-            // It forces the recovery that takes damage for the end of the log; that it was not the end, the mark of synced commits tells.
+            // Recycling a log file saves the file system a metadata write, which is a third of the time of a sync. It
+            // requires point-in-time recovery, which treats damage as the end of the log. SyncedMark detects that loss.
             // Recycling is safe only while every sequence number goes through the log: never ingest files or disable
             // the log for a write, or recovery may stop early.
             .SetWalRecoveryMode(Recovery.PointInTime)
             .SetRecycleLogFileNum(RecycledLogs)
-            // This bounds the log too: with one column family it is cut whenever a buffer is flushed.
+            // This also bounds the write-ahead log: with one column family, each flush truncates it.
             .SetWriteBufferSize(WriteBufferSize)
             .SetMaxWriteBufferNumber(WriteBuffers)
             .SetAllowConcurrentMemtableWrite(false)
-            .SetBytesPerSync(WrittenAtOnce)
+            .SetBytesPerSync(BytesPerSync)
             .SetMaxBackgroundFlushes(1)
             .SetMaxBackgroundCompactions(1)
-            .SetLevel0SlowdownWritesTrigger(WaitingTables)
-            .SetLevel0StopWritesTrigger(2 * WaitingTables)
+            .SetLevel0SlowdownWritesTrigger(Level0SlowdownFiles)
+            .SetLevel0StopWritesTrigger(2 * Level0SlowdownFiles)
             .SetMaxOpenFiles(OpenFiles)
             .SetMaxFileOpeningThreads(1)
             .SetCompression(Compression.No)
@@ -65,21 +66,21 @@ internal static class RocksDbTuning
             .SetKeepLogFileNum(2)
             .SetStatsDumpPeriodSec(0);
 
-        // Compactions move the keys of what is large, and leave the values where they were written first.
+        // Large values go to blob files, so that compactions rewrite only their keys.
         Native.Instance.rocksdb_options_set_enable_blob_files(options.Handle, 1);
-        Native.Instance.rocksdb_options_set_min_blob_size(options.Handle, SmallestBlob);
+        Native.Instance.rocksdb_options_set_min_blob_size(options.Handle, MinBlobBytes);
         Native.Instance.rocksdb_options_set_blob_file_size(options.Handle, BlobFileSize);
 
-        // A file goes when none of its values is there any more. One that stays among votes that go would keep the room of all of them, so what is left in the oldest files is moved
-        // (BlobCollection says when).
+        // A blob file is deleted only when all its values are. One live value among deleted votes would keep the whole
+        // file, so the live values of the oldest files are relocated. BlobCollection decides when.
         Native.Instance.rocksdb_options_set_enable_blob_gc(options.Handle, 1);
-        Native.Instance.rocksdb_options_set_blob_gc_age_cutoff(options.Handle, OldBlobs);
-        Native.Instance.rocksdb_options_set_blob_gc_force_threshold(options.Handle, MostBlobGarbage);
+        Native.Instance.rocksdb_options_set_blob_gc_age_cutoff(options.Handle, BlobAgeCutoff);
+        Native.Instance.rocksdb_options_set_blob_gc_force_threshold(options.Handle, MaxBlobGarbage);
         return options;
     }
 }
 
-/// <summary>Options of a scan; the native ones live as long as the scan.</summary>
+/// <summary>Keeps the native options of a scan alive until the scan ends.</summary>
 internal sealed class ReadOptionsScope : IDisposable
 {
     private readonly nint _until;

@@ -3,26 +3,26 @@ using System.Buffers.Binary;
 namespace Paxi.Actors.Journal;
 
 /// <summary>
-/// Keys and values in the order of the keys' bytes: blocks of up to <see cref="BlockSize"/> pairs, as the leaves of a B+ tree under one list. The first 16 bytes of each key stand beside it as a
-/// number, so a search reads a few runs of memory and hardly ever a key; a tree of nodes would wait for memory at every level. Not for several threads.
+/// A sorted map of byte keys for the in-memory journal. It is a list of sorted blocks, like the leaves of a B+ tree.
+/// The first 16 bytes of each key, its head, are stored inline as a number. A search therefore rarely loads a key, and
+/// has fewer cache misses than in a binary tree. It is not thread-safe.
 /// </summary>
 internal sealed class SortedPairs
 {
-    /// <summary>Pairs of a block, at most.</summary>
+    /// <summary>The maximum number of pairs in a block.</summary>
     public const int BlockSize = 64;
 
     private const int HeadBytes = 16;
 
-    /// <summary>None is empty.</summary>
+    /// <summary>The blocks in key order. No block is empty.</summary>
     private readonly List<Block> _blocks = [];
 
     /// <summary>The head of each block's first key.</summary>
     private readonly List<UInt128> _firsts = [];
 
-    /// <summary>How many pairs.</summary>
     public int Count { get; private set; }
 
-    /// <summary>Puts the value there, in place of another. Both arrays are kept.</summary>
+    /// <summary>Inserts or replaces a pair. The arrays are stored without copying.</summary>
     public void Put(byte[] key, byte[] value)
     {
         var head = HeadOf(key);
@@ -43,7 +43,7 @@ internal sealed class SortedPairs
 
         if (block.Count == BlockSize)
         {
-            // Ascending keys fill the blocks: then the new one takes nothing along.
+            // An append starts an empty block, so that ascending keys leave full blocks.
             var kept = index == BlockSize && number == _blocks.Count - 1 ? BlockSize : BlockSize / 2;
             var added = block.Split(kept);
             _blocks.Insert(number + 1, added);
@@ -59,7 +59,6 @@ internal sealed class SortedPairs
         Count++;
     }
 
-    /// <summary>Takes the key out, if it is there.</summary>
     public void Delete(ReadOnlySpan<byte> key)
     {
         var head = HeadOf(key);
@@ -71,7 +70,7 @@ internal sealed class SortedPairs
         }
     }
 
-    /// <summary>Takes out the keys from one up to, and without, another.</summary>
+    /// <summary>Deletes a range of keys. The end is exclusive.</summary>
     public void DeleteRange(ReadOnlySpan<byte> from, ReadOnlySpan<byte> until)
     {
         if (from.SequenceCompareTo(until) >= 0)
@@ -84,13 +83,13 @@ internal sealed class SortedPairs
         for (var number = start; number < _blocks.Count;)
         {
             var block = _blocks[number];
-            var (first, behind, count) = (block.CountBelow(head, from), block.CountBelow(end, until), block.Count);
-            if (behind > first)
+            var (first, after, count) = (block.CountBelow(head, from), block.CountBelow(end, until), block.Count);
+            if (after > first)
             {
-                Remove(number, first, behind - first);
+                Remove(number, first, after - first);
             }
 
-            if (behind < count)
+            if (after < count)
             {
                 break;
             }
@@ -101,7 +100,7 @@ internal sealed class SortedPairs
         Merge(start);
     }
 
-    /// <summary>Copies of what is there now, from a key on.</summary>
+    /// <summary>Returns copies of the current pairs, from this key on.</summary>
     /// <remarks>Stored arrays never change, so each is copied only when the caller reaches it.</remarks>
     public IEnumerable<KeyValuePair<byte[], byte[]>> From(ReadOnlySpan<byte> key)
     {
@@ -135,7 +134,7 @@ internal sealed class SortedPairs
         }
     }
 
-    /// <summary>Makes one block of two small ones: else blocks with a pair or two would pile up where keys go in no order.</summary>
+    /// <summary>Merges two small neighbors, so that random deletes do not leave many nearly empty blocks.</summary>
     private void Merge(int number)
     {
         if (number + 1 < _blocks.Count && _blocks[number].Count + _blocks[number + 1].Count <= BlockSize / 2)
@@ -151,7 +150,7 @@ internal sealed class SortedPairs
         _firsts.RemoveAt(number);
     }
 
-    /// <summary>The number of the last block whose first key is not above; -1 without one.</summary>
+    /// <summary>The index of the last block whose first key is at most this key; -1 if there is none.</summary>
     private int BlockOf(UInt128 head, ReadOnlySpan<byte> key)
     {
         var (low, high) = (0, _firsts.Count);
@@ -168,7 +167,7 @@ internal sealed class SortedPairs
         return low - 1;
     }
 
-    /// <summary>The first bytes of the key, with zeros behind a shorter one: where two differ, they are in the order of their keys.</summary>
+    /// <summary>The key's first bytes, padded with zeros. Different heads sort like their keys.</summary>
     private static UInt128 HeadOf(ReadOnlySpan<byte> key)
     {
         if (key.Length >= HeadBytes)
@@ -193,13 +192,12 @@ internal sealed class SortedPairs
 
     private sealed class Block
     {
-        private const int Smallest = 8;
+        private const int InitialCapacity = 8;
 
-        public Pair[] Pairs { get; private set; } = new Pair[Smallest];
+        public Pair[] Pairs { get; private set; } = new Pair[InitialCapacity];
 
         public int Count { get; private set; }
 
-        /// <summary>How many of its keys are below.</summary>
         public int CountBelow(UInt128 head, ReadOnlySpan<byte> key)
         {
             var pairs = Pairs;
@@ -239,7 +237,6 @@ internal sealed class SortedPairs
             Count -= count;
         }
 
-        /// <summary>Takes over what the next block has.</summary>
         public void Append(Block next)
         {
             var pairs = Pairs;
@@ -253,11 +250,11 @@ internal sealed class SortedPairs
             (Pairs, Count) = (pairs, Count + next.Count);
         }
 
-        /// <summary>Moves what is behind the first <paramref name="kept"/> pairs to another block.</summary>
+        /// <summary>Moves all but the first <paramref name="kept"/> pairs to a new block.</summary>
         public Block Split(int kept)
         {
             var moved = Count - kept;
-            var other = new Block { Pairs = new Pair[moved == 0 ? Smallest : BlockSize], Count = moved };
+            var other = new Block { Pairs = new Pair[moved == 0 ? InitialCapacity : BlockSize], Count = moved };
             Array.Copy(Pairs, kept, other.Pairs, 0, moved);
             Array.Clear(Pairs, kept, moved);
             Count = kept;

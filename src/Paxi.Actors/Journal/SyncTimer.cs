@@ -8,8 +8,8 @@ internal sealed class SyncTimer(ITimeProvider clock)
     private const long Idle = long.MaxValue;
 
     /// <summary>
-    /// A commit counts for this multiple of its duration, which covers two rounds of four syncs. Without an end, one
-    /// slow sync before an idle period would lengthen the next failover.
+    /// A finished commit stays recent for this multiple of its duration, which covers two rounds of four syncs. Without
+    /// an expiry, one slow sync before an idle period would lengthen the next failover.
     /// </summary>
     private const int Lifetime = 8;
 

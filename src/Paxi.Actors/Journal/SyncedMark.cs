@@ -4,10 +4,12 @@ using Microsoft.Win32.SafeHandles;
 namespace Paxi.Actors.Journal;
 
 /// <summary>
-/// A lower bound of what the disk has promised: the number of the last synced commit, in a small file beside the database, overwritten after each sync
-/// and not synced itself. Since it is written only after a commit is durable, a database that recovers fewer commits has lost synced ones.
-/// It survives the end of the process; a loss of power may set it back by as much as the operating system had not yet written (seconds), which
-/// weakens the detection, never the data.
+/// A small file beside the database, with the number of the last synced commit. It is overwritten only after that
+/// commit is durable, so a database that recovers fewer commits has lost synced data.
+/// <para>
+/// The file itself is synced about a second later, so that a commit needs only one sync. It survives a process crash,
+/// but a power failure may revert it to an earlier number. That weakens the check, and never affects the data.
+/// </para>
 /// </summary>
 internal sealed class SyncedMark : IDisposable
 {
@@ -22,7 +24,7 @@ internal sealed class SyncedMark : IDisposable
 
     public ulong Records { get; private set; }
 
-    /// <summary>Makes the mark of an empty journal, durably.</summary>
+    /// <summary>Creates and syncs the mark of an empty journal.</summary>
     public static void Create(string path)
     {
         using var file = File.OpenHandle(path, FileMode.Create, FileAccess.Write);

@@ -78,7 +78,10 @@ internal sealed class AppliedState
         return _restored;
     }
 
-    /// <param name="asked">As <see cref="Learn.Asked"/>. Its reads do not change the state.</param>
+    /// <param name="asked">
+    /// The request whose results a client awaits (<see cref="Learn.Asked"/>), or null. Its reads do not change the
+    /// state.
+    /// </param>
     public IReadOnlyList<ResultBlock> Apply(LogEntry entry, Batch? asked)
     {
         if (entry.Slot != Slot + 1)
@@ -98,7 +101,7 @@ internal sealed class AppliedState
         return results;
     }
 
-    /// <summary>The state was replaced by this snapshot.</summary>
+    /// <summary>Records that this snapshot has replaced the state.</summary>
     public void OnRestored(SnapshotHeader header)
     {
         (Slot, Ballot) = (header.Slot, header.Ballot);
@@ -109,6 +112,6 @@ internal sealed class AppliedState
 }
 
 /// <summary>The snapshot that a replica has found in its journal at a start.</summary>
-/// <param name="ChunkBytes">The length of its parts.</param>
+/// <param name="ChunkBytes">The size of its chunks.</param>
 /// <param name="Damage">Why it could not be read; null if it was.</param>
 internal sealed record RestoredSnapshot(SnapshotHeader Header, int ChunkBytes, JournalException? Damage);

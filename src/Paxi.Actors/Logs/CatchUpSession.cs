@@ -3,57 +3,63 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Actors.Logs;
 
 /// <summary>
-/// What a learner lacks and whom it asks: one replica at a time, by entries of the log or by snapshot. A replica that does not answer, or has nothing, makes room for the next one; answers that come late count
-/// all the same, so a link may be longer than the wait. A round over all of them without any progress ends the session, and the next commit that is seen begins one.
+/// Tracks which decided slots a learner lacks, and requests them from one peer at a time, as log entries or as a
+/// snapshot. If a peer does not answer or has nothing, the next one is asked. Late answers still count, so the round
+/// trip may exceed the timeout. The session ends when all peers were asked without progress, and the next commit index
+/// that the learner sees starts a new one.
 /// </summary>
 internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
 {
-    /// <summary>A snapshot longer than this is absurd.</summary>
-    private const long LargestSnapshot = 1L << 40;
+    /// <summary>A peer that announces a larger snapshot is faulty.</summary>
+    private const long MaxSnapshotBytes = 1L << 40;
 
-    /// <summary>Chunks of entries that may come for one question.</summary>
+    /// <summary>The number of chunks of entries that one request asks for.</summary>
     private const int EntryChunks = 8;
 
-    /// <summary>How often a replica is asked in vain before another snapshot, of another replica, is begun instead.</summary>
-    private const int TriesForSnapshot = 4;
+    /// <summary>The number of timeouts after which a download moves on to the next peer.</summary>
+    private const int AttemptsPerPeer = 4;
 
     /// <summary>The longest wait for an answer, in retransmit intervals.</summary>
-    private const int LongestWait = 8;
+    private const int MaxTimeoutIntervals = 8;
 
-    /// <summary>A download with fewer bytes is begun anew sooner than its sender is asked again.</summary>
-    private const long WorthGoingOn = 4 << 20;
+    /// <summary>Below this size, restarting a download is faster than retrying its sender.</summary>
+    private const long MinBytesToResume = 4 << 20;
 
     private readonly int _self = context.Quorums.IndexOf(context.Self);
+
+    /// <summary>The highest slot that is known to be decided.</summary>
     private long _target;
     private int _peer;
-    private int _fruitless;
+    private int _failures;
     private bool _wantsSnapshot;
 
-    /// <summary>The replica that was asked last has nothing.</summary>
+    /// <summary>The last peer answered that it does not have the missing slots.</summary>
     private bool _isRefused;
 
-    /// <summary>Who sent the last part of the download; null once it was given another chance.</summary>
+    /// <summary>The peer that sent the last chunk; null after <see cref="TryRetrySender"/> has retried it.</summary>
     private ReplicaId? _sender;
 
-    /// <summary>Whose snapshot is to take the place of the own state, and how one is asked to have it; null when none is.</summary>
-    private (ReplicaId[] Peers, Action<ReplicaId> Wish)? _takeover;
+    /// <summary>
+    /// While a diverged state is replaced: the permitted sources, and the callback that requests a snapshot from one.
+    /// </summary>
+    private (ReplicaId[] Peers, Action<ReplicaId> Request)? _replacement;
 
-    /// <summary>A snapshot is fetched whether or not anything is missing, and until it is here.</summary>
-    public bool IsTakingOver => _takeover is not null;
+    /// <summary>Whether a snapshot must replace the state, even if no slot is missing.</summary>
+    public bool IsReplacingState => _replacement is not null;
 
-    /// <summary>A question is under way, or due.</summary>
+    /// <summary>Whether a request is outstanding or due.</summary>
     public bool IsActive { get; private set; }
 
     /// <summary>Whether the replica that was asked may still send something.</summary>
     public bool AwaitsPeer => IsActive && !_isRefused;
 
-    /// <summary>How long to wait for an answer: longer after each that came too late.</summary>
+    /// <summary>The request timeout. It doubles whenever a peer does not answer in time.</summary>
     public TimeSpan Wait { get; private set; } = options.RetransmitInterval;
 
-    /// <summary>The snapshot that is on its way; null when there is none, or nothing of it is here yet.</summary>
+    /// <summary>The running download; null until its first chunk arrives.</summary>
     public SnapshotDownload? Download { get; private set; }
 
-    /// <summary>For the status: none, or what is fetched and from whom.</summary>
+    /// <summary>Describes the catch-up for the status.</summary>
     public string State => !IsActive ? "none"
         : Download is { } download
             ? $"snapshot {download.Slot} from {Peer}, {download.Taken} of {download.Length} bytes"
@@ -63,12 +69,14 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
     /// <summary>The replica that is asked.</summary>
     public ReplicaId Peer => context.Members[_peer];
 
-    /// <summary>Replicas of 0.1.0 know no more than one chunk for a question; an id of the deployment tells that none of them votes any more.</summary>
+    /// <summary>
+    /// Release 0.1.0 cannot read a request for several chunks. A cluster has an ID only when no voter runs 0.1.0.
+    /// </summary>
     private int Chunks => context.Epoch.Identity is null ? 1 : EntryChunks;
 
-    private int MostFruitless => Download is null ? context.Members.Length : TriesForSnapshot * context.Members.Length;
+    private int MaxFailures => Download is null ? context.Members.Length : AttemptsPerPeer * context.Members.Length;
 
-    /// <summary>True when nothing is under way yet, so that the question must be asked.</summary>
+    /// <summary>Raises the target slot. Returns true if that starts a session, so a request is due.</summary>
     public bool Want(long slot, ReplicaId peer)
     {
         _target = Math.Max(_target, slot);
@@ -87,27 +95,28 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
             _peer = Next(_peer);
         }
 
-        _fruitless = 0;
+        _failures = 0;
         IsActive = _peer != _self;
         return IsActive;
     }
 
-    /// <summary>Gives up what is under way for a snapshot of one of these; <see cref="Ask"/> begins.</summary>
+    /// <summary>Abandons the catch-up, so that <see cref="Ask"/> requests a replacement for the state.</summary>
     /// <param name="peers">Other voters, at least one; the first is asked first.</param>
-    /// <param name="wish">Asks one for the first part.</param>
-    public void TakeOver(ReplicaId[] peers, Action<ReplicaId> wish)
+    /// <param name="request">Requests the first chunk from a peer.</param>
+    public void BeginReplacement(ReplicaId[] peers, Action<ReplicaId> request)
     {
-        (_takeover, _fruitless, Wait, IsActive, _sender) = ((peers, wish), 0, options.RetransmitInterval, true, null);
+        (_replacement, _failures, _sender) = ((peers, request), 0, null);
+        (Wait, IsActive) = (options.RetransmitInterval, true);
         _peer = context.Quorums.IndexOf(peers[0]);
         EndDownload();
     }
 
-    public bool MayAsk(ReplicaId peer) => peer != context.Self && _takeover?.Peers.Contains(peer) != false;
+    public bool MayAsk(ReplicaId peer) => peer != context.Self && _replacement?.Peers.Contains(peer) != false;
 
-    /// <summary>Sends the questions that are due; false when nothing is missing any more, or nobody has it.</summary>
+    /// <summary>Sends the requests that are due. Returns false if no slot is missing, or no peer has it.</summary>
     public bool Ask(long executed)
     {
-        if ((executed >= _target || _fruitless > MostFruitless) && !IsTakingOver)
+        if ((executed >= _target || _failures > MaxFailures) && !IsReplacingState)
         {
             _target = Math.Max(0, executed);
             (IsActive, Wait) = (false, options.RetransmitInterval);
@@ -116,9 +125,9 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
         }
 
         (IsActive, _isRefused) = (true, false);
-        if (_takeover is var (_, wish) && (Download is null || _fruitless >= TriesForSnapshot))
+        if (_replacement is var (_, request) && (Download is null || _failures >= AttemptsPerPeer))
         {
-            wish(Peer);
+            request(Peer);
         }
 
         if (Download is { } download)
@@ -132,7 +141,7 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
         {
             context.Links.Send(Peer, new CatchUp(context.Self, executed + 1) { Chunks = Chunks });
         }
-        else if (!IsTakingOver)
+        else if (!IsReplacingState)
         {
             context.Links.Send(Peer, new SnapshotRequest(context.Self, 0, 0));
         }
@@ -140,18 +149,18 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
         return true;
     }
 
-    /// <summary>True when the next question must be asked.</summary>
+    /// <summary>Handles an answer whose entries were executed. Returns true if the next request is due.</summary>
     public bool OnEntries(CatchUpEntries entries, long executed, bool hasProgress)
     {
         if (!IsActive)
         {
-            // Somebody tells us, unasked, that we lack something.
+            // A peer reports, without a request, that this replica may be behind.
             return entries.Decided > executed && Want(entries.Decided, entries.From);
         }
 
         if (hasProgress)
         {
-            _fruitless = 0;
+            _failures = 0;
         }
 
         if (_wantsSnapshot)
@@ -161,7 +170,7 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
 
         if (hasProgress)
         {
-            // Who has had a part has the rest, even if another one has been asked meanwhile.
+            // The sender probably has the rest too, even if another peer was asked in the meantime.
             _peer = context.Quorums.IndexOf(entries.From);
             return !entries.HasMore;
         }
@@ -178,33 +187,33 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
             return false;
         }
 
-        // Where it does not have it either, or not yet, the next one is asked when the timer ends.
+        // If the peer lacks the entries too, the next peer is asked after the timeout.
         _isRefused = entries.Decided <= executed;
         return executed >= _target;
     }
 
     /// <summary>
-    /// Another replica answers with a snapshot of its own, so perhaps an outage is over, and the one that sent so much
-    /// is there as well: true when that one is to be asked again, once, before all is begun anew.
+    /// Returns true if the original sender of a large download is retried, which happens once. When another peer offers
+    /// a different snapshot, an outage may have ended, so the download may not have to start over.
     /// </summary>
-    public bool TurnsBack(SnapshotChunk chunk)
+    public bool TryRetrySender(SnapshotChunk chunk)
     {
-        if (Download is not { Taken: >= WorthGoingOn } download || download.Includes(chunk) || chunk.From != Peer
+        if (Download is not { Taken: >= MinBytesToResume } download || download.Includes(chunk) || chunk.From != Peer
             || _sender is not { } sender || sender == chunk.From)
         {
             return false;
         }
 
-        (_peer, _sender, _fruitless, Wait) = (context.Quorums.IndexOf(sender), null, 0, options.RetransmitInterval);
+        (_peer, _sender, _failures, Wait) = (context.Quorums.IndexOf(sender), null, 0, options.RetransmitInterval);
         download.AskAgain();
         return true;
     }
 
-    /// <summary>The download that the part belongs to, which may begin with it; null when it was not asked for.</summary>
-    /// <param name="isSane">False for what no correct peer sends: the download is given up.</param>
-    public SnapshotDownload? OnChunk(SnapshotChunk chunk, out bool isSane)
+    /// <summary>Returns the download that the chunk continues or starts; null if the chunk is unwanted.</summary>
+    /// <param name="isValid">False if no correct peer sends such a chunk. The caller discards the download.</param>
+    public SnapshotDownload? OnChunk(SnapshotChunk chunk, out bool isValid)
     {
-        isSane = true;
+        isValid = true;
         if (!_wantsSnapshot || !IsActive)
         {
             return null;
@@ -214,7 +223,7 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
         {
             if (chunk.From == Peer && chunk.Slot == Download?.Slot && chunk.Offset == Download.Taken)
             {
-                // A request names only the slot, so the peer cannot tell that its snapshot differs. Its first part
+                // A request names only the slot, so the peer cannot tell that its snapshot differs. Its first chunk
                 // restarts the download, and is asked for once per window.
                 context.Links.Send(Peer, new SnapshotRequest(context.Self, chunk.Slot, 0));
             }
@@ -224,60 +233,70 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
                 return null;
             }
 
-            // The first part, perhaps late, and who has it has the rest; or the peer has another snapshot, and nobody the one that was begun.
+            // A first chunk starts a download from its sender, even if it is late. It replaces a running download only
+            // if it comes from the current peer, which then lacks that snapshot.
             _peer = context.Quorums.IndexOf(chunk.From);
-            isSane = chunk.Length is > 0 and <= LargestSnapshot && !chunk.Bytes.IsEmpty
+            isValid = chunk.Length is > 0 and <= MaxSnapshotBytes && !chunk.Bytes.IsEmpty
                 && chunk.Hash.Length == SnapshotHeader.HashBytes;
             Download = new SnapshotDownload(chunk);
         }
 
-        if (!isSane || !Download.IsSane(chunk))
+        if (!isValid || !Download.IsValid(chunk))
         {
-            isSane = false;
+            isValid = false;
             return null;
         }
 
-        (_fruitless, _sender) = (0, chunk.From);
+        (_failures, _sender) = (0, chunk.From);
         return Download;
     }
 
-    /// <summary>No answer in time: the next one is asked, for a snapshot from where it stands if that one has the same.</summary>
+    /// <summary>
+    /// Backs off, and moves on to the next peer if this one has used its attempts. A download resumes at its offset if
+    /// that peer has the same snapshot.
+    /// </summary>
     public void OnTimeout()
     {
         if (Download is { IsAnswered: true })
         {
-            // The own disk is what takes so long.
+            // The download is waiting for the local disk, not for the peer.
             return;
         }
 
-        _fruitless++;
+        _failures++;
         Wait = _isRefused
             ? Wait
-            : TimeSpan.FromTicks(Math.Min(2 * Wait.Ticks, LongestWait * options.RetransmitInterval.Ticks));
+            : TimeSpan.FromTicks(Math.Min(2 * Wait.Ticks, MaxTimeoutIntervals * options.RetransmitInterval.Ticks));
         Download?.AskAgain();
-        if ((Download is null && !IsTakingOver) || _fruitless % TriesForSnapshot == 0)
+        if ((Download is null && !IsReplacingState) || _failures % AttemptsPerPeer == 0)
         {
             _peer = Next(_peer);
         }
     }
 
-    /// <summary>What came was damaged, or no snapshot: another replica is asked, from the start.</summary>
+    /// <summary>Discards an invalid download, and starts over with the next peer.</summary>
     public void Discard()
     {
         EndDownload();
-        _fruitless++;
+        _failures++;
         _peer = Next(_peer);
     }
 
-    /// <summary>The snapshot is here, or nobody needs it any more.</summary>
-    public void EndDownload() => (Download, _wantsSnapshot) = (null, IsTakingOver);
+    /// <summary>Ends a download that is complete or no longer needed.</summary>
+    public void EndDownload() => (Download, _wantsSnapshot) = (null, IsReplacingState);
 
-    /// <summary>What is missing is fetched as ever, from now on.</summary>
-    public void EndTakeover() => (_takeover, _wantsSnapshot) = (null, false);
+    /// <summary>Returns to normal catch-up.</summary>
+    public void EndReplacement() => (_replacement, _wantsSnapshot) = (null, false);
 
-    /// <summary>A part came of a snapshot that has less than what is executed, for late votes have brought that. True when it was still wanted: what is missing now is behind it, and in the log.</summary>
-    /// <param name="from">If it is the one that is asked for a later snapshot, it lacks that, and has the log instead.</param>
-    public bool EndOvertaken(long executed, ReplicaId from)
+    /// <summary>
+    /// Handles a chunk of a snapshot that execution has already passed, for example because delayed votes arrived.
+    /// Returns true if the session stops waiting for a snapshot, and requests log entries instead.
+    /// </summary>
+    /// <param name="from">
+    /// The sender. A download of a newer snapshot ends only if this is the current peer, which then lacks that snapshot
+    /// but has the entries.
+    /// </param>
+    public bool TryEndObsoleteDownload(long executed, ReplicaId from)
     {
         if (!_wantsSnapshot || !IsActive || (Download?.Slot > executed && from != Peer))
         {
@@ -288,7 +307,7 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
         return true;
     }
 
-    /// <summary>The same one where there is no other.</summary>
+    /// <summary>The next peer that may be asked, or the same one if there is no other.</summary>
     private int Next(int peer) => Enumerable.Range(peer + 1, context.Members.Length)
         .Select(next => next % context.Members.Length)
         .FirstOrDefault(next => MayAsk(context.Members[next]), peer);

@@ -3,12 +3,12 @@ using Paxi.Actors.Commands;
 namespace Paxi.Actors.Logs;
 
 /// <summary>
-/// What this replica has decided as the leader while its learner lacked something before it. Who waits for the results
-/// gets them when it is executed after all, by whatever way what was missing comes.
+/// Holds the requests that this replica decided as the leader while its learner lacked an earlier slot. Their clients
+/// get the results when the gap is filled and the slots are executed.
 /// </summary>
 internal sealed class EarlyLearns
 {
-    /// <summary>As many slots as a pipeline may have open.</summary>
+    /// <summary>The largest pipeline that the settings allow.</summary>
     private const int MaxSlots = 1024;
 
     private const long MaxBytes = 16 << 20;
@@ -16,10 +16,10 @@ internal sealed class EarlyLearns
     private readonly SortedDictionary<long, Learn> _learns = [];
     private long _bytes;
 
-    /// <summary>The highest slot that came early; 0 when none ever did.</summary>
+    /// <summary>The highest slot that was decided ahead of the learner; 0 if there was none.</summary>
     public long Last { get; private set; }
 
-    /// <summary>False when the results would be wanted and there is no room to remember that.</summary>
+    /// <summary>Returns false if a client awaits the results, but the request cannot be held.</summary>
     public bool TryAdd(Learn learn)
     {
         Last = Math.Max(Last, learn.Slot);
@@ -37,7 +37,7 @@ internal sealed class EarlyLearns
         return true;
     }
 
-    /// <summary>What was asked for in the slot that is executed now; null when nobody here waits for it.</summary>
+    /// <summary>Removes and returns the request for this entry; null if no client awaits it here.</summary>
     public Batch? Take(LogEntry entry)
     {
         if (!_learns.Remove(entry.Slot, out var learn))
@@ -50,7 +50,7 @@ internal sealed class EarlyLearns
     }
 
     /// <summary>Forgets the slots up to this one: a snapshot has their effects and not their results.</summary>
-    /// <returns>The commands that somebody waited for.</returns>
+    /// <returns>The number of commands whose clients get no result.</returns>
     public long DropTo(long slot)
     {
         var commands = 0L;

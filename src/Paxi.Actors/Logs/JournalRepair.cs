@@ -14,8 +14,8 @@ internal sealed class JournalRepair : IDisposable
     /// <summary>Part of the line that is logged for each finding.</summary>
     public const string Finding = "found damage in its journal";
 
-    private static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan MinBackOff = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxBackOff = TimeSpan.FromMinutes(10);
 
     private readonly ReplicaContext _context;
     private readonly LogOptions _options;
@@ -29,11 +29,11 @@ internal sealed class JournalRepair : IDisposable
     private readonly JournalVerifier _verifier;
     private ICancelable? _timer;
     private bool _isStarted;
-    private bool _isOpen;
-    private TimeSpan _pause = FirstPause;
+    private bool _isRepairing;
+    private TimeSpan _backOff = MinBackOff;
     private TimeSpan _nextWrite;
 
-    /// <param name="actor">The learner's; it passes what it does not know to <see cref="Handle"/>.</param>
+    /// <param name="actor">The learner's context. It passes unknown messages to <see cref="Handle"/>.</param>
     /// <param name="step">
     /// Called every retransmit interval while the store <see cref="SnapshotStore.NeedsRepair"/>, and once afterwards.
     /// </param>
@@ -60,7 +60,8 @@ internal sealed class JournalRepair : IDisposable
     private string Name => _context.LogName.Length == 0 ? $"{_context.Self}" : $"{_context.Self} ({_context.LogName})";
 
     /// <summary>
-    /// Whether another replica may have what this one has lost. A chain may have left all others out.
+    /// Whether a peer may have a copy of lost data. In chain replication, the other voters count even if they are not
+    /// in the chain.
     /// </summary>
     public static bool HasPeers(ReplicaContext context) =>
         (context.Epoch.Lineup is null ? context.Members : context.Epoch.Voters).Any(member => member != context.Self);
@@ -70,7 +71,7 @@ internal sealed class JournalRepair : IDisposable
     {
         _isStarted = true;
         _verifier.Start();
-        Open();
+        BeginIfNeeded();
     }
 
     /// <summary>
@@ -85,13 +86,13 @@ internal sealed class JournalRepair : IDisposable
             return false;
         }
 
-        _pause = now - _nextWrite > LongestPause ? FirstPause : _pause;
-        _nextWrite = now + _pause;
-        _pause = TimeSpan.FromTicks(Math.Min(2 * _pause.Ticks, LongestPause.Ticks));
+        _backOff = now - _nextWrite > MaxBackOff ? MinBackOff : _backOff;
+        _nextWrite = now + _backOff;
+        _backOff = TimeSpan.FromTicks(Math.Min(2 * _backOff.Ticks, MaxBackOff.Ticks));
         return true;
     }
 
-    /// <summary>Takes the reports of damage and the timers; false for any other message.</summary>
+    /// <summary>Handles reports of damage and the timers. Returns false for other messages.</summary>
     public bool Handle(object message)
     {
         switch (message)
@@ -124,24 +125,24 @@ internal sealed class JournalRepair : IDisposable
             Repaired();
         }
 
-        Open();
+        BeginIfNeeded();
     }
 
-    private void Open()
+    private void BeginIfNeeded()
     {
         _context.UnderRepair.Value = _store.NeedsRepair;
-        if (_isStarted && !_isOpen && _store.NeedsRepair)
+        if (_isStarted && !_isRepairing && _store.NeedsRepair)
         {
-            _isOpen = true;
+            _isRepairing = true;
             _self.Tell(RepairDue.Instance, _self);
         }
     }
 
     private void Step()
     {
-        _context.UnderRepair.Value = _isOpen = _store.NeedsRepair;
+        _context.UnderRepair.Value = _isRepairing = _store.NeedsRepair;
         _step();
-        if (_isOpen)
+        if (_isRepairing)
         {
             _timer = _scheduler.ScheduleTellOnceCancelable(
                 _options.RetransmitInterval, _self, RepairDue.Instance, _self);

@@ -12,10 +12,10 @@ namespace Paxi.Actors.Logs;
 // and tries again every 30 s.
 
 /// <summary>
-/// Reads the stored snapshot and the executed entries after it back from time to time, so that damage is found while
-/// memory still has the state. It reads one part in a turn of the learner, and the journal checks the checksums.
+/// Periodically reads back the stored snapshot and the executed entries after it, so that damage is found while memory
+/// still has the state. It reads one chunk for each timer message, and the journal verifies the checksums.
 /// </summary>
-/// <param name="actor">The learner's; it passes what it does not know to <see cref="Handle"/>.</param>
+/// <param name="actor">The learner's context. It passes unknown messages to <see cref="Handle"/>.</param>
 /// <param name="executed">The last executed slot; null if the learner has no ordered log.</param>
 internal sealed class JournalVerifier(
     ReplicaContext context, LogOptions options, SnapshotStore store, IActorContext actor, Func<long>? executed)
@@ -38,13 +38,13 @@ internal sealed class JournalVerifier(
         }
     }
 
-    /// <summary>Takes its timers; false for any other message.</summary>
+    /// <summary>Handles the verifier's timers. Returns false for other messages.</summary>
     public bool Handle(object message)
     {
         switch (message)
         {
             case PartDue part:
-                ReadPart(part);
+                ReadChunk(part);
                 return true;
             case EntriesDue entries:
                 ReadEntries(entries.First, entries.Last);
@@ -56,7 +56,7 @@ internal sealed class JournalVerifier(
 
     public void Dispose() => _timer?.Cancel();
 
-    private void ReadPart(PartDue due)
+    private void ReadChunk(PartDue due)
     {
         if (due.Snapshot is null && !store.NeedsRepair)
         {
@@ -66,7 +66,7 @@ internal sealed class JournalVerifier(
 
         // The rest of a snapshot is also skipped when a new one replaces it.
         if (store.Intact is { } snapshot && snapshot == (due.Snapshot ?? snapshot)
-            && store.ReadPart(due.Number) is { } part)
+            && store.ReadChunk(due.Number) is { } part)
         {
             if (due.Number + 1 < snapshot.Chunks)
             {

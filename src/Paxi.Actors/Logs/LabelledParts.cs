@@ -4,7 +4,7 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Logs;
 
-/// <summary>A snapshot behind its label: <c>length u32, label, snapshot</c>.</summary>
+/// <summary>Writes a snapshot with its label as a prefix: <c>length u32, label, snapshot</c>.</summary>
 internal sealed class LabelledParts : ISnapshotParts
 {
     private readonly ISnapshotParts _state;
@@ -34,7 +34,7 @@ internal sealed class LabelledTarget(ISnapshotTarget state) : ISnapshotTarget
 {
     private readonly ArrayBufferWriter<byte> _head = new();
 
-    /// <summary>Null until all of it has come.</summary>
+    /// <summary>Null until the whole label has arrived.</summary>
     public byte[]? Label { get; private set; }
 
     public void Add(ReadOnlyMemory<byte> part)

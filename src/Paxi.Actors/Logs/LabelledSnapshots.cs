@@ -9,17 +9,18 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Logs;
 
 /// <summary>
-/// Snapshots for a learner without slots. Replicas that execute in different orders never have the same snapshot, so
-/// each numbers its own, a label says what one covers, and a download stays with one replica. They are written, kept
-/// and sent as those of a log: in parts, while commands go on. Takes the journal's tables 1 and 3.
+/// Snapshots for a protocol without a total order, such as EPaxos. Replicas that execute in different orders have
+/// different snapshots. Each replica therefore numbers its own, a label describes their contents, and a download uses a
+/// single peer. Snapshots are written and sent in chunks while execution continues. They occupy table 3 of the journal,
+/// and the key "snapshot" of table 1.
 /// </summary>
 public sealed class LabelledSnapshots : IDisposable
 {
-    /// <summary>The most bytes of a label.</summary>
+    /// <summary>The maximum size of a label, in bytes.</summary>
     public const int MaxLabelBytes = 64 << 20;
 
-    /// <summary>A download that has brought nothing for so long, and for four retransmit intervals, is given up.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+    /// <summary>An idle download is abandoned after this time or four retransmit intervals, if longer.</summary>
+    private static readonly TimeSpan DownloadTimeout = TimeSpan.FromSeconds(3);
 
     private readonly ReplicaContext _context;
     private readonly LogOptions _options;
@@ -32,15 +33,15 @@ public sealed class LabelledSnapshots : IDisposable
     private readonly JournalRepair _repair;
     private readonly SnapshotDue _due;
 
-    /// <summary>Of those that the store has or writes, by their numbers.</summary>
+    /// <summary>The labels of the stored and pending snapshots, by snapshot number.</summary>
     private SortedDictionary<long, byte[]> _labels = [];
 
-    /// <summary>Rises with each batch and each snapshot; the store takes it for the slot.</summary>
+    /// <summary>Increases with each batch and each snapshot. The store uses it in place of a slot.</summary>
     private long _number;
 
     private Incoming? _incoming;
 
-    /// <param name="actor">The learner's; it passes what it does not know to <see cref="Handle"/>.</param>
+    /// <param name="actor">The learner's context. It must pass unknown messages to <see cref="Handle"/>.</param>
     public LabelledSnapshots(
         ReplicaContext context, LogOptions options, ReplicatedState state, ILabelledState learner, IActorContext actor)
     {
@@ -52,21 +53,21 @@ public sealed class LabelledSnapshots : IDisposable
         _due = new SnapshotDue(options, context.Quorums.IndexOf(context.Self), context.Members.Length, isOnDisk: false);
     }
 
-    /// <summary>Whether one is being written or downloaded; no other begins meanwhile.</summary>
+    /// <summary>Whether a snapshot is being written or downloaded, so that no other can begin.</summary>
     public bool IsBusy => _store.IsWriting || IsDownloading;
 
-    /// <summary>Whether one is on its way from another replica; <see cref="AskAgain"/> is due from time to time then.</summary>
+    /// <summary>Whether a download is running. If so, call <see cref="AskAgain"/> periodically.</summary>
     public bool IsDownloading => _incoming is not null;
 
     /// <summary>Registers the messages of a download.</summary>
-    /// <param name="firstTag">They take this tag and the next.</param>
+    /// <param name="firstTag">The first of two consecutive message tags.</param>
     /// <param name="role">The learner's name.</param>
     public static void Register(WireRegistry registry, byte firstTag, string role) =>
         LogWire.RegisterSnapshots(registry, firstTag, role);
 
-    /// <summary>At a start: the state becomes that of the journal's snapshot.</summary>
+    /// <summary>Restores the state from the journal's snapshot at startup.</summary>
     /// <returns>Its label; null when there is none.</returns>
-    /// <exception cref="JournalException">It cannot be read.</exception>
+    /// <exception cref="JournalException">The snapshot cannot be read.</exception>
     public byte[]? Open()
     {
         _repair.Start();
@@ -80,7 +81,7 @@ public sealed class LabelledSnapshots : IDisposable
         return _labels[_number = header.Slot] = target.Label!;
     }
 
-    /// <summary>Instead of <see cref="Open"/>, where the state was kept from the epoch before.</summary>
+    /// <summary>Replaces <see cref="Open"/> if the state was kept from the previous epoch.</summary>
     /// <returns>The label of the newest durable snapshot; null when there is none.</returns>
     public byte[]? Follow(LabelledSnapshots last)
     {
@@ -91,7 +92,7 @@ public sealed class LabelledSnapshots : IDisposable
         return _labels.GetValueOrDefault(_store.DurableSlot);
     }
 
-    /// <summary>The learner stops, and that of the next epoch will <see cref="Follow"/>.</summary>
+    /// <summary>Prepares for the next epoch, whose learner calls <see cref="Follow"/>.</summary>
     public void EndEpoch()
     {
         _store.EndEpoch(_self);
@@ -101,7 +102,7 @@ public sealed class LabelledSnapshots : IDisposable
         }
     }
 
-    /// <summary>Another batch was executed: whether a snapshot is due. The settings count it as a slot.</summary>
+    /// <summary>Counts an executed batch as one slot, and returns whether a snapshot is due.</summary>
     public bool Count(Batch batch) =>
         _due.IsDue(new LogEntry(++_number, Ballot.Zero, batch), _store.LastSlot, _store.DurableLength);
 
@@ -117,13 +118,15 @@ public sealed class LabelledSnapshots : IDisposable
         }
     }
 
-    /// <summary>Sends the first part of the newest durable one; that replica asks for the rest if it wants it.</summary>
+    /// <summary>Sends the first chunk of the newest durable snapshot. The peer may request the rest.</summary>
     public void Offer(ReplicaId peer) => _store.Answer(new SnapshotRequest(peer, 0, 0));
 
-    /// <summary>Somebody still gets what follows a snapshot that it has downloaded: that one stays, for a bounded time.</summary>
+    /// <summary>
+    /// Retains a downloaded snapshot for a limited time, because a peer still fetches the commands after it.
+    /// </summary>
     public void Stay() => _store.Stay(_store.NeededFrom + 1);
 
-    /// <summary>Takes the messages of downloads and the journal's answers; false for any other.</summary>
+    /// <summary>Handles downloads, timers and the journal's replies. Returns false for other messages.</summary>
     public bool Handle(object message)
     {
         switch (message)
@@ -134,9 +137,9 @@ public sealed class LabelledSnapshots : IDisposable
             case SnapshotChunk chunk:
                 OnChunk(chunk);
                 return true;
-            case Persisted { Token: PartWritten part }:
+            case Persisted { Token: ChunkWritten part }:
                 part.Arrival.Download.Durable += part.Bytes;
-                Ask();
+                RequestChunks();
                 return true;
             case Persisted persisted:
                 OnPersisted(persisted.Token);
@@ -146,7 +149,7 @@ public sealed class LabelledSnapshots : IDisposable
         }
     }
 
-    /// <summary>Asks for parts that have not come, or gives the download up.</summary>
+    /// <summary>Requests overdue chunks again, or abandons a download that has timed out.</summary>
     public void AskAgain()
     {
         if (_incoming is not { Arrival.Download.IsAnswered: false } incoming)
@@ -155,19 +158,19 @@ public sealed class LabelledSnapshots : IDisposable
         }
 
         var silence = _clock.MonotonicClock - _context.Saturation.TimeoutStart(incoming.HeardAt);
-        if (silence > Patience && silence > 4 * _options.RetransmitInterval)
+        if (silence > DownloadTimeout && silence > 4 * _options.RetransmitInterval)
         {
             EndDownload();
         }
-        else if (silence >= _options.RetransmitInterval * (1 << incoming.Repeats))
+        else if (silence >= _options.RetransmitInterval * (1 << incoming.Retries))
         {
-            incoming.Repeats++;
+            incoming.Retries++;
             incoming.Arrival.Download.AskAgain();
-            Ask();
+            RequestChunks();
         }
     }
 
-    /// <summary>Gives up what is under way.</summary>
+    /// <summary>Abandons the snapshots that are being written or downloaded.</summary>
     public void Dispose()
     {
         EndDownload();
@@ -176,8 +179,8 @@ public sealed class LabelledSnapshots : IDisposable
     }
 
     /// <summary>
-    /// Damage is repaired from memory only. At a start the label, which is lost with the snapshot, would be needed to
-    /// tell which votes the replica has forgotten.
+    /// Repairs damage from memory. Damage that is found at startup cannot be repaired: the label is lost with the
+    /// snapshot, and only the label says which votes the replica has deleted.
     /// </summary>
     private void Repair()
     {
@@ -223,7 +226,7 @@ public sealed class LabelledSnapshots : IDisposable
             _incoming = new Incoming(chunk.From, arrival, target);
         }
 
-        if (_incoming?.Peer != chunk.From || !_incoming.Arrival.Download.IsSane(chunk))
+        if (_incoming?.Peer != chunk.From || !_incoming.Arrival.Download.IsValid(chunk))
         {
             return;
         }
@@ -239,24 +242,24 @@ public sealed class LabelledSnapshots : IDisposable
         }
     }
 
-    /// <summary>The parts of downloads that were given up; else they would pile up until one succeeds.</summary>
+    /// <summary>Deletes the chunks of abandoned downloads, which would pile up until one succeeds.</summary>
     private void DropAbandoned() =>
         _context.Journal.Tell(new Persist([SnapshotJournal.DropAbove(_store.DurableSlot)], _number), _self);
 
     private void Take(Incoming incoming, SnapshotChunk chunk)
     {
         var arrival = incoming.Arrival;
-        (incoming.HeardAt, incoming.Repeats) = (_clock.MonotonicClock, 0);
+        (incoming.HeardAt, incoming.Retries) = (_clock.MonotonicClock, 0);
         foreach (var part in arrival.Download.Take(chunk))
         {
-            _context.Journal.Tell(new Persist([arrival.Add(part)], new PartWritten(arrival, part.Length)), _self);
+            _context.Journal.Tell(new Persist([arrival.Add(part)], new ChunkWritten(arrival, part.Length)), _self);
         }
 
         if (incoming.Target.Label is { } label && !_learner.Wants(label))
         {
             EndDownload();
         }
-        else if (arrival.Download.IsTaken)
+        else if (arrival.Download.IsComplete)
         {
             var header = arrival.Complete();
             _due.Begin();
@@ -265,10 +268,10 @@ public sealed class LabelledSnapshots : IDisposable
             _learner.Restored(_labels[header.Slot] = incoming.Target.Label!);
         }
 
-        Ask();
+        RequestChunks();
     }
 
-    private void Ask()
+    private void RequestChunks()
     {
         foreach (var offset in _incoming?.Arrival.Download.Due() ?? [])
         {
@@ -288,6 +291,6 @@ public sealed class LabelledSnapshots : IDisposable
     {
         public TimeSpan HeardAt { get; set; }
 
-        public int Repeats { get; set; }
+        public int Retries { get; set; }
     }
 }

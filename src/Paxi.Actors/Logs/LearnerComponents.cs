@@ -57,7 +57,7 @@ internal sealed class LearnerComponents : IRepairedLearner, IDisposable
 
     bool IRepairedLearner.IsWritingSnapshot => Snapshots.Store.IsWriting;
 
-    bool IRepairedLearner.IsReplacingState => Fetcher.Session.IsTakingOver;
+    bool IRepairedLearner.IsReplacingState => Fetcher.Session.IsReplacingState;
 
     /// <summary>Continues where the previous epoch ended, or else from the journal's snapshot.</summary>
     public void Open()
@@ -102,7 +102,7 @@ internal sealed class LearnerComponents : IRepairedLearner, IDisposable
     {
         if (Repair.IsDiverged)
         {
-            Snapshots.Store.AbandonOwn();
+            Snapshots.Store.AbandonLocal();
         }
         else
         {

@@ -18,7 +18,7 @@ internal sealed class LearnerSnapshots : IDisposable
     private readonly SnapshotDue _due;
     private bool _reportedUnavailable;
 
-    /// <summary>Who waits for a snapshot that covers this slot. A later request replaces an earlier one.</summary>
+    /// <summary>The pending checkpoint request, with the slot to cover. A later request replaces it.</summary>
     private (IActorRef Sender, long Slot)? _request;
 
     public LearnerSnapshots(
@@ -30,7 +30,7 @@ internal sealed class LearnerSnapshots : IDisposable
         Store = new SnapshotStore(context, options, () => host.Now, OnFailed)
         {
             Log = applied.Log,
-            MayCount = repair.MayCommitSnapshot,
+            MayCommit = repair.MayCommitSnapshot,
         };
     }
 
@@ -43,7 +43,7 @@ internal sealed class LearnerSnapshots : IDisposable
     public bool IsServing => !HasLostState && !_repair.BlocksServing;
 
     /// <summary>False while the state is about to be replaced.</summary>
-    public bool MayWrite => Store.Arriving is null && !_repair.IsDiverged;
+    public bool MayWrite => Store.DownloadSlot is null && !_repair.IsDiverged;
 
     /// <summary>Reads the journal's snapshot into the state. The state stays empty if that is damaged.</summary>
     /// <param name="replayed">The entries that <see cref="StartupReplay"/> has executed after that snapshot.</param>
@@ -96,7 +96,7 @@ internal sealed class LearnerSnapshots : IDisposable
     }
 
     /// <summary>Begins to write the current state, and abandons an older snapshot that is being written.</summary>
-    /// <param name="isInstall">The state has more than the log, so execution waits until it is durable.</param>
+    /// <param name="isInstall">Whether the state is ahead of the log, so that execution must wait.</param>
     public void Write(bool isInstall)
     {
         _due.Begin();
@@ -124,7 +124,7 @@ internal sealed class LearnerSnapshots : IDisposable
     /// <summary>Makes the proposer step down while this replica cannot answer, and reports when it can again.</summary>
     public void ReportAvailability()
     {
-        var isUnavailable = Store.Arriving is not null || Store.IsInstalling || !IsServing;
+        var isUnavailable = Store.DownloadSlot is not null || Store.IsInstalling || !IsServing;
         if (isUnavailable != _reportedUnavailable)
         {
             _reportedUnavailable = isUnavailable;

@@ -56,7 +56,7 @@ internal sealed class LogExecutor
         }
     }
 
-    /// <summary>Executes them all at once, because the messages after this one rely on them.</summary>
+    /// <summary>Executes the stored entries in one step, because later messages rely on them.</summary>
     public void OnStored(LearnStored stored)
     {
         var entries = LogJournal.ReadEntries(_context.Store, stored.First);

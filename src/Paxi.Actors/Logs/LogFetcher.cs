@@ -24,9 +24,9 @@ internal sealed class LogFetcher(
     public CatchUpSession Session { get; } = new(context, options);
 
     /// <summary>Nothing may be executed until a snapshot is durable.</summary>
-    public bool AwaitsSnapshot => snapshots.IsInstalling || Session.IsTakingOver;
+    public bool AwaitsSnapshot => snapshots.IsInstalling || Session.IsReplacingState;
 
-    /// <summary>The slots up to this one are decided, and their entries must be fetched.</summary>
+    /// <summary>Starts to fetch the entries up to this decided slot, unless they are executed.</summary>
     public void Want(long slot, ReplicaId peer)
     {
         if (slot > applied.Slot && Session.Want(slot, peer) && !snapshots.IsInstalling)

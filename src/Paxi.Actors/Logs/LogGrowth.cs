@@ -1,7 +1,7 @@
 namespace Paxi.Actors.Logs;
 
 /// <summary>The size of a run of log entries, and the work of executing them.</summary>
-/// <param name="Writes">Like the commands, but a transaction counts each key that it has written.</param>
+/// <param name="Writes">The number of writes: one for each command, or for each key of a transaction.</param>
 internal readonly record struct LogGrowth(long Bytes, long Commands, long Writes)
 {
     public static LogGrowth Of(LogEntry entry, long writes) =>

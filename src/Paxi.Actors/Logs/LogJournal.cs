@@ -7,23 +7,23 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Logs;
 
 /// <summary>
-/// The log on disk; its snapshots are in <see cref="SnapshotJournal"/>.
+/// The stored format of the log. <see cref="SnapshotJournal"/> has the format of its snapshots.
 /// <code>
-/// table 1   "truncated"  slot u64                                       votes up to here are gone: decided, and in a snapshot
-/// table 2   slot         ballot u64, commit varint, count varint, payload    the vote
+/// table 1   "truncated"  slot u64        the votes up to this slot are deleted, because a snapshot covers them
+/// table 2   slot         ballot u64, commit varint, count varint, payload        the vote in that slot
 /// </code>
-/// <c>commit</c>: every slot up to that one is decided, and the vote stored for it is for the decided command. It rides along with each vote and never costs a write
-/// of its own.
+/// <c>commit</c> is the commit index at the time of the vote: every slot up to it is decided, and any stored vote in
+/// those slots is for the decided batch. It is stored with each vote, so it never needs a write of its own.
 /// </summary>
 public static class LogJournal
 {
-    /// <summary>For what a protocol keeps beside the log, under keys of its own; tables from 4 on are the protocol's as a whole.</summary>
+    /// <summary>The table for small records. A protocol may add keys to it, and owns all tables from 4 on.</summary>
     public const byte StateTable = 1;
 
     internal const byte LogTable = 2;
 
-    /// <summary>With more unreadable slots than this in a row, the end of the damage is not searched for.</summary>
-    private const int MostDamagedInRow = 4096;
+    /// <summary>Recovery fails if more consecutive slots than this are unreadable.</summary>
+    private const int MaxConsecutiveDamaged = 4096;
 
     private static readonly byte[] TruncatedKey = "truncated"u8.ToArray();
 
@@ -35,7 +35,7 @@ public static class LogJournal
         SnapshotJournal.Reserve(journal);
     }
 
-    /// <summary>A vote; every slot up to <paramref name="commit"/> is decided.</summary>
+    /// <summary>Returns the write that stores a vote together with the commit index.</summary>
     public static JournalWrite Vote(long slot, Ballot ballot, long commit, Batch batch)
     {
         var value = new byte[8 + VarIntLength(commit) + VarIntLength(batch.Count) + batch.Payload.Length];
@@ -47,7 +47,7 @@ public static class LogJournal
         return JournalWrite.Put(LogTable, JournalKey.Of(slot), value).OfLog();
     }
 
-    /// <summary>Votes up to this slot go.</summary>
+    /// <summary>Deletes the votes up to and including this slot.</summary>
     internal static JournalWrite[] Truncate(long slot) =>
     [
         JournalWrite.Put(StateTable, TruncatedKey, Number((ulong)slot)).OfLog(),
@@ -64,8 +64,8 @@ public static class LogJournal
         store.ReadRange(LogTable, JournalKey.Of(slot), JournalKey.Of(slot + 1), waits: true)
             .Select(static pair => ReadVote(pair.Key, pair.Value).Entry.Ballot).FirstOrDefault();
 
-    /// <summary>What is there, with all entries.</summary>
-    /// <exception cref="JournalException">What was stored does not fit together.</exception>
+    /// <summary>Reads the stored log, with all its entries, into memory.</summary>
+    /// <exception cref="JournalException">The stored log is inconsistent.</exception>
     internal static LogRecovery ReadLog(IJournalStore store)
     {
         var recovery = OpenLog(store);
@@ -73,8 +73,11 @@ public static class LogJournal
         return recovery;
     }
 
-    /// <summary>What is there. The entries come one at a time, once, and what they tell with them; all together may be more than memory has room for.</summary>
-    /// <exception cref="JournalException">What was stored does not fit together.</exception>
+    /// <summary>
+    /// Opens the stored log for one pass, because it may not fit in memory. The commit index, the highest ballot and
+    /// the damage are complete only after the entries have been enumerated.
+    /// </summary>
+    /// <exception cref="JournalException">The stored log is inconsistent.</exception>
     internal static LogRecovery OpenLog(IJournalStore store)
     {
         var recovery = new LogRecovery { Snapshot = SnapshotJournal.ReadHeader(store)?.Slot ?? 0 };
@@ -110,7 +113,7 @@ public static class LogJournal
                         yield break;
                     }
                 }
-                catch (JournalException damage) when (damage.IsDamage && ++failures <= MostDamagedInRow)
+                catch (JournalException damage) when (damage.IsDamage && ++failures <= MaxConsecutiveDamaged)
                 {
                     var slot = Math.Max(next, recovery.Truncated + 1);
                     rows?.Dispose();
@@ -178,24 +181,24 @@ public static class LogJournal
     }
 }
 
-/// <summary>What is found in the journal.</summary>
+/// <summary>The state of the log that a restart finds in the journal.</summary>
 internal sealed class LogRecovery
 {
-    /// <summary>Votes up to this slot are gone.</summary>
+    /// <summary>The votes up to this slot are deleted.</summary>
     public long Truncated { get; set; }
 
     /// <summary>The slot of the durable snapshot; 0 when there is none.</summary>
     public long Snapshot { get; set; }
 
-    /// <summary>Every slot up to this one is decided, as far as the entries were read.</summary>
+    /// <summary>The highest commit index in the entries read so far.</summary>
     public long Commit { get; set; }
 
-    /// <summary>Of the entries that were read; zero when there was none.</summary>
+    /// <summary>The highest ballot in the entries read so far; zero if there is none.</summary>
     public Ballot HighestBallot { get; set; }
 
-    /// <summary>The highest slot whose vote cannot be read, as far as the entries were read; null if all can.</summary>
+    /// <summary>The highest unreadable slot found so far; null if there is none.</summary>
     public (long Slot, JournalException Cause)? Damage { get; set; }
 
-    /// <summary>In the order of the slots.</summary>
+    /// <summary>The stored votes, in slot order.</summary>
     public IEnumerable<LogEntry> Entries { get; set; } = [];
 }

@@ -2,7 +2,10 @@ using System.Diagnostics.Metrics;
 
 namespace Paxi.Actors.Logs;
 
-/// <summary>What the roles of a log count: instruments of the meter <c>Paxi</c>, tagged with the replica. Dashboards know them by the names that they had as parts of Multi-Paxos.</summary>
+/// <summary>
+/// The metrics of the log's roles, tagged with the replica. The names contain "paxos" for every protocol, because
+/// dashboards depend on them.
+/// </summary>
 internal static class LogMetrics
 {
     private static readonly Meter Meter = new("Paxi");

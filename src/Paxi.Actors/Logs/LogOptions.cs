@@ -4,7 +4,7 @@ using static Paxi.Actors.Configuration.OptionReader;
 
 namespace Paxi.Actors.Logs;
 
-/// <summary>How a log is kept, from the section <c>paxi</c>; each setting is described in <c>reference.conf</c>.</summary>
+/// <summary>The settings of a log, from the section <c>paxi</c>. <c>reference.conf</c> describes them.</summary>
 public sealed record LogOptions
 {
     private LogOptions(Config paxi, LogRoles roles)
@@ -22,31 +22,31 @@ public sealed record LogOptions
             Whole(paxi, "sessions.max", 1, 1 << 24), Whole(paxi, "sessions.max-outstanding", 1, 1 << 24));
     }
 
-    /// <summary>Whom the log talks to.</summary>
+    /// <summary>The names of the roles that use the log.</summary>
     public LogRoles Roles { get; init; }
 
-    /// <summary>So many slots, or more bytes, make a snapshot due.</summary>
+    /// <summary>The number of executed slots after which a snapshot is due.</summary>
     public int SnapshotEverySlots { get; init; }
 
-    /// <summary>See <see cref="SnapshotEverySlots"/>; bytes.</summary>
+    /// <summary>The bytes of executed entries after which a snapshot is due, even with fewer slots.</summary>
     public long SnapshotEveryBytes { get; init; }
 
-    /// <summary>Slots of the log kept before a snapshot, at most, for replicas that lag a little.</summary>
+    /// <summary>The maximum number of slots retained before a snapshot, for peers that lag slightly.</summary>
     public int RetainSlots { get; init; }
 
-    /// <summary>Bytes of the log kept before a snapshot, at most.</summary>
+    /// <summary>The maximum bytes retained before a snapshot. It also limits the decided entries in memory.</summary>
     public long RetainBytes { get; init; }
 
-    /// <summary>Bytes of a snapshot in one message, and in one record of the journal.</summary>
+    /// <summary>The size of a snapshot chunk in bytes. A chunk is one message, and one journal record.</summary>
     public int ChunkBytes { get; init; }
 
     /// <summary>How often the stored snapshot and the log after it are read back; zero for never.</summary>
     internal TimeSpan VerifyInterval { get; init; }
 
-    /// <summary>What was not answered is asked for again after this time.</summary>
+    /// <summary>The time after which an unanswered request is sent again.</summary>
     public TimeSpan RetransmitInterval { get; init; }
 
-    /// <summary>A proposer whose learner has not executed for this long what it decided cannot lead.</summary>
+    /// <summary>The execution timeout. A leader steps down if its decisions are not executed in this time.</summary>
     public TimeSpan LearnerPatience { get; init; }
 
     /// <summary>
@@ -58,6 +58,6 @@ public sealed record LogOptions
     /// <summary>How many client sessions are kept, and how many commands of each may be outstanding.</summary>
     public SessionLimits Sessions { get; init; }
 
-    /// <exception cref="ArgumentException">A value is out of range: the one line to show.</exception>
+    /// <exception cref="ArgumentException">A value is out of range. The message is one line for the user.</exception>
     public static LogOptions Create(Config paxi, LogRoles roles) => new(paxi, roles);
 }

@@ -4,71 +4,80 @@ using Paxi.Actors.Journal;
 
 namespace Paxi.Actors.Logs;
 
-// Between the roles of one replica; they never leave the process. The keeper's part of this is LogKeeper's.
+// Local messages between the roles of one replica, which LogRoles names. In Paxos, the keeper is the acceptor and the
+// proposer is the leader. LogKeeper.Handle takes most of the messages for the keeper.
 
-/// <summary>Leader → learner: how far are you? Answered with <see cref="LearnedTo"/>.</summary>
+/// <summary>Any role → learner: requests the last executed slot. The answer is <see cref="LearnedTo"/>.</summary>
 public sealed record LearnerQuery : INoSerializationVerificationNeeded
 {
     public static readonly LearnerQuery Instance = new();
 }
 
-/// <summary>Learner → leader: every slot up to this one is executed here; told on demand, and after a catch-up.</summary>
+/// <summary>Learner → proposer: the last executed slot. It is sent on request and after a catch-up.</summary>
 public sealed record LearnedTo(long Slot) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// Learner → leader: whether a snapshot of more than the own log has is on its way to the disk here. Nothing behind it
-/// is executed meanwhile, so this replica does not lead. Nor does it while its state is, or may be, astray.
+/// Learner → proposer: whether this replica is unable to lead. That is the case while it downloads or installs a
+/// snapshot that is ahead of its log, and while its state is lost or may have diverged.
 /// </summary>
 public sealed record Installing(bool IsUnderWay) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// Leader or acceptor → learner: the own acceptor does not know all to be decided that is executed here, and perhaps nobody's does;
-/// a snapshot must have it.
+/// Proposer or keeper → learner: requests a snapshot, because the learner has executed slots that the local log does
+/// not record as decided. It is possible that no peer's log does either.
 /// </summary>
 public sealed record LogBehind : INoSerializationVerificationNeeded
 {
     public static readonly LogBehind Instance = new();
 }
 
-/// <summary>Learner → leader: what was decided in this ballot has not been executed here for too long.</summary>
+/// <summary>Learner → proposer: the decisions of this ballot have waited too long for execution.</summary>
 public sealed record LearnerLate(Ballot Ballot) : INoSerializationVerificationNeeded;
 
-/// <summary>Leader or acceptor → learner: the slot is decided. Each of the two tells an unbroken run of slots.</summary>
+/// <summary>Proposer or keeper → learner: the slot is decided. Each sender reports consecutive slots.</summary>
 /// <param name="Asked">
-/// Where somebody waits for the results, since this replica proposed it: what was asked for, which is the batch and the reads that took no place in it. Otherwise null.
+/// The original request, if this replica proposed it and must answer its clients; otherwise null. It contains the
+/// batch, and the reads that were not stored in the log.
 /// </param>
 public sealed record Learn(long Slot, Ballot Ballot, Batch Batch, Batch? Asked = null)
     : INoSerializationVerificationNeeded;
 
-/// <summary>Acceptor → learner, at a start: stands for a <see cref="Learn"/> of each of these slots, which are durable.</summary>
-/// <param name="Asked">Somebody waits for the results of what this replica proposed; null when nobody waits.</param>
+/// <summary>Keeper → learner: these slots are decided and durable. The learner reads them from the journal.</summary>
+/// <param name="Asked">The proposer whose clients wait for results; null if no client waits.</param>
 internal sealed record LearnStored(long First, long Last, ReplicaId? Asked) : INoSerializationVerificationNeeded
 {
     public static Learn Of(LogEntry entry, ReplicaId? asked) =>
         new(entry.Slot, entry.Ballot, entry.Batch, entry.Ballot.Owner == asked ? entry.Batch : null);
 }
 
-/// <summary>Acceptor or leader → learner: slots up to this one are decided, and <paramref name="Peer"/> says so, but what was decided is not known here.</summary>
+/// <summary>
+/// Any role → learner: <paramref name="Peer"/> reports that the slots up to this one are decided, but this replica
+/// lacks their entries. The learner fetches them.
+/// </summary>
 public sealed record CommitSeen(long Slot, ReplicaId Peer) : INoSerializationVerificationNeeded;
 
-/// <summary>Learner → acceptor: these entries are decided; they came from another replica.</summary>
-/// <param name="Entries">Consecutive, from the first slot that the learner lacked.</param>
+/// <summary>Learner → keeper: decided entries that were fetched from a peer, and must be stored.</summary>
+/// <param name="Entries">Consecutive entries, from the first slot that the learner lacked.</param>
 public sealed record Learned(IReadOnlyList<LogEntry> Entries) : INoSerializationVerificationNeeded;
 
-/// <summary>Acceptor → learner: what <see cref="Learned"/> brought is durable, or was there. The learner has a bounded number of bytes on this way.</summary>
-/// <param name="Bytes">Of the entries.</param>
+/// <summary>
+/// Keeper → learner: confirms a <see cref="Learned"/> after its writes are durable. The learner limits the unconfirmed
+/// bytes.
+/// </summary>
+/// <param name="Bytes">The size of the confirmed entries.</param>
 internal sealed record LearnedKept(long Bytes) : INoSerializationVerificationNeeded;
 
-/// <summary>Learner → acceptor: a snapshot of everything up to this slot is durable, so the log behind it may go.</summary>
+/// <summary>Learner → keeper: a durable snapshot covers this slot, so the log may be truncated up to it.</summary>
 /// <param name="Ballot">The ballot of the entry in that slot.</param>
 internal sealed record SnapshotDurable(long Slot, Ballot Ballot = default) : INoSerializationVerificationNeeded;
 
-/// <summary>Acceptor → learner: another replica gets the log from this slot on. The snapshot that it took before stays meanwhile, and the log behind it.</summary>
+/// <summary>
+/// Keeper → learner: a peer is fetching the log from this slot on. The snapshot that it has downloaded must be
+/// retained, and with it the entries that follow.
+/// </summary>
 internal sealed record LogAsked(long FirstSlot) : INoSerializationVerificationNeeded;
 
-/// <summary>
-/// Acceptor → learner: the log up to this slot is decided and cannot be read, so a snapshot must cover it.
-/// </summary>
+/// <summary>Keeper → learner: the log up to this slot is decided but unreadable, so a snapshot must cover it.</summary>
 internal sealed record LogLost(long Slot, string Cause) : INoSerializationVerificationNeeded
 {
     public static LogLost Damaged(long slot, JournalException damage) =>
@@ -77,21 +86,25 @@ internal sealed record LogLost(long Slot, string Cause) : INoSerializationVerifi
     public static LogLost Uncovered(long slot) => new(slot, $"no snapshot covers the log up to slot {slot}");
 }
 
-/// <summary>
-/// Learner → acceptor, during a repair: hand over again what is decided after this slot, if the log has it.
-/// </summary>
+/// <summary>Learner → keeper, during a repair: requests the decided entries after this slot again.</summary>
 internal sealed record LogWanted(long Executed) : INoSerializationVerificationNeeded;
 
-/// <summary>Sync → acceptor: tell when everything up to this slot is known to be decided here, durably, and no ballot below that one is promised any more. Not answered while it is not.</summary>
+/// <summary>
+/// Sync role → keeper: asks it to promise at least this ballot, and to confirm that the promise and the decided entries
+/// up to this slot are durable. A keeper that lacks those entries does not answer.
+/// </summary>
 public sealed record DurableQuery(long Slot, Ballot Promised) : INoSerializationVerificationNeeded;
 
-/// <summary>Acceptor → sync: the answer.</summary>
+/// <summary>Keeper → sync role: confirms a <see cref="DurableQuery"/>.</summary>
 public sealed record DurableTo(long Slot) : INoSerializationVerificationNeeded;
 
-/// <summary>Reader or leader → learner: read the state once this slot is executed; refuse when that takes too long.</summary>
+/// <summary>
+/// Reader or proposer → learner: reads the state after this slot is executed, or refuses at the deadline.
+/// </summary>
 /// <param name="IsLeased">
-/// Also everything that this replica has decided must be executed. The leader tells its learner of a slot in the same
-/// turn as it tells others, so the learner knows of whatever anybody may have seen.
+/// Whether the read relies on a leader lease, and must also wait for every slot that this replica has decided. The
+/// leader informs its learner and its peers of a decision in the same handler, and the roles of a replica run one at a
+/// time. So the learner knows of every decision that a client may have seen before it sent the read.
 /// </param>
 public sealed record ReadAt(Batch Batch, long Slot, TimeSpan Deadline, bool IsLeased = false)
     : INoSerializationVerificationNeeded;

@@ -5,16 +5,17 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Logs;
 
 /// <summary>
-/// The roles of a protocol that has a replicated log, by name, and those of them that come ready-made: they go into <see cref="IProtocol.Roles"/>, and their messages into
-/// <see cref="IProtocol.RegisterMessages"/>.
+/// The names of the roles that share a replicated log. The protocol implements the keeper and the proposer, and Paxi
+/// provides the learner and the sync role. List all of them in <see cref="IProtocol.Roles"/>, and register their
+/// messages in <see cref="IProtocol.RegisterMessages"/>.
 /// </summary>
-/// <param name="Keeper">The protocol's own: has the log on disk by a <see cref="LogKeeper"/>.</param>
+/// <param name="Keeper">The role that votes, and stores the log with a <see cref="LogKeeper"/>.</param>
 /// <param name="Proposer">
-/// The protocol's own, where one replica after another may decide slots: takes <see cref="LearnedTo"/>, <see cref="Installing"/> and <see cref="LearnerLate"/>, by which it knows whether its replica can lead. Null
-/// when nobody needs that.
+/// The role that leads. It receives <see cref="LearnedTo"/>, <see cref="Installing"/> and <see cref="LearnerLate"/>,
+/// which tell it whether its replica can lead. Null if the protocol does not need them.
 /// </param>
-/// <param name="Learner">Executes what is decided, takes snapshots, fetches what this replica lacks: <see cref="DefineLearner"/>.</param>
-/// <param name="Sync">While the members change: <see cref="DefineSync"/>.</param>
+/// <param name="Learner">The role that executes decided entries, takes snapshots and catches up.</param>
+/// <param name="Sync">The role that reports when this replica has caught up in a membership change.</param>
 public sealed record LogRoles(string Keeper, string? Proposer = null, string Learner = "learner", string Sync = "sync")
 {
     /// <summary>
@@ -39,19 +40,22 @@ public sealed record LogRoles(string Keeper, string? Proposer = null, string Lea
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool KeeperReplaysLog { get; init; }
 
-    /// <summary>The learner, with the options that the settings give.</summary>
+    /// <summary>Defines the learner role, with the options from the replica's settings.</summary>
     public RoleDefinition DefineLearner() =>
         new(Learner, context => LogLearnerActor.Props(context, LogOptions.Create(context.Settings, this)));
 
-    /// <summary>For protocols whose members may change; the keeper then takes <see cref="SyncQuery"/> and <see cref="DurableQuery"/> as well.</summary>
+    /// <summary>
+    /// Defines the sync role, which membership changes need. The keeper must then answer <see cref="SyncQuery"/> and
+    /// <see cref="DurableQuery"/>.
+    /// </summary>
     public RoleDefinition DefineSync() =>
         new(Sync, context => LogSyncActor.Props(context, LogOptions.Create(context.Settings, this)));
 
     /// <summary>Registers the messages of catch-up and snapshots.</summary>
-    /// <param name="firstTag">They take this tag and the next three.</param>
+    /// <param name="firstTag">The first of four consecutive message tags.</param>
     public void Register(WireRegistry registry, byte firstTag) => LogWire.Register(registry, firstTag, this);
 
     /// <summary>Registers the messages of <see cref="DefineSync"/>.</summary>
-    /// <param name="firstTag">They take this tag and the next.</param>
+    /// <param name="firstTag">The first of two consecutive message tags.</param>
     public void RegisterSync(WireRegistry registry, byte firstTag) => LogWire.RegisterSync(registry, firstTag, this);
 }

@@ -6,18 +6,26 @@ using Paxi.Shared;
 namespace Paxi.Actors.Logs;
 
 /// <summary>
-/// A replica's log. Up to <see cref="Decided"/> every entry is what was decided and none is missing; above there are votes, and may be gaps. Of the decided entries that are durable the newest are in memory, up to a
-/// bound in bytes; older ones are read from the journal when somebody needs them. A role has it as a <see cref="LogKeeper"/>.
+/// The in-memory view of a replica's log. Roles use it through <see cref="LogKeeper"/>, which writes the journal. A
+/// slot is a log index, a ballot corresponds to a Raft term, and a vote is an entry that this replica has accepted.
+/// <para>
+/// The slots up to <see cref="Truncated"/> are deleted. From there to <see cref="Decided"/>, every slot has its decided
+/// entry. Later slots have votes that may still be replaced, and may have gaps. Above a memory limit, the oldest
+/// decided and durable batches are evicted, and read from the journal on demand.
+/// </para>
 /// </summary>
 public class LogStore
 {
-    /// <summary>The log never reaches further than this above <see cref="Truncated"/>; a vote above is refused, and the replica catches up first.</summary>
+    /// <summary>The maximum number of slots after <see cref="Truncated"/>. Later votes are refused.</summary>
     public const int LargestWindow = 1 << 22;
 
-    /// <summary>A vote may be this far above the decided slots: far more than all pipelines together can open, so what is above is absurd, or we lag far behind.</summary>
+    /// <summary>
+    /// The maximum number of slots after <see cref="Decided"/>. It exceeds all pipelines together, so a later vote is
+    /// invalid, or this replica must catch up first.
+    /// </summary>
     public const int LargestLead = 1 << 16;
 
-    /// <summary>Bytes of votes above the decided slots, all of which are in memory; see <see cref="HasRoomFor"/>.</summary>
+    /// <summary>The maximum bytes of undecided votes, which stay in memory. See <see cref="HasRoomFor"/>.</summary>
     public const long MostUndecidedBytes = 128 << 20;
 
     private readonly SlotRing<Vote> _votes;
@@ -27,20 +35,19 @@ public class LogStore
     /// <summary>Null once the constructor has read the journal.</summary>
     private readonly Action<LogEntry>? _evicted;
 
-    /// <summary>The first slot that may have to leave memory.</summary>
+    /// <summary>The next slot to consider for eviction.</summary>
     private long _oldest;
 
-    /// <summary>What <see cref="Durable"/> is at least.</summary>
+    /// <summary>A lower bound of <see cref="Durable"/>, which advances it on demand.</summary>
     private long _durable;
 
-    /// <summary>Of the votes above <see cref="Decided"/>.</summary>
     private long _undecidedBytes;
 
-    /// <summary>The last vote that a read has found damaged and cut off.</summary>
+    /// <summary>The last vote that a read has found damaged and truncated.</summary>
     private (long Slot, Ballot Ballot) _damaged;
 
-    /// <param name="recovery">What <paramref name="store"/> has.</param>
-    /// <param name="memoryBytes">Of decided commands that stay in memory.</param>
+    /// <param name="recovery">The log that was found in <paramref name="store"/>.</param>
+    /// <param name="memoryBytes">The bytes of batches in memory above which decided ones are evicted.</param>
     /// <param name="evicted">Receives, in order, the decided entries that leave memory during this call.</param>
     /// <exception cref="JournalException">A decided vote is missing, or an undecided one is damaged.</exception>
     internal LogStore(LogRecovery recovery, IJournalStore store, long memoryBytes, Action<LogEntry>? evicted = null)
@@ -67,7 +74,8 @@ public class LogStore
         DropCovered(recovery.Snapshot);
         if (recovery.Damage is var (damaged, cause))
         {
-            // Peers take a slot that is cut off for decided, so this replica never denies a vote that it has lost.
+            // An acceptor must never deny a vote that it has cast. It can report a lost decided entry as truncated,
+            // because peers then treat the slot as decided and fetch it. No such answer exists for an undecided vote.
             DropTo(damaged <= Decided ? damaged : throw new JournalException(
                 $"the vote in slot {damaged} is damaged and not known to be decided, so it cannot be repaired; "
                 + $"replace this node: {cause.Message}", cause));
@@ -80,8 +88,8 @@ public class LogStore
         }
     }
 
-    /// <summary>Goes on with one that nobody uses any more, and that is on the disk as it is.</summary>
-    /// <param name="snapshot">The slot of the one there.</param>
+    /// <summary>Takes over the log of the previous epoch, whose writes must all be durable.</summary>
+    /// <param name="snapshot">The slot of the durable snapshot.</param>
     internal LogStore(LogStore last, long snapshot)
     {
         (_votes, _store, _memoryBytes) = (last._votes, last._store, last._memoryBytes);
@@ -96,16 +104,16 @@ public class LogStore
         DropCovered(snapshot);
     }
 
-    /// <summary>Votes up to this slot are gone.</summary>
+    /// <summary>The last deleted slot. Every slot up to it is decided.</summary>
     public long Truncated { get; private set; }
 
-    /// <summary>Every slot up to this one is decided, and known.</summary>
+    /// <summary>The commit index: every slot up to this one is decided, and is in the log or truncated.</summary>
     public long Decided { get; private set; }
 
-    /// <summary>Of all entries that were ever taken in since the process began, or that the journal had then; zero when there was none.</summary>
+    /// <summary>The highest ballot of any entry that was recovered or added; zero if there was none.</summary>
     public Ballot HighestBallot { get; private set; }
 
-    /// <summary>Every slot up to this one is on the disk, as a vote or in a snapshot.</summary>
+    /// <summary>Every slot up to this one has a durable entry, or is truncated.</summary>
     public long Durable
     {
         get
@@ -122,27 +130,27 @@ public class LogStore
     /// <summary>The highest slot with a vote, or the last decided one.</summary>
     public long Last => Math.Max(_votes.Last, Decided);
 
-    /// <summary>Bytes of all batches in it.</summary>
+    /// <summary>The bytes of all batches in the log, including evicted ones.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>Bytes of those that are in memory.</summary>
     internal long BytesInMemory { get; private set; }
 
-    /// <summary>Whether a vote for the slot may be taken.</summary>
+    /// <summary>Whether the slot is within the range in which the log accepts votes.</summary>
     public bool CanHold(long slot) => _votes.CanHold(slot) && slot <= Decided + LargestLead;
 
     /// <summary>
-    /// As <see cref="CanHold"/>, and within <see cref="MostUndecidedBytes"/>: a replica that cannot fill a gap would keep
-    /// all that comes behind it. There is always room for the next slot, and in the place of a vote, so the log goes on.
+    /// Like <see cref="CanHold"/>, but also applies <see cref="MostUndecidedBytes"/>, because a replica that cannot
+    /// fill a gap would otherwise keep all later votes in memory. The first undecided slot and the replacement of a
+    /// vote always fit, so the log can still advance.
     /// </summary>
     public bool HasRoomFor(long slot) =>
         CanHold(slot) && (_undecidedBytes < MostUndecidedBytes || slot <= Decided + 1
-            || (_votes.Contains(slot) && _votes[slot].IsThere));
+            || (_votes.Contains(slot) && _votes[slot].Exists));
 
-    /// <summary>The vote of the slot; false when there is none, or none any more.</summary>
+    /// <summary>Gets the entry in a slot. Returns false if the slot is empty or truncated.</summary>
     public bool TryGet(long slot, out LogEntry entry)
     {
-        if (_votes.Contains(slot) && _votes[slot] is { IsThere: true } vote && (vote.Batch ?? Load(slot)) is { } batch)
+        if (_votes.Contains(slot) && _votes[slot] is { Exists: true } vote && (vote.Batch ?? Load(slot)) is { } batch)
         {
             entry = new LogEntry(slot, vote.Ballot, batch);
             return true;
@@ -152,7 +160,7 @@ public class LogStore
         return false;
     }
 
-    /// <summary>Takes the vote in; it is not durable yet.</summary>
+    /// <summary>Adds or replaces a vote in memory. The caller writes it to the journal.</summary>
     public void Put(long slot, Ballot ballot, Batch batch)
     {
         ref var vote = ref _votes.Set(slot);
@@ -165,20 +173,20 @@ public class LogStore
         _oldest = Math.Min(_oldest, slot);
     }
 
-    /// <summary>The write of this vote is durable; a vote that has replaced it meanwhile is not.</summary>
+    /// <summary>Marks a vote as durable, unless a vote of another ballot has replaced it.</summary>
     public void MarkDurable(long slot, Ballot ballot)
     {
-        if (_votes.Contains(slot) && _votes[slot] is { IsThere: true } vote && vote.Ballot == ballot)
+        if (_votes.Contains(slot) && _votes[slot] is { Exists: true } vote && vote.Ballot == ballot)
         {
             _votes[slot] = vote with { IsDurable = true };
-            Forget();
+            Evict();
         }
     }
 
-    /// <summary>Whether the vote that stands in the slot is on disk.</summary>
+    /// <summary>Whether the current vote in the slot is durable.</summary>
     public bool IsDurable(long slot) => _votes.Contains(slot) && _votes[slot].IsDurable;
 
-    /// <summary>The next slot is decided, and the vote there is for the decided command.</summary>
+    /// <summary>Advances the commit index by one slot, whose vote must be for the decided batch.</summary>
     public void AdvanceDecided()
     {
         if (!_votes.Contains(Decided + 1) || _votes[Decided + 1].Batch is null)
@@ -188,7 +196,7 @@ public class LogStore
         }
 
         DecideTo(Decided + 1);
-        Forget();
+        Evict();
     }
 
     /// <summary>The ballot of the slot's vote, without reading the journal; zero if there is no vote.</summary>
@@ -215,7 +223,7 @@ public class LogStore
         _durable = Math.Min(_durable, slot - 1);
     }
 
-    /// <summary>Forgets everything up to and with the slot.</summary>
+    /// <summary>Truncates the log in memory up to and including this slot, which must be decided.</summary>
     internal void DropTo(long slot)
     {
         DecideTo(slot);
@@ -230,7 +238,9 @@ public class LogStore
         _durable = Math.Max(_durable, Truncated);
     }
 
-    /// <summary>Up to where the log may go when a snapshot covers <paramref name="snapshot"/>: the last slots before it stay, within both bounds.</summary>
+    /// <summary>
+    /// Returns the last slot to truncate after a snapshot, so that at most this many slots and bytes remain before it.
+    /// </summary>
     internal long Retain(long snapshot, int slots, long bytes)
     {
         var keep = snapshot;
@@ -250,8 +260,8 @@ public class LogStore
     }
 
     /// <summary>
-    /// The entries from a slot on, at most up to <paramref name="last"/> and with that many bytes; at least one, if
-    /// there is any.
+    /// Reads the entries in a range of slots, inclusive, and skips gaps. It stops before it exceeds
+    /// <paramref name="bytes"/>, but always returns the first entry.
     /// </summary>
     public List<LogEntry> Read(long first, long last, long bytes)
     {
@@ -261,7 +271,7 @@ public class LogStore
         for (var slot = Math.Max(first, _votes.First); slot <= Math.Min(last, _votes.Last); slot++)
         {
             var vote = _votes[slot];
-            if (!vote.IsThere)
+            if (!vote.Exists)
             {
                 continue;
             }
@@ -278,7 +288,7 @@ public class LogStore
             }
             else
             {
-                // All up to this slot is cut off now.
+                // The entry was damaged, so the log is now truncated up to this slot.
                 entries.Clear();
                 size = 0;
             }
@@ -288,13 +298,13 @@ public class LogStore
         return entries;
     }
 
-    /// <summary>A decided entry cannot be read: whether to cut the log off there. Otherwise the read throws.</summary>
+    /// <summary>Whether to truncate the log up to a damaged decided entry. Otherwise the read throws.</summary>
     private protected virtual bool DropsDamaged(long slot, JournalException damage) => false;
 
     private Batch? Load(long slot) => Read(slot, slot, long.MaxValue) is [var entry] ? entry.Batch : null;
 
-    /// <summary>The batch of a decided entry that has left memory; null if it is damaged, and cut off now.</summary>
-    /// <param name="stored">Is used if its next entry is that of the slot, and else replaced.</param>
+    /// <summary>Reads an evicted batch. Returns null if it was damaged, and the log is now truncated.</summary>
+    /// <param name="stored">A cursor in the journal. It is replaced unless its next entry is in this slot.</param>
     private Batch? Load(long slot, ref IEnumerator<LogEntry> stored)
     {
         try
@@ -335,8 +345,8 @@ public class LogStore
         Decided = Math.Max(Decided, slot);
     }
 
-    /// <summary>The oldest decided commands leave memory when there are too many bytes of them; they are in the journal.</summary>
-    private void Forget()
+    /// <summary>Evicts the oldest decided and durable batches while memory exceeds its limit.</summary>
+    private void Evict()
     {
         _oldest = Math.Max(_oldest, _votes.First);
         for (; BytesInMemory > _memoryBytes && _oldest <= Decided && _votes.Contains(_oldest); _oldest++)
@@ -357,7 +367,11 @@ public class LogStore
         }
     }
 
-    /// <summary>A snapshot that came from another replica, and a stop before the log behind it was dropped; votes after that may have brought the watermark up to it.</summary>
+    /// <summary>
+    /// Truncates the log up to the snapshot, unless it has the decided entries of all covered slots. It lacks some if
+    /// the replica stopped between installing a peer's snapshot and truncating the log. Later votes may have raised the
+    /// stored commit index since, so gaps are checked too.
+    /// </summary>
     private void DropCovered(long snapshot)
     {
         if (snapshot > Decided || FirstMissing() <= snapshot)
@@ -366,11 +380,11 @@ public class LogStore
         }
     }
 
-    /// <summary>The first slot above what was cut off without a vote; at most one above the decided ones.</summary>
+    /// <summary>The first decided slot that lacks its entry, or else the first undecided slot.</summary>
     private long FirstMissing()
     {
         var slot = Truncated + 1;
-        while (slot <= Decided && _votes.Contains(slot) && _votes[slot].IsThere)
+        while (slot <= Decided && _votes.Contains(slot) && _votes[slot].Exists)
         {
             slot++;
         }
@@ -379,7 +393,7 @@ public class LogStore
     }
 
     /// <summary>
-    /// A batch that came over the wire is a slice of what it came in, which may be a thousand times as long; kept for as long as the log is, it would keep all of that.
+    /// Copies a batch that is a small slice of a receive buffer, so that the log does not keep the whole buffer alive.
     /// </summary>
     private static Batch Compact(Batch batch) =>
         MemoryMarshal.TryGetArray(batch.Payload, out var segment)
@@ -387,10 +401,10 @@ public class LogStore
             ? new Batch(batch.Count, batch.Payload.ToArray())
             : batch;
 
-    /// <param name="Batch">Null where there is no vote, and where it is in the journal alone.</param>
-    /// <param name="Length">Of the batch, bytes.</param>
+    /// <param name="Batch">Null if the slot has no vote, or the batch was evicted.</param>
+    /// <param name="Length">The size of the batch in bytes, also after an eviction.</param>
     private readonly record struct Vote(Ballot Ballot, Batch? Batch, int Length, bool IsDurable)
     {
-        public bool IsThere => !Ballot.IsZero;
+        public bool Exists => !Ballot.IsZero;
     }
 }

@@ -7,19 +7,25 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Actors.Logs;
 
 /// <summary>
-/// While the members change: finds out when this replica holds, durably, all that a phase-1 quorum of the voters before had voted for, and tells the epochs (see <see cref="EpochPrepare"/>'s file). It is
-/// the rinse of a quorum read, with the old voters' quorum: their highest voted slot bounds what they may have decided, and once this replica has executed up to there it knows all of it. A
-/// replica that is no voter yet does the same with the present voters: it has caught up then.
+/// The sync role. In a membership change, it reports when this replica durably holds everything that the old voters may
+/// have decided. The file of <see cref="EpochPrepare"/> describes the whole change. A replica that is not a voter yet
+/// does the same with the current voters, to report that it has caught up.
 /// <para>
-/// It promises the highest ballot that they have promised, too. Which vote of a slot is the highest decides what a new leader proposes, so ballots must rise from one epoch to the next; but quorums of the
-/// two need not meet. Those that answer have a member in every phase-1 quorum of the old voters, so they know every ballot that was ever won there, and every phase-1 quorum of the new voters has a synced
-/// member, which lets none below pass.
+/// Entries: the role asks a phase-1 quorum of the old voters for their highest voted slots, as a quorum read does. That
+/// quorum intersects every phase-2 quorum, so the highest answer bounds the slots decided in earlier epochs. The
+/// replica then executes and stores the log up to that bound.
+/// </para>
+/// <para>
+/// Ballots: a new leader proposes the vote with the highest ballot, so ballots must increase across epochs, although
+/// the quorums of two epochs need not intersect. The role therefore also waits for a member of every old phase-1
+/// quorum, and this replica promises the highest ballot in the answers. No old leader was elected with a higher one.
+/// The change completes only when every new phase-1 quorum has a synced member, which rejects all lower ballots.
 /// </para>
 /// </summary>
 public sealed class LogSyncActor : UntypedActor, IWithTimers
 {
-    /// <summary>After so many ticks a bound that was not reached is asked for anew.</summary>
-    private const int TicksForBound = 16;
+    /// <summary>A bound that is not reached after this many ticks is requested again.</summary>
+    private const int TicksPerBound = 16;
 
     private readonly ReplicaContext _context;
     private readonly LogOptions _options;
@@ -40,7 +46,9 @@ public sealed class LogSyncActor : UntypedActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    /// <summary>Whether the bound is known: a phase-1 quorum of the old voters, all in this epoch, has answered; and of every such quorum a member has.</summary>
+    /// <summary>
+    /// Whether the old voters that have answered in this epoch form a phase-1 quorum, and intersect every other one.
+    /// </summary>
     private bool IsBounded => _old.IsPhase1Quorum(_answered) && _old.BlocksPhase1(_answered);
 
     public static Props Props(ReplicaContext context, LogOptions options) =>
@@ -77,19 +85,18 @@ public sealed class LogSyncActor : UntypedActor, IWithTimers
         }
     }
 
-    /// <summary>Not there yet: asks again.</summary>
     private void OnTick()
     {
-        if (IsBounded && ++_ticks % TicksForBound != 0)
+        if (IsBounded && ++_ticks % TicksPerBound != 0)
         {
-            // The same bound for a while: under load another one would always be ahead.
+            // The bound stays fixed for a while, because under load a new one would always be ahead of the learner.
             _context.Role(_options.Roles.Learner).Tell(LearnerQuery.Instance, Self);
             return;
         }
 
         if (IsBounded)
         {
-            // A vote that decides nothing any more may have set the bound too high: it is asked for anew while it is not reached.
+            // The bound may come from a vote that will never be decided. A new round can return a lower one.
             (_answered, _bound) = (VoteSet.Empty, 0);
             _round++;
         }
@@ -139,7 +146,7 @@ public sealed class LogSyncActor : UntypedActor, IWithTimers
         }
         else
         {
-            // Somebody of the quorum that answered can tell.
+            // The learner first asks a peer that has answered.
             var peer = _old.Members.FirstOrDefault(
                 member => member != _context.Self && _answered.Contains(_old.IndexOf(member)), _context.Self);
             _context.Role(_options.Roles.Learner).Tell(new CommitSeen(_bound, peer), Self);

@@ -4,11 +4,10 @@ using static Paxi.Actors.Commands.BatchWire;
 
 namespace Paxi.Actors.Logs;
 
-/// <summary>The binary forms of the log's messages. The sender is not written: the envelope has it.</summary>
+/// <summary>The wire format of the log's messages. The sender is in the envelope.</summary>
 public static class LogWire
 {
     /// <summary>Registers catch-up and snapshots, which take four tags.</summary>
-    /// <param name="firstTag">The first of the four.</param>
     internal static void Register(WireRegistry registry, byte firstTag, LogRoles roles)
     {
         registry.Register(firstTag, roles.Keeper, WriteCatchUp, ReadCatchUp);
@@ -23,8 +22,7 @@ public static class LogWire
         registry.Register((byte)(firstTag + 1), role, WriteSnapshotChunk, ReadSnapshotChunk);
     }
 
-    /// <summary>Registers what <see cref="LogSyncActor"/> needs, which takes two tags.</summary>
-    /// <param name="firstTag">The first of the two.</param>
+    /// <summary>Registers the messages of <see cref="LogSyncActor"/>, which take two tags.</summary>
     internal static void RegisterSync(WireRegistry registry, byte firstTag, LogRoles roles)
     {
         registry.Register<SyncQuery>(firstTag, roles.Keeper,
@@ -33,7 +31,7 @@ public static class LogWire
         registry.Register((byte)(firstTag + 1), roles.Sync, WriteSyncAnswer, ReadSyncAnswer);
     }
 
-    /// <summary>About how many bytes they take on the wire.</summary>
+    /// <summary>The approximate size of the entries on the wire, in bytes.</summary>
     public static int SizeOf(IReadOnlyList<LogEntry> entries)
     {
         var size = 0;
@@ -55,7 +53,7 @@ public static class LogWire
     private static SyncAnswer ReadSyncAnswer(ref WireReader reader, ReplicaId from) =>
         new(from, reader.VarInt(), reader.VarInt(), reader.Ballot());
 
-    // What replicas of 0.1.0 do not know stands at the end, and only where it says more than its absence.
+    // Release 0.1.0 does not know Chunks and HasMore. They come last, and are omitted if they have their defaults.
 
     private static void WriteCatchUp(CatchUp message, WireWriter writer)
     {
@@ -83,7 +81,7 @@ public static class LogWire
     private static CatchUpEntries ReadCatchUpEntries(ref WireReader reader, ReplicaId from) =>
         new(from, reader.VarInt(), reader.VarInt(), ReadEntries(ref reader)) { HasMore = !reader.End && reader.Bool() };
 
-    /// <summary>Entries, one after the other, behind their count.</summary>
+    /// <summary>Writes the number of entries, followed by the entries.</summary>
     public static void WriteEntries(IReadOnlyList<LogEntry> entries, WireWriter writer)
     {
         writer.VarInt(entries.Count);
@@ -95,11 +93,11 @@ public static class LogWire
         }
     }
 
-    /// <summary>What <see cref="WriteEntries"/> wrote.</summary>
+    /// <summary>Reads entries in the format of <see cref="WriteEntries"/>.</summary>
     public static LogEntry[] ReadEntries(ref WireReader reader)
     {
-        const int Least = 11;
-        var entries = new LogEntry[reader.Count(Least)];
+        const int MinEntryBytes = 11;
+        var entries = new LogEntry[reader.Count(MinEntryBytes)];
         for (var index = 0; index < entries.Length; index++)
         {
             var ballot = reader.Ballot();

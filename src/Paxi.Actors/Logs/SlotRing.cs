@@ -1,11 +1,11 @@
 namespace Paxi.Actors.Logs;
 
 /// <summary>
-/// What is kept of a run of consecutive slots, in an array that grows by doubling and is used round and round. Slots that were never set hold the default. No
-/// allocation per slot.
+/// A ring buffer that is indexed by slot. It doubles its array when needed, and allocates nothing per slot. Slots that
+/// were never set hold the default value.
 /// </summary>
 /// <param name="first">The lowest slot that it may hold.</param>
-/// <param name="largest">The most slots from the first to the last.</param>
+/// <param name="largest">The maximum number of slots.</param>
 public sealed class SlotRing<T>(long first, int largest)
 {
     private T?[] _items = new T?[4];
@@ -16,7 +16,7 @@ public sealed class SlotRing<T>(long first, int largest)
     /// <summary>The highest slot that was set; <see cref="First"/> - 1 when none is.</summary>
     public long Last { get; private set; } = first - 1;
 
-    /// <summary>How many slots, from the first to the last.</summary>
+    /// <summary>The number of slots from the first to the last, including gaps.</summary>
     public long Count => Last - First + 1;
 
     /// <summary>Whether no slot was set.</summary>
@@ -25,10 +25,10 @@ public sealed class SlotRing<T>(long first, int largest)
     /// <summary>Whether the slot may be set.</summary>
     public bool CanHold(long slot) => slot >= First && slot - First < largest;
 
-    /// <summary>Whether it lies between the first and the last.</summary>
+    /// <summary>Whether the slot is between <see cref="First"/> and <see cref="Last"/>, inclusive.</summary>
     public bool Contains(long slot) => slot >= First && slot <= Last;
 
-    /// <summary>A slot from the first to the last.</summary>
+    /// <summary>The item in a slot, which must pass <see cref="Contains"/>.</summary>
     public ref T? this[long slot]
     {
         get
@@ -42,7 +42,8 @@ public sealed class SlotRing<T>(long first, int largest)
         }
     }
 
-    /// <exception cref="ArgumentOutOfRangeException">Ask <see cref="CanHold"/> first.</exception>
+    /// <summary>Extends the ring to the slot if needed, and returns a reference to its item.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The slot does not pass <see cref="CanHold"/>.</exception>
     public ref T? Set(long slot)
     {
         if (!CanHold(slot))
@@ -64,7 +65,7 @@ public sealed class SlotRing<T>(long first, int largest)
         return ref _items[slot & (_items.Length - 1)];
     }
 
-    /// <summary>Forgets everything up to and with <paramref name="slot"/>.</summary>
+    /// <summary>Removes the items up to and including this slot.</summary>
     public void DropTo(long slot)
     {
         var last = Math.Min(slot, Last);

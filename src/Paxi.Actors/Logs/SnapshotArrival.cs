@@ -3,8 +3,11 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.Actors.Logs;
 
-/// <summary>What becomes of a downloaded snapshot: each part goes to the journal and into the state that takes the place of the present one, so none of them is kept in memory.</summary>
-/// <param name="slot">Under which the journal keeps it, where that is not the sender's.</param>
+/// <summary>
+/// Passes each chunk of a download to the journal and to the state that is being restored, so that the chunks need not
+/// stay in memory.
+/// </summary>
+/// <param name="slot">The local number of the snapshot, if it differs from the sender's.</param>
 internal sealed class SnapshotArrival(SnapshotDownload download, ISnapshotTarget target, long? slot = null)
     : IDisposable
 {
@@ -12,16 +15,16 @@ internal sealed class SnapshotArrival(SnapshotDownload download, ISnapshotTarget
 
     public SnapshotDownload Download { get; } = download;
 
-    /// <summary>Takes the next part, and gives what the journal must write.</summary>
-    /// <exception cref="Wire.WireFormatException">It belongs to no snapshot.</exception>
+    /// <summary>Restores the next chunk, and returns the write that stores it.</summary>
+    /// <exception cref="Wire.WireFormatException">The chunk is malformed.</exception>
     public JournalWrite Add(ReadOnlyMemory<byte> part)
     {
         target.Add(part);
         return _rows.Add(part);
     }
 
-    /// <summary>All parts are here: the state is the snapshot's from now on.</summary>
-    /// <exception cref="Wire.WireFormatException">They are no snapshot, or not what was promised; the state is as it was.</exception>
+    /// <summary>Verifies the hash and replaces the state, after the last chunk.</summary>
+    /// <exception cref="Wire.WireFormatException">The snapshot is invalid. The state is unchanged.</exception>
     public SnapshotHeader Complete()
     {
         var header = _rows.End();
@@ -41,5 +44,5 @@ internal sealed class SnapshotArrival(SnapshotDownload download, ISnapshotTarget
     }
 }
 
-/// <summary>A part of a snapshot is on its way to the disk.</summary>
-internal sealed record PartWritten(SnapshotArrival Arrival, int Bytes);
+/// <summary>The journal token for a downloaded chunk.</summary>
+internal sealed record ChunkWritten(SnapshotArrival Arrival, int Bytes);

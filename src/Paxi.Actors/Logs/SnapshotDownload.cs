@@ -1,74 +1,74 @@
 namespace Paxi.Actors.Logs;
 
 /// <summary>
-/// A snapshot that comes from another replica: several parts under way, taken in order. What is under way, has come too early or is not durable yet is bounded by <see cref="Window"/> parts.
+/// The sliding window of a snapshot download. It requests several chunks at a time, and delivers them in order. At most
+/// <see cref="Window"/> chunks are requested, buffered or waiting for the disk.
 /// </summary>
 internal sealed class SnapshotDownload(SnapshotChunk first)
 {
-    /// <summary>Parts that may be asked for beyond the last durable one.</summary>
     public const int Window = 16;
 
-    private readonly SortedDictionary<long, ReadOnlyMemory<byte>> _early = [];
-    private long _asked = first.Bytes.Length;
+    private readonly SortedDictionary<long, ReadOnlyMemory<byte>> _outOfOrder = [];
+    private long _requested = first.Bytes.Length;
 
     public long Slot { get; } = first.Slot;
 
     public Ballot Ballot { get; } = first.Ballot;
 
-    /// <summary>Of the whole, bytes.</summary>
+    /// <summary>The size of the whole snapshot, in bytes.</summary>
     public long Length { get; } = first.Length;
 
-    /// <summary>Of the whole, SHA-256.</summary>
+    /// <summary>The SHA-256 hash of the whole snapshot.</summary>
     public ReadOnlyMemory<byte> Hash { get; } = first.Hash;
 
-    /// <summary>Bytes of a part, but the last.</summary>
+    /// <summary>The size of every chunk except the last.</summary>
     public int ChunkBytes { get; } = first.Bytes.Length;
 
-    /// <summary>Bytes that were taken, in order.</summary>
+    /// <summary>The bytes that <see cref="Take"/> has delivered.</summary>
     public long Taken { get; private set; }
 
-    /// <summary>Bytes of them that are durable.</summary>
+    /// <summary>The delivered bytes that are durable.</summary>
     public long Durable { get; set; }
 
-    /// <summary>All parts were taken.</summary>
-    public bool IsTaken => Taken == Length;
+    /// <summary>Whether all chunks were delivered.</summary>
+    public bool IsComplete => Taken == Length;
 
-    /// <summary>Nothing that was asked for is missing.</summary>
-    public bool IsAnswered => _asked <= Taken || IsTaken;
+    /// <summary>Whether every requested chunk has arrived.</summary>
+    public bool IsAnswered => _requested <= Taken || IsComplete;
 
-    /// <summary>Where the parts begin that are to be asked for now.</summary>
+    /// <summary>Returns the offsets to request now, and marks them as requested.</summary>
     public IEnumerable<long> Due()
     {
-        for (; _asked < Length && _asked < Durable + ((long)Window * ChunkBytes); _asked += ChunkBytes)
+        for (; _requested < Length && _requested < Durable + ((long)Window * ChunkBytes); _requested += ChunkBytes)
         {
-            if (!_early.ContainsKey(_asked))
+            if (!_outOfOrder.ContainsKey(_requested))
             {
-                yield return _asked;
+                yield return _requested;
             }
         }
     }
 
-    /// <summary>What was asked for and has not come is asked for again.</summary>
-    public void AskAgain() => _asked = Taken;
+    /// <summary>Makes the outstanding requests due again.</summary>
+    public void AskAgain() => _requested = Taken;
 
-    /// <summary>Whether the part is of this snapshot. Replicas may have different snapshots of one slot.</summary>
+    /// <summary>Whether the chunk is of this snapshot. Replicas may have different snapshots of one slot.</summary>
     public bool Includes(SnapshotChunk chunk) => chunk.Slot == Slot && chunk.Hash.Span.SequenceEqual(Hash.Span);
 
-    /// <summary>Whether the part belongs here, and is what no correct peer would have sent otherwise.</summary>
-    public bool IsSane(SnapshotChunk chunk) =>
+    /// <summary>Whether the chunk's hash, offset and lengths fit this snapshot.</summary>
+    public bool IsValid(SnapshotChunk chunk) =>
         chunk.Length == Length && chunk.Hash.Span.SequenceEqual(Hash.Span)
         && chunk.Offset % ChunkBytes == 0 && chunk.Offset < Length
         && chunk.Bytes.Length == Math.Min(ChunkBytes, Length - chunk.Offset);
 
-    /// <summary>The parts that are next in order now that this one is here; none when it came too early, or again.</summary>
+    /// <summary>Adds a chunk, and returns those that are next in order; none for an early or repeated chunk.</summary>
     public IEnumerable<ReadOnlyMemory<byte>> Take(SnapshotChunk chunk)
     {
         if (chunk.Offset >= Taken && chunk.Offset < Durable + ((long)Window * ChunkBytes))
         {
-            _early.TryAdd(chunk.Offset, chunk.Bytes);
+            _outOfOrder.TryAdd(chunk.Offset, chunk.Bytes);
         }
 
-        while (_early.Remove(Taken, out var part))
+        while (_outOfOrder.Remove(Taken, out var part))
         {
             Taken += part.Length;
             yield return part;

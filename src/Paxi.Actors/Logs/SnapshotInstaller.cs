@@ -25,27 +25,27 @@ internal sealed class SnapshotInstaller(
     public void ReplaceState(ReplicaId[] sources, Action<ReplicaId, long> request)
     {
         EndDownload();
-        _session.TakeOver(sources, peer => request(peer, LowestReplacement));
+        _session.BeginReplacement(sources, peer => request(peer, LowestReplacement));
         fetcher.RequestNext();
     }
 
     public void OnChunk(SnapshotChunk chunk)
     {
         if (_store.IsInstalling
-            || (_session.IsTakingOver && (chunk.Slot < LowestReplacement || !_session.MayAsk(chunk.From))))
+            || (_session.IsReplacingState && (chunk.Slot < LowestReplacement || !_session.MayAsk(chunk.From))))
         {
             return;
         }
 
-        if (chunk.Slot <= applied.Slot && !_session.IsTakingOver)
+        if (chunk.Slot <= applied.Slot && !_session.IsReplacingState)
         {
-            if (_session.EndOvertaken(applied.Slot, chunk.From))
+            if (_session.TryEndObsoleteDownload(applied.Slot, chunk.From))
             {
                 EndDownload();
                 fetcher.RequestNext();
             }
         }
-        else if (_session.TurnsBack(chunk))
+        else if (_session.TryRetrySender(chunk))
         {
             fetcher.RequestNext();
         }
@@ -61,7 +61,7 @@ internal sealed class SnapshotInstaller(
 
     public void OnPersisted(object token)
     {
-        if (token is PartWritten part)
+        if (token is ChunkWritten part)
         {
             part.Arrival.Download.Durable += part.Bytes;
             if (part.Arrival == _arrival)
@@ -83,7 +83,7 @@ internal sealed class SnapshotInstaller(
     }
 
     /// <summary>
-    /// Installs a snapshot of the local state, which has more than the log. Execution waits as for a downloaded one,
+    /// Installs a snapshot of the local state, which is ahead of the log. Execution waits as for a downloaded one,
     /// because the log would also lack whatever is executed before the snapshot is durable.
     /// </summary>
     public void OnLogBehind()
@@ -126,11 +126,11 @@ internal sealed class SnapshotInstaller(
             foreach (var part in download.Take(chunk))
             {
                 JournalWrite[] writes = [.. unused, _arrival.Add(part)];
-                context.Journal.Tell(new Persist(writes, new PartWritten(_arrival, part.Length)), host.Self);
+                context.Journal.Tell(new Persist(writes, new ChunkWritten(_arrival, part.Length)), host.Self);
                 unused.Clear();
             }
 
-            if (download.IsTaken)
+            if (download.IsComplete)
             {
                 Install(_arrival, chunk.From);
             }
@@ -156,7 +156,7 @@ internal sealed class SnapshotInstaller(
         executor.OnSnapshotInstalled();
         fetcher.Pause();
         snapshots.Install(header, arrival.Download.ChunkBytes);
-        _session.EndTakeover();
+        _session.EndReplacement();
         _session.EndDownload();
         EndDownload();
         executor.Reads.AnswerReady();
@@ -168,10 +168,10 @@ internal sealed class SnapshotInstaller(
         var bytes = _session.Download?.Taken ?? 0;
         _session.Discard();
         EndDownload();
-        if (_session.IsTakingOver)
+        if (_session.IsReplacingState)
         {
             repair.OnReplacementFailed(bytes);
-            _session.EndTakeover();
+            _session.EndReplacement();
             fetcher.RequestNext();
         }
     }

@@ -8,11 +8,12 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Logs;
 
 /// <summary>
-/// Snapshots on disk, in records that are read and written one by one, so that no more than one of them is in memory.
+/// The stored format of snapshots. They are read and written in chunks, to limit memory. The header is written last and
+/// commits the snapshot, so a restart ignores the chunks of an unfinished one.
 /// <code>
-/// table 1   "snapshot"                  slot u64, ballot u64, length u64, chunks u32, hash 32 bytes: the one that counts
+/// table 1   "snapshot"                  the header: slot u64, ballot u64, length u64, chunks u32, hash 32 bytes,
 ///                                       then origin u64, value u64 of the log's hash, if that is known
-/// table 3   slot, chunk number u32      a part of a snapshot; all of one have the same length, but the last
+/// table 3   slot, chunk number u32      a chunk; all chunks of a snapshot except the last have the same length
 /// </code>
 /// </summary>
 internal static class SnapshotJournal
@@ -28,19 +29,19 @@ internal static class SnapshotJournal
         ProtocolJournal.Reserve(journal, "the snapshots", LogJournal.StateTable, HeaderKey);
     }
 
-    /// <summary>A part of a snapshot; it counts with <see cref="Complete"/>.</summary>
+    /// <summary>Stores a chunk. It has no effect on a restart before <see cref="Complete"/>.</summary>
     public static JournalWrite Chunk(long slot, int number, ReadOnlyMemory<byte> bytes) =>
         JournalWrite.Put(SnapshotTable, ChunkKey(slot, number), bytes).OfLog();
 
-    /// <summary>Drops the parts of a snapshot that will never count.</summary>
+    /// <summary>Deletes the chunks of an abandoned snapshot.</summary>
     public static JournalWrite Drop(long slot) =>
         JournalWrite.DeleteRange(SnapshotTable, ChunkKey(slot, 0), ChunkKey(slot + 1, 0)).OfLog();
 
-    /// <summary>Drops the parts of all snapshots of higher slots.</summary>
+    /// <summary>Drops the chunks of all snapshots of higher slots.</summary>
     public static JournalWrite DropAbove(long slot) =>
         JournalWrite.DeleteRange(SnapshotTable, ChunkKey(slot + 1, 0), ChunkKey(long.MaxValue, 0)).OfLog();
 
-    /// <summary>Drops the parts of all snapshots but those of these slots.</summary>
+    /// <summary>Drops the chunks of all snapshots but those of these slots.</summary>
     public static List<JournalWrite> DropAllBut(IEnumerable<long> slots)
     {
         var writes = new List<JournalWrite>();
@@ -54,9 +55,9 @@ internal static class SnapshotJournal
         return writes;
     }
 
-    /// <summary>Makes the snapshot count, and drops all parts but its own and those of the slots that stay.</summary>
-    /// <param name="header">All its parts are written.</param>
-    /// <param name="others">Slots of other snapshots whose parts stay.</param>
+    /// <summary>Commits a snapshot, and deletes the chunks of those that are not retained.</summary>
+    /// <param name="header">The snapshot. All its chunks must have been sent to the journal.</param>
+    /// <param name="others">The slots of the other snapshots to retain.</param>
     public static JournalWrite[] Complete(SnapshotHeader header, IEnumerable<long> others)
     {
         var writer = new WireWriter(64);
@@ -86,7 +87,7 @@ internal static class SnapshotJournal
         return [.. writes];
     }
 
-    /// <summary>Of the snapshot that counts; null when there is none.</summary>
+    /// <summary>Reads the header of the committed snapshot; null if there is none.</summary>
     public static SnapshotHeader? ReadHeader(IJournalStore store)
     {
         foreach (var (key, value) in store.Read(LogJournal.StateTable, HeaderKey))
@@ -110,8 +111,8 @@ internal static class SnapshotJournal
         return null;
     }
 
-    /// <summary>The parts of a snapshot that counts, in their order.</summary>
-    /// <exception cref="JournalException">One is missing.</exception>
+    /// <summary>Reads the chunks of a committed snapshot in order.</summary>
+    /// <exception cref="JournalException">A chunk is missing.</exception>
     public static IEnumerable<byte[]> ReadChunks(IJournalStore store, SnapshotHeader header)
     {
         var left = header.Length;
@@ -135,9 +136,9 @@ internal static class SnapshotJournal
         }
     }
 
-    /// <summary>Hands the target all parts of the snapshot that counts, and completes it.</summary>
-    /// <returns>The length of its parts.</returns>
-    /// <exception cref="JournalException">One is missing, or they are no snapshot.</exception>
+    /// <summary>Restores a committed snapshot into the target.</summary>
+    /// <returns>The size of its chunks.</returns>
+    /// <exception cref="JournalException">A chunk is missing, or the snapshot is malformed.</exception>
     public static int Restore(IJournalStore store, SnapshotHeader header, ISnapshotTarget target)
     {
         try
@@ -159,7 +160,7 @@ internal static class SnapshotJournal
         }
     }
 
-    /// <summary>One part, as it was reported durable; null when it is not there.</summary>
+    /// <summary>Reads a durable chunk without waiting for pending commits; null if it does not exist.</summary>
     public static byte[]? ReadChunk(IJournalStore store, long slot, int number)
     {
         var wanted = ChunkKey(slot, number);
@@ -180,16 +181,16 @@ internal static class SnapshotJournal
     }
 }
 
-/// <summary>What a snapshot is.</summary>
-/// <param name="Slot">It covers every slot up to this one.</param>
-/// <param name="Ballot">Of the entry in that slot.</param>
-/// <param name="Length">Bytes.</param>
+/// <summary>The metadata of a snapshot.</summary>
+/// <param name="Slot">The last slot that the snapshot covers.</param>
+/// <param name="Ballot">The ballot of the entry in that slot.</param>
+/// <param name="Length">The size in bytes.</param>
 /// <param name="Chunks">How many records hold it.</param>
-/// <param name="Hash">SHA-256.</param>
+/// <param name="Hash">The SHA-256 hash of the contents.</param>
 internal sealed record SnapshotHeader(long Slot, Ballot Ballot, long Length, int Chunks, ReadOnlyMemory<byte> Hash)
 {
     public const int HashBytes = 32;
 
-    /// <summary>Of the entries that it covers; null in snapshots of releases 0.1.0 and 0.2.0.</summary>
+    /// <summary>The hash of the covered entries; null in snapshots of releases 0.1.0 and 0.2.0.</summary>
     public LogHash? LogHash { get; init; }
 }

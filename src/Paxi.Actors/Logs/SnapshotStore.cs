@@ -9,42 +9,44 @@ using Paxi.Shared;
 namespace Paxi.Actors.Logs;
 
 /// <summary>
-/// The learner's snapshots. It writes one at a time to the journal, a part after another so that votes get their turn in between, and hands out parts of those that are durable: of the newest, and of one
-/// before it as long as somebody downloads that.
+/// Stores a learner's snapshots, and serves them to peers. It writes one snapshot at a time, in chunks, so that votes
+/// reach the journal in between. Writing the header commits a snapshot. Older snapshots are retained while peers
+/// download them.
 /// </summary>
-/// <param name="failed">Told the slot of a snapshot that was given up because the state machine threw, and what it threw.</param>
+/// <param name="failed">Receives the slot and the exception if the state machine fails to write a snapshot.</param>
 internal sealed class SnapshotStore(
     ReplicaContext context, LogOptions options, Func<TimeSpan> now, Action<long, Exception> failed) : IDisposable
 {
-    /// <summary>An older snapshot that nobody has asked for in this time goes with the next one.</summary>
-    private static readonly TimeSpan KeepTime = TimeSpan.FromSeconds(10);
+    /// <summary>A new snapshot deletes the older ones that no peer has requested within this time.</summary>
+    private static readonly TimeSpan RetentionTime = TimeSpan.FromSeconds(10);
 
-    /// <summary>Older ones that stay at a time.</summary>
-    private const int MaxKept = 4;
+    /// <summary>The maximum number of older snapshots.</summary>
+    private const int MaxRetained = 4;
 
     /// <summary>
-    /// An older one goes after so many further ones. Between two there is a quarter of the state in the log, or more (<see cref="SnapshotDue"/>), so the log that stays for others has up to four times as much as the state: enough for
-    /// whoever downloads a quarter faster than clients write.
+    /// An older snapshot is deleted after this many newer ones. The log normally grows by at least a quarter of the
+    /// state between two snapshots (<see cref="SnapshotDue"/>), so clients can write four times the state before that.
+    /// This suffices for a peer that downloads a quarter faster than the clients write.
     /// </summary>
-    private const int MostNewer = 16;
+    private const int MaxNewer = 16;
 
-    /// <summary>Nor does it stay longer than that: the log must have room for votes.</summary>
-    private const int MostSlots = LogStore.LargestWindow / 2;
+    /// <summary>An older snapshot is also deleted after this many slots, so that the log has room for votes.</summary>
+    private const int MaxRetainedSlots = LogStore.LargestWindow / 2;
 
-    /// <summary>A snapshot with fewer bytes is soon written, whatever clients do.</summary>
-    private const long LongBytes = 64 << 20;
+    /// <summary>Pacing begins at this size. A smaller snapshot finishes quickly under any load.</summary>
+    private const long MinPacedBytes = 64 << 20;
 
-    /// <summary>Of the parts that go to the journal together; the votes that wait behind them wait for no more.</summary>
-    private const int MostBytesAtOnce = 4 << 20;
+    /// <summary>Limits the chunks in one commit, and so the delay of the votes that wait for it.</summary>
+    private const int MaxBytesPerCommit = 4 << 20;
 
-    /// <summary>Durable ones, the newest last.</summary>
+    /// <summary>The durable snapshots, from the oldest to the newest.</summary>
     private readonly List<Stored> _stored = [];
 
     private Writing? _writing;
 
     /// <summary>The slot of the last header that went to the journal; older snapshots may be deleted already.</summary>
-    private long _counting;
-    private bool _isCountingDamaged;
+    private long _committedSlot;
+    private bool _isCommittedDamaged;
 
     /// <summary>Gives snapshots the hash of the log; null where there is no ordered log.</summary>
     public HashedLog? Log { get; init; }
@@ -55,51 +57,55 @@ internal sealed class SnapshotStore(
     /// <summary>The journal lacks a part of what this replica has executed or knows to be decided.</summary>
     public bool NeedsRepair => _stored is [.., { IsDamaged: true }] || DurableSlot < LostSlot;
 
-    /// <summary>Is told when the newest snapshot turns out to be damaged.</summary>
+    /// <summary>Called when the newest snapshot turns out to be damaged.</summary>
     public Action<string>? Damaged { get; set; }
 
-    /// <summary>Is told when a part cannot be read for another reason than damage.</summary>
+    /// <summary>Called when a chunk cannot be read for a reason other than damage.</summary>
     public Action<JournalException>? ReadFailed { get; set; }
 
     /// <summary>The newest durable snapshot; null if there is none, or it is damaged.</summary>
     public SnapshotHeader? Intact => _stored is [.., { IsDamaged: false } newest] ? newest.Header : null;
 
-    /// <summary>The slot of a snapshot whose parts come from another replica; they stay.</summary>
-    public long? Arriving { get; private set; }
+    /// <summary>The slot of the running download, whose chunks must not be deleted; null if there is none.</summary>
+    public long? DownloadSlot { get; private set; }
 
-    /// <summary>Whether an own snapshot of that slot may count; else it waits for <see cref="Resume"/>. Null: always.</summary>
-    public Func<long, bool>? MayCount { get; set; }
+    /// <summary>
+    /// Whether a local snapshot of a slot may be committed. If not, it waits for <see cref="Resume"/>. Null allows all.
+    /// </summary>
+    public Func<long, bool>? MayCommit { get; set; }
 
-    /// <summary>A snapshot is on its way to the disk.</summary>
     public bool IsWriting => _writing is not null;
 
-    /// <summary>One that has more than the log is on its way to the disk; until it is there, the log must not go on behind it.</summary>
+    /// <summary>
+    /// Whether a snapshot that is ahead of the log is being written. Execution must wait, because the log cannot store
+    /// later decided entries until a durable snapshot covers the gap.
+    /// </summary>
     public bool IsInstalling => _writing is { IsInstall: true };
 
-    /// <summary>Of the newest snapshot, durable or on its way; 0 when there is none.</summary>
+    /// <summary>The slot of the newest snapshot, durable or being written; 0 if there is none.</summary>
     public long LastSlot => _writing?.Slot ?? DurableSlot;
 
-    /// <summary>Of the newest durable snapshot; 0 when there is none.</summary>
+    /// <summary>The slot of the newest durable snapshot; 0 if there is none.</summary>
     public long DurableSlot => _stored is [.., var newest] ? newest.Header.Slot : 0;
 
     /// <summary>Bytes of the newest durable snapshot.</summary>
     public long DurableLength => _stored is [.., var newest] ? newest.Header.Length : 0;
 
-    /// <summary>The log behind this slot is needed: by this replica, or by one that downloads the snapshot of that slot.</summary>
+    /// <summary>The slot of the oldest retained snapshot. This replica or a peer needs the log after it.</summary>
     public long NeededFrom => _stored is [var oldest, ..] ? oldest.Header.Slot : 0;
 
     /// <summary>The ballot of the entry in <see cref="NeededFrom"/>.</summary>
     public Ballot NeededFromBallot => _stored is [var oldest, ..] ? oldest.Header.Ballot : Ballot.Zero;
 
-    /// <summary>It is durable, and handed out from now on.</summary>
-    /// <param name="chunkBytes">Of its parts, but the last.</param>
+    /// <summary>Registers a durable snapshot, which peers can then download.</summary>
+    /// <param name="chunkBytes">The size of every chunk except the last.</param>
     public void Keep(SnapshotHeader header, int chunkBytes)
     {
         _stored.Add(new Stored(header, chunkBytes));
-        _counting = header.Slot;
+        _committedSlot = header.Slot;
     }
 
-    /// <summary>At a start: the snapshot that counts cannot be read.</summary>
+    /// <summary>Registers a committed snapshot that could not be read at startup.</summary>
     public void KeepDamaged(SnapshotHeader header, JournalException damage)
     {
         Keep(header, options.ChunkBytes);
@@ -109,25 +115,29 @@ internal sealed class SnapshotStore(
     /// <summary>The log up to this slot cannot be read, so a snapshot must cover it.</summary>
     public void Lose(long slot) => LostSlot = Math.Max(LostSlot, slot);
 
-    /// <summary>Reads a part of the <see cref="Intact"/> snapshot; null if that fails.</summary>
-    public byte[]? ReadPart(int number) => ReadPart(_stored[^1], number);
+    /// <summary>Reads a chunk of the <see cref="Intact"/> snapshot; null if that fails.</summary>
+    public byte[]? ReadChunk(int number) => ReadChunk(_stored[^1], number);
 
     /// <summary>
-    /// Deletes the parts of damaged snapshots, and of those that were abandoned, also before a restart. These writes go
-    /// with the first part of each new snapshot, so that unfinished ones do not pile up.
+    /// Deletes the chunks of damaged and abandoned snapshots, including those from before a restart. These writes go
+    /// with the first chunk of each new snapshot, so that unfinished ones do not pile up.
     /// </summary>
     public List<JournalWrite> DropUnused() => SnapshotJournal.DropAllBut(
         _stored.Where(static stored => !stored.IsDamaged).Select(static stored => stored.Header.Slot)
-            .Concat(new[] { _isCountingDamaged ? null : (long?)_counting, Arriving, _writing?.Slot }.OfType<long>()));
+            .Concat(new[] { _isCommittedDamaged ? null : (long?)_committedSlot, DownloadSlot, _writing?.Slot }
+                .OfType<long>()));
 
-    /// <summary>Freezes the state and begins to write it, instead of one that is being written; <see cref="OnPersisted"/> goes on.</summary>
-    /// <param name="isInstall">It has more than the log.</param>
-    /// <param name="self">Whom the journal answers.</param>
+    /// <summary>
+    /// Begins to write a point-in-time view of the state, and abandons any unfinished snapshot.
+    /// <see cref="OnPersisted"/> writes the remaining chunks.
+    /// </summary>
+    /// <param name="isInstall">Whether the state is ahead of the log; see <see cref="IsInstalling"/>.</param>
+    /// <param name="self">The actor that receives the journal's replies.</param>
     public void Write(long slot, Ballot ballot, ReplicatedState state, bool isInstall, IActorRef self) =>
         Write(slot, ballot, state.BeginSnapshot, isInstall, self);
 
-    /// <summary>The same, of whatever <paramref name="freeze"/> gives.</summary>
-    public void Write(long slot, Ballot ballot, Func<ISnapshotParts> freeze, bool isInstall, IActorRef self)
+    /// <summary>Begins to write the view that <paramref name="beginSnapshot"/> returns.</summary>
+    public void Write(long slot, Ballot ballot, Func<ISnapshotParts> beginSnapshot, bool isInstall, IActorRef self)
     {
         Abandon();
         var unused = DropUnused();
@@ -136,21 +146,22 @@ internal sealed class SnapshotStore(
             Rows = new SnapshotRows(slot, ballot),
             LogHash = Log?.Hash.At(slot),
         };
-        if (Try(slot, () => writing.Parts = freeze(), self))
+        if (TryReadState(slot, () => writing.Parts = beginSnapshot(), self))
         {
             WriteNext(writing, self, unused);
         }
     }
 
     /// <summary>
-    /// The log has grown by so many bytes. A long snapshot is written twice as fast: by one part for each commit it would get
-    /// the less of the disk the more clients write, and the log, which is cut only behind it, would outgrow the state.
+    /// Records that the log has grown by this many bytes, so that a large snapshot advances by twice as many. With one
+    /// chunk per commit, its share of the disk would shrink under load. The log is truncated only after the snapshot,
+    /// and would outgrow the state.
     /// </summary>
     public void KeepPace(long bytes)
     {
-        if (_writing is { Rows.Length: >= LongBytes } writing)
+        if (_writing is { Rows.Length: >= MinPacedBytes } writing)
         {
-            writing.Owed += 2 * bytes;
+            writing.BacklogBytes += 2 * bytes;
         }
     }
 
@@ -163,21 +174,23 @@ internal sealed class SnapshotStore(
                 $"the chunks of slot {slot} would be written while the snapshot of slot {DurableSlot} is intact");
         }
 
-        Arriving = slot;
+        DownloadSlot = slot;
     }
 
-    public void EndDownload() => Arriving = null;
+    public void EndDownload() => DownloadSlot = null;
 
-    /// <summary>All parts of a downloaded snapshot are handed to the journal: makes it count. <see cref="OnPersisted"/> tells when it does.</summary>
+    /// <summary>
+    /// Commits a download whose chunks were all sent to the journal. <see cref="OnPersisted"/> reports the end.
+    /// </summary>
     public void Install(SnapshotHeader header, int chunkBytes, IActorRef self)
     {
         Abandon();
-        Arriving = null;
+        DownloadSlot = null;
         _writing = new Writing(header.Slot, isInstall: true, chunkBytes);
         Complete(_writing, header, self);
     }
 
-    /// <summary>The slot of the snapshot that is durable by this write; null when the write was another, or not the last.</summary>
+    /// <summary>Continues the snapshot after a write. Returns its slot if it is now durable, or else null.</summary>
     public long? OnPersisted(object token, IActorRef self)
     {
         if (_writing is not { } writing || !ReferenceEquals(token, writing))
@@ -193,13 +206,16 @@ internal sealed class SnapshotStore(
 
         _writing = null;
         writing.Dispose();
-        _stored.RemoveAll(stored => !writing.Others.Contains(stored));
+        _stored.RemoveAll(stored => !writing.Retained.Contains(stored));
         _stored.ForEach(static stored => stored.Newer++);
         Keep(header, writing.ChunkBytes);
         return header.Slot;
     }
 
-    /// <summary>One that the journal has got as a whole is durable when the next epoch begins, and the parts of older ones are gone then.</summary>
+    /// <summary>
+    /// Treats a snapshot whose header was sent to the journal as durable. The next epoch begins only after all pending
+    /// writes, including the deletion of the older snapshots.
+    /// </summary>
     public void EndEpoch(IActorRef self)
     {
         if (_writing is { Header: not null } writing)
@@ -208,24 +224,25 @@ internal sealed class SnapshotStore(
         }
     }
 
-    /// <summary>Has those that are durable from another one, which nobody uses any more.</summary>
+    /// <summary>Takes over the durable snapshots of the previous epoch.</summary>
     public void Follow(SnapshotStore last)
     {
         _stored.AddRange(last._stored);
-        (_counting, _isCountingDamaged, LostSlot) = (last._counting, last._isCountingDamaged, last.LostSlot);
+        (_committedSlot, _isCommittedDamaged) = (last._committedSlot, last._isCommittedDamaged);
+        LostSlot = last.LostSlot;
     }
 
-    /// <summary>What <see cref="MayCount"/> says may have changed.</summary>
+    /// <summary>Checks <see cref="MayCommit"/> again for a snapshot that waits for it.</summary>
     public void Resume(IActorRef self)
     {
-        if (_writing is { Waits: true } writing)
+        if (_writing is { AwaitsCommit: true } writing)
         {
             WriteNext(writing, self);
         }
     }
 
-    /// <summary>Gives up an own one that the log does not need, unless it counts as soon as the journal has written it.</summary>
-    public void AbandonOwn()
+    /// <summary>Abandons a local snapshot, unless the log needs it or its header was sent to the journal.</summary>
+    public void AbandonLocal()
     {
         if (_writing is { IsInstall: false, Header: null })
         {
@@ -235,14 +252,14 @@ internal sealed class SnapshotStore(
 
     public void Dispose() => Abandon();
 
-    /// <summary>Gives up what is being written, and with it the frozen state: there is one at a time.</summary>
+    /// <summary>Abandons the unfinished snapshot, and releases its view. A state has one view at a time.</summary>
     public void Abandon()
     {
         _writing?.Dispose();
         _writing = null;
     }
 
-    /// <summary>Sends a part of a durable snapshot: from where was asked, or the start of the newest when that one is not here.</summary>
+    /// <summary>Sends the requested chunk. If that snapshot is gone, sends the start of the newest one.</summary>
     public void Answer(SnapshotRequest request)
     {
         if (NeedsRepair)
@@ -266,7 +283,7 @@ internal sealed class SnapshotStore(
             ? request.Offset
             : 0;
         asked.AskedAt = now();
-        if (ReadPart(asked, (int)(offset / asked.ChunkBytes)) is { } part)
+        if (ReadChunk(asked, (int)(offset / asked.ChunkBytes)) is { } part)
         {
             if (Log is not null && header.LogHash is { } hash)
             {
@@ -280,7 +297,9 @@ internal sealed class SnapshotStore(
     }
 
     /// <summary>
-    /// Somebody gets the log from this slot on. If snapshots up to there were downloaded, the last of them stays: else the log would be cut off under whoever has installed one, and it would begin again, for ever.
+    /// Records that a peer fetches the log from this slot on. If any earlier snapshot was downloaded, the last snapshot
+    /// before the slot is retained. Otherwise the log could be truncated while the peer catches up, and the peer would
+    /// download snapshots forever.
     /// </summary>
     public void Stay(long firstSlot)
     {
@@ -291,12 +310,12 @@ internal sealed class SnapshotStore(
         }
     }
 
-    private byte[]? ReadPart(Stored stored, int number)
+    private byte[]? ReadChunk(Stored stored, int number)
     {
         try
         {
             var part = SnapshotJournal.ReadChunk(context.Store, stored.Header.Slot, number);
-            if (part is null && stored.Header.Slot == _counting)
+            if (part is null && stored.Header.Slot == _committedSlot)
             {
                 MarkDamaged(stored, $"part {number} is missing");
             }
@@ -316,35 +335,35 @@ internal sealed class SnapshotStore(
         }
     }
 
-    /// <summary>One that a newer snapshot has replaced needs no repair; it is just not handed out any more.</summary>
+    /// <summary>Stops serving the snapshot, and starts a repair unless a newer one has replaced it.</summary>
     private void MarkDamaged(Stored stored, string cause)
     {
         stored.IsDamaged = true;
-        if (stored.Header.Slot == _counting)
+        if (stored.Header.Slot == _committedSlot)
         {
-            _isCountingDamaged = _writing?.Header is null;
+            _isCommittedDamaged = _writing?.Header is null;
             Lose(stored.Header.Slot);
             Damaged?.Invoke($"the snapshot of slot {stored.Header.Slot} is damaged: {cause}");
         }
     }
 
-    /// <summary>The older snapshots that stay: those that somebody downloads, or gets the log behind, as long as that is bounded.</summary>
-    /// <param name="newest">The slot of the one that follows.</param>
-    private List<Stored> Wanted(long newest) =>
+    /// <summary>The older snapshots that peers still use, within the limits of retention.</summary>
+    /// <param name="newest">The slot of the new snapshot.</param>
+    private List<Stored> SelectRetained(long newest) =>
     [
         .. _stored.Where(static stored => !stored.IsDamaged)
-            .Where(stored => stored.AskedAt is { } at && now() - at < KeepTime
-                && stored.Newer < MostNewer && newest - stored.Header.Slot < MostSlots).TakeLast(MaxKept),
+            .Where(stored => stored.AskedAt is { } at && now() - at < RetentionTime
+                && stored.Newer < MaxNewer && newest - stored.Header.Slot < MaxRetainedSlots).TakeLast(MaxRetained),
     ];
 
-    /// <param name="before">Goes to the journal together with the parts.</param>
+    /// <param name="before">Writes that precede the chunks in the same commit.</param>
     private void WriteNext(Writing writing, IActorRef self, List<JournalWrite>? before = null)
     {
         var rows = writing.Rows!;
         if (writing.Parts is null)
         {
-            writing.Waits = !writing.IsInstall && MayCount?.Invoke(writing.Slot) == false;
-            if (!writing.Waits)
+            writing.AwaitsCommit = !writing.IsInstall && MayCommit?.Invoke(writing.Slot) == false;
+            if (!writing.AwaitsCommit)
             {
                 Complete(writing, rows.End() with { LogHash = writing.LogHash }, self);
             }
@@ -356,28 +375,32 @@ internal sealed class SnapshotStore(
         do
         {
             writing.TakeBuffer(writes.Count);
-            if (!Try(writing.Slot, writing.Fill, self))
+            if (!TryReadState(writing.Slot, writing.Fill, self))
             {
                 return;
             }
 
             if (writing.Parts is not null && writing.Buffer.WrittenCount < options.ChunkBytes)
             {
-                // A state machine may write fewer bytes than it is asked for; the parts are found by their length, so this one is filled up in the next turn.
+                // A state machine may write fewer bytes than requested. Chunks are located by their offset, so they
+                // must have equal sizes. The next call fills this one.
                 break;
             }
 
             writes.Add(rows.Add(writing.Buffer.WrittenMemory));
-            writing.Owed = Math.Max(0, writing.Owed - options.ChunkBytes);
+            writing.BacklogBytes = Math.Max(0, writing.BacklogBytes - options.ChunkBytes);
         }
-        while (writing is { Owed: > 0, Parts: not null }
-            && (writes.Count + 1L) * options.ChunkBytes <= MostBytesAtOnce);
+        while (writing is { BacklogBytes: > 0, Parts: not null }
+            && (writes.Count + 1L) * options.ChunkBytes <= MaxBytesPerCommit);
 
         context.Journal.Tell(new Persist(before is null ? writes : [.. before, .. writes], writing), self);
     }
 
-    /// <summary>Reading a state does not change it, so the replica can go on whatever is thrown; and all replicas hold the same, so else all of them would stop.</summary>
-    private bool Try(long slot, Action read, IActorRef self)
+    /// <summary>
+    /// Abandons the snapshot if the state machine throws. Reading does not change the state, so the replica can
+    /// continue. All replicas have the same state, so a rethrown exception would stop all of them.
+    /// </summary>
+    private bool TryReadState(long slot, Action read, IActorRef self)
     {
         try
         {
@@ -387,7 +410,7 @@ internal sealed class SnapshotStore(
         catch (Exception fault)
         {
             Abandon();
-            if (slot != DurableSlot && slot != Arriving)
+            if (slot != DurableSlot && slot != DownloadSlot)
             {
                 context.Journal.Tell(new Persist([SnapshotJournal.Drop(slot)], slot), self);
             }
@@ -407,15 +430,15 @@ internal sealed class SnapshotStore(
                 $"the snapshot of slot {header.Slot} would replace that of slot {DurableSlot}");
         }
 
-        (writing.Header, _counting, _isCountingDamaged) = (header, header.Slot, false);
+        (writing.Header, _committedSlot, _isCommittedDamaged) = (header, header.Slot, false);
         if (!writing.IsInstall)
         {
-            // Else the log does not go on behind them.
-            writing.Others = Wanted(header.Slot);
+            // After an install, the log has a gap after the older snapshots, so they are retained only here.
+            writing.Retained = SelectRetained(header.Slot);
         }
 
-        var slots = writing.Others.Select(static stored => stored.Header.Slot);
-        var writes = SnapshotJournal.Complete(header, Arriving is { } slot ? slots.Append(slot) : slots);
+        var slots = writing.Retained.Select(static stored => stored.Header.Slot);
+        var writes = SnapshotJournal.Complete(header, DownloadSlot is { } slot ? slots.Append(slot) : slots);
         context.Journal.Tell(new Persist(writes, writing), self);
     }
 
@@ -429,18 +452,18 @@ internal sealed class SnapshotStore(
 
         public bool IsDamaged { get; set; }
 
-        /// <summary>How many were made since.</summary>
+        /// <summary>The number of snapshots that were committed after this one.</summary>
         public int Newer { get; set; }
     }
 
     private sealed class Writing(long slot, bool isInstall, int chunkBytes) : IDisposable
     {
-        /// <summary>One for each of the parts that go to the journal together.</summary>
+        /// <summary>One buffer for each chunk of a commit.</summary>
         private readonly List<ArrayBufferWriter<byte>> _buffers = [];
 
         public long Slot { get; } = slot;
 
-        /// <summary>Null when all parts are on their way already.</summary>
+        /// <summary>Null for a download, whose chunks were already sent to the journal.</summary>
         public SnapshotRows? Rows { get; init; }
 
         public LogHash? LogHash { get; init; }
@@ -449,41 +472,41 @@ internal sealed class SnapshotStore(
 
         public int ChunkBytes { get; } = chunkBytes;
 
-        /// <summary>Of the part that is being filled.</summary>
+        /// <summary>The chunk that is being filled.</summary>
         public ArrayBufferWriter<byte> Buffer { get; private set; } = new();
 
-        /// <summary>Bytes by which it lags behind the pace of the log.</summary>
-        public long Owed { get; set; }
+        /// <summary>The bytes by which the snapshot is behind the rate that <see cref="KeepPace"/> sets.</summary>
+        public long BacklogBytes { get; set; }
 
-        /// <summary>What is still to be written.</summary>
+        /// <summary>The source of the remaining chunks; null after the last one.</summary>
         public ISnapshotParts? Parts { get; set; }
 
-        /// <summary>All parts are written, and it may not count yet.</summary>
-        public bool Waits { get; set; }
+        /// <summary>Whether all chunks are written, but <see cref="MayCommit"/> delays the commit.</summary>
+        public bool AwaitsCommit { get; set; }
 
-        /// <summary>It is on its way to the disk, behind all parts.</summary>
+        /// <summary>Null until the header is sent to the journal, after all chunks.</summary>
         public SnapshotHeader? Header { get; set; }
 
-        /// <summary>Older ones that stay when it is durable.</summary>
-        public List<Stored> Others { get; set; } = [];
+        /// <summary>The older snapshots that remain after this one is durable.</summary>
+        public List<Stored> Retained { get; set; } = [];
 
-        /// <summary>For the part with that place among those of this turn; the journal is done with those of the turn before.</summary>
-        public void TakeBuffer(int place)
+        /// <summary>Selects the buffer for a chunk of this commit. The previous commit no longer uses any.</summary>
+        public void TakeBuffer(int index)
         {
-            if (place == 0 && Buffer.WrittenCount < ChunkBytes)
+            if (index == 0 && Buffer.WrittenCount < ChunkBytes)
             {
-                // It goes on with the part that was left unfilled.
+                // The previous commit left this chunk incomplete.
                 _buffers.Remove(Buffer);
                 _buffers.Insert(0, Buffer);
                 return;
             }
 
-            if (place == _buffers.Count)
+            if (index == _buffers.Count)
             {
                 _buffers.Add(new ArrayBufferWriter<byte>());
             }
 
-            Buffer = _buffers[place];
+            Buffer = _buffers[index];
             Buffer.ResetWrittenCount();
         }
 

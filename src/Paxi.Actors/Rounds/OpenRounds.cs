@@ -5,33 +5,33 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Actors.Rounds;
 
 /// <summary>
-/// Questions to the members of the epoch that wait for answers, for a role that numbers them and has a timer for repeats anyway. <see cref="RoundTable"/> does those two as well.
+/// Tracks the rounds that wait for responses. The role numbers them and runs the retransmission timer. Use
+/// <see cref="RoundTable"/> to have both done for it.
 /// </summary>
-/// <param name="context">Of the role.</param>
 public sealed class OpenRounds<T>(ReplicaContext context)
     where T : Round
 {
     private readonly SortedDictionary<long, T> _open = [];
 
-    /// <summary>How many questions are open.</summary>
+    /// <summary>The number of open rounds.</summary>
     public int Count => _open.Count;
 
-    /// <summary>In the order of their numbers.</summary>
+    /// <summary>The open rounds, ordered by number.</summary>
     public IEnumerable<T> All => _open.Values;
 
-    /// <summary>It is open from now on; nobody is asked yet.</summary>
-    /// <exception cref="ArgumentException">One of that number is open.</exception>
+    /// <summary>Opens a round without sending its request.</summary>
+    /// <exception cref="ArgumentException">A round with that number is already open.</exception>
     public void Add(T round) => _open.Add(round.Number, round);
 
-    /// <summary>False when it was not open.</summary>
+    /// <summary>Closes a round. Returns false if it was not open.</summary>
     public bool End(T round) => _open.Remove(round.Number);
 
-    /// <summary>Counts a member's answer, once however often it comes.</summary>
-    /// <param name="number">Of the round, as the answer says.</param>
-    /// <param name="from">Who answers.</param>
+    /// <summary>Records a member's response. Duplicates count once.</summary>
+    /// <param name="number">The round number in the response.</param>
+    /// <param name="from">The sender.</param>
     /// <param name="round">The round that it belongs to.</param>
     /// <param name="isFirst">Whether that member had not answered before.</param>
-    /// <returns>False when the answer is no member's, of another kind, or for a round that is over.</returns>
+    /// <returns>False if the sender is not a member, or no round of this number and type is open.</returns>
     public bool TryCount<TKind>(long number, ReplicaId from, [NotNullWhen(true)] out TKind? round, out bool isFirst)
         where TKind : class, T
     {
@@ -42,10 +42,9 @@ public sealed class OpenRounds<T>(ReplicaContext context)
         return round is not null;
     }
 
-    /// <summary>Sends the question to those that have not answered.</summary>
-    /// <param name="round">Has the question.</param>
-    /// <param name="members">Only to these; null for all.</param>
-    /// <returns>How many were asked.</returns>
+    /// <summary>Sends the round's request to the members that have not responded.</summary>
+    /// <param name="members">Limits the recipients; null for all members.</param>
+    /// <returns>The number of messages sent.</returns>
     public int Ask(T round, VoteSet? members = null)
     {
         var silent = (members ?? VoteSet.All(context.Members.Length)).Except(round.Answered);
@@ -57,8 +56,8 @@ public sealed class OpenRounds<T>(ReplicaContext context)
         return silent.Count;
     }
 
-    /// <summary>Asks the silent again, in each round that was last sent at least <paramref name="pause"/> ago.</summary>
-    /// <returns>In how many rounds, by how many messages.</returns>
+    /// <summary>Retransmits each round that was last sent at least <paramref name="pause"/> ago.</summary>
+    /// <returns>The numbers of rounds and messages that were sent again.</returns>
     public (int Rounds, int Messages) AskAgain(TimeSpan now, TimeSpan pause)
     {
         var (rounds, messages) = (0, 0);
@@ -74,8 +73,8 @@ public sealed class OpenRounds<T>(ReplicaContext context)
         return (rounds, messages);
     }
 
-    /// <summary>Ends those that are overdue.</summary>
-    /// <returns>These, in the order of their numbers.</returns>
+    /// <summary>Closes the rounds that have timed out.</summary>
+    /// <returns>The closed rounds, ordered by number.</returns>
     public IReadOnlyList<T> GiveUp(Func<T, bool> isOverdue)
     {
         T[] overdue = [.. _open.Values.Where(isOverdue)];

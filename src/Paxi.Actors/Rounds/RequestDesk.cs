@@ -8,31 +8,36 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Rounds;
 
-/// <summary>A command of a client, by itself.</summary>
-/// <param name="Session">Whose; with the number it tells the command from every other one.</param>
-/// <param name="Sequence">Its number in the session.</param>
-/// <param name="Given">What a replica had given the client along with <see cref="CommandStatus.Continue"/>; empty when the command comes for the first time.</param>
-/// <param name="Body">The command, without that.</param>
+/// <summary>A single client command.</summary>
+/// <param name="Session">The session ID. Together with the sequence number, it identifies the command.</param>
+/// <param name="Sequence">The sequence number within the session.</param>
+/// <param name="Given">
+/// The continuation token that the client received with <see cref="CommandStatus.Continue"/>; empty in the first
+/// attempt.
+/// </param>
+/// <param name="Body">The command, without the token.</param>
 public readonly record struct ClientRequest(
     ulong Session, long Sequence, ReadOnlyMemory<byte> Given, ReadOnlyMemory<byte> Body);
 
 /// <summary>
-/// For a role that serves each command by itself, in any order: takes the batches of the gateway apart, bounds what is under way, and sends the answers of a turn together. There is no session table: whatever tells a repeated command
-/// from a new one is the protocol's.
+/// Admission control and replies for a role that serves commands individually and in any order. It splits the gateway's
+/// batches, limits the commands in progress, and batches the results. It has no session table, so the protocol must
+/// detect repeated commands itself.
 /// </summary>
-/// <param name="context">Of the role.</param>
-/// <param name="maxCommands">That may be under way; further ones are refused as overloaded.</param>
-/// <param name="maxBytes">Of them together; one that is longer is taken when nothing else is under way.</param>
+/// <param name="maxCommands">The maximum number of commands in progress. More are refused as overloaded.</param>
+/// <param name="maxBytes">Their maximum total size. An idle desk admits a batch of any size.</param>
 public sealed class RequestDesk(ReplicaContext context, int maxCommands, long maxBytes)
 {
     private ResultBlocks? _results;
     private long _bytes;
 
-    /// <summary>Commands that are under way.</summary>
+    /// <summary>The number of commands in progress.</summary>
     public int Open { get; private set; }
 
-    /// <summary>The commands of a batch; none when there is no room for all. One that opens a session is answered here.</summary>
-    /// <param name="isLate">Whether what is under way waits for too long already.</param>
+    /// <summary>
+    /// Admits a batch and returns its commands, or refuses all of them. Commands that open a session are answered here.
+    /// </summary>
+    /// <param name="isLate">Whether the commands in progress are overdue, so that new ones are refused.</param>
     public IReadOnlyList<ClientRequest> Take(Batch batch, bool isLate = false)
     {
         ArgumentNullException.ThrowIfNull(batch);
@@ -55,7 +60,7 @@ public sealed class RequestDesk(ReplicaContext context, int maxCommands, long ma
         return requests;
     }
 
-    /// <summary>How a command ended; <see cref="Send"/> follows.</summary>
+    /// <summary>Completes a command. The result is buffered until <see cref="Send"/>.</summary>
     public void Answer(in ClientRequest request, CommandStatus status, ReadOnlySpan<byte> result)
     {
         Drop(request);
@@ -68,14 +73,14 @@ public sealed class RequestDesk(ReplicaContext context, int maxCommands, long ma
     public void Answer(in ClientRequest request, CommandStatus status, string reason) =>
         Answer(request, status, Encoding.UTF8.GetBytes(reason));
 
-    /// <summary>It is not answered: the client asks again.</summary>
+    /// <summary>Abandons a command without a result. The client retries it.</summary>
     public void Drop(in ClientRequest request)
     {
         Open--;
         _bytes -= request.Body.Length;
     }
 
-    /// <summary>At the end of a turn: the answers leave.</summary>
+    /// <summary>Sends the buffered results. Call it at the end of each message handler.</summary>
     public void Send()
     {
         if (_results is { } results)

@@ -3,29 +3,33 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Rounds;
 
-/// <summary>A question to the members of the epoch, and who has answered it. What the answers say stands in a class of the protocol's own that derives from this one.</summary>
-/// <param name="number">From <see cref="RoundTable.Next"/>; the question carries it, and each answer brings it back.</param>
-/// <param name="question">What is asked, once and again.</param>
+/// <summary>
+/// One request to the members of the epoch, and the set of members that have responded. A protocol derives a class from
+/// it to collect the contents of the responses.
+/// </summary>
+/// <param name="number">The number from <see cref="RoundTable.Next"/>. The request and its responses carry it.</param>
+/// <param name="question">The request, which may be sent several times.</param>
 public abstract class Round(long number, IWireMessage question)
 {
     public long Number { get; } = number;
 
     public IWireMessage Question { get; } = question;
 
-    /// <summary>Whose answer is here. Members that stand in it when the round begins are not asked.</summary>
+    /// <summary>The members that have responded. Those that are in the set from the start are not asked.</summary>
     public VoteSet Answered { get; set; }
 
-    /// <summary>Who is asked at first, where as few as are enough shall be; null for all. Once they are silent everybody is asked.</summary>
+    /// <summary>The recipients of the first transmission; null for all. Retransmissions may go to any member.</summary>
     public VoteSet? First { get; init; }
 
-    /// <summary>When the question left last, by the scheduler's monotonic clock; for <see cref="OpenRounds{T}.AskAgain"/>.</summary>
+    /// <summary>The monotonic time of the last transmission, for <see cref="OpenRounds{T}.AskAgain"/>.</summary>
     public TimeSpan SentAt { get; set; }
 
-    /// <summary>How often <see cref="RoundTable.Repeat"/> has found it open.</summary>
+    /// <summary>The age in ticks, which are calls of <see cref="RoundTable.Repeat"/>.</summary>
     internal int Age { get; set; }
 
+    /// <summary>The age at the last retransmission; 0 if there was none.</summary>
     internal int AskedAt { get; set; }
 
-    /// <summary>How much of <see cref="Age"/> it has waited for a saturated link.</summary>
+    /// <summary>The ticks spent waiting for a saturated link, which do not count toward the timeout.</summary>
     internal int Postponed { get; set; }
 }

@@ -1,37 +1,37 @@
 namespace Paxi.Actors.Rounds;
 
-/// <summary>What waits to be put to the other replicas together, for as long as <see cref="Pacing"/> says.</summary>
-/// <param name="pipeline">Questions under way at a time.</param>
-/// <param name="pace">While one is under way the next one begins no sooner than this after it, unless as much waits as one takes.</param>
-/// <param name="maxCount">Requests that share a question, at most.</param>
-/// <param name="maxBytes">Their bytes, at most; one that is longer by itself goes alone.</param>
+/// <summary>Queues requests and batches them into rounds, with the delay of <see cref="Pacing"/>.</summary>
+/// <param name="pipeline">The maximum number of rounds in flight.</param>
+/// <param name="pace">The minimum time between overlapping rounds, unless a full batch is queued.</param>
+/// <param name="maxCount">The maximum number of requests in a round.</param>
+/// <param name="maxBytes">The maximum bytes of a round. A larger request is sent alone.</param>
 public sealed class RoundQueue<T>(int pipeline, TimeSpan pace, int maxCount, long maxBytes)
 {
     private readonly Queue<(T Request, int Bytes, TimeSpan Since)> _waiting = new();
     private long _bytes;
     private TimeSpan _beganAt;
 
-    /// <summary>Questions under way; whoever ends one counts down.</summary>
+    /// <summary>The number of rounds in flight. The caller decrements it when a round ends.</summary>
     public int Open { get; set; }
 
-    /// <summary>Since when the oldest waits; null when nothing does.</summary>
+    /// <summary>The arrival time of the oldest queued request; null if the queue is empty.</summary>
     public TimeSpan? Since => _waiting.TryPeek(out var oldest) ? oldest.Since : null;
 
-    /// <param name="bytes">About how many it takes in the question.</param>
-    /// <param name="now">On the clock that the other calls have, too.</param>
+    /// <param name="bytes">The approximate size of the request.</param>
+    /// <param name="now">The current time. All calls must use the same clock.</param>
     public void Add(T request, int bytes, TimeSpan now)
     {
         _waiting.Enqueue((request, bytes, now));
         _bytes += bytes;
     }
 
-    /// <summary>How long what waits has to wait still; null when nothing waits, or a question must end first.</summary>
+    /// <summary>Returns the delay until the next round; null if the queue is empty or the pipeline is full.</summary>
     public TimeSpan? Wait(TimeSpan now) =>
         _waiting.Count == 0 || Open >= pipeline
             ? null
             : Pacing.Wait(Open == 0, _waiting.Count >= maxCount || _bytes >= maxBytes, _beganAt, pace, now);
 
-    /// <summary>The oldest, and those behind it as far as they fit, for a question that begins now.</summary>
+    /// <summary>Starts a round, and dequeues the oldest requests that fit in it.</summary>
     public List<T> Take(TimeSpan now)
     {
         var taken = new List<T>(Math.Min(_waiting.Count, maxCount));

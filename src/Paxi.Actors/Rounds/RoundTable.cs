@@ -7,37 +7,46 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Actors.Rounds;
 
 /// <summary>
-/// The questions that a role has put to the members of its epoch and that are open still. It tells answers of this start of the role from older ones, counts each member once, asks the silent again, and gives a
-/// question up after a bounded time. When a question has enough answers is for the role to say.
+/// Runs request-response rounds with the members of the epoch. It numbers the rounds, counts each member once,
+/// retransmits, and ends rounds that time out. The role decides when a round has enough responses.
 /// </summary>
-/// <param name="context">Of the role.</param>
-/// <param name="role">The actor that owns the table; it hands <see cref="RoundsDue"/> to <see cref="Repeat"/>.</param>
-/// <param name="name">The role's; seeds the numbers.</param>
-/// <param name="interval">A member that is silent is asked again after half of this to all of it, and later where answers take longer.</param>
-/// <param name="patience">A question that is open for so long is given up, once all were asked; at least the interval.</param>
+/// <param name="role">The owning actor. It must call <see cref="Repeat"/> on <see cref="RoundsDue"/>.</param>
+/// <param name="name">The role's name, which selects the random stream for the round numbers.</param>
+/// <param name="interval">
+/// The retransmit interval. A request is repeated after half to all of it, or later if responses are slow.
+/// </param>
+/// <param name="patience">
+/// The timeout of a round, at least one interval. It applies only after all members were asked.
+/// </param>
 public sealed class RoundTable(
     ReplicaContext context, IWithTimers role, string name, TimeSpan interval, TimeSpan patience)
 {
-    /// <summary>However long a question was open, a lost message is made up for after two intervals.</summary>
-    private const int MostUsualAge = 2;
+    /// <summary>Limits the back-off, so that a lost message is repeated within two intervals.</summary>
+    private const int MaxBackOffTicks = 2;
 
     private readonly OpenRounds<Round> _open = new(context);
-    private readonly int _mostAge = (int)Math.Max(2, 2 * patience.Ticks / interval.Ticks);
+    private readonly int _timeoutTicks = (int)Math.Max(2, 2 * patience.Ticks / interval.Ticks);
 
-    /// <summary>Answers to questions from before a crash must not be taken for answers to new ones.</summary>
+    /// <summary>
+    /// The last round number. A response from before a restart must not count for a new round. The numbers are not
+    /// stored, so they start at a random 48-bit value, which makes a collision very unlikely.
+    /// </summary>
     private long _last = context.Random($"rounds of {name}").NextInt64(1L << 48);
 
-    /// <summary>The age at which the last round ended: where answers take long, the silent are not asked again before that.</summary>
-    private int _usualAge;
+    /// <summary>The age at which the last round ended. Retransmissions wait this much longer.</summary>
+    private int _backOffTicks;
     private TimeSpan _lastReport = context.Saturation.LastReport;
 
-    /// <summary>How many questions are open.</summary>
+    /// <summary>The number of open rounds.</summary>
     public int Count => _open.Count;
 
-    /// <summary>A number for the next question.</summary>
+    /// <summary>Returns a new round number.</summary>
     public long Next() => ++_last;
 
-    /// <summary>Asks all members that have not answered, this replica among them, or those of <see cref="Round.First"/>.</summary>
+    /// <summary>
+    /// Opens a round, and sends its request to <see cref="Round.First"/> or to all members, including this replica.
+    /// Members in <see cref="Round.Answered"/> are skipped.
+    /// </summary>
     public void Begin(Round round)
     {
         ArgumentNullException.ThrowIfNull(round);
@@ -51,31 +60,32 @@ public sealed class RoundTable(
     }
 
     /// <summary>Counts a member's answer.</summary>
-    /// <param name="number">Of the round, as the answer says.</param>
-    /// <param name="from">Who answers.</param>
+    /// <param name="number">The round number in the response.</param>
+    /// <param name="from">The sender.</param>
     /// <param name="round">The round that it belongs to.</param>
-    /// <returns>False when the answer is no member's, the member's second one, of another kind, or for a round that is over.</returns>
+    /// <returns>False for a duplicate, a non-member, or if no round of this number and type is open.</returns>
     public bool TryTake<T>(long number, ReplicaId from, [NotNullWhen(true)] out T? round)
         where T : Round =>
         _open.TryCount(number, from, out round, out var isFirst) && isFirst;
 
-    /// <summary>It has enough answers, or needs none any more.</summary>
+    /// <summary>Closes a round that needs no more responses.</summary>
     public void End(Round round)
     {
         ArgumentNullException.ThrowIfNull(round);
         if (_open.End(round))
         {
-            _usualAge = Math.Min(round.Age, MostUsualAge);
+            _backOffTicks = Math.Min(round.Age, MaxBackOffTicks);
         }
     }
 
-    /// <summary>Asks the silent again.</summary>
-    /// <returns>The questions that were open for too long, in the order in which they began; they are over.</returns>
+    /// <summary>Retransmits to the members that have not responded, and closes rounds that have timed out.</summary>
+    /// <returns>The closed rounds, ordered by number.</returns>
     public IReadOnlyList<Round> Repeat()
     {
-        // Not before all were asked: the next question would go to the same few, who may be dead.
-        var givenUp = _open.GiveUp(
-            round => round.Age - round.Postponed >= _mostAge && (round.First is null || round.AskedAt > 0));
+        // A round times out only after all members were asked. Otherwise each new round could go to the same failed
+        // members.
+        var timedOut = _open.GiveUp(
+            round => round.Age - round.Postponed >= _timeoutTicks && (round.First is null || round.AskedAt > 0));
         var saturated = TakeSaturated();
         foreach (var round in _open.All)
         {
@@ -83,7 +93,7 @@ public sealed class RoundTable(
                 ? saturated.Intersect(round.AskedAt == 0 ? round.First ?? saturated : saturated).Except(round.Answered)
                 : VoteSet.Empty;
             round.Postponed += queued.IsEmpty ? 0 : 1;
-            if (++round.Age - round.AskedAt >= 2 + _usualAge)
+            if (++round.Age - round.AskedAt >= 2 + _backOffTicks)
             {
                 round.AskedAt = round.Age;
                 _open.Ask(round, VoteSet.All(context.Members.Length).Except(queued));
@@ -95,7 +105,7 @@ public sealed class RoundTable(
             role.Timers.Cancel(RoundsDue.Instance);
         }
 
-        return givenUp;
+        return timedOut;
     }
 
     /// <summary>The members whose link was saturated since the last call.</summary>
@@ -115,7 +125,7 @@ public sealed class RoundTable(
     }
 }
 
-/// <summary>To the role itself: it is time for <see cref="RoundTable.Repeat"/>.</summary>
+/// <summary>The timer message on which a role calls <see cref="RoundTable.Repeat"/>.</summary>
 public sealed record RoundsDue : INoSerializationVerificationNeeded
 {
     public static readonly RoundsDue Instance = new();

@@ -34,7 +34,7 @@ internal sealed class DirtyKeys(IStateMachine machine)
         }
     }
 
-    /// <summary>Every slot up to this one is decided.</summary>
+    /// <summary>Forgets the commands up to this decided slot.</summary>
     public void Forget(long decided)
     {
         while (_added.TryPeek(out var first) && first.Slot <= decided)
@@ -61,7 +61,7 @@ internal sealed class DirtyKeys(IStateMachine machine)
             {
                 while (reader.NextCommand())
                 {
-                    // An empty one opens a session.
+                    // An empty command opens a session.
                     if (!reader.Body.IsEmpty)
                     {
                         if (_machine is null || _machine.TouchesAll(reader.Body.Span))

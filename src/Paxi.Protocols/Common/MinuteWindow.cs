@@ -10,7 +10,7 @@ internal sealed class MinuteWindow
     private readonly long[] _buckets = new long[Seconds];
     private long _second;
 
-    /// <param name="now">Monotonic; not before any earlier one.</param>
+    /// <param name="now">The current monotonic time.</param>
     public void Add(TimeSpan now)
     {
         MoveTo(now);

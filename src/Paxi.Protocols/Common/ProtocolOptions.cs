@@ -11,7 +11,7 @@ namespace Paxi.Protocols;
 /// </summary>
 public abstract record ProtocolOptions
 {
-    /// <summary>Reads and checks them.</summary>
+    /// <summary>Reads and validates the settings.</summary>
     /// <param name="paxi">The section <c>paxi</c>, with defaults.</param>
     /// <exception cref="ArgumentException">A value is out of range. The message is one line for the user.</exception>
     protected ProtocolOptions(Config paxi)
@@ -35,7 +35,7 @@ public abstract record ProtocolOptions
         }
     }
 
-    /// <summary>Commands in a batch, at most.</summary>
+    /// <summary>The maximum number of commands in a batch.</summary>
     public int MaxBatchCommands { get; init; }
 
     /// <summary>The most command bytes in a batch. A larger request forms a batch by itself.</summary>
@@ -66,7 +66,7 @@ public abstract record ProtocolOptions
     /// </summary>
     public int SnapshotEverySlots { get; init; }
 
-    /// <summary>See <see cref="SnapshotEverySlots"/>; bytes.</summary>
+    /// <summary>The byte limit that accompanies <see cref="SnapshotEverySlots"/>.</summary>
     public long SnapshotEveryBytes { get; init; }
 
     /// <summary>How many client sessions are kept, and how many commands of each may be outstanding.</summary>

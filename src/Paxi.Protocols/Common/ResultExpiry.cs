@@ -26,7 +26,7 @@ internal sealed class ResultExpiry(TimeSpan retention, Func<TimeSpan> now, Func<
     /// <summary>Limits one call of <see cref="Run"/>, during which the replica executes nothing.</summary>
     private const int MaxBytesPerRun = 4 << 20;
 
-    /// <summary>What a visit counts toward that limit, besides the bytes that it handles.</summary>
+    /// <summary>The fixed cost of a visit toward that limit, in addition to the bytes that it handles.</summary>
     private const int BytesPerVisit = 1 << 10;
 
     /// <summary>An object with more bytes of results than this is large.</summary>

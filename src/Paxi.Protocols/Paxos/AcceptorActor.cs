@@ -374,7 +374,7 @@ internal sealed class AcceptorActor : RoleActor
 
     // Reads and leases.
 
-    /// <summary>The answer describes only the past, so nothing needs to be written.</summary>
+    /// <summary>Confirms that no higher ballot is promised yet. That promises nothing, so it needs no write.</summary>
     private void OnConfirm(Confirm confirm)
     {
         if (confirm.Ballot < _state.Ballot)

@@ -12,8 +12,8 @@ using Paxi.Shared;
 namespace Paxi.Protocols.Paxos;
 
 /// <summary>
-/// Takes the clients' requests and, while this replica leads, gets them decided. It also tells the gateway and the
-/// reader who leads.
+/// The proposer of Multi-Paxos. It queues the clients' requests, runs an <see cref="Election"/> when one is due, and
+/// proposes them through a <see cref="Leadership"/> while it leads. It also tells the gateway and the reader who leads.
 /// </summary>
 internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
 {
@@ -39,7 +39,7 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
     /// A leader that was heard while this replica was a candidate with a higher ballot, or zero. The detector reports
     /// it only once.
     /// </summary>
-    private Ballot _passedOver;
+    private Ballot _ignoredLeader;
 
     /// <summary>Leaderships and elections lost since a slot was last decided here.</summary>
     private int _lost;
@@ -97,7 +97,7 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
         _context.Role(PaxosRoles.Acceptor).Tell(new LeaseReleased(ballot), Self);
         if (_known == ballot)
         {
-            TellLeader(Ballot.Zero);
+            AnnounceLeader(Ballot.Zero);
         }
     }
 
@@ -169,10 +169,10 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
             case LeaderSuspected suspected:
                 if (suspected.Ballot == _known)
                 {
-                    TellLeader(Ballot.Zero);
+                    AnnounceLeader(Ballot.Zero);
                 }
 
-                _passedOver = suspected.Ballot == _passedOver ? Ballot.Zero : _passedOver;
+                _ignoredLeader = suspected.Ballot == _ignoredLeader ? Ballot.Zero : _ignoredLeader;
 
                 break;
             case ContactChanged changed when _leadership?.Ballot == changed.Ballot:
@@ -180,7 +180,7 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
                 break;
             case Installing when _options.IsEphemeralLeader:
                 _election.Handle(message);
-                TellLeader(_known);
+                AnnounceLeader(_known);
                 CampaignIfEphemeral();
                 break;
             case LearnerLate late when _leadership?.Ballot == late.Ballot:
@@ -214,7 +214,7 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
     {
         Promised = Ballot.Max(Promised, ready.Promised);
         _election.Start(ready.IsNew);
-        TellLeader(Ballot.Zero);
+        AnnounceLeader(Ballot.Zero);
         CampaignIfEphemeral();
     }
 
@@ -282,7 +282,7 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
         Timers.CancelAll();
         _log.Info("{0} leads with ballot {1} from slot {2}", _self, slots.Ballot, slots.Decided + 1);
         _context.Observer.Led(_self, "", slots.Ballot);
-        TellLeader(slots.Ballot);
+        AnnounceLeader(slots.Ballot);
         _context.Role(PaxosRoles.Reader).Tell(new LeadershipWon(slots.Ballot, slots.Barrier), Self);
         Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, _options.HeartbeatInterval);
         _leadership.Fill();
@@ -326,11 +326,11 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
         _election.Observe(ballot);
         if (ballot < _election.OwnBallot)
         {
-            _passedOver = _leadership is null ? ballot : _passedOver;
+            _ignoredLeader = _leadership is null ? ballot : _ignoredLeader;
             return;
         }
 
-        TellLeader(ballot);
+        AnnounceLeader(ballot);
         _election.StepDown(lost: false);
     }
 
@@ -351,7 +351,7 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
         }
     }
 
-    /// <summary>The own acceptor has promised another replica's ballot.</summary>
+    /// <summary>The local acceptor has promised another replica's ballot.</summary>
     private void OnHigherBallot(Ballot ballot)
     {
         Promised = Ballot.Max(Promised, ballot);
@@ -367,8 +367,8 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
         if (ballot > _known)
         {
             // The former leader has lost this acceptor, and the next one will announce itself.
-            TellLeader(Ballot.Zero);
-            _passedOver = ballot > _passedOver ? Ballot.Zero : _passedOver;
+            AnnounceLeader(Ballot.Zero);
+            _ignoredLeader = ballot > _ignoredLeader ? Ballot.Zero : _ignoredLeader;
         }
     }
 
@@ -378,18 +378,18 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
         _leadership = null;
         _lost++;
         Timers.CancelAll();
-        if (_passedOver > _known)
+        if (_ignoredLeader > _known)
         {
             // The other replicas kept following it, so it still leads.
-            TellLeader(_passedOver);
+            AnnounceLeader(_ignoredLeader);
         }
 
-        _passedOver = Ballot.Zero;
+        _ignoredLeader = Ballot.Zero;
         if (left is not null)
         {
             if (_known.Owner == _self)
             {
-                TellLeader(Ballot.Zero);
+                AnnounceLeader(Ballot.Zero);
             }
 
             _context.Role(PaxosRoles.Reader).Tell(new LeadershipLost(KnownLeader), Self);
@@ -409,16 +409,18 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
 
     private ReplicaId? KnownLeader => _known.IsZero ? null : _known.Owner;
 
-    /// <summary>With an ephemeral leader every replica that can lead takes the requests that it is asked.</summary>
-    private bool TakesAll => _options.IsEphemeralLeader && !_election.IsInstalling;
+    /// <summary>
+    /// With <c>ephemeral-leader</c>, a replica campaigns for its requests instead of forwarding them.
+    /// </summary>
+    private bool LeadsOnDemand => _options.IsEphemeralLeader && !_election.IsInstalling;
 
-    private bool WantsToLead => TakesAll && !_waiting.IsEmpty && _election.State == ElectionState.Follower;
+    private bool WantsToLead => LeadsOnDemand && !_waiting.IsEmpty && _election.State == ElectionState.Follower;
 
-    private void TellLeader(Ballot ballot)
+    private void AnnounceLeader(Ballot ballot)
     {
         _known = ballot;
 
-        var leader = TakesAll ? _self : KnownLeader;
+        var leader = LeadsOnDemand ? _self : KnownLeader;
         _context.Role(KernelRoles.Gateway).Tell(new LeaderChanged(leader, ballot), Self);
         if (_leadership is null)
         {
@@ -428,7 +430,7 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
 
     private void OnPropose(Batch batch)
     {
-        if (!_election.IsCandidateOrLeader && !TakesAll)
+        if (!_election.IsCandidateOrLeader && !LeadsOnDemand)
         {
             Refuse(batch, RefusalReason.NoLeader);
             return;

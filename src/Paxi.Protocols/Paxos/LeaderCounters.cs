@@ -3,7 +3,7 @@ using Paxi.Actors.Replicas;
 
 namespace Paxi.Protocols.Paxos;
 
-/// <summary>What the leader role counts over all of its ballots.</summary>
+/// <summary>The counters of the leader role, across all its ballots.</summary>
 internal sealed class LeaderCounters(ReplicaId self)
 {
     private readonly KeyValuePair<string, object?> _tag = new("replica", self.ToString());

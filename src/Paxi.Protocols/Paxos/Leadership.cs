@@ -12,8 +12,8 @@ using Paxi.Actors.Wire;
 namespace Paxi.Protocols.Paxos;
 
 /// <summary>
-/// What a leader does in one ballot: it proposes batches, counts votes, confirms reads and announces decisions. It runs
-/// in the mailbox of the <see cref="LeaderActor"/>.
+/// The leader's work in one ballot: it proposes batches, counts votes, confirms reads and announces decisions. It runs
+/// inside the <see cref="LeaderActor"/>.
 /// </summary>
 /// <param name="waiting">The requests that have no slot yet. They outlive the ballot.</param>
 internal sealed class Leadership(
@@ -28,15 +28,15 @@ internal sealed class Leadership(
     private readonly OpenRounds<ReadRound> _reads = new(context);
     private readonly List<Learn> _decided = [];
 
-    /// <summary>The members that a thrifty leader asks.</summary>
+    /// <summary>The smallest phase-2 quorum. With the setting <c>thrifty</c>, only it receives the accepts.</summary>
     private readonly VoteSet _thrifty = context.Quorums.SmallestPhase2(context.Quorums.IndexOf(context.Self));
 
     /// <summary>
-    /// A thrifty leader asks all members, because one of its few was silent. An ephemeral leader starts like that:
-    /// dueling proposers could otherwise depose each other forever before any of them notices the silence.
+    /// Whether a thrifty leader sends to all members, because one in its quorum did not answer. An ephemeral leader
+    /// starts that way, because dueling proposers could otherwise depose each other forever before one of them notices.
     /// </summary>
-    private bool _isWidened = options.IsEphemeralLeader;
-    private TimeSpan? _widenedAt = options.IsEphemeralLeader ? clock.MonotonicClock : null;
+    private bool _sendsToAll = options.IsEphemeralLeader;
+    private TimeSpan? _retransmittedAt = options.IsEphemeralLeader ? clock.MonotonicClock : null;
     private TimeSpan _proposedAt;
     private long _lastReadRound;
 
@@ -52,7 +52,7 @@ internal sealed class Leadership(
 
     private ReadFilter Filter => field ??= new ReadFilter(context.OwnStateMachine);
 
-    /// <summary>Proposes while the pipeline has room: first what phase 1 found, then what waits.</summary>
+    /// <summary>Fills the pipeline, first with the entries that phase 1 found, and then with queued requests.</summary>
     /// <returns>Whether it sent an accept, which also tells every acceptor what is decided.</returns>
     public bool Fill()
     {
@@ -91,7 +91,7 @@ internal sealed class Leadership(
             _decided.Add(new Learn(slot, Ballot, batch, asked));
         }
 
-        // The own acceptor hears first, so it knows of the decision when the learner's messages reach it.
+        // The local acceptor is told first, so it knows of the decision when the learner's messages reach it.
         if (!Fill())
         {
             SendCommit(toPeers: false);
@@ -137,20 +137,20 @@ internal sealed class Leadership(
         }
     }
 
-    /// <summary>Sends what has waited for this long again, to every member that has not answered it.</summary>
+    /// <summary>Sends each request that is older than the timeout to the members that have not answered it.</summary>
     public void Retransmit(TimeSpan timeout)
     {
         var now = clock.MonotonicClock;
         if (_reads.AskAgain(now, timeout).Messages is > 0 and var messages)
         {
-            _widenedAt = now;
+            _retransmittedAt = now;
             counters.Resent.Add(messages);
         }
 
         var others = VoteSet.All(context.Members.Length).Without(_index);
         for (var slot = 0L; slots.TryFindSilent(slot + 1, now - timeout, now, out slot, out var batch, out var votes);)
         {
-            _widenedAt = now;
+            _retransmittedAt = now;
             var accept = new Accept(_self, Ballot, slot, slots.CommitFor(slot), batch);
             foreach (var member in others.Except(votes))
             {
@@ -159,8 +159,8 @@ internal sealed class Leadership(
             }
         }
 
-        _isWidened = _widenedAt is { } widened
-            && (now - widened < options.ElectionTimeout || !_thrifty.Except(Contact).IsEmpty);
+        _sendsToAll = _retransmittedAt is { } retransmitted
+            && (now - retransmitted < options.ElectionTimeout || !_thrifty.Except(Contact).IsEmpty);
     }
 
     /// <summary>Puts the requests in flight back into the queue, after the ballot has ended.</summary>
@@ -181,8 +181,9 @@ internal sealed class Leadership(
     }
 
     /// <summary>
-    /// Reads wait for the slot of the writes that came with them, but are not stored in it. The slot is decided in this
-    /// ballot after they arrived, so nobody else led at that time.
+    /// Proposes the writes of a batch, or starts a read round if it has none. Reads wait for the slot of the writes,
+    /// but are not stored in it. That slot is decided in this ballot after they arrived, so no higher ballot had been
+    /// elected when they arrived.
     /// </summary>
     /// <returns>Whether there was a write, and so a slot.</returns>
     private bool Serve(Batch asked)
@@ -212,7 +213,7 @@ internal sealed class Leadership(
     private void SendToAcceptors(IWireMessage message)
     {
         context.Links.Send(_self, message);
-        if (options.IsThrifty && !_isWidened)
+        if (options.IsThrifty && !_sendsToAll)
         {
             foreach (var member in _thrifty.Without(_index))
             {

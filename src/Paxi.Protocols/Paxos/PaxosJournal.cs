@@ -6,7 +6,7 @@ using Paxi.Actors.Logs;
 namespace Paxi.Protocols.Paxos;
 
 /// <summary>
-/// What a replica keeps beside its log (<see cref="LogJournal"/>).
+/// The record that an acceptor stores in addition to its log (<see cref="LogJournal"/>).
 /// <code>
 /// table 1   "promise"    ballot u64    the highest ballot that the acceptor has promised
 /// </code>
@@ -15,7 +15,7 @@ internal static class PaxosJournal
 {
     private static readonly byte[] PromiseKey = "promise"u8.ToArray();
 
-    /// <summary>The acceptor promises this ballot.</summary>
+    /// <summary>Returns the write that stores a promise.</summary>
     public static JournalWrite Promised(Ballot ballot)
     {
         var value = new byte[sizeof(ulong)];
@@ -23,7 +23,7 @@ internal static class PaxosJournal
         return JournalWrite.Put(LogJournal.StateTable, PromiseKey, value);
     }
 
-    /// <summary>The highest ballot promised; none in an empty journal.</summary>
+    /// <summary>Reads the highest promised ballot; zero in an empty journal.</summary>
     public static Ballot ReadPromised(IJournalStore store)
     {
         foreach (var (key, value) in store.Read(LogJournal.StateTable, PromiseKey))

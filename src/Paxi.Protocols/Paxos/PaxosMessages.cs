@@ -6,12 +6,18 @@ namespace Paxi.Protocols.Paxos;
 
 // Multi-Paxos.
 //
-// A log of slots, numbered from 1, is agreed on slot by slot; every replica executes it in order. Each slot is one instance of the Synod protocol
-// [1, section 2], and all instances share phase 1 [1, section 3]: a replica that wants to lead picks a ballot above every one that it has seen and asks the
-// acceptors to promise it, for all slots from the first one that it does not know to be decided. An acceptor that promises will not vote below that ballot any more,
-// and tells what it has voted for. When a phase-1 quorum has promised, the replica leads: where somebody reported a vote it proposes the command of the
-// highest ballot again, where nobody did but a higher slot is taken it proposes a no-op, and after those the clients' batches. A slot is decided when a phase-2
-// quorum has voted for the same ballot; only phase-1 and phase-2 quorums need to intersect [2]. Promises and votes are durable before they are sent.
+// The replicas agree on a log, and execute it in order. In Raft's terms, a slot is a log index (from 1), a ballot is a
+// term together with its leader's ID, a vote is an appended entry, and a decided slot is committed. Each slot is one
+// instance of the Synod protocol [1, section 2], and all instances share phase 1 [1, section 3].
+//
+// Phase 1 is the election. A candidate picks a ballot above all that it has seen, and asks the acceptors to promise it.
+// An acceptor that promises never votes in a lower ballot again. It reports its votes, from the first slot that the
+// candidate does not know to be decided. The candidate leads when a phase-1 quorum has promised.
+//
+// Phase 2 is replication. In each slot with reported votes, the leader proposes the batch of the highest ballot again.
+// It fills the gaps between them with no-ops, and then proposes the clients' batches. A slot is decided when a phase-2
+// quorum has voted in the same ballot. Every phase-1 quorum intersects every phase-2 quorum, so a later leader finds
+// each decided batch. No other quorums need to intersect [2]. Promises and votes are durable before they are sent.
 //
 // Normal case (phase 2), with two followers. The leader's own acceptor votes like the others.
 //
@@ -27,8 +33,9 @@ namespace Paxi.Protocols.Paxos;
 //     |         | <------------------------------------------------------ Executed  |                |
 //     | <------ |         | next Accept, or Commit when idle -->  | Learn ------------------------>  |
 //
-// A read takes no slot, since it changes nothing. It waits for the slot of the writes that came with it; alone it is answered when a phase-2 quorum has said that it has promised no higher ballot. Whoever
-// decided anything before the read came would have had a promise from one of them.
+// A read takes no slot. If it arrives with writes, it waits for their slot. Otherwise, as in Raft's ReadIndex, a
+// phase-2 quorum confirms that it has promised no higher ballot. A later leader needs a promise from a member of that
+// quorum, so none had decided anything when the read arrived.
 //
 //   Client   Gateway   Leader             Acceptors         Learner (own)
 //     | ------> | Propose |                     |                 |
@@ -37,10 +44,11 @@ namespace Paxi.Protocols.Paxos;
 //     |         |         | ReadAt (decided before) ------------> |
 //     | <------ | <-------------------------------------- Executed|
 //
-// The commit watermark says "every slot up to here is decided". A follower may take its own vote for the decided command only if that vote was in the ballot of the
-// watermark; a vote of another ballot may be for a command that lost, so the learner asks for what was decided.
+// The commit index says that every slot up to it is decided. A follower may treat its own vote as the decided batch
+// only if it voted in the ballot of the leader that sent the index. A vote of another ballot may be for a batch that
+// was never decided, so the learner fetches that slot.
 //
-// First election. (The detector's poll before it is described there.)
+// An election. DetectorMessages.cs describes the pre-vote that precedes it.
 //
 //   Detector   Leader               Learner (own)      Acceptors (a phase-1 quorum)
 //     | ElectionDue |                     |                     |
@@ -48,19 +56,19 @@ namespace Paxi.Protocols.Paxos;
 //     |             | <------- LearnedTo  |                     |
 //     |             | Prepare (from = learned + 1) -----------> |
 //     |             |                     |                   (sync)
-//     |             | <---------------------- Promise (chunk)   |   more of them: Prepare again, from where the chunk ended
-//     |             | all of a quorum: leads                    |
+//     |             | <---------------------- Promise (chunk)   |   another Prepare requests the next chunk
+//     |             | a quorum has reported all votes: leads    |
 //
-// Catch-up, by entries of the log or, when those are cut off behind a snapshot, by the snapshot.
+// Catch-up uses log entries, or a snapshot if the peer has truncated them.
 //
 //   Learner            Acceptor (another)     Learner (another)
 //     | CatchUp ------------> |                     |
 //     | <----- CatchUpEntries |                     |
-//     |   cut off: SnapshotRequest ---------------> |
-//     | <----------------------------- SnapshotChunk|   and so on, chunk by chunk; verified, restored, made durable
+//     | truncated: SnapshotRequest ---------------> |
+//     | <----------------------------- SnapshotChunk|   repeated; the snapshot is verified, restored and stored
 //
-// Paxos Quorum Read [3]: the highest slot that a phase-1 quorum has voted for bounds every decided slot; when the replica that was asked has executed up to
-// there ("rinse"), it reads its own state.
+// Paxos Quorum Read [3]. A phase-1 quorum includes a voter of every decided slot, so its highest voted slot bounds them
+// all. The replica waits until it has executed that slot (the paper's "rinse" phase), and then reads its state.
 //
 //   Gateway   Reader            Acceptors (a phase-1 quorum)      Learner (own)
 //     | ------> | ReadQuery ------------> |                            |
@@ -68,8 +76,9 @@ namespace Paxi.Protocols.Paxos;
 //     |         | ReadAt (highest answer) ---------------------------> |
 //     | <------------------------------------------------- Executed    |
 //
-// Leader read: under a lease the leader reads its own state without a round. A follower's acknowledgement of a heartbeat is a grant: for the lease's duration it
-// promises no other replica's ballot [4, section 6.4.1 gives the idea for Raft]. Grants of a phase-2 quorum keep every phase-1 quorum from forming.
+// Leader read. Under a lease, the leader reads its state without any messages. An acceptor that acknowledges a
+// heartbeat grants the lease: for its duration, it promises no ballot to another replica [4, section 6.4.1]. Every
+// phase-1 quorum intersects the phase-2 quorum that has granted the lease, so no other replica can be elected.
 //
 // Truncation. The log is truncated only after the snapshot that covers it is durable. A promise reports where, and a
 // candidate that lacks those slots catches up before it counts the promise. So a lagging replica can win, but cannot
@@ -81,12 +90,15 @@ namespace Paxi.Protocols.Paxos;
 // [3] Charapko, Ailijiang, Demirbas: Linearizable Quorum Reads in Paxos. HotStorage 2019.
 // [4] Ongaro: Consensus: Bridging Theory and Practice. PhD thesis, Stanford, 2014.
 
-/// <summary>Phase 1a: promise this ballot, and tell your votes from that slot on. Sent again with a higher slot for the next chunk of votes.</summary>
+/// <summary>
+/// Phase 1a: requests a promise of this ballot, and the votes from this slot on. The candidate repeats it with a higher
+/// slot for each further chunk of votes.
+/// </summary>
 public sealed record Prepare(ReplicaId From, Ballot Ballot, long FirstSlot) : IWireMessage;
 
 // Phase 1b, the Promise, is in Common/Paxos, because every election counts promises.
 
-/// <summary>An acceptor does not take what was asked in <paramref name="Ballot"/>: it has promised a higher one.</summary>
+/// <summary>Rejects a request in <paramref name="Ballot"/>, because the acceptor knows a higher ballot.</summary>
 public sealed record Reject(ReplicaId From, Ballot Ballot, Ballot Promised) : IWireMessage;
 
 /// <summary>Phase 2a: vote for this batch in this slot.</summary>
@@ -102,29 +114,33 @@ public sealed record Accepted(ReplicaId From, Ballot Ballot, long Slot) : IWireM
     public int SizeHint => 20;
 }
 
-/// <summary>Leader → acceptor, for reads that wait for no slot: have you promised a ballot above this one?</summary>
-/// <param name="Round">The leader's number for this question.</param>
+/// <summary>Leader → acceptor: checks for a read that no higher ballot is promised, as in ReadIndex.</summary>
+/// <param name="Round">The request number, which the answer repeats.</param>
 public sealed record Confirm(ReplicaId From, Ballot Ballot, long Round) : IWireMessage
 {
     public int SizeHint => 20;
 }
 
-/// <summary>As of now, no. Otherwise the answer is <see cref="Reject"/>.</summary>
+/// <summary>
+/// Answers a <see cref="Confirm"/> if no higher ballot is promised. Otherwise the answer is <see cref="Reject"/>.
+/// </summary>
 public sealed record Confirmed(ReplicaId From, Ballot Ballot, long Round) : IWireMessage
 {
     public int SizeHint => 20;
 }
 
-/// <summary>Every slot up to <paramref name="Slot"/> is decided. Sent when no accept is there to carry it, and with each heartbeat.</summary>
-/// <param name="Fresh">The first slot that the leader of this ballot fills with new commands: votes of lower ballots from here on decide nothing any more.</param>
+/// <summary>The commit index. It is sent with each heartbeat, and when no <see cref="Accept"/> can carry it.</summary>
+/// <param name="Fresh">
+/// The first slot that this leader fills with new commands. From there on, no lower ballot can reach a decision.
+/// </param>
 public sealed record Commit(ReplicaId From, Ballot Ballot, long Slot, long Fresh) : IWireMessage
 {
     public int SizeHint => 28;
 }
 
-/// <summary>Reader → acceptor: what is the highest slot that you voted for?</summary>
-/// <param name="Round">The reader's number for this question.</param>
+/// <summary>Reader → acceptor: requests the highest voted slot, for a quorum read.</summary>
+/// <param name="Round">The request number, which the answer repeats.</param>
 public sealed record ReadQuery(ReplicaId From, long Round) : IWireMessage;
 
-/// <summary>No slot above <paramref name="Slot"/> is decided by a quorum with this acceptor's vote, as of now.</summary>
+/// <summary>Acceptor → reader: so far, no slot above this one was decided with the sender's vote.</summary>
 public sealed record ReadAnswer(ReplicaId From, long Round, long Slot) : IWireMessage;

@@ -4,7 +4,7 @@ using Paxi.Actors;
 
 namespace Paxi.Protocols.Paxos;
 
-/// <summary>What the roles count: instruments of the meter <c>Paxi</c>, tagged with the replica.</summary>
+/// <summary>The metrics of the Paxos roles, tagged with the replica.</summary>
 internal static class PaxosMetrics
 {
     private static readonly Meter Meter = new("Paxi");

@@ -11,7 +11,7 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.Paxos;
 
-/// <summary>Multi-Paxos with flexible quorums; <see cref="Accept"/>'s file has the protocol.</summary>
+/// <summary>Multi-Paxos with flexible quorums. The file of <see cref="Accept"/> describes the protocol.</summary>
 public sealed class PaxosProtocol : IProtocol
 {
     public string Name => "paxos";

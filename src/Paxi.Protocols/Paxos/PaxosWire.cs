@@ -7,14 +7,14 @@ using static Paxi.Actors.Commands.BatchWire;
 
 namespace Paxi.Protocols.Paxos;
 
-/// <summary>The binary forms of the messages. The sender is not written: the envelope has it.</summary>
+/// <summary>The wire format of the Paxos messages. The sender is in the envelope.</summary>
 internal static class PaxosWire
 {
     private const byte FirstTag = 32;
 
     public static void Register(WireRegistry registry) => Register(registry, PaxosRoles.Leader, PaxosRoles.Acceptor);
 
-    /// <summary>For a protocol in which roles of other names take them.</summary>
+    /// <summary>Registers the messages for a protocol whose roles have other names.</summary>
     public static void Register(WireRegistry registry, string leader, string acceptor)
     {
         var log = PaxosRoles.Log with { Keeper = acceptor, Proposer = leader };

@@ -11,12 +11,12 @@ using Paxi.Actors.Rounds;
 namespace Paxi.Protocols.Paxos;
 
 /// <summary>
-/// Reads outside the log: by the leader under its lease, by a quorum of acceptors, or from whatever is executed here. The learner, which has the state, answers; this role
-/// finds out how far it must be.
+/// Serves the reads that bypass the log: lease reads, quorum reads and stale reads. This role determines which slot
+/// must be executed first, and the learner then answers from its state.
 /// </summary>
 internal sealed class ReaderActor : RoleActor
 {
-    /// <summary>Questions to acceptors that are under way at a time; reads that come meanwhile share the next one.</summary>
+    /// <summary>The maximum number of quorum rounds in flight. Further reads share the next round.</summary>
     private const int MaxRounds = 4;
 
     private readonly ReplicaContext _context;
@@ -34,8 +34,8 @@ internal sealed class ReaderActor : RoleActor
     private long _barrier;
     private TimeSpan _leaseUntil;
 
-    /// <summary>The last lease was over before this replica heard of it: an answer takes longer than a lease lasts.</summary>
-    private bool _isTooFar;
+    /// <summary>Whether the last lease had expired on arrival, because the round trip exceeds its duration.</summary>
+    private bool _isLeaseTooShort;
     private ReplicaId? _leader;
     private int _waitingCommands;
 
@@ -69,12 +69,12 @@ internal sealed class ReaderActor : RoleActor
                 break;
             case LeaseExtended extended when extended.Ballot == _ballot && _leads:
                 _leaseUntil = extended.Until;
-                _isTooFar = Now >= extended.Until;
+                _isLeaseTooShort = Now >= extended.Until;
                 ServeLeaseReads();
                 break;
             case LeadershipWon won:
                 (_leads, _ballot, _barrier, _leader) = (true, won.Ballot, won.Barrier, _context.Self);
-                (_leaseUntil, _isTooFar) = (TimeSpan.MinValue, false);
+                (_leaseUntil, _isLeaseTooShort) = (TimeSpan.MinValue, false);
                 break;
             case LeadershipLost lost:
                 (_leads, _leader) = (false, lost.Leader);
@@ -102,7 +102,7 @@ internal sealed class ReaderActor : RoleActor
             case ReadMode.Any:
                 Read(requests.Batch, 0);
                 break;
-            case ReadMode.Leader when !_options.HasLeases || (_leads && _isTooFar):
+            case ReadMode.Leader when !_options.HasLeases || (_leads && _isLeaseTooShort):
                 ReadByLog(requests.Batch);
                 break;
             case ReadMode.Leader when !_leads:
@@ -135,7 +135,7 @@ internal sealed class ReaderActor : RoleActor
         }
     }
 
-    /// <summary>Without a lease nothing but the log tells that this replica leads still.</summary>
+    /// <summary>Passes the reads to the leader, which confirms its ballot with a quorum instead of a lease.</summary>
     private void ReadByLog(Batch batch) => _context.Role(PaxosRoles.Leader).Tell(new Propose(batch), Self);
 
     private void Read(Batch batch, long slot, bool isLeased = false) =>
@@ -148,15 +148,16 @@ internal sealed class ReaderActor : RoleActor
         _context.Role(KernelRoles.Gateway).Tell(new ReadsRefused(batch, reason, leader), Self);
     }
 
-    // Lease reads. That the lease holds is seen after the read came in and before it is answered; at that moment nobody else can have decided anything, so everything
-    // acknowledged before is in the state that the learner reads.
+    // Lease reads. The lease is checked after the read arrives and before it is answered. At that moment, no later
+    // leader exists. The learner waits for the slots of earlier leaders (the barrier) and for this leader's decisions,
+    // so the read sees every write that was acknowledged before it arrived.
 
     private void ServeLeaseReads()
     {
-        while ((_isTooFar || Now < _leaseUntil) && _waitingForLease.TryDequeue(out var waiting))
+        while ((_isLeaseTooShort || Now < _leaseUntil) && _waitingForLease.TryDequeue(out var waiting))
         {
             _waitingCommands -= waiting.Batch.Count;
-            if (_isTooFar)
+            if (_isLeaseTooShort)
             {
                 ReadByLog(waiting.Batch);
             }
@@ -186,7 +187,7 @@ internal sealed class ReaderActor : RoleActor
         }
     }
 
-    // Quorum reads. A read belongs to a round that starts after the read came in.
+    // Quorum reads. A read never joins a running round, whose answers may predate a write that the read must see.
 
     private void StartRounds()
     {
@@ -266,7 +267,7 @@ internal sealed class ReaderActor : RoleActor
     {
         public IReadOnlyList<Batch> Batches { get; } = batches;
 
-        /// <summary>The last slot that one of those who answered has voted in.</summary>
+        /// <summary>The highest voted slot in the answers so far.</summary>
         public long Highest { get; set; }
     }
 

@@ -2,7 +2,7 @@ using Paxi.Actors.Logs;
 
 namespace Paxi.Protocols.Raft;
 
-/// <summary>What the leader knows about one follower, and how much more it may send to it.</summary>
+/// <summary>The leader's replication progress and flow control for one follower.</summary>
 /// <param name="last">The leader's last slot.</param>
 /// <param name="probe">How many entries may be sent before it is known where the logs match.</param>
 /// <param name="heardAt">The initial <see cref="HeardAt"/>.</param>

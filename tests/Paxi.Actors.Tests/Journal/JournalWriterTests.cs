@@ -5,11 +5,14 @@ using Xunit;
 
 namespace Paxi.Actors.Tests.Journal;
 
-/// <summary>The journal's thread does what the end of a commit causes, and nobody depends on its coming back from that.</summary>
+/// <summary>
+/// The writer thread runs the work that a commit's callback schedules inline. That work may flush or close the journal,
+/// or wait for another thread that does, without a deadlock.
+/// </summary>
 public sealed class JournalWriterTests : IDisposable
 {
-    private const string Name = "a journal's";
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private const string Name = "journal writer";
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(30);
 
     private readonly ConcurrentQueue<string> _events = new();
     private readonly JournalWriter _writer;
@@ -17,18 +20,18 @@ public sealed class JournalWriterTests : IDisposable
     public JournalWriterTests() => _writer = new JournalWriter(
         Name,
         commits => _events.Enqueue($"write {string.Join(' ', commits.Select(static writes => writes[0].Table))}"),
-        () => _events.Enqueue("settle"));
+        () => _events.Enqueue("deferred sync"));
 
-    private IEnumerable<string> Unsettled => _events.Where(static one => one != "settle");
+    private IEnumerable<string> CommitEvents => _events.Where(static one => one != "deferred sync");
 
     public void Dispose() => _writer.Dispose();
 
     [Fact]
-    public async Task What_a_lone_commit_causes_is_done_on_the_journals_thread() =>
+    public async Task Work_after_a_single_commit_runs_on_the_writer_thread() =>
         Assert.Equal(Name, await AfterCommit(static () => Thread.CurrentThread.Name));
 
     [Fact]
-    public async Task The_next_commit_ends_the_turn_and_the_pool_does_the_rest()
+    public async Task A_new_commit_moves_the_remaining_inline_work_to_the_thread_pool()
     {
         var isPool = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
         await AfterCommit(() =>
@@ -37,23 +40,23 @@ public sealed class JournalWriterTests : IDisposable
             Add(2);
             return true;
         });
-        Assert.True(await isPool.Task.WaitAsync(Patience));
+        Assert.True(await isPool.Task.WaitAsync(TestTimeout));
     }
 
     [Fact]
-    public async Task A_role_that_reads_in_the_turn_finds_what_it_has_added()
+    public async Task Inline_work_can_flush_its_own_commit()
     {
         var seen = await AfterCommit(() =>
         {
             Add(2);
             _writer.Flush();
-            return Unsettled.ToArray();
+            return CommitEvents.ToArray();
         });
         Assert.Equal(["write 1", "write 2", "done 2"], seen);
     }
 
     [Fact]
-    public async Task The_journal_may_be_closed_in_the_turn()
+    public async Task Inline_work_can_close_the_journal()
     {
         var seen = await AfterCommit(() =>
         {
@@ -62,11 +65,11 @@ public sealed class JournalWriterTests : IDisposable
             Add(3);
             return _events.ToArray();
         });
-        Assert.Equal(["write 1", "write 2", "done 2", "settle", "the journal is closed"], seen);
+        Assert.Equal(["write 1", "write 2", "done 2", "deferred sync", "the journal is closed"], seen);
     }
 
     [Fact]
-    public async Task Another_thread_need_not_wait_for_the_turn()
+    public async Task Another_thread_can_flush_while_inline_work_blocks_the_writer_thread()
     {
         var seen = await AfterCommit(() =>
         {
@@ -75,13 +78,13 @@ public sealed class JournalWriterTests : IDisposable
                 Add(2);
                 _writer.Flush();
             });
-            return Unsettled.ToArray();
+            return CommitEvents.ToArray();
         });
         Assert.Equal(["write 1", "write 2", "done 2"], seen);
     }
 
     [Fact]
-    public void Commits_end_in_their_order_whoever_writes_them()
+    public void Commits_complete_in_order_whichever_thread_writes_them()
     {
         const int count = 5000;
         var ended = new List<int>();
@@ -98,28 +101,29 @@ public sealed class JournalWriterTests : IDisposable
 
         _writer.Dispose();
         Assert.Equal(Enumerable.Range(0, count), ended);
-        Assert.Equal("settle", _events.Last());
+        Assert.Equal("deferred sync", _events.Last());
     }
 
     [Fact]
-    public async Task What_was_written_is_settled_although_nothing_follows()
+    public async Task The_deferred_sync_runs_without_a_further_commit()
     {
-        var settled = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        using var writer = new JournalWriter(Name, static _ => { }, () => settled.TrySetResult());
+        var synced = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var writer = new JournalWriter(Name, static _ => { }, () => synced.TrySetResult());
         writer.Add(Writes(1), static _ => { });
         writer.Flush();
-        Assert.Same(settled.Task, await Task.WhenAny(settled.Task, Task.Delay(Patience)));
+        Assert.Same(synced.Task, await Task.WhenAny(synced.Task, Task.Delay(TestTimeout)));
     }
 
     private static JournalWrite[] Writes(byte table) => [JournalWrite.Put(table, new byte[1], new byte[1])];
 
-    private void Add(byte table) => _writer.Add(Writes(table), fault => _events.Enqueue(fault?.Message ?? $"done {table}"));
+    private void Add(byte table) =>
+        _writer.Add(Writes(table), fault => _events.Enqueue(fault?.Message ?? $"done {table}"));
 
-    /// <summary>Work that the end of a first commit causes, as a message to an idle role does.</summary>
+    /// <summary>Runs the work inline after a commit, like an idle role that receives the confirmation.</summary>
     private Task<T> AfterCommit<T>(Func<T> work)
     {
         var result = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
         _writer.Add(Writes(1), _ => SocketThread.Turn(() => result.SetResult(work())));
-        return result.Task.WaitAsync(Patience);
+        return result.Task.WaitAsync(TestTimeout);
     }
 }

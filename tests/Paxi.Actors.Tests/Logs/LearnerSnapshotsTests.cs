@@ -57,7 +57,7 @@ public sealed class LearnerSnapshotsTests
         var store = learner.Parts.Snapshots.Store;
         Assert.ThrowsAny<InvariantViolationException>(() => store.BeginDownload(4));
         store.BeginDownload(5);
-        Assert.Equal(5, store.Arriving);
+        Assert.Equal(5, store.DownloadSlot);
     }
 
     [Theory]

@@ -76,7 +76,7 @@ public sealed class LearnerSnapshotTests()
         var download = new SnapshotDownload(first);
         var taken = new ArrayBufferWriter<byte>();
         Take(first);
-        while (!download.IsTaken)
+        while (!download.IsComplete)
         {
             download.Durable = download.Taken;
             var due = download.Due().ToArray();
@@ -93,7 +93,7 @@ public sealed class LearnerSnapshotTests()
 
         void Take(SnapshotChunk chunk)
         {
-            Assert.True(download.IsSane(chunk), $"{chunk.Bytes.Length} bytes at {chunk.Offset} of {chunk.Length}");
+            Assert.True(download.IsValid(chunk), $"{chunk.Bytes.Length} bytes at {chunk.Offset} of {chunk.Length}");
             foreach (var part in download.Take(chunk))
             {
                 taken.Write(part.Span);

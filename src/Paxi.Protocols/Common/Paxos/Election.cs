@@ -137,7 +137,7 @@ internal sealed class Election(
         Observe(host.Promised);
         if (IsInstalling)
         {
-            // The detector did not know yet.
+            // The detector requested this election before it learned that the replica is ineligible.
             Detector.Tell(new StandDown(Lost: false));
         }
         else if (_highest.Counter + 1 >= Ballot.LargestCounter)
@@ -184,7 +184,8 @@ internal sealed class Election(
 
         if (member == _index && phase1.IsBehind(promise))
         {
-            // Nobody would propose the slots in between again, and perhaps no acceptor knows that they are decided.
+            // The learner is ahead of the local log. No leader would propose the slots in between again, and perhaps no
+            // acceptor knows that they are decided, so a snapshot must cover them.
             Learner.Tell(LogBehind.Instance);
             return PromiseOutcome.Ignored;
         }
@@ -248,7 +249,7 @@ internal sealed class Election(
         }
     }
 
-    /// <summary>Makes the next own ballot higher than this one.</summary>
+    /// <summary>Ensures that this replica's next ballot is higher than this one.</summary>
     public void Observe(Ballot ballot) => _highest = Ballot.Max(_highest, ballot);
 
     /// <summary>Ends the candidacy or the leadership, if there is one.</summary>
@@ -277,7 +278,8 @@ internal sealed class Election(
     }
 
     /// <summary>
-    /// Promises wait for disks. The own disk is measured, and doubling covers the case that only the others are slow.
+    /// Ends the election, unless a slow local disk or a saturated link explains the delay. The peers' disks cannot be
+    /// measured, so the next election doubles its timeout.
     /// </summary>
     private void OnTimedOut()
     {

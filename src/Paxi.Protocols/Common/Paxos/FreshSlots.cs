@@ -4,8 +4,8 @@ using Paxi.Actors.Logs;
 namespace Paxi.Protocols;
 
 /// <summary>
-/// The slots in which a leader's phase 1 found no vote. A vote of a lower ballot in one of them was not decided then,
-/// and cannot be decided any more. The default value rules out no vote.
+/// The slots after the last one in which a leader's phase 1 found a vote. No lower ballot has decided any of them, and
+/// none can, because a phase-1 quorum has promised not to vote in it. The default value rules out no vote.
 /// </summary>
 /// <param name="Ballot">The leader's ballot.</param>
 /// <param name="First">The first slot that the leader fills with a new command.</param>

@@ -8,13 +8,13 @@ public static class PaxosRoles
     /// <summary>Runs elections, batches and proposes commands, and counts votes.</summary>
     public const string Leader = "leader";
 
-    /// <summary>Promises and votes, and the log.</summary>
+    /// <summary>Promises, votes and stores the log.</summary>
     public const string Acceptor = "acceptor";
 
-    /// <summary>Execution, snapshots, catch-up.</summary>
+    /// <summary>Executes decided slots, takes snapshots and catches up.</summary>
     public const string Learner = "learner";
 
-    /// <summary>Reads outside the log.</summary>
+    /// <summary>Serves the reads that bypass the log.</summary>
     public const string Reader = "reader";
 
     /// <summary>Reports during a membership change when this replica has caught up.</summary>

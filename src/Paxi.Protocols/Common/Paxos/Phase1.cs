@@ -33,8 +33,8 @@ internal sealed class Phase1
     /// <summary>A candidate that lacks this many decided slots catches up first.</summary>
     private const int SlotsToCatchUp = 64;
 
-    /// <summary>Slots that acceptors may have voted in above the first open one.</summary>
-    private const int LargestWindow = 1 << 21;
+    /// <summary>The maximum number of slots for which votes are collected.</summary>
+    private const int MaxSlots = 1 << 21;
 
     private readonly QuorumSystem _quorums;
     private readonly SlotRing<LogEntry> _votes;
@@ -48,7 +48,7 @@ internal sealed class Phase1
     {
         Ballot = ballot;
         _quorums = quorums;
-        _votes = new SlotRing<LogEntry>(first, LargestWindow);
+        _votes = new SlotRing<LogEntry>(first, MaxSlots);
         _next = new long[quorums.Members.Length];
         Array.Fill(_next, first);
         _askedAt = new TimeSpan[quorums.Members.Length];

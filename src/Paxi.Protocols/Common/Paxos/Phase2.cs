@@ -10,7 +10,7 @@ namespace Paxi.Protocols;
 /// <summary>The slots that a leader has proposed and that are not yet decided, with their votes.</summary>
 internal sealed class Phase2
 {
-    private const int LargestWindow = 1 << 21;
+    private const int MaxSlots = 1 << 21;
 
     private readonly QuorumSystem _quorums;
     private readonly Phase1 _phase1;
@@ -22,7 +22,7 @@ internal sealed class Phase2
         _quorums = quorums;
         Decided = phase1.First - 1;
         Barrier = Math.Max(phase1.Last, Decided);
-        _proposals = new SlotRing<Proposal>(phase1.First, LargestWindow);
+        _proposals = new SlotRing<Proposal>(phase1.First, MaxSlots);
     }
 
     /// <summary>The leader's ballot.</summary>
@@ -50,7 +50,7 @@ internal sealed class Phase2
     /// </summary>
     public Batch NextRecovered() => _phase1.TryGet(Last + 1, out var entry) ? entry.Batch : Batch.NoOp;
 
-    /// <param name="batch">What is voted on.</param>
+    /// <param name="batch">The batch that the acceptors vote on.</param>
     /// <param name="asked">
     /// The original request, including the reads that wait for the slot; null for a batch that phase 1 found.
     /// </param>

@@ -5,7 +5,7 @@ using Paxi.Actors.Wire;
 namespace Paxi.Protocols.Paxos;
 
 /// <summary>Phase 1b: the ballot is promised, durably.</summary>
-/// <param name="FirstSlot">As in the request that it answers.</param>
+/// <param name="FirstSlot">The first slot of the request that this chunk answers.</param>
 /// <param name="IsLast">Whether these are all votes; else the next chunk begins after the last entry.</param>
 /// <param name="Truncated">Votes up to this slot are deleted, because they are decided and in a snapshot.</param>
 /// <param name="Decided">The acceptor knows that every slot up to this one is decided.</param>
