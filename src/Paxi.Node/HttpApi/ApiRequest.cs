@@ -78,9 +78,11 @@ internal sealed class ApiRequest(HttpContext context, RestPath path, ApiRoute ro
             return;
         }
 
+        ConnectionMemory.Of(context)?.BeginBody();
         var body = (await context.Request.BodyReader.ReadAtLeastAsync(MaxBlankBytes + 1, Aborted)).Buffer;
         var isBlank = body.Length <= MaxBlankBytes && IsBlank(body.ToArray());
         context.Request.BodyReader.AdvanceTo(body.End);
+        ConnectionMemory.Of(context)?.EndBody();
         if (!isBlank)
         {
             throw ApiException.Invalid($"{route.Method} {route.Template} takes no request body; send it without one");

@@ -222,6 +222,7 @@ public sealed partial class PermissionTableTests(SharedStore store) : IClassFixt
         if (body?.Split('=') is ["lock", var handle])
         {
             request.Headers.Add("Paxi-Lock", handle);
+            request.Content = null;
         }
 
         if (address.AbsolutePath.StartsWith("/v1/", StringComparison.Ordinal))

@@ -8,6 +8,7 @@ internal sealed class HttpLocks(Round round) : Locks(round, "HTTP locks", "app/h
 {
     private readonly HttpCaller _http = new(round.Cluster);
     private bool _isClientsTurn;
+    private Guid _acquisition = Guid.NewGuid();
 
     protected override IEnumerable<Func<CancellationToken, Task>> Steps => [HoldByClientAsync, HoldByHttpAsync];
 
@@ -19,12 +20,13 @@ internal sealed class HttpLocks(Round round) : Locks(round, "HTTP locks", "app/h
     private async Task HoldByHttpAsync(CancellationToken stop)
     {
         var acquired = await _http.SendAsync(
-            HttpMethod.Post, $"lock/{LockName}?ttl={TtlSeconds}&wait=6", default, stop);
+            HttpMethod.Post, $"lock/{LockName}?ttl={TtlSeconds}&wait=6&id={_acquisition}", default, stop);
         if (acquired.Status != 201)
         {
             throw new HttpRequestException(acquired.Body);
         }
 
+        _acquisition = Guid.NewGuid();
         Succeeded();
         Volatile.Write(ref _isClientsTurn, true);
         var held = JsonNode.Parse(acquired.Body)!;
