@@ -32,7 +32,7 @@ internal sealed class FrozenEndpoint(FrozenSource source, Func<ulong> clusterId)
         + $"&end={Convert.ToHexString(range.End.Span)}&revision={Answers.Number(minRevision)}"
         + $"&{KeysEndpoint.Extended}=1" + (cluster is null ? "" : $"&cluster={cluster}");
 
-    /// <exception cref="IOException">The record is not of this endpoint.</exception>
+    /// <exception cref="IOException">The record does not have this endpoint's format.</exception>
     public static FrozenEntry EntryOf(JournalWrite record) => record.Key.Length <= sizeof(long)
         ? throw new IOException("its answer has a record without a key")
         : new FrozenEntry(

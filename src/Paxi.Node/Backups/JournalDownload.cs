@@ -11,7 +11,7 @@ internal static class JournalDownload
 {
     private const int CommitBytes = 4 << 20;
 
-    /// <summary>For the next record. Before the first, the replica may write a checkpoint.</summary>
+    /// <summary>The timeout for each record. Before the first one, the replica may write a checkpoint.</summary>
     private static readonly TimeSpan Timeout = 2 * KeysEndpoint.Patience;
 
     /// <exception cref="IOException">The replica did not send all of it, or there is no room for the copy.</exception>

@@ -17,7 +17,7 @@ internal static class JournalStream
 {
     private const int HeadBytes = 10;
 
-    /// <summary>Of a key or a value; far above any record that a replica writes.</summary>
+    /// <summary>The size limit of a key or value, which is far above any record that a replica writes.</summary>
     private const int MaxBytes = 256 << 20;
 
     public static void Write(IBufferWriter<byte> body, JournalWrite record) =>

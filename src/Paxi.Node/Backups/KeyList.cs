@@ -23,26 +23,26 @@ internal sealed record ListEpoch(string Epoch, string? Quorums)
         Epoch == other?.Epoch || (Quorums is not null && Quorums == other?.Quorums);
 }
 
-/// <summary>What one replica has answered at <see cref="KeysEndpoint"/>, kept in a temporary file without a name.</summary>
-/// <param name="admin">For a replica without a REST port; null if that cannot be asked.</param>
+/// <summary>Downloads one replica's key names from <see cref="KeysEndpoint"/> into a temporary file.</summary>
+/// <param name="admin">The channel to a replica without a REST port; null if there is none.</param>
 internal sealed class KeyList(ReplicaAddress replica, AdminChannel? admin) : IDisposable
 {
-    /// <summary>For the next bytes. The replica may wait for its turn, and then for its roles.</summary>
+    /// <summary>The timeout for each read. The replica may wait for another listing, and then for its roles.</summary>
     private static readonly TimeSpan Patience = 2 * KeysEndpoint.Patience;
 
     private FileStream? _file;
 
     public ReplicaAddress Replica => replica;
 
-    /// <summary>Null unless the whole answer is there.</summary>
+    /// <summary>Null until the complete list has arrived.</summary>
     public ListEpoch? Epoch { get; private set; }
 
-    /// <summary>Why it is not.</summary>
+    /// <summary>Why the list is incomplete.</summary>
     public string Problem { get; private set; } = "no answer in time";
 
     public bool IsDenied { get; private set; }
 
-    /// <summary>The keys of all lists in the order of their bytes, each once.</summary>
+    /// <summary>Merges the lists in byte order, without duplicates.</summary>
     public static IEnumerable<string> Merge(IEnumerable<KeyList> lists)
     {
         var heads = new PriorityQueue<BinaryReader, ObjectKey>();
@@ -70,7 +70,7 @@ internal sealed class KeyList(ReplicaAddress replica, AdminChannel? admin) : IDi
         }
     }
 
-    /// <summary>Throws nothing for a replica that is down, nor when it is cancelled.</summary>
+    /// <summary>Downloads the list. It does not throw if the replica is down or the call is cancelled.</summary>
     /// <param name="answered">If set, it only asks whether the lists of these replicas are enough.</param>
     public async Task FetchAsync(HttpClient http, ReplicaId[]? answered, CancellationToken cancellation)
     {
@@ -115,7 +115,7 @@ internal sealed class KeyList(ReplicaAddress replica, AdminChannel? admin) : IDi
         }
         catch (OperationCanceledException)
         {
-            // Problem says so.
+            // The default value of Problem describes this case.
         }
         catch (Exception problem) when (problem is HttpRequestException or SocketException or IOException or UnauthorizedAccessException)
         {

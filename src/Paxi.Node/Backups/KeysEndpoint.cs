@@ -12,8 +12,8 @@ using Paxi.Node.Rest;
 namespace Paxi.Node.Backups;
 
 /// <summary>
-/// <c>/_paxi/keys</c>: this replica's answer to a <see cref="KeysQuery"/>. With <c>?of=1.1,1.2</c> it has no keys, and says by 200 or
-/// 409 whether the answers of those replicas are enough.
+/// <c>/_paxi/keys</c>: lists this replica's key names for a backup (<see cref="KeysQuery"/>). With <c>?of=1.1,1.2</c>,
+/// it only answers whether the lists of those replicas cover all keys (200) or not (409).
 /// <code>
 /// body := (length u16, key){in the order of their bytes, each once}, 0 u16
 /// </code>
@@ -41,7 +41,7 @@ internal sealed class KeysEndpoint(ReplicaAccess access)
 
     private const int FlushBytes = 256 << 10;
 
-    /// <summary>Of a page in memory. For each page the roles go through all their keys, so it is large: about a million short ones.</summary>
+    /// <summary>The page size, about a million short keys. It is large because each page scans all keys.</summary>
     public long PageBytes { get; init; } = 64 << 20;
 
     public async Task HandleAsync(HttpContext context, RestPath path)
@@ -109,7 +109,7 @@ internal sealed class KeysEndpoint(ReplicaAccess access)
             query = await AskAsync(wantsKeys: true, next, context.RequestAborted);
             if (query.Refusal is not null || query.Epoch?.QuorumsNumber != quorums)
             {
-                // The status is sent. A body that breaks off is no list to its reader, who asks again.
+                // The status code is already sent. The reader discards a truncated body and retries.
                 context.Abort();
                 return;
             }
@@ -147,7 +147,7 @@ internal sealed class KeysEndpoint(ReplicaAccess access)
         return sizeof(ushort) + key.Length;
     }
 
-    /// <returns>Null when the request has its answer.</returns>
+    /// <returns>Null if an error response has been sent.</returns>
     private async Task<KeysQuery?> AskAsync(HttpContext context, bool wantsKeys)
     {
         var query = await AskAsync(wantsKeys, from: default, context.RequestAborted);
@@ -172,7 +172,7 @@ internal sealed class KeysEndpoint(ReplicaAccess access)
         }
         catch (AskTimeoutException)
         {
-            // A role may still have the query.
+            // A role may still be using the original query, so this returns a new one.
             var silence = new KeysQuery(wantsKeys: false);
             silence.Refuse("the replica does not answer");
             return silence;

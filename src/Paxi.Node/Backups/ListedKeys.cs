@@ -13,12 +13,12 @@ namespace Paxi.Node.Backups;
 // A per-key backup stores the replicas' lists of keys in temporary files. A replica pauses to go through all its keys
 // once for about every million keys that it lists.
 
-/// <summary>All keys of a store that has no scan: enough replicas list what they know, and each of those is read as any client would.</summary>
+/// <summary>Backs up a store without scans: a quorum of replicas list their keys, and a client reads each.</summary>
 internal sealed class ListedKeys : IDisposable
 {
     private const int Attempts = 3;
 
-    /// <summary>Each may bring a value of 1 MiB.</summary>
+    /// <summary>The limit of concurrent reads. Each may return a value of 1 MiB.</summary>
     private const int ReadsAtOnce = 128;
 
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
@@ -37,7 +37,7 @@ internal sealed class ListedKeys : IDisposable
     /// <summary>The highest revision of the keys that have been read.</summary>
     public long HighestRevision { get; private set; }
 
-    /// <exception cref="PaxiFailedException">Too few replicas have listed theirs.</exception>
+    /// <exception cref="PaxiFailedException">Too few replicas have listed their keys.</exception>
     /// <exception cref="DeniedException">The caller may not read.</exception>
     public static async Task<ListedKeys> FetchAsync(
         PaxiSettings settings, AdminChannel? admin, CancellationToken cancellation)
@@ -68,8 +68,8 @@ internal sealed class ListedKeys : IDisposable
         }
     }
 
-    /// <summary>Those that have a value when they are read, in the order of their bytes.</summary>
-    /// <exception cref="PaxiException">One was not read.</exception>
+    /// <summary>Reads the listed keys in byte order, and skips those that have no value.</summary>
+    /// <exception cref="PaxiException">A key could not be read.</exception>
     public async IAsyncEnumerable<ExportedKey> ReadAsync(
         IPaxiClient client, TimeSpan? timeout, [EnumeratorCancellation] CancellationToken cancellation)
     {
@@ -126,7 +126,7 @@ internal sealed class ListedKeys : IDisposable
         }
     }
 
-    /// <summary>A get does not tell a key's lease. A store that refuses the transaction has no leases.</summary>
+    /// <summary>Reads in a transaction, to get the key's lease. A store that refuses that has no leases.</summary>
     private async Task<Reply> SendAsync(IPaxiClient client, Get get, CancellationToken cancellation)
     {
         if (_mayHaveLeases)
@@ -144,8 +144,8 @@ internal sealed class ListedKeys : IDisposable
         return await client.SendAsync(get, cancellation);
     }
 
-    /// <summary>Until enough have answered, so that one which stands still holds up nothing.</summary>
-    /// <returns>Why there are not enough; null when there are.</returns>
+    /// <summary>Waits only until enough replicas have answered, so that a stalled one causes no delay.</summary>
+    /// <returns>Null on success, or else the reason for the failure.</returns>
     private async Task<string?> FetchAsync(HttpClient http, CancellationToken cancellation)
     {
         using var rest = CancellationTokenSource.CreateLinkedTokenSource(cancellation);

@@ -3,8 +3,8 @@ using Microsoft.AspNetCore.Http;
 namespace Paxi.Node.Budgets;
 
 /// <summary>
-/// The reservations of the current request of an HTTP/1.1 connection. A request reserves its body, its expected result
-/// and its response in that order, so requests cannot deadlock.
+/// The memory reservations of the current request of an HTTP/1.1 connection. A request reserves its body, its expected
+/// result and its response in that order, so requests cannot deadlock.
 /// </summary>
 internal sealed class ConnectionMemory(HttpConnections port, Action abort)
 {

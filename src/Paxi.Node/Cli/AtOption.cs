@@ -6,8 +6,8 @@ using Paxi.Remoting.Discovery;
 namespace Paxi.Node.Cli;
 
 /// <summary>
-/// <c>--at</c>, and which deployment a client means: that of <c>--at</c> or <c>--config</c>, else that of the variable,
-/// else that of the file in the current directory, else the one that <see cref="LocalLookup"/> finds.
+/// The option <c>--at</c>, and the choice of a client's cluster. The order of precedence is <c>--at</c> or
+/// <c>--config</c>, the environment variable, the file in the current directory, and <see cref="LocalLookup"/>.
 /// </summary>
 internal static class AtOption
 {
@@ -20,10 +20,10 @@ internal static class AtOption
         $"get the configuration from a running replica instead of a file: {Contact.Forms} (default: {Variable}). "
         + $"{Variable} takes precedence over {PaxiSettings.DefaultFile}, but not over --config");
 
-    /// <summary>Whom to ask; null when a file is meant.</summary>
-    /// <param name="variable">The value of <see cref="Variable"/>; an empty one is none.</param>
+    /// <summary>Returns a client that fetches the configuration, or null if no address is selected.</summary>
+    /// <param name="variable">The value of <see cref="Variable"/>; an empty one counts as unset.</param>
     /// <exception cref="UsageException">Both options are given.</exception>
-    /// <exception cref="ConfigurationException">It is no address.</exception>
+    /// <exception cref="ConfigurationException">The address is invalid.</exception>
     public static DiscoveryClient? Choose(
         string? at, string? config, string? variable, TimeSpan? patience = null, SettingsOverrides? credentials = null)
     {

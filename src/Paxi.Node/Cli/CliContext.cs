@@ -5,10 +5,10 @@ using Spectre.Console;
 
 namespace Paxi.Node.Cli;
 
-/// <summary>What a verb may touch of the world besides the cluster: its output, its input, whether a person is looking.</summary>
+/// <summary>The environment of a subcommand: its standard streams, its terminal and its cluster connection.</summary>
 internal sealed class CliContext
 {
-    /// <summary>Narrower than this no table fits; wider than a piped line needs.</summary>
+    /// <summary>The line width for redirected output, which is enough for every table.</summary>
     private const int PipedWidth = 160;
 
     private readonly Func<int> _width;
@@ -24,8 +24,8 @@ internal sealed class CliContext
     /// <param name="output">Standard output.</param>
     /// <param name="error">Standard error.</param>
     /// <param name="input">Standard input.</param>
-    /// <param name="terminal">Whether standard output is a terminal that a person looks at.</param>
-    /// <param name="width">The terminal's width in cells, asked anew each time since people resize windows; ignored when there is none.</param>
+    /// <param name="terminal">Whether standard output is an interactive terminal.</param>
+    /// <param name="width">Returns the terminal's current width in columns. It is ignored without a terminal.</param>
     public CliContext(Stream output, TextWriter error, Stream input, bool terminal, Func<int> width)
     {
         _printed = output as PrintedStream ?? new PrintedStream(output);
@@ -36,7 +36,7 @@ internal sealed class CliContext
         _width = terminal ? () => Math.Max(40, width()) : static () => PipedWidth;
     }
 
-    /// <summary>Standard output as bytes, for values that are no text. The text before it is flushed.</summary>
+    /// <summary>Standard output as a stream, for binary values. Earlier text has already been flushed.</summary>
     public Stream Bytes => _printed;
 
     /// <summary>Standard output; every write is flushed.</summary>
@@ -58,12 +58,12 @@ internal sealed class CliContext
 
     public bool Terminal { get; }
 
-    /// <summary>Whether verbs are typed at the shell's prompt: then they stand without <c>paxi</c>, and there is no standard input.</summary>
+    /// <summary>Whether subcommands run in <c>paxi shell</c>, with no program name and no standard input.</summary>
     public bool InShell { get; }
 
     public int Width => _width();
 
-    /// <summary>Spectre over <see cref="Out"/>: colours and boxes on a terminal only.</summary>
+    /// <summary>A Spectre.Console for <see cref="Out"/>. It uses colors and boxes only on a terminal.</summary>
     public IAnsiConsole Console => field ??= AnsiConsole.Create(new AnsiConsoleSettings
     {
         Ansi = Terminal ? AnsiSupport.Yes : AnsiSupport.No,
@@ -74,7 +74,7 @@ internal sealed class CliContext
         Out = new ContextOutput(Out, _width, Terminal),
     });
 
-    /// <summary>Where the verbs find the cluster. The shell replaces it by one that keeps its connections.</summary>
+    /// <summary>Opens the cluster of a configuration file. The shell's version reuses its connections.</summary>
     public required Func<string?, IClusterAccess> OpenCluster { get; init; }
 
     /// <summary>The value of <see cref="AtOption.Variable"/>; null in the shell, which has its cluster.</summary>
@@ -83,20 +83,20 @@ internal sealed class CliContext
     /// <summary>Whether a command without a file uses <see cref="LocalLookup"/>. The shell has its cluster.</summary>
     public bool FindsLocalCluster { get; init; }
 
-    /// <summary>This context, for the verbs that run inside the shell.</summary>
+    /// <summary>Creates a copy of this context for the subcommands that run inside the shell.</summary>
     public CliContext ForShell(Func<string?, IClusterAccess> openCluster) => new(this) { OpenCluster = openCluster };
 
     /// <summary>Standard output for data that must arrive completely: a write that fails throws.</summary>
     /// <exception cref="IOException">It is closed.</exception>
     public Stream StrictBytes() => _printed.Inner() is var given && OpenPipe is { } open ? open() : given;
 
-    /// <summary>Forgets what the command before has printed.</summary>
+    /// <summary>Resets the record of the previous command's output.</summary>
     public void BeginCommand() => (_printed.IsUsed, Error.LastLine) = (false, null);
 
-    /// <summary>Why standard output has not taken all that was printed since this was last asked; null when it has.</summary>
+    /// <summary>Returns and clears the reason why output was lost; null if none was.</summary>
     public string? TakeUnprinted() => _printed.TakeProblem();
 
-    /// <summary>How a verb is called here: <c>paxi put</c>, or <c>put</c> in the shell.</summary>
+    /// <summary>A subcommand's name as the user types it: <c>paxi put</c>, or <c>put</c> in the shell.</summary>
     public string NameOf(string verb) => InShell ? verb : $"paxi {verb}";
 
     public static CliContext OfProcess()
@@ -112,7 +112,7 @@ internal sealed class CliContext
             OpenPipe = OperatingSystem.IsWindows() || StandardStreams.IsFile(1) ? null : StandardStreams.OpenPipe,
             ErrorIsFile = StandardStreams.IsFile(2),
         };
-        // Libraries print too: Akka while a system starts and ends. Standard output belongs to the answer.
+        // Akka prints while an actor system starts and stops, but standard output is reserved for the result.
         System.Console.SetOut(context.Error);
         System.Console.SetError(context.Error);
         return context;
@@ -130,7 +130,7 @@ internal sealed class CliContext
         }
     }
 
-    /// <summary>Spectre asks the console for its width, which is not where we write in tests and pipes.</summary>
+    /// <summary>Gives Spectre.Console our writer and width, which differ from the console in tests and pipes.</summary>
     private sealed class ContextOutput(TextWriter writer, Func<int> width, bool terminal) : IAnsiConsoleOutput
     {
         public TextWriter Writer { get; } = writer;

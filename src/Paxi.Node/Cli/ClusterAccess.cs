@@ -9,7 +9,7 @@ using Paxi.Node.Embedded;
 
 namespace Paxi.Node.Cli;
 
-/// <summary>The way to a running cluster: commands by the client actor over Akka.Remote, questions to single replicas by REST.</summary>
+/// <summary>A subcommand's connection to a cluster: Akka.Remote for commands, and REST for single replicas.</summary>
 internal interface IClusterAccess : IAsyncDisposable
 {
     PaxiSettings Settings { get; }
@@ -19,7 +19,7 @@ internal interface IClusterAccess : IAsyncDisposable
     /// <summary>Whether the only address in the settings is a forwarded Akka.Remote port, without REST.</summary>
     bool IsForwarded => false;
 
-    /// <summary>The way to the replicas without a REST port; null if there is none.</summary>
+    /// <summary>The channel to the replicas without a REST port; null if there is none.</summary>
     AdminChannel? Admin => null;
 
     /// <summary>The replica that sent the configuration; null if that came from a file.</summary>
@@ -28,11 +28,11 @@ internal interface IClusterAccess : IAsyncDisposable
     /// <summary>Adds the voters that have joined or moved to <see cref="Settings"/>.</summary>
     Task FollowVotersAsync(CancellationToken cancellation) => Task.CompletedTask;
 
-    /// <summary>Never throws for an outcome.</summary>
-    /// <param name="first">Whom to ask first; null for the first replica listed.</param>
+    /// <summary>Sends a command. A failed or unknown outcome is returned in the reply, and is not thrown.</summary>
+    /// <param name="first">The replica to try first; null for the first replica listed.</param>
     Task<Reply> SendAsync(Command command, ReplicaId? first, CancellationToken cancellation);
 
-    /// <summary>The client itself, for a verb that sends many commands. It lives as long as this.</summary>
+    /// <summary>Returns a client for a subcommand that sends many commands. This object disposes of it.</summary>
     /// <exception cref="PaxiFailedException">Nobody listens at the addresses of the cluster.</exception>
     Task<IPaxiClient> ConnectAsync(ReplicaId? first, CancellationToken cancellation);
 
@@ -45,11 +45,11 @@ internal interface IClusterAccess : IAsyncDisposable
             new SocketsHttpHandler(), Settings.Access, Settings.Tls, connectTimeout: ReplicaApi.CallTimeout);
 }
 
-/// <summary>Opens what is asked for, when it is asked for, and keeps it until the end: a <c>status</c> starts no actor system.</summary>
-/// <param name="nearest">Whom to ask first when a command does not say; null for the first replica listed.</param>
+/// <summary>Opens connections on first use and keeps them, so a REST request starts no actor system.</summary>
+/// <param name="nearest">The replica to try first by default; null for the first replica listed.</param>
 internal sealed class ClusterAccess(PaxiSettings settings, ReplicaId? nearest = null) : IClusterAccess
 {
-    /// <summary>By the replica that is asked first; at most one for each replica of the configuration.</summary>
+    /// <summary>The clients, keyed by the replica that each tries first.</summary>
     private readonly Dictionary<ReplicaId, PaxiClient> _clients = [];
 
     private AdminChannel _admin = new(settings);

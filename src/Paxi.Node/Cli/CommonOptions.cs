@@ -6,14 +6,14 @@ using Paxi.Node.Rest;
 
 namespace Paxi.Node.Cli;
 
-/// <summary>What the verbs of the store have in common: <c>--id --config --timeout --json</c>, and how an outcome is told.</summary>
-/// <param name="timeoutHelp">Where <c>--timeout</c> is not that of a command.</param>
+/// <summary>The options <c>--id --config --timeout --json</c> of the store's subcommands, and their output.</summary>
+/// <param name="timeoutHelp">The help text of <c>--timeout</c>, if that is not the timeout of one command.</param>
 internal sealed class CommonOptions(string? timeoutHelp = null)
 {
-    /// <summary>Of the deployment that was asked last.</summary>
+    /// <summary>Whether the protocol of the last command's cluster has log slots.</summary>
     private bool _hasSlots = true;
 
-    /// <summary>Of the command that was sent last.</summary>
+    /// <summary>The cancellation token of the last command.</summary>
     private CancellationToken _interrupt;
 
     public Option<string?> Config { get; } = Inputs.Config();
@@ -25,7 +25,7 @@ internal sealed class CommonOptions(string? timeoutHelp = null)
 
     private Option<bool> Json { get; } = Inputs.Json();
 
-    /// <summary>The verb's own options come first in its help.</summary>
+    /// <summary>Adds the options. The subcommand's own options come first in its help.</summary>
     public void AddTo(Verb verb, params Option[] own)
     {
         foreach (var option in (IEnumerable<Option>)[.. own, Id, Timeout, Config, Json])
@@ -51,14 +51,14 @@ internal sealed class CommonOptions(string? timeoutHelp = null)
         return cluster.SendAsync(command with { Timeout = parsed.GetValue(Timeout) }, first, cancellation);
     }
 
-    /// <summary>Says what was not done and returns the exit status; prints the JSON object when asked for.</summary>
+    /// <summary>Prints any error, and the JSON object if it was requested. Returns the exit status.</summary>
     /// <param name="context">Where to print.</param>
     /// <param name="parsed">The command line.</param>
-    /// <param name="verb">The verb, for the line of error.</param>
+    /// <param name="verb">The name of the subcommand, for the error message.</param>
     /// <param name="key">The command's key.</param>
-    /// <param name="reply">How it ended.</param>
-    /// <param name="valueName">What the reply's value is called in JSON.</param>
-    /// <param name="done">The exit status when it is done.</param>
+    /// <param name="reply">The command's reply.</param>
+    /// <param name="valueName">The JSON property for the reply's value.</param>
+    /// <param name="done">The exit status for success.</param>
     public int Finish(CliContext context, ParseResult parsed, string verb, string key, Reply reply, string valueName, int done)
     {
         switch (reply.Outcome)
@@ -113,7 +113,7 @@ internal sealed class CommonOptions(string? timeoutHelp = null)
             json.WriteNumber("slot", reply.Slot);
             json.WriteString("ballot", reply.Ballot.ToString());
             json.WriteNumber("executed", reply.Executed);
-            // Who decided it, the owner where each key has one; the reply's hint is whom to ask next, which is there the replica that was asked.
+            // The ballot names the leader or key owner that decided. Reply.Leader is only a routing hint.
             json.WriteString("leader", (reply.Ballot.IsZero ? reply.Leader : reply.Ballot.Owner).ToString());
         }
     });

@@ -4,7 +4,10 @@ using Paxi.Actors.Security;
 
 namespace Paxi.Node.Cli;
 
-/// <summary>Who asks, and whom it believes. No option takes a token itself: everybody on a machine sees its command lines.</summary>
+/// <summary>
+/// The options for the caller's credentials and its trusted certificate authority. No option takes the token itself,
+/// because all users of a machine can see its command lines.
+/// </summary>
 internal sealed class CredentialOptions
 {
     private readonly Option<string?> _token = Inputs.Word(
@@ -22,7 +25,7 @@ internal sealed class CredentialOptions
 
     public Option[] All => [_token, _authority, _certificate, _key];
 
-    /// <summary>The overrides with what these options say.</summary>
+    /// <summary>Adds the values of these options to the overrides.</summary>
     public SettingsOverrides Read(ParseResult parsed, SettingsOverrides others) => others with
     {
         TokenFile = parsed.GetValue(_token),

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Paxi.Node.Cli;
 
-/// <summary>Standard error. It remembers its last line: the reason for a <c>--json</c> that has nothing else to tell.</summary>
+/// <summary>Wraps standard error and remembers its last line, which <c>--json</c> reports as the error.</summary>
 internal sealed class ErrorWriter(TextWriter inner) : TextWriter
 {
     public string? LastLine { get; set; }

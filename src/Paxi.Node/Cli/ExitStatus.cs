@@ -1,6 +1,6 @@
 namespace Paxi.Node.Cli;
 
-/// <summary>What the program returns to the shell.</summary>
+/// <summary>The exit codes of the program.</summary>
 internal static class ExitStatus
 {
     public const int Good = 0;
@@ -11,12 +11,12 @@ internal static class ExitStatus
     /// <summary>A wrong argument or configuration; nothing was done.</summary>
     public const int Usage = 2;
 
-    /// <summary>Nobody can tell: a time-out, or a limit was reached first.</summary>
+    /// <summary>The result is unknown, because of a timeout or another limit.</summary>
     public const int Undecided = 3;
 
-    /// <summary>It was done, but standard output did not take all that there was to print: it is closed, or on a full disk.</summary>
+    /// <summary>The command succeeded, but output was lost: standard output is closed or on a full disk.</summary>
     public const int Unprinted = 4;
 
-    /// <summary>Ended by Ctrl-C: 128 and the number of SIGINT, as shells have it.</summary>
+    /// <summary>Interrupted by Ctrl-C. By the convention of shells, this is 128 + SIGINT.</summary>
     public const int Interrupted = 130;
 }

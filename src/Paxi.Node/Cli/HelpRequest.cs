@@ -4,7 +4,7 @@ using System.Text.Json;
 
 namespace Paxi.Node.Cli;
 
-/// <summary>What both programs tell of themselves: the word <c>help</c>, and help and version as JSON.</summary>
+/// <summary>Handles the words <c>help</c> and <c>version</c>, and their JSON output, for both programs.</summary>
 internal static class HelpRequest
 {
     /// <summary>Turns <c>help VERB</c> into <c>VERB --help</c>, and <c>version</c> into <c>--version</c>.</summary>
@@ -14,12 +14,12 @@ internal static class HelpRequest
         : arguments is ["version", ..] ? ["--version", .. arguments.Skip(1)]
         : arguments;
 
-    /// <summary>The word behind <c>help</c> where it is no verb; else null.</summary>
+    /// <summary>Returns the word after <c>help</c> if it is not a subcommand; otherwise null.</summary>
     public static string? UnknownTopic(RootCommand root, IReadOnlyList<string> arguments) =>
         arguments is ["help", ..] && arguments.Skip(1).FirstOrDefault(static word => !word.StartsWith('-')) is { } topic and not "help"
         && !root.Subcommands.Any(verb => verb.Name == topic || verb.Aliases.Contains(topic)) ? topic : null;
 
-    /// <returns>False, with nothing printed, for a command line that asks neither for help nor for the version.</returns>
+    /// <returns>False, without printing, if the command line asks for neither help nor the version.</returns>
     public static bool TryPrintJson(
         TextWriter output, string program, RootCommand root, IReadOnlyList<string> arguments, ParserConfiguration parsing)
     {

@@ -3,10 +3,10 @@ using Spectre.Console;
 
 namespace Paxi.Node.Cli;
 
-/// <summary>What <c>--help</c> prints: of the program, the verbs in groups, an example each; of a verb, its arguments and options.</summary>
+/// <summary>Prints <c>--help</c>: the grouped subcommands with examples, or the options of one subcommand.</summary>
 internal static class HelpScreen
 {
-    /// <summary>Where the descriptions begin in the list of verbs.</summary>
+    /// <summary>The column at which the descriptions begin in the list of subcommands.</summary>
     private const int ExampleWidth = 32;
 
     private static readonly (VerbGroup Group, string Title)[] Groups =
@@ -81,7 +81,7 @@ internal static class HelpScreen
         context.Out.WriteLine($"Example: {Styled.Text(context, context.NameOf(verb.Example["paxi ".Length..]), "green")}");
     }
 
-    /// <summary>An example that works says more than a grammar; the grammar is one <c>--help</c> away.</summary>
+    /// <summary>The overview shows a working example. The subcommand's own help has the full syntax.</summary>
     private static void PrintExample(CliContext context, Verb verb)
     {
         var rest = verb.Example["paxi ".Length..][verb.Name.Length..];
@@ -119,8 +119,8 @@ internal static class HelpScreen
     /// <param name="context">Where to print.</param>
     /// <param name="head">Printed in front of the text; may have styles.</param>
     /// <param name="headWidth">Its width in cells, without the styles.</param>
-    /// <param name="text">What is wrapped.</param>
-    /// <param name="indent">Of further lines.</param>
+    /// <param name="text">The text to wrap.</param>
+    /// <param name="indent">The indentation of the following lines.</param>
     private static void PrintWrapped(CliContext context, string head, int headWidth, string text, int indent)
     {
         var most = Math.Min(context.Width, 100);

@@ -11,7 +11,8 @@ using Paxi.TestKit.Simulation;
 namespace Paxi.Node.Cli;
 
 /// <summary>
-/// The arguments and options of the verbs. Each says in one line what it may be, and that line is both its help and its error, so that the two cannot drift apart.
+/// Creates the arguments and options of the subcommands. Each has a one-line description of its valid values, which
+/// serves as both its help and its error message, so that the two always agree.
 /// </summary>
 internal static class Inputs
 {

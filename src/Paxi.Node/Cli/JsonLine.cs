@@ -12,13 +12,13 @@ internal static class JsonLine
 
     public static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    /// <summary>Also of a command line that is wrong otherwise, or has no verb.</summary>
+    /// <summary>Whether the arguments contain <c>--json</c>, even if they are otherwise invalid.</summary>
     public static bool IsAskedFor(IEnumerable<string> arguments) => arguments.TakeWhile(static word => word != "--").Contains(Option);
 
-    /// <summary>The object of a verb that has ended before it had one of its own.</summary>
-    /// <param name="name">How the verb is called.</param>
+    /// <summary>Prints the object for a subcommand that failed before it printed its own.</summary>
+    /// <param name="name">The subcommand's name, as its error messages start with it.</param>
     /// <param name="status">Its exit status.</param>
-    /// <param name="line">What it said last on standard error.</param>
+    /// <param name="line">Its last line on standard error.</param>
     public static void PrintFailure(TextWriter output, string name, int status, string? line) => Print(output, json =>
     {
         json.WriteString("outcome", status == ExitStatus.Undecided ? "unknown" : "failed");
@@ -38,8 +38,8 @@ internal static class JsonLine
     }
 
     /// <summary>
-    /// A value of the store in two properties: <paramref name="name"/> with the text and <c>encoding</c> <c>utf-8</c>, or with base64 and <c>base64</c>
-    /// when it is not UTF-8; both null when the key is absent.
+    /// Writes a stored value as the properties <paramref name="name"/> and <c>encoding</c>. The encoding is
+    /// <c>utf-8</c>, or <c>base64</c> if the value is not valid UTF-8. Both are null if the key is absent.
     /// </summary>
     public static void WriteValue(Utf8JsonWriter writer, string name, ReadOnlyMemory<byte>? value)
     {
@@ -60,7 +60,7 @@ internal static class JsonLine
         }
     }
 
-    /// <summary>Of a report that ends with its object.</summary>
+    /// <summary>Splits a report into its text and the JSON object on its last line.</summary>
     public static (string Prose, string Json) Split(string report)
     {
         var last = report.TrimEnd().LastIndexOf('\n') + 1;

@@ -1,16 +1,16 @@
 namespace Paxi.Node.Cli;
 
 /// <summary>
-/// Standard output or standard error. What it does not take, since it is closed or on a full disk, is dropped and
-/// remembered, and nothing is thrown: printing comes after the work, or in the midst of it, and decides about neither.
-/// Each write is tried anew, so a log goes on when its disk has room again.
+/// Wraps standard output or standard error. If a write fails because the stream is closed or its disk is full, the
+/// bytes are dropped and the error is recorded. Nothing is thrown, because printing must not affect the work itself.
+/// Later writes are still attempted, so a log resumes when its disk has space again.
 /// </summary>
 /// <param name="inner">Where the bytes go; null when it is closed.</param>
 internal sealed class PrintedStream(Stream? inner) : Stream
 {
     private string? _problem;
 
-    /// <summary>Whether it was given something, taken or not, since this was set to false.</summary>
+    /// <summary>Whether a write was attempted since this was last set to false.</summary>
     public bool IsUsed { get; set; }
 
     public override bool CanRead => false;
@@ -27,14 +27,14 @@ internal sealed class PrintedStream(Stream? inner) : Stream
         set => throw new NotSupportedException();
     }
 
-    /// <summary>One that the process was not given.</summary>
+    /// <summary>Represents a standard stream that was closed when the process started.</summary>
     public static PrintedStream Closed() => new(null);
 
-    /// <summary>The stream below, whose errors are thrown.</summary>
+    /// <summary>The underlying stream, whose errors are thrown.</summary>
     /// <exception cref="IOException">It is closed.</exception>
     public Stream Inner() => inner ?? throw new IOException("it is closed");
 
-    /// <summary>Why something was dropped since this was last asked, in a few words; null when all was taken.</summary>
+    /// <summary>Returns and clears the reason why bytes were dropped; null if none were.</summary>
     public string? TakeProblem() => Interlocked.Exchange(ref _problem, null);
 
     public override void Write(byte[] buffer, int offset, int count) => Write(buffer.AsSpan(offset, count));
@@ -93,7 +93,7 @@ internal sealed class PrintedStream(Stream? inner) : Stream
     private void Remember(Exception fault)
     {
         var reason = (fault.InnerException ?? fault).Message.ReplaceLineEndings(" ").TrimEnd('.');
-        // Whoever read a pipe and went, as `head` does, has what it wanted.
+        // It is not an error if the reader of a pipe exits early, as `head` does.
         if (!reason.Contains("Broken pipe", StringComparison.OrdinalIgnoreCase))
         {
             _problem ??= reason;

@@ -2,7 +2,7 @@ using System.CommandLine;
 
 namespace Paxi.Node.Cli;
 
-/// <summary><c>--algorithm</c> and <c>--protocol</c>, for both programs.</summary>
+/// <summary>The options <c>--algorithm</c> and <c>--protocol</c>, which the benchmark program uses too.</summary>
 internal sealed class ProtocolSelection
 {
     /// <param name="algorithm">Accepts the built-in names. <c>--protocol</c> allows more.</param>

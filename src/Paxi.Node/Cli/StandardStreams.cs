@@ -4,7 +4,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Paxi.Node.Cli;
 
-/// <summary>The three streams that this process was given, or was not.</summary>
+/// <summary>Opens the standard streams of this process, any of which may have been closed at its start.</summary>
 internal static class StandardStreams
 {
     /// <summary><c>O_CLOEXEC</c> on Linux.</summary>
@@ -20,7 +20,7 @@ internal static class StandardStreams
     public static Stream OpenPipe() =>
         new FileStream(new SafeFileHandle(1, ownsHandle: false), FileAccess.Write, bufferSize: 0);
 
-    /// <summary>Whether it leads to a file, and to no terminal, pipe or socket.</summary>
+    /// <summary>Whether the descriptor refers to a file, rather than a terminal, pipe or socket.</summary>
     public static bool IsFile(int descriptor)
     {
         if (OperatingSystem.IsWindows())
@@ -44,12 +44,12 @@ internal static class StandardStreams
     public static TextWriter Writer(PrintedStream stream) => TextWriter.Synchronized(
         new StreamWriter(stream, new UTF8Encoding(false), leaveOpen: true) { AutoFlush = true, NewLine = "\n" });
 
-    /// <summary>Says on standard error what standard output did not take.</summary>
-    /// <param name="name">Who says it.</param>
-    /// <param name="status">How it ended.</param>
-    /// <param name="problem">By <see cref="PrintedStream.TakeProblem"/>; null when all was taken.</param>
+    /// <summary>Reports on standard error that output was lost, if it was.</summary>
+    /// <param name="name">The command's name, for the message.</param>
+    /// <param name="status">The command's exit status.</param>
+    /// <param name="problem">From <see cref="PrintedStream.TakeProblem"/>; null if no output was lost.</param>
     /// <param name="error">Standard error.</param>
-    /// <returns>The exit status: what failed keeps its own, which says more.</returns>
+    /// <returns>The final exit status. A failed command keeps its own, which is more informative.</returns>
     public static int Finish(string name, int status, string? problem, TextWriter error)
     {
         if (problem is null)
@@ -80,9 +80,9 @@ internal static class StandardStreams
     }
 
     /// <summary>
-    /// Where a descriptor was closed when the process began, its number went to something that the runtime opened
-    /// since, mostly a pipe by which it tells itself of signals: text must not go there. The runtime marks its own to
-    /// be closed for a child process, and what has that mark cannot have been handed over.
+    /// Whether the descriptor was inherited. If it was closed at the start, the runtime may have reused its number,
+    /// usually for its signal pipe, which must not receive text. The runtime sets close-on-exec on its own descriptors,
+    /// and an inherited one cannot have that flag.
     /// </summary>
     private static bool IsGiven(int descriptor)
     {
@@ -96,7 +96,7 @@ internal static class StandardStreams
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or FormatException)
         {
-            // No such descriptor, or no /proc: to open it will tell.
+            // The descriptor or /proc does not exist. Opening the stream will show which.
             return true;
         }
     }

@@ -9,8 +9,8 @@ internal readonly record struct Cell(string Text, string? Style = null)
 }
 
 /// <summary>
-/// Rows under a line of headings. On a terminal with styles; piped as columns with two blanks between, without any escape, for <c>awk</c>. No borders: they say nothing
-/// and cost width.
+/// Prints rows under a line of headings, without borders to save width. A terminal gets styles. Redirected output has
+/// two spaces between columns and no escape sequences, so that <c>awk</c> can read it.
 /// </summary>
 internal sealed class TextTable(params string[] headings)
 {
@@ -80,7 +80,7 @@ internal sealed class TextTable(params string[] headings)
     }
 }
 
-/// <summary>Text with a style, when a person looks.</summary>
+/// <summary>Styles and wraps text if the output is a terminal.</summary>
 internal static partial class Styled
 {
     public static string Text(CliContext context, string text, string? style)
@@ -94,7 +94,7 @@ internal static partial class Styled
         new AnsiWriter(styled, context.Console.Profile.Capabilities).Write(text, Style.Parse(style));
         return styled.ToString();
     }
-    /// <summary>On a terminal with breaks between words where the line would not fit, so that none is cut in two; piped, the one line that it is.</summary>
+    /// <summary>Wraps the text between words on a terminal. Redirected output stays on one line.</summary>
     public static string Wrap(CliContext context, string text)
     {
         if (!context.Terminal)

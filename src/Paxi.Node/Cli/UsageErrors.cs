@@ -3,7 +3,7 @@ using System.CommandLine.Parsing;
 
 namespace Paxi.Node.Cli;
 
-/// <summary>Turns what the parser found into one line: the verb, the argument, what it may be, where to read more.</summary>
+/// <summary>Formats a parse error as one line: the subcommand, the argument, valid values and a help hint.</summary>
 internal static class UsageErrors
 {
     /// <summary>The line to print, or null when the command line is good.</summary>
@@ -22,7 +22,7 @@ internal static class UsageErrors
         return FindStrayOption(parsed, verb, context) ?? $"{context.NameOf(verb.Name)}: {Describe(parsed, verb)}; see {context.NameOf(verb.Name)} --help";
     }
 
-    /// <summary>A misspelt option would else be taken for a value: <c>put key --jsn</c>.</summary>
+    /// <summary>A misspelt option would otherwise be taken for a value: <c>put key --jsn</c>.</summary>
     private static string? FindStrayOption(ParseResult parsed, Verb verb, CliContext context)
     {
         if (parsed.Tokens[0].Type != TokenType.Command)
@@ -46,7 +46,7 @@ internal static class UsageErrors
                     return $"{context.NameOf(verb.Name)}: {bare.Name} needs a value: {bare.Description}; see {context.NameOf(verb.Name)} --help";
                 }
 
-                // Only a key, a value or a file may begin so.
+                // Only a key, a value or a file name may begin with a hyphen.
                 var way = verb.Arguments.Any(static argument => argument.ValueType == typeof(string))
                     ? "put a separate -- before a value that begins with --"
                     : $"it takes {string.Join(", ", OptionNames(verb))}";

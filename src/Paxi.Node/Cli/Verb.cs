@@ -4,7 +4,7 @@ using Paxi.Node.Configuration;
 
 namespace Paxi.Node.Cli;
 
-/// <summary>What a verb is for; <c>paxi --help</c> shows them so.</summary>
+/// <summary>The heading under which <c>paxi --help</c> lists a subcommand.</summary>
 internal enum VerbGroup
 {
     Run,
@@ -13,7 +13,7 @@ internal enum VerbGroup
     Break,
 }
 
-/// <summary>One verb of the program: its arguments, what it does, and an example that works as it stands.</summary>
+/// <summary>A subcommand of the program, with its arguments, its action and a working example.</summary>
 internal sealed class Verb : Command
 {
     public Verb(string name, VerbGroup group, string description, string example)
@@ -24,16 +24,16 @@ internal sealed class Verb : Command
     /// <summary>A whole command line.</summary>
     public string Example { get; }
 
-    /// <summary>What its help says below the options, a line each: what is printed, what the exit status means.</summary>
+    /// <summary>The help lines below the options, which explain the output and the exit status.</summary>
     public IReadOnlyList<string> Notes { get; init; } = [];
 
-    /// <summary>Whether it makes sense at the prompt of the shell.</summary>
+    /// <summary>Whether the subcommand is available in <c>paxi shell</c>.</summary>
     public bool InShell { get; init; } = true;
 
     /// <summary>Whether it deals with Ctrl-C itself, instead of being cancelled.</summary>
     public bool KeepsInterrupts { get; init; }
 
-    /// <summary>Sets what it does once a cluster's configuration is known, and adds <c>--at</c> and the credentials to its <c>--config</c>.</summary>
+    /// <summary>Sets an action that needs a cluster, and adds <c>--at</c> and the credential options.</summary>
     public void RunsOnCluster(
         CliContext context, Option<string?> config, Func<ParseResult, IClusterAccess, CancellationToken, Task<int>> action)
     {
@@ -62,7 +62,7 @@ internal sealed class Verb : Command
         });
     }
 
-    /// <summary>Like <see cref="RunsOnCluster"/>, for a verb that asks single replicas, which may have moved.</summary>
+    /// <summary>Like <see cref="RunsOnCluster"/>, but first looks up the current addresses of the voters.</summary>
     public void RunsOnReplicas(
         CliContext context, Option<string?> config,
         Func<ParseResult, IClusterAccess, CancellationToken, Task<int>> action) =>
@@ -107,7 +107,7 @@ internal sealed class Verb : Command
         };
     }
 
-    /// <summary>The value of an option that not every verb has.</summary>
+    /// <summary>The value of an option that not every subcommand has.</summary>
     private T? Given<T>(ParseResult parsed, string name) =>
         Options.FirstOrDefault(option => option.Name == name) is Option<T> found ? parsed.GetValue(found) : default;
 }

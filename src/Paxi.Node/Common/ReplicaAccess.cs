@@ -5,7 +5,7 @@ using Paxi.Actors.Epochs;
 
 namespace Paxi.Node.Rest;
 
-/// <summary>What the endpoints need of the replica behind them.</summary>
+/// <summary>The actors and settings of the local replica that the HTTP and etcd endpoints use.</summary>
 /// <param name="ProposesAnywhere">Whether the protocol works without a leader.</param>
 /// <param name="Admin">Whether faults may be injected.</param>
 internal sealed record ReplicaAccess(

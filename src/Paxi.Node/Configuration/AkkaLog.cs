@@ -2,23 +2,23 @@ using Akka.Configuration;
 
 namespace Paxi.Node.Configuration;
 
-/// <summary>What Paxi's programs put in front of a file's section <c>akka</c>, which may have been written for an application.</summary>
+/// <summary>Overrides for the <c>akka</c> section of a file, which may have been written for an application.</summary>
 internal static class AkkaLog
 {
-    /// <summary>Its loggers are in assemblies that are not here, and its seeds are of its own cluster.</summary>
+    /// <summary>Resets the application's log formatter, whose assembly is missing here, and its seed nodes.</summary>
     public static Config Own { get; } = ConfigurationFactory.ParseString($$"""
         akka.logger-formatter = "{{ConfigurationFactory.Default().GetString("akka.logger-formatter")}}"
         akka.cluster.seed-nodes = []
         """);
 
-    /// <summary>For a log with details: a dead letter would be shown whole, with its keys and values.</summary>
+    /// <summary>Keeps dead letters out of a verbose log, because they contain keys and values.</summary>
     public static Config WithoutMessages { get; } =
         ConfigurationFactory.ParseString("akka { log-dead-letters = off, log-dead-letters-during-shutdown = off }");
 
     /// <summary>
-    /// For actor systems that live for one command. Akka logs to standard output, which belongs to the answer; a replica that cannot be
-    /// reached is tried again or another one is, and the outcome says the rest. Provider and port of the file are a replica's.
-    /// Such a system has no tasks for a coordinated shutdown, and closes its connections gracefully without one.
+    /// The settings of an actor system that lives for one command. Logging is off, because standard output is for the
+    /// result, and the outcome reports unreachable replicas. The file's provider and port belong to a replica, and are
+    /// replaced. The system closes its connections gracefully without a coordinated shutdown.
     /// </summary>
     public static Config Off { get; } = ConfigurationFactory.ParseString("""
         akka {

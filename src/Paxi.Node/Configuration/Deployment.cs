@@ -10,7 +10,7 @@ using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
 namespace Paxi.Node.Configuration;
 
-/// <summary>Settings with what their words stand for: the protocol, its quorums, the clients' settings. Everything that can be checked before a start is checked.</summary>
+/// <summary>A cluster's settings, validated before startup and resolved to a protocol and its quorums.</summary>
 internal sealed class Deployment
 {
     private Deployment(PaxiSettings settings, IProtocol protocol, QuorumSystem quorums)
@@ -30,17 +30,16 @@ internal sealed class Deployment
     public Regions? Regions { get; private init; }
 
     /// <exception cref="ConfigurationException">
-    /// An unknown algorithm, quorums that miss each other, an option of the protocol or client out of range, frames
-    /// that are too small.
+    /// The algorithm is unknown, quorums do not intersect, an option is out of range, or the frame size is too small.
     /// </exception>
     public static Deployment Of(PaxiSettings settings) => Of(settings, settings.Ids);
 
-    /// <summary>With the quorums of other voters than the settings have addresses of.</summary>
+    /// <summary>Builds the quorums from the given voters instead of the configured replicas.</summary>
     /// <inheritdoc cref="Of(PaxiSettings)"/>
     public static Deployment Of(PaxiSettings settings, ImmutableArray<ReplicaId> voters) =>
         Of(settings, voters, settings.Section);
 
-    /// <summary>For replicas whose epoch has a placement, and which so use only the members of the quorums.</summary>
+    /// <summary>Ignores the configured grid, for replicas whose stored placement determines the quorums.</summary>
     /// <inheritdoc cref="Of(PaxiSettings)"/>
     public static Deployment IgnoringGrid(PaxiSettings settings) => Of(
         settings, settings.Ids,
@@ -94,10 +93,10 @@ internal sealed class Deployment
 
     public IStateMachine StateMachine() => new KeyValueStore(Settings.Section.GetInt("store.max-versions"));
 
-    /// <param name="replicas">Whom that client may ask; the first is asked first.</param>
+    /// <param name="replicas">The replicas that the client may use, starting with the preferred one.</param>
     public ClientSettings Client(ImmutableArray<ReplicaId> replicas) => ClientSettings.Create(Settings.Section, replicas);
 
-    /// <summary>Of the sections <c>paxi.protocol.NAME</c>; the one that runs looks into its own.</summary>
+    /// <summary>Checks the names in <c>paxi.protocol.NAME</c>. The running protocol checks its own settings.</summary>
     private static void RequireProtocols(IEnumerable<string> sections)
     {
         string[] names = [.. KnownProtocols.All.Select(static protocol => protocol.Name)];

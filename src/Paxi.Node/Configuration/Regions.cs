@@ -3,7 +3,7 @@ using Paxi.Actors.Configuration;
 namespace Paxi.Node.Configuration;
 
 /// <summary>
-/// The regions in which the zones of a local cluster pretend to be: zone 1 is in the first of them, and so on.
+/// The geographic regions whose latencies a local cluster emulates. Zone 1 is in the first region, and so on.
 /// </summary>
 internal sealed class Regions
 {

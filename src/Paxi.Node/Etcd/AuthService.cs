@@ -4,7 +4,7 @@ using Paxi.Node.Etcd.Messages;
 namespace Paxi.Node.Etcd;
 
 /// <summary>
-/// The logins of the service Auth. The returned token depends only on the name and the password, so it is valid at
+/// The logins of etcd's Auth service. The returned token depends only on the name and the password, so it is valid at
 /// every replica and across restarts.
 /// </summary>
 internal sealed class AuthService(Backend backend, CallGuard guard) : Auth.AuthBase

@@ -14,10 +14,10 @@ using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Etcd;
 
-/// <summary>What the services need of the node behind them, and how their calls end.</summary>
-/// <param name="client">Asks this node's replica first.</param>
-/// <param name="local">Asks it alone.</param>
-/// <param name="roster">Who is where now.</param>
+/// <summary>Connects the etcd services to this node: sends their commands, and maps outcomes to gRPC errors.</summary>
+/// <param name="client">A client that tries this node's replica first.</param>
+/// <param name="local">A client that uses only this node's replica.</param>
+/// <param name="roster">Returns the current members and their addresses.</param>
 internal sealed class Backend(
     PaxiClient client, IPaxiClient local, ReplicaAccess access, Deployment deployment, Func<ClusterInfo> roster,
     ReplicaPosition position, NodeMemory memory)
@@ -25,7 +25,7 @@ internal sealed class Backend(
 {
     private const int MaxInlineEntries = 16;
 
-    /// <summary>At a stop, commands that are under way get so long to be answered.</summary>
+    /// <summary>How long commands in flight may take to complete at shutdown.</summary>
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(1);
 
     private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(1);
@@ -81,16 +81,16 @@ internal sealed class Backend(
 
     public ReturnedRevision Returned { get; } = new(position);
 
-    /// <summary>The deployment's way to read, unless that may be stale: clients of etcd rely on reads that are not.</summary>
+    /// <summary>The cluster's read mode, or a stronger one if it allows stale reads, as etcd clients expect.</summary>
     public ReadMode Linearizable { get; } = deployment.Settings.ReadMode != ReadMode.Any
         ? deployment.Settings.ReadMode
         : deployment.Protocol.Promises.ReadModes.FirstOrDefault(static mode => mode != ReadMode.Any, ReadMode.Any);
 
-    /// <summary>From the nearest replica's own state, where the protocol offers that.</summary>
+    /// <summary>The mode that reads the nearest replica's own state, if the protocol offers it.</summary>
     public ReadMode Serializable { get; } =
         deployment.Protocol.Promises.ReadModes.Contains(ReadMode.Any) ? ReadMode.Any : deployment.Settings.ReadMode;
 
-    /// <summary>Whether a write tells what it has replaced.</summary>
+    /// <summary>Whether a write returns the previous value.</summary>
     public bool KnowsPrevious { get; } = deployment.Protocol.Promises.CompareAndSet;
 
     /// <summary>Whether each key has its own revisions, which etcd's clients would take for the store's.</summary>
@@ -137,13 +137,13 @@ internal sealed class Backend(
     public HeaderResponse HeaderAlone(long revision) => new() { Header = Header(revision) };
 
     /// <summary>
-    /// Ends by the call's deadline at the latest. Not by its cancellation, which would cost each call a source of its own.
+    /// Sends a command with the call's deadline. It ignores the call's cancellation, to save a token source per call.
     /// </summary>
-    /// <param name="call">Null for a command that serves many.</param>
+    /// <param name="call">Null for a command that serves several calls.</param>
     public async Task<Reply> SendAsync(Command command, ServerCallContext? call) =>
         await RetryInBulkAsync(command, await client.SendAsync(ForCall(command, call), _givingUp.Token), call);
 
-    /// <summary>For a call that is answered right after it: in the turn of the client actor, where the response is soon made.</summary>
+    /// <summary>Sends a call's last command. After a small result, the caller continues in the client actor.</summary>
     public async ValueTask<Reply> SendLastAsync(Command command, ServerCallContext call)
     {
         var reply = await client.SendInlineAsync(ForCall(command, call));
@@ -157,7 +157,7 @@ internal sealed class Backend(
     }
 
     /// <inheritdoc cref="Errors.Of(Reply, bool)"/>
-    /// <exception cref="RpcException">It is not done.</exception>
+    /// <exception cref="RpcException">The command did not succeed.</exception>
     public Reply Done(Reply reply, bool isRepeatable)
     {
         if (reply.Outcome != Outcome.Done)
@@ -177,18 +177,18 @@ internal sealed class Backend(
         return reply;
     }
 
-    /// <exception cref="RpcException">It is not done.</exception>
+    /// <exception cref="RpcException">The read did not succeed.</exception>
     public async Task<T> ReadAsync<T>(StoreCommand command, ServerCallContext call) where T : StoreResult =>
         (T)Done(await SendAsync(command.Mode is null ? command with { Mode = Linearizable } : command, call), isRepeatable: true)
             .Store!;
 
-    /// <exception cref="RpcException">It is not done.</exception>
+    /// <exception cref="RpcException">The write did not succeed.</exception>
     public async Task<T> WriteAsync<T>(StoreCommand command, ServerCallContext call) where T : StoreResult =>
         (T)Done(await SendAsync(command, call), isRepeatable: false).Store!;
 
     /// <summary>
-    /// Around a call that may last: its token is cancelled when the caller goes, when the node stops, and when the leader is lost
-    /// that the caller requires. It must do no harm when it is made again.
+    /// Runs a long-lived call, which must be safe to retry. Its token is cancelled when the caller disconnects, when
+    /// the node stops, and when the caller requires a leader and there is none.
     /// </summary>
     public async Task HoldAsync(ServerCallContext call, Func<CancellationToken, Task> serve)
     {
@@ -201,7 +201,7 @@ internal sealed class Backend(
         catch (Exception fault) when ((end.IsCancellationRequested || call.CancellationToken.IsCancellationRequested)
             && fault is OperationCanceledException or PaxiException)
         {
-            // A caller that has gone hears neither.
+            // If the caller has disconnected, the choice of error does not matter.
             throw _stopping.IsCancellationRequested ? Errors.Stopped : Errors.NoLeader;
         }
         catch (PaxiException fault)
@@ -215,7 +215,7 @@ internal sealed class Backend(
         }
     }
 
-    /// <summary>Calls that last end now, all others soon, each with a status that says what is known of it.</summary>
+    /// <summary>Ends long-lived calls now and the others soon, each with a status that reflects its outcome.</summary>
     public Task StopAsync()
     {
         _givingUp.CancelAfter(StopTimeout);

@@ -4,7 +4,7 @@ using Paxi.Node.Etcd.Messages;
 
 namespace Paxi.Node.Etcd;
 
-/// <summary>The service Cluster: the replicas as this node knows them. One that runs without a vote is a learner.</summary>
+/// <summary>etcd's Cluster service. It lists the known replicas, and reports non-voting ones as learners.</summary>
 internal sealed class ClusterService(Backend backend) : Cluster.ClusterBase
 {
     public override async Task<MemberListResponse> MemberList(MemberListRequest request, ServerCallContext context)

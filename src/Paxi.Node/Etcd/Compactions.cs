@@ -8,14 +8,17 @@ using Paxi.Actors.StoreGates;
 
 namespace Paxi.Node.Etcd;
 
-/// <summary>In etcd a compaction ends no watch that keeps up, and users compact up to the newest revision.</summary>
+/// <summary>
+/// Compacts the history once the watches have read it. In etcd, a compaction does not cancel a watch that keeps up, so
+/// its users compact up to the newest revision.
+/// </summary>
 internal static class Compactions
 {
     /// <summary>The first pause also lets a watch that was just created reach its replica.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
     /// <returns>The store's revision.</returns>
-    /// <exception cref="RpcException">It is not done.</exception>
+    /// <exception cref="RpcException">The compaction did not succeed.</exception>
     public static async Task<long> DoAsync(Backend backend, long revision, ServerCallContext call)
     {
         var half = (EtcdCall.Of(call).TimeLeft / 2) ?? Compact.Grace;

@@ -16,7 +16,8 @@ using static Paxi.Node.Etcd.EtcdMethod;
 namespace Paxi.Node.Etcd;
 
 /// <summary>
-/// What gRPC and the JSON gateway share: the methods, their permissions, the memory budgets, and the status of a call.
+/// Runs etcd calls for both gRPC and the JSON gateway: finds the method, checks permissions, reserves memory, and
+/// determines the status.
 /// </summary>
 internal sealed partial class Dispatcher
 {

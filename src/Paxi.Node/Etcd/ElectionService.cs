@@ -6,7 +6,7 @@ using Paxi.Node.Etcd.Messages;
 
 namespace Paxi.Node.Etcd;
 
-/// <summary>The service Election: a lock whose key has a value.</summary>
+/// <summary>etcd's Election service. An election is a lock whose key has a value.</summary>
 internal sealed class ElectionService(Backend backend, LockService locks) : Election.ElectionBase
 {
     /// <summary>For the large values that waiting candidates hold, and again for those that observers hold.</summary>
@@ -57,7 +57,7 @@ internal sealed class ElectionService(Backend backend, LockService locks) : Elec
         var leader = result.Entries is [var entry] ? entry : null;
         if (leader?.Key.IndexOf('/', name.Length + 1) >= 0)
         {
-            // That is of an election further down, for which Campaign does not wait either.
+            // That key belongs to an election with a nested name, which Campaign ignores too.
             await backend.HoldAsync(context, async cancellation => leader = await backend.Client.LeaderAsync(name, cancellation));
         }
 

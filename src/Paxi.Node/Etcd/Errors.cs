@@ -4,7 +4,7 @@ using Paxi.Actors.Store;
 
 namespace Paxi.Node.Etcd;
 
-/// <summary>The errors that clients of etcd know. They tell them by the whole text, so nothing is added to one.</summary>
+/// <summary>The errors that etcd clients recognize. They compare the whole text, so nothing may be added.</summary>
 internal static class Errors
 {
     private const string TimedOut = "etcdserver: request timed out";
@@ -57,12 +57,12 @@ internal static class Errors
 
     public static RpcException Of(StatusCode code, string text) => new(new Status(code, text));
 
-    /// <summary>For a command that is not done.</summary>
-    /// <param name="isRepeatable">Whether it does no harm when it takes effect twice.</param>
+    /// <summary>Returns the error for a command that did not succeed.</summary>
+    /// <param name="isRepeatable">Whether the command is safe to execute twice.</param>
     public static RpcException Of(Reply reply, bool isRepeatable) => reply switch
     {
-        // dotnet-etcd sends again whatever ends as Unavailable, and clientv3 what ends as DeadlineExceeded or Cancelled before its
-        // own time is up. Neither does after Unknown, and clientv3 takes the text for its ErrTimeout, which may have had an effect.
+        // dotnet-etcd retries Unavailable, and clientv3 retries DeadlineExceeded and Cancelled before its own deadline.
+        // Neither retries Unknown, and clientv3 maps this text to ErrTimeout, which means an unknown outcome.
         { Outcome: not Outcome.Failed } => Of(isRepeatable ? StatusCode.Unavailable : StatusCode.Unknown, TimedOut),
         { Store: StoreRefusal refusal } => Of(refusal.Fault, reply.Error),
         _ => OfFailure(reply.FailureKind, reply.Error),
@@ -83,7 +83,7 @@ internal static class Errors
         _ => Invalid($"paxi: {line}"),
     };
 
-    /// <summary>It certainly had no effect; Unavailable where sending it again may help.</summary>
+    /// <summary>Maps a failure that certainly had no effect. The code is Unavailable if a retry may help.</summary>
     private static RpcException OfFailure(FailureKind kind, string? line) => kind switch
     {
         FailureKind.Overloaded => TooManyRequests,

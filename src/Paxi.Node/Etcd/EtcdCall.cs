@@ -18,7 +18,7 @@ internal sealed class EtcdCall : ServerCallContext, IDisposable
 {
     private const string TimeoutHeader = "grpc-timeout";
 
-    /// <summary>Timers support little more.</summary>
+    /// <summary>This is close to the longest delay that .NET timers support.</summary>
     private static readonly TimeSpan MaxTimeout = TimeSpan.FromDays(40);
 
     private readonly Lock _lock = new();

@@ -5,7 +5,7 @@ using Paxi.Node.Etcd.Messages;
 
 namespace Paxi.Node.Etcd;
 
-/// <summary>The service KV: each request is one command of the store, but for ranges that are larger than a page.</summary>
+/// <summary>etcd's KV service. Each request is one store command, unless its result exceeds a page.</summary>
 internal sealed class KvService(Backend backend) : KV.KVBase
 {
     private readonly WholeRanges _ranges = new(backend);

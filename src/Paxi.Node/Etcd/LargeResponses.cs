@@ -7,13 +7,13 @@ namespace Paxi.Node.Etcd;
 /// Bounds the memory of responses that are assembled from pages. A response reserves <see cref="MaxBytes"/> while its
 /// size is unknown, so that growing responses cannot deadlock. It then keeps only its size until it is sent.
 /// </summary>
-/// <param name="totalBytes">For all responses. There is always room for two.</param>
+/// <param name="totalBytes">The budget for all responses. It is raised if needed, so that two fit.</param>
 internal sealed class LargeResponses(int totalBytes = LargeResponses.FullBytes)
 {
     /// <summary>The total with a large heap.</summary>
     public const int FullBytes = 256 << 20;
 
-    /// <summary>Of the keys and values in one. Only one response at a time may be larger.</summary>
+    /// <summary>The usual limit of a response's keys and values. Only one response at a time may exceed it.</summary>
     public const long MaxBytes = 64 << 20;
 
     /// <summary>A protobuf message has less than 2 GiB. This leaves room for the framing of the entries.</summary>
@@ -28,7 +28,7 @@ internal sealed class LargeResponses(int totalBytes = LargeResponses.FullBytes)
     /// <summary>A client must take a response at this rate, after the first 30 seconds.</summary>
     private const double MinBytesPerSecond = 16 << 20;
 
-    /// <summary>Then the call is reset, so that one who does not read keeps nobody else waiting.</summary>
+    /// <summary>After this time the call is reset, so that a client that does not read cannot block others.</summary>
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(30);
 
     private readonly Channel<bool> _units =
@@ -41,10 +41,10 @@ internal sealed class LargeResponses(int totalBytes = LargeResponses.FullBytes)
     /// <param name="memoryBytes">The heap that the replica may use.</param>
     public static long LimitFor(long memoryBytes) => Math.Clamp(memoryBytes / 4, MaxBytes, MaxMessageBytes);
 
-    /// <summary>Ends a call whose client does not read. Clients take a watch up again after that.</summary>
+    /// <summary>Aborts a call whose client does not read. Clients resume their watches afterwards.</summary>
     public static void Reset(ServerCallContext call) => EtcdCall.Of(call).Abort();
 
-    /// <returns>To be disposed of once, before the call is over.</returns>
+    /// <returns>The reservation. Dispose of it once, before the call ends.</returns>
     public async Task<Place> EnterAsync(ServerCallContext call, CancellationToken cancellation)
     {
         // One call at a time collects units, or several could each hold a part and wait for the rest.
@@ -122,7 +122,7 @@ internal sealed class LargeResponses(int totalBytes = LargeResponses.FullBytes)
             }
         }
 
-        /// <summary>A response of a stream was taken, so the time begins anew for the next.</summary>
+        /// <summary>Restarts the timeout after the client has received one response of a stream.</summary>
         public void Renew() => ResetAfter(ResponseTimeout);
 
         public void Dispose()
@@ -146,7 +146,7 @@ internal sealed class LargeResponses(int totalBytes = LargeResponses.FullBytes)
             _held = units;
         }
 
-        /// <summary>A call that was aborted disposes of its place while its method may still run.</summary>
+        /// <summary>A call that was aborted disposes of its reservation while its method may still run.</summary>
         private void ResetAfter(TimeSpan time)
         {
             lock (_gate)

@@ -6,15 +6,15 @@ using Paxi.Node.Etcd.Messages;
 
 namespace Paxi.Node.Etcd;
 
-/// <summary>The service Lease.</summary>
+/// <summary>etcd's Lease service, on the leases of the store.</summary>
 internal sealed class LeaseService(Backend backend) : Lease.LeaseBase
 {
-    /// <summary>These two as in etcd with its defaults.</summary>
+    /// <summary>The minimum and maximum time to live are the same as etcd's defaults.</summary>
     private const long LeastSeconds = 2;
 
     private const long MostSeconds = 9_000_000_000;
 
-    /// <summary>Of one stream; it is not read further while so many keep-alives wait for their answers.</summary>
+    /// <summary>A stream is not read further while this many of its keep-alives are unanswered.</summary>
     private const int MaxUnanswered = 4 * RenewLeases.MaxIds;
 
     /// <summary>The number of leases whose remaining time one call reads at once.</summary>
@@ -128,7 +128,7 @@ internal sealed class LeaseService(Backend backend) : Lease.LeaseBase
         ? _renewals
         : new Renewals(ids => backend.SendAsync(new RenewLeases(ids), call));
 
-    /// <summary>However it ends, that is told through the channel, behind what was read.</summary>
+    /// <summary>Reads the requests. The channel reports their end or an error after the last one.</summary>
     private static async Task ReadAsync(
         IAsyncStreamReader<LeaseRequest> requests, Renewals renewals, ChannelWriter<Renewal> unanswered,
         CancellationToken cancellation)
@@ -154,7 +154,7 @@ internal sealed class LeaseService(Backend backend) : Lease.LeaseBase
         await foreach (var renewal in unanswered.ReadAllAsync(cancellation))
         {
             var result = (RenewResult)backend.Done(await renewal.Reply.WaitAsync(cancellation), isRepeatable: true).Store!;
-            // The answers of one command leave together.
+            // The responses to one batched command are flushed together.
             var isMoreReady = unanswered.TryPeek(out var next) && next.Reply == renewal.Reply;
             responses.WriteOptions = isMoreReady ? Buffered : null;
             var (header, seconds) = (backend.Header(result.Revision), Seconds(result.TimesToLive[renewal.Index]));

@@ -6,10 +6,10 @@ using Paxi.Node.Etcd.Messages.Locks;
 
 namespace Paxi.Node.Etcd;
 
-/// <summary>The service Lock, on the queue that Paxi's own locks and those of etcd's clients stand in.</summary>
+/// <summary>etcd's Lock service. It shares its wait queue with Paxi's own locks and those of etcd's clients.</summary>
 internal sealed class LockService(Backend backend) : Messages.Locks.Lock.LockBase
 {
-    /// <summary>Of the lease that a caller gets who names none, as in etcd. Nobody renews it.</summary>
+    /// <summary>The time to live of the lease for a caller that names none, as in etcd. It is not renewed.</summary>
     private static readonly TimeSpan OwnLease = TimeSpan.FromSeconds(60);
 
     private static readonly TimeSpan RevokeTimeout = TimeSpan.FromSeconds(1);

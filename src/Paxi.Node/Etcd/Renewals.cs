@@ -4,20 +4,20 @@ using Paxi.Actors.Store;
 namespace Paxi.Node.Etcd;
 
 /// <summary>
-/// Puts the keep-alives of all streams into few commands: those that come while others are under way go together. Thread-safe.
-/// What waits is bounded by the streams, and by the client for all of them.
+/// Batches the lease keep-alives of all streams: those that arrive while commands are in flight share the next command.
+/// Each stream limits its own pending keep-alives, and the client limits the total. Thread-safe.
 /// </summary>
-/// <param name="send">Renews these leases; throws nothing for an outcome.</param>
+/// <param name="send">Renews the leases. It returns failures in the reply instead of throwing.</param>
 internal sealed class Renewals(Func<IReadOnlyList<long>, Task<Reply>> send)
 {
-    /// <summary>A command that is not full waits while so many are under way.</summary>
+    /// <summary>A partial batch waits while this many commands are in flight.</summary>
     private const int MaxUnderWay = 2;
 
     private readonly Lock _gate = new();
     private Batch? _open;
     private int _underWay;
 
-    /// <summary>The command is sent after this call has begun, so the lease lasts as long as its client reckons.</summary>
+    /// <summary>Joins only an unsent batch, so the lease lasts at least as long as its client assumes.</summary>
     public Renewal Add(long id)
     {
         Renewal renewal;
@@ -71,6 +71,6 @@ internal sealed class Renewals(Func<IReadOnlyList<long>, Task<Reply>> send)
 }
 
 /// <summary>One keep-alive.</summary>
-/// <param name="Reply">Of the command that it goes with.</param>
-/// <param name="Index">Its place in that.</param>
+/// <param name="Reply">The reply to its batch.</param>
+/// <param name="Index">Its position in the batch.</param>
 internal readonly record struct Renewal(long Id, Task<Reply> Reply, int Index);

@@ -7,7 +7,7 @@ using Paxi.Node.Etcd.Messages;
 namespace Paxi.Node.Etcd;
 
 /// <summary>
-/// From requests of etcd to commands of the store. Each method throws an <see cref="RpcException"/> for a wrong one.
+/// Converts etcd requests to store commands. An invalid request throws an <see cref="RpcException"/>.
 /// </summary>
 internal static class Requests
 {
@@ -59,7 +59,7 @@ internal static class Requests
             [.. request.Failure.Select(operation => Of(operation, left))]);
     }
 
-    /// <summary>Whether it may write, whichever way its conditions go.</summary>
+    /// <summary>Whether any branch of the operation writes.</summary>
     public static bool Writes(StoreOperation operation) =>
         operation is Conditional nested ? nested.Then.Any(Writes) || nested.Else.Any(Writes) : operation is not Scan;
 

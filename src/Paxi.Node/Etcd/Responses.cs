@@ -4,7 +4,7 @@ using Paxi.Node.Etcd.Messages;
 
 namespace Paxi.Node.Etcd;
 
-/// <summary>From results of the store to responses of etcd. Values are not copied: nobody changes those of a result.</summary>
+/// <summary>Converts store results to etcd responses. Values are not copied, because they are never modified.</summary>
 internal static class Responses
 {
     public static ByteString Bytes(string key) => UnsafeByteOperations.UnsafeWrap(KeyEncoding.GetBytes(key));
@@ -43,7 +43,7 @@ internal static class Responses
         PrevKv = change.Previous is { } previous ? Of(previous) : null,
     };
 
-    /// <summary>About what an entry takes in a response.</summary>
+    /// <summary>The approximate size of an entry in a response.</summary>
     public static long Size(StoreEntry? entry) => entry is null ? 0 : entry.Key.Length + entry.Value.Length + 32;
 
     public static bool HasWritten(StoreResult result) =>

@@ -6,11 +6,11 @@ using Paxi.Actors.Store;
 
 namespace Paxi.Node.Etcd;
 
-/// <summary>What a protocol without revisions can do of KV: the operations that are a get, a set or a delete.</summary>
+/// <summary>The part of etcd's KV service that works without revisions: get, put and delete of a single key.</summary>
 internal static class SingleKeys
 {
-    /// <summary>Null for an operation that needs more.</summary>
-    /// <param name="knowsPrevious">Whether a write of this protocol tells what it has replaced.</param>
+    /// <summary>Returns the equivalent single-key command, or null if there is none.</summary>
+    /// <param name="knowsPrevious">Whether a write of this protocol returns the previous value.</param>
     public static KeyCommand? Command(StoreOperation operation, bool knowsPrevious) => operation switch
     {
         Scan { Revision: 0, MinModRevision: 0, MaxModRevision: 0, MinCreateRevision: 0, MaxCreateRevision: 0 } scan
@@ -21,7 +21,7 @@ internal static class SingleKeys
         _ => null,
     };
 
-    /// <param name="reply">Of the <see cref="Command"/> for that operation, which is done.</param>
+    /// <param name="reply">The successful reply to the operation's <see cref="Command"/>.</param>
     public static StoreResult Result(StoreOperation operation, string key, Reply reply)
     {
         StoreEntry[] found = reply is { IsValueKnown: true, Value: { } value } ? [new StoreEntry(key, value, 0, 0, 1, 0)] : [];

@@ -6,9 +6,7 @@ using Paxi.Node.Export;
 
 namespace Paxi.Node.Etcd;
 
-/// <summary>
-/// Sends what is written to it as the responses of Snapshot, and ends it so that <c>etcdctl snapshot save</c> believes it.
-/// </summary>
+/// <summary>Sends its bytes as Snapshot responses, with the checksum that <c>etcdctl snapshot save</c> needs.</summary>
 internal sealed class SnapshotStream(IServerStreamWriter<SnapshotResponse> responses, LargeResponses.Place place) : Stream
 {
     private const int MaxResponseBytes = 256 << 10;
@@ -26,7 +24,7 @@ internal sealed class SnapshotStream(IServerStreamWriter<SnapshotResponse> respo
 
     public override long Position { get => _written; set => throw new NotSupportedException(); }
 
-    /// <summary>Newlines up to a whole block, then the SHA-256 of all before.</summary>
+    /// <summary>Pads with newlines to a whole block, and appends the SHA-256 of all preceding bytes.</summary>
     public async Task SealAsync(CancellationToken cancellation)
     {
         await WriteAsync(ExportFile.Padding(_written), cancellation);

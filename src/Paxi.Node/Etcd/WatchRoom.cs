@@ -4,25 +4,25 @@ using Paxi.Node.Budgets;
 namespace Paxi.Node.Etcd;
 
 /// <summary>
-/// Bounds the events that the watchers of one stream have read and not sent yet: a share of what those of the whole node may hold.
+/// One watch stream's share of the node's memory budget for events that have been read but not yet sent.
 /// </summary>
 /// <param name="node">The units of <see cref="NodeMemory.Events"/>.</param>
 internal sealed class WatchRoom(ConcurrencyLimiter node) : IDisposable
 {
-    /// <summary>Less than one is not counted: a watcher itself takes about as much.</summary>
+    /// <summary>Batches below one unit are not counted, because a watcher itself takes about as much memory.</summary>
     private const int UnitBytes = MemoryBudget.UnitBytes;
 
     private const int StreamUnits = (32 << 20) / UnitBytes;
 
     private readonly ConcurrencyLimiter _share = Limiter(StreamUnits);
 
-    /// <summary>Whether it holds some, while watchers wait for the node's.</summary>
+    /// <summary>Whether this stream holds memory while watchers are waiting for the node's budget.</summary>
     public bool IsInTheWay =>
         _share.GetStatistics()!.CurrentAvailablePermits < StreamUnits && node.GetStatistics()!.CurrentQueuedCount > 0;
 
     public static bool IsCounted(long bytes) => bytes >= UnitBytes;
 
-    /// <returns>Null when there is none, or others wait for it.</returns>
+    /// <returns>Null if too little memory is free, or other watchers are waiting for it.</returns>
     public Taken? TryTake(long bytes)
     {
         var own = _share.AttemptAcquire(Units(bytes));
@@ -35,7 +35,7 @@ internal sealed class WatchRoom(ConcurrencyLimiter node) : IDisposable
         return null;
     }
 
-    /// <summary>In the order of arrival.</summary>
+    /// <summary>Waits for memory, in order of arrival.</summary>
     public async Task<Taken> TakeAsync(long bytes, CancellationToken cancellation)
     {
         var own = await _share.AcquireAsync(Units(bytes), cancellation);

@@ -4,10 +4,10 @@ using Paxi.Node.Etcd.Messages;
 
 namespace Paxi.Node.Etcd;
 
-/// <summary>The service Watch.</summary>
+/// <summary>etcd's Watch service. It holds the limits that all watch streams of this node share.</summary>
 internal sealed class WatchService(Backend backend, CallGuard guard) : Watch.WatchBase
 {
-    /// <summary>Of all streams of this node.</summary>
+    /// <summary>The limit for all streams of this node together.</summary>
     public const int MaxWatchers = 100_000;
 
     private int _watchers;

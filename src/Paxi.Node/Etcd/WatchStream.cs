@@ -8,19 +8,19 @@ using Paxi.Node.Etcd.Messages;
 namespace Paxi.Node.Etcd;
 
 /// <summary>
-/// One call of Watch with its watchers. Requests are answered in their order, by which clients tell whose answer it is. Nothing is
-/// queued for a listener: while it does not read, its watchers stand still at their revisions.
+/// One call of etcd's Watch method, with its watchers. Requests are answered in order, which is how clients match the
+/// responses. Events are not queued: while the client does not read, its watchers pause at their revisions.
 /// </summary>
 internal sealed class WatchStream(
     Backend backend, WatchService service, IServerStreamWriter<WatchResponse> responses, ServerCallContext call,
     CancellationToken cancellation) : IDisposable
 {
-    /// <summary>Of a response that is for no watcher, or for all.</summary>
+    /// <summary>The watch ID of a response that concerns no watcher, or all of them.</summary>
     private const long NoId = -1;
 
     private static readonly ByteString LeastKey = ByteString.CopyFrom(0);
 
-    /// <summary>A listener that takes no response for so long is reset, if other watchers wait for the room that it holds.</summary>
+    /// <summary>A stream that is not read for this long is reset, if other watchers wait for its memory.</summary>
     private static readonly TimeSpan SendTimeout = TimeSpan.FromSeconds(5);
 
     private readonly ConcurrentDictionary<long, (Watcher Watcher, Task Running)> _watchers = new(concurrencyLevel: 1, capacity: 1);
@@ -30,7 +30,7 @@ internal sealed class WatchStream(
     private ExceptionDispatchInfo? _fault;
     private long _nextId;
 
-    /// <summary>The highest that a response has named.</summary>
+    /// <summary>The highest revision that has been sent in a response.</summary>
     private long _revision;
 
     public WatchRoom Room { get; } = new(service.Room);
@@ -50,7 +50,7 @@ internal sealed class WatchStream(
                 });
             }
 
-            // Who has nothing more to ask still listens.
+            // A client that has closed its request stream still receives events.
             await Task.Delay(Timeout.Infinite, _end.Token);
         }
         catch (OperationCanceledException) when (_fault is not null)
@@ -64,7 +64,7 @@ internal sealed class WatchStream(
         }
     }
 
-    /// <summary>One after the other, with no response of another watcher between them.</summary>
+    /// <summary>Sends the parts in order, with no response of another watcher between them.</summary>
     public async ValueTask WriteAsync(params WatchResponse[] parts)
     {
         await _writing.WaitAsync(_end.Token);
@@ -168,7 +168,7 @@ internal sealed class WatchStream(
         }
         catch (Exception fault)
         {
-            // The stream ends with it, and its client takes all watches up where they were.
+            // A failed watcher ends the stream. The client then resumes all its watches from their last revisions.
             if (!_end.IsCancellationRequested)
             {
                 _fault = ExceptionDispatchInfo.Capture(fault);
@@ -194,8 +194,8 @@ internal sealed class WatchStream(
     }
 
     /// <summary>
-    /// Clients go on from the revision of such a response after a break, so it must be neither ahead of a watcher nor behind one.
-    /// Where no revision is right for all, each answers for itself once it has come to the present.
+    /// Answers a progress request. Clients resume from the reported revision, so it must be neither ahead of nor behind
+    /// any watcher. If no revision fits all watchers, each responds separately once it has caught up.
     /// </summary>
     private async Task TellProgressAsync()
     {

@@ -5,23 +5,26 @@ using Paxi.Node.Etcd.Messages;
 
 namespace Paxi.Node.Etcd;
 
-/// <summary>One watch of a stream, on one of the node's client, which reads the changes once for all that keep up.</summary>
-/// <param name="from">The first revision that it tells of.</param>
+/// <summary>
+/// One watch of an etcd watch stream. It uses the node's client, which reads each change only once for all watchers
+/// that are caught up.
+/// </summary>
+/// <param name="from">The first revision to report.</param>
 internal sealed class Watcher(
     Backend backend, WatchStream stream, WatchCreateRequest request, long id, long from, CancellationToken end)
 {
-    /// <summary>As in etcd.</summary>
+    /// <summary>The size at which responses are fragmented, as in etcd.</summary>
     private const int FragmentBytes = 3 << 19;
 
-    /// <summary>The most that the store gives at once.</summary>
+    /// <summary>The size of the largest batch that the store returns.</summary>
     private const int PageBytes = 2 << 20;
 
     private const int BytesOfChange = 256;
 
-    /// <summary>A watcher that asked for progress gets it at the first batch or beat after this silence.</summary>
+    /// <summary>If requested, a progress notification follows the first batch after this much idle time.</summary>
     private static readonly TimeSpan ProgressAfter = TimeSpan.FromSeconds(4.5);
 
-    /// <summary>How often it learns how far the store has come without a change in its range.</summary>
+    /// <summary>How often the watcher learns the store's revision while its range does not change.</summary>
     private static readonly TimeSpan Beat = TimeSpan.FromSeconds(1);
 
     private readonly bool _wantsPuts = !request.Filters.Contains(WatchCreateRequest.Types.Filter.NoPut);
@@ -32,10 +35,10 @@ internal sealed class Watcher(
     private long _owed = long.MaxValue;
     private long _respondedAt = Stopwatch.GetTimestamp();
 
-    /// <summary>Held while it puts a revision together that is larger than a page.</summary>
+    /// <summary>The memory reserved while assembling a revision that is larger than a page.</summary>
     private LargeResponses.Place? _place;
 
-    /// <summary>Held for any other batch until that is sent, and for one that is being read again.</summary>
+    /// <summary>The memory reserved for any other batch until it is sent, or for one that is read again.</summary>
     private WatchRoom.Taken? _room;
 
     public long Id => id;
@@ -43,10 +46,10 @@ internal sealed class Watcher(
     /// <inheritdoc cref="WatchOptions.BeginsLocally"/>
     public bool BeginsLocally { get; init; }
 
-    /// <summary>Whether it has told all up to that revision, and begins no later than behind it.</summary>
+    /// <summary>Whether it has sent all events up to that revision, and starts no later than the next one.</summary>
     public bool IsAt(long revision) => from - 1 <= revision && revision <= Volatile.Read(ref _told);
 
-    /// <summary>It tells its revision when it has come to that one.</summary>
+    /// <summary>Requests a progress notification once the watcher has reached that revision.</summary>
     public void OweProgress(long revision)
     {
         revision = Math.Max(revision, from - 1);
@@ -56,7 +59,7 @@ internal sealed class Watcher(
 
     public void Cancel() => _cancelled.TrySetResult();
 
-    /// <summary>Returns when it is cancelled, or has told that it cannot go on.</summary>
+    /// <summary>Sends events until the watcher is cancelled, or has reported that it cannot continue.</summary>
     public async Task RunAsync(KeyRange range)
     {
         using var own = CancellationTokenSource.CreateLinkedTokenSource(end);
@@ -69,7 +72,7 @@ internal sealed class Watcher(
         }
         catch (OperationCanceledException) when (_cancelled.Task.IsCompleted)
         {
-            // The stream tells that.
+            // WatchStream sends the response to the cancellation.
         }
         catch (PaxiException fault) when (fault.Reply.Store is StoreRefusal { Fault: StoreFault.Compacted } refusal)
         {
@@ -81,7 +84,7 @@ internal sealed class Watcher(
         }
     }
 
-    /// <summary>About what they take of memory, with their events.</summary>
+    /// <summary>Estimates the memory of the changes and of the events made from them.</summary>
     private static long SizeOf(IReadOnlyList<KeyChange> changes)
     {
         var bytes = 0L;
@@ -98,7 +101,7 @@ internal sealed class Watcher(
     {
         try
         {
-            // What there is no room for is not kept, but read again when there is.
+            // A batch that does not fit the memory budget is dropped, and read again once memory is reserved.
             while (true)
             {
                 var lacking = await FollowAsync(range, cancellation);
@@ -112,7 +115,7 @@ internal sealed class Watcher(
         }
     }
 
-    /// <returns>The bytes of a batch for which there was no room.</returns>
+    /// <returns>The size of the batch that did not fit the memory budget.</returns>
     private async Task<long> FollowAsync(KeyRange range, CancellationToken cancellation)
     {
         var options = new WatchOptions
@@ -141,8 +144,8 @@ internal sealed class Watcher(
             bytes += AddEvents(batch.Changes, response);
             var memory = bytes + ((long)response.Events.Count * BytesOfChange);
 
-            // After a break clients go on behind the last event's revision, so that is sent whole or not at all.
-            // One whose events are filtered out keeps its place too: without room for a later page it would begin anew.
+            // Clients resume after the last event's revision, so a revision is sent completely or not at all. Even one
+            // with only filtered events keeps its reservation, or a later page that does not fit would restart it.
             if (unfinished > batch.Revision)
             {
                 if (bytes > LargeResponses.MaxBytes || memory > backend.MaxResponseBytes)
@@ -179,7 +182,7 @@ internal sealed class Watcher(
         throw new UnreachableException("a watch ends only by an exception");
     }
 
-    /// <returns>About what they take in the response.</returns>
+    /// <returns>The approximate size of the added events.</returns>
     private long AddEvents(IReadOnlyList<KeyChange> changes, WatchResponse response)
     {
         var bytes = 0L;
@@ -212,7 +215,7 @@ internal sealed class Watcher(
         _room = null;
     }
 
-    /// <summary>As compacted, after which clients load their range again.</summary>
+    /// <summary>Cancels the watch as compacted, which makes clients reload their range.</summary>
     private ValueTask EndAsync(long oldest, string reason = "") => stream.WriteAsync(new WatchResponse
     {
         // A client that resumed from a revision here would miss the compacted events.

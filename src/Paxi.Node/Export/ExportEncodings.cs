@@ -6,7 +6,7 @@ using Paxi.Node.Migration;
 
 namespace Paxi.Node.Export;
 
-/// <summary>Recognizes by its first bytes how an export was saved, or what a file is instead.</summary>
+/// <summary>Detects from its first bytes how an export is encoded, or that the file is of another type.</summary>
 internal static class ExportEncodings
 {
     public const string DamagedGzip = "its gzip data is damaged or truncated";

@@ -9,7 +9,7 @@ internal sealed class ExportLines(Stream source) : IDisposable
 {
     private const int Block = ExportFile.BlockBytes;
 
-    /// <summary>A byte takes at most six in JSON.</summary>
+    /// <summary>JSON escaping expands a byte to at most six bytes.</summary>
     private const int MaxLineBytes = (6 * (KeyValueStore.MaxLargeValueBytes + KeyValueStore.MaxLargeKeyBytes)) + 1024;
 
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
@@ -39,7 +39,7 @@ internal sealed class ExportLines(Stream source) : IDisposable
             int end;
             while ((end = _unread.Span.IndexOf(_lineEnd)) < 0 && Fill())
             {
-                // Until the line is whole, or the file at its end.
+                // Reads until the line is complete or the file ends.
             }
 
             if (_unread.IsEmpty)
@@ -63,7 +63,7 @@ internal sealed class ExportLines(Stream source) : IDisposable
         const int longestSeal = Block + SHA256.HashSizeInBytes;
         while (_unread.Length <= longestSeal && Fill())
         {
-            // Until the whole checksum is there, or more than one can take.
+            // Reads until the file ends, or the rest is too long to be padding and a checksum.
         }
 
         var padding = _unread.Length - SHA256.HashSizeInBytes;
@@ -98,7 +98,7 @@ internal sealed class ExportLines(Stream source) : IDisposable
     {
         while (_unread.Length < Block && Fill())
         {
-            // Until there is more than a header.
+            // Reads until the buffer holds more than a header.
         }
 
         _unread = _unread[(_unread.Span.StartsWith(Encoding.UTF8.Preamble) ? Encoding.UTF8.Preamble.Length : 0)..];

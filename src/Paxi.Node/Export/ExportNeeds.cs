@@ -7,7 +7,7 @@ using Paxi.Shared;
 
 namespace Paxi.Node.Export;
 
-/// <summary>What the keys of a file need from the cluster that gets them. Keys with a lease are not written.</summary>
+/// <summary>The features and space that a cluster needs to import a file. Keys with a lease are not imported.</summary>
 internal sealed class ExportNeeds
 {
     private const string OffsetKey = "%offset";
@@ -24,7 +24,7 @@ internal sealed class ExportNeeds
     /// <summary>The prefixes of the journals of Paxi.Persistence that have keys in the file.</summary>
     public IReadOnlySet<string> Journals => _journals;
 
-    /// <summary>Those that were saved while a restore or an import was unfinished.</summary>
+    /// <summary>The journals that were saved while a restore or an import was unfinished.</summary>
     public IReadOnlySet<string> UnfinishedJournals => _unfinished;
 
     /// <summary>Why a protocol without a total order cannot store the keys; null if it can.</summary>

@@ -7,8 +7,8 @@ using Paxi.Actors.Store;
 namespace Paxi.Node.Export;
 
 /// <summary>
-/// Reads an <see cref="ExportFile"/> once, from its beginning; also as <c>etcdctl snapshot save</c> gets it, filled up with newlines
-/// to a multiple of 512 bytes and followed by the SHA-256 of all that. What is wrong is an <see cref="InvalidDataException"/>.
+/// Reads an <see cref="ExportFile"/> in one pass. It may end with padding to a multiple of 512 bytes and a SHA-256, as
+/// from <c>etcdctl snapshot save</c>. Invalid content throws an <see cref="InvalidDataException"/>.
 /// </summary>
 internal sealed class ExportReader(Stream source)
 {
@@ -21,7 +21,7 @@ internal sealed class ExportReader(Stream source)
     public static bool IsUnknownFormat(Exception problem) =>
         problem is InvalidDataException && problem.Message.EndsWith(HeaderForm, StringComparison.Ordinal);
 
-    /// <summary>Reads all and keeps nothing.</summary>
+    /// <summary>Validates the whole file without keeping its keys.</summary>
     public ExportSummary Check() => Check(inspect: null);
 
     /// <param name="inspect">Sees each key.</param>
@@ -213,7 +213,7 @@ internal sealed class ExportReader(Stream source)
     };
 }
 
-/// <param name="IsLeased">It was to end with a lease.</param>
+/// <param name="IsLeased">Whether the key was attached to a lease.</param>
 internal sealed record ExportedKey(string Key, byte[] Value, bool IsLeased)
 {
     /// <summary>The ID of the lease, for a writer; a reader leaves it 0.</summary>

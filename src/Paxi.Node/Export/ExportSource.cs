@@ -22,7 +22,7 @@ internal sealed class ExportSource(FileStream file) : IDisposable
         }
     }
 
-    /// <exception cref="InvalidDataException">It is no complete export.</exception>
+    /// <exception cref="InvalidDataException">The file is not a complete export.</exception>
     public ExportSummary Check()
     {
         file.Position = 0;

@@ -45,7 +45,7 @@ internal sealed class LockImport(Func<Command, Task<Reply>> send, LockFloor? flo
             return reply;
         }
 
-        // It is no record, or the store offers no conditions, and therefore has no fence floor.
+        // The value is not a lock record, or the store has no conditions and therefore has no fence floor.
         var read = await send(new Get(entry.Key) { Mode = ReadMode.Log });
         if (read is { Outcome: Outcome.Done, Value: { } stored } && !(isState && Follows(entry.Value, stored)))
         {

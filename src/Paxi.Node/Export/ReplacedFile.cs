@@ -3,8 +3,8 @@ using Paxi.Actors.Journal;
 namespace Paxi.Node.Export;
 
 /// <summary>
-/// A file that takes the place of an earlier one only when it is whole and on the disk, and that only its owner may read. A pipe
-/// or a device is written directly.
+/// Writes a file that replaces the previous one only once it is complete and flushed to disk. Only its owner may read
+/// it. A pipe or a device is written directly.
 /// </summary>
 internal sealed class ReplacedFile : IDisposable
 {

@@ -58,7 +58,7 @@ internal sealed class RestoreInput : IDisposable
     public ExportSource OpenExport() => new(Seekable());
 
     /// <summary>Checks an export in one pass, so that a pipe needs no temporary file.</summary>
-    /// <exception cref="InvalidDataException">It is no complete export.</exception>
+    /// <exception cref="InvalidDataException">The file is not a complete export.</exception>
     public ExportSummary VerifyExport() => ExportSource.Check(_bytes);
 
     public void Dispose()

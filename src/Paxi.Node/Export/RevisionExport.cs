@@ -4,8 +4,8 @@ using Paxi.Actors.Store;
 
 namespace Paxi.Node.Export;
 
-// A range of more than 2 MiB comes from the frozen state of one replica. If no replica sends that, the keys are
-// scanned instead, which fails if the revision is compacted before the scan ends.
+// A range of more than 2 MiB comes from a snapshot at one replica. If no replica sends that, the keys are scanned
+// instead, which fails if the revision is compacted before the scan ends.
 
 /// <summary>
 /// Reads a range from one replica as it is at <paramref name="minRevision"/> or a later one, in at least one page.
@@ -52,7 +52,7 @@ internal sealed class RevisionExport(IPaxiClient client, FrozenSource frozen, St
     {
         try
         {
-            // A sealed file passes for an etcd snapshot, which is of one instant.
+            // A file with a checksum serves as an etcd snapshot, so it must have a single revision.
             var page = await client.ScanPageAsync(scan, cancellation);
             return page.Revision > 0 || !isSealed ? page : throw new StoreRefusedException(new Reply
             {

@@ -4,15 +4,15 @@ using Paxi.Actors.Security;
 namespace Paxi.Node.Hosting;
 
 /// <summary>
-/// Warns of an own certificate that peers will refuse, and of certificates that expire soon. It uses a timer, because
-/// one may expire or be replaced while no connection is made.
+/// Warns if peers will refuse this node's certificate, or if a certificate expires soon. It uses a timer, because one
+/// may expire or be replaced while no connection is made.
 /// </summary>
 internal static class CertificateWatch
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
-    /// <summary>Looks at once, and then until the timer is disposed of; null without TLS.</summary>
-    /// <param name="replicas">Those that run here.</param>
+    /// <summary>Checks now, and then periodically until the timer is disposed of. Returns null without TLS.</summary>
+    /// <param name="replicas">The replicas in this process.</param>
     public static Timer? Start(TlsFiles? tls, IEnumerable<ReplicaAddress> replicas, Action<string> warn)
     {
         if (tls is null)

@@ -1,6 +1,6 @@
 namespace Paxi.Node.Hosting;
 
-/// <summary>The Akka.Cluster as one node sees it. A node is named by its address and the number of its incarnation.</summary>
+/// <summary>One node's view of Akka.Cluster. Each node is identified by its address and its incarnation UID.</summary>
 /// <param name="Heard">The members that it reaches, with itself; none while it is in no cluster.</param>
 /// <param name="Silent">The other members.</param>
 /// <param name="Removed">Those that it has seen removed. Releases up to 0.5.0 rejoin if they are among them.</param>
@@ -12,7 +12,7 @@ internal sealed record ClusterPicture(string Self, string[] Heard, string[] Sile
     /// <summary>How long the node has been running, in seconds. Releases up to 0.5.0 do not report it.</summary>
     public long Uptime { get; init; } = long.MaxValue;
 
-    /// <summary>Null for a text that is none.</summary>
+    /// <summary>Returns null if the text is malformed.</summary>
     public static ClusterPicture? Parse(string text) => text.Split('\n') is [var self, var heard, var silent, var removed]
         ? new ClusterPicture(self, Names(heard), Names(silent), Names(removed))
         {

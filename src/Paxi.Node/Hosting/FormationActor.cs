@@ -6,7 +6,7 @@ using Paxi.Actors.Membership;
 
 namespace Paxi.Node.Hosting;
 
-/// <summary>Gets this node into the Akka.Cluster of the voters, and tells other nodes how it sees that.</summary>
+/// <summary>Joins this node to the voters' Akka.Cluster, and reports its view of the members to other nodes.</summary>
 /// <remarks>
 /// In each round, it asks the voters for their members, and joins the voter that most of them list. A node that was
 /// removed unnoticed, or that is in a second cluster, therefore attracts no others, and a rolling restart unites them.

@@ -1,15 +1,15 @@
 namespace Paxi.Node.Hosting;
 
 /// <summary>
-/// Collects large garbage before the runtime would: that lets it grow as large as what lives, so a replica with 4 GB of values of 100 KB would take 8 to 12. Only in a program of Paxi's own; an application that has a
-/// replica in it decides for itself.
+/// Triggers garbage collections early. The runtime lets large garbage grow to the size of the live heap, so a replica
+/// with 4 GB of 100 KB values would use 8 to 12 GB. An application that embeds a replica does not use this.
 /// </summary>
 internal static class GarbageBound
 {
-    /// <summary>Less garbage than this is left to the runtime, bytes.</summary>
+    /// <summary>Less garbage than this many bytes is left to the runtime.</summary>
     private const long Least = 128 << 20;
 
-    /// <summary>The part of what lives that garbage may have.</summary>
+    /// <summary>Garbage may grow to the size of the live heap divided by this number.</summary>
     private const int Share = 4;
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
@@ -23,7 +23,7 @@ internal static class GarbageBound
             var live = last.HeapSizeBytes - last.FragmentedBytes;
             if (last.Index != asked && IsTooMuch(GC.GetTotalMemory(forceFullCollection: false) - live, live))
             {
-                // In the background: it stops nobody for longer than one that the runtime begins itself.
+                // A background collection pauses threads no longer than one that the runtime starts itself.
                 asked = last.Index;
                 GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
             }
@@ -32,11 +32,11 @@ internal static class GarbageBound
         }
     }
 
-    /// <param name="garbage">Bytes that were allocated since, most of them garbage.</param>
+    /// <param name="garbage">Bytes that were allocated since the last collection, most of them garbage.</param>
     /// <param name="live">Bytes that the last collection left.</param>
     internal static bool IsTooMuch(long garbage, long live) => garbage > Math.Max(Least, live / Share);
 
-    /// <summary>The last collection that has looked at everything and has ended.</summary>
+    /// <summary>The last completed full collection.</summary>
     private static GCMemoryInfo Last()
     {
         var (background, blocking) = (GC.GetGCMemoryInfo(GCKind.Background), GC.GetGCMemoryInfo(GCKind.FullBlocking));

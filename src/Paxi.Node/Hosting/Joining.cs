@@ -15,7 +15,7 @@ namespace Paxi.Node.Hosting;
 /// <summary>The steps of <c>--join</c> around a <see cref="VoteRequest"/>, and what they print.</summary>
 internal static class Joining
 {
-    /// <summary>Replicas that are busy, and a link to them that is new, may take some seconds.</summary>
+    /// <summary>Allows for busy replicas and for opening a new connection.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
 
     /// <summary>The epoch that a running replica knows, and its cluster ID or 0.</summary>
@@ -48,8 +48,8 @@ internal static class Joining
         throw new ConfigurationException($"--join {join}: no replica answers there within {Patience.TotalSeconds:0} s");
     }
 
-    /// <summary>Asks for votes until this replica has one.</summary>
-    /// <param name="arrival">Whom to ask first, and for whom.</param>
+    /// <summary>Requests the membership change until this replica is a voter.</summary>
+    /// <param name="arrival">The replicas to ask first, and those to add.</param>
     public static async Task AskForVotesAsync(
         ReplicaNode node, PaxiSettings settings, Arrival arrival, NodeConsole output, CancellationToken cancellation)
     {
@@ -61,7 +61,7 @@ internal static class Joining
         output.Highlight($"{node.Id} votes: {node.Epoch}");
     }
 
-    /// <summary>For a replica that has a vote, or had one with a journal that is lost: then it asks by itself, and gets the vote back when it has caught up.</summary>
+    /// <summary>Waits until the replica votes. If it has lost its journal, it catches up and asks by itself.</summary>
     public static async Task AwaitVoteAsync(ReplicaId self, Func<Epoch> epoch, NodeConsole output, CancellationToken cancellation)
     {
         if (!epoch().Voters.Contains(self))

@@ -17,23 +17,23 @@ namespace Paxi.Node.Hosting;
 // PaxiOptions.Store, nothing is stored, and the addresses are learned again after each restart.
 
 /// <summary>
-/// A node that knows its own addresses and where to ask. It runs with what it is told there; after its first start,
-/// when nobody answers, with what it has kept.
+/// Runs a node that has no configuration file. It fetches the configuration from the <c>--join</c> addresses. If none
+/// answers at a restart, it uses its stored copy.
 /// </summary>
-/// <param name="self">Its id and addresses.</param>
-/// <param name="with">Others that shall get their votes in the same step.</param>
-/// <param name="own">What it sets for itself.</param>
+/// <param name="self">The node's ID and addresses.</param>
+/// <param name="with">Other replicas that become voters in the same membership change.</param>
+/// <param name="own">The settings that are specific to this machine.</param>
 internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId> with, MachineSettings own)
 {
-    /// <summary>A deployment that is started at the same time needs some seconds to begin.</summary>
+    /// <summary>Allows for a cluster that is starting at the same time.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
-    /// <summary>The others may need this one's vote, and it can do without their answer.</summary>
+    /// <summary>A restart waits less, because the node has a stored copy, and the others may need its vote.</summary>
     public static readonly TimeSpan RestartPatience = TimeSpan.FromSeconds(5);
 
-    /// <summary>Waits for a replica that has begun.</summary>
-    /// <exception cref="ConfigurationException">None answers.</exception>
-    /// <exception cref="DeniedException">Not to this caller.</exception>
+    /// <summary>Fetches the configuration, waiting until a replica has started.</summary>
+    /// <exception cref="ConfigurationException">No replica answers.</exception>
+    /// <exception cref="DeniedException">The replicas deny this caller.</exception>
     public static async Task<(ClusterInfo ClusterInfo, string Source)> AskAsync(
         ImmutableArray<Contact> contacts, MachineSettings own, CancellationToken cancellation)
     {
@@ -95,8 +95,8 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
         return await NodeHost.RunAsync(deployment, [self], arrival, output, cancellation);
     }
 
-    /// <param name="told">With an epoch.</param>
-    /// <exception cref="ConfigurationException">This node cannot be a replica there: the one line that says why.</exception>
+    /// <param name="told">The cluster's configuration, which must include an epoch.</param>
+    /// <exception cref="ConfigurationException">This node cannot join that cluster. The message says why.</exception>
     public (Deployment Deployment, Arrival Arrival) Plan(ClusterInfo told, string source, bool isRestart)
     {
         var epoch = told.Epoch!;
@@ -129,7 +129,7 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
             ? Deployment.Of(settings, epoch.Voters.Contains(self.Id) ? epoch.Voters : epoch.Before)
             : Widen(settings, [.. epoch.Voters.Concat(newcomers).Order()]);
 
-        // Somebody must found the cluster after a power cut, also when those with a file have all been removed.
+        // One node must form Akka.Cluster after a full restart, even if all nodes with a file have been removed.
         var founds = isRestart && self.Id == (told.HasVote(told.Founder) ? told.Founder : epoch.Voters[0]);
         ImmutableArray<Address> seeds = [.. others.Select(static replica => replica.Remote)];
         var arrival = new Arrival(first, founds ? [self.Remote, .. seeds] : seeds, newcomers);
@@ -137,8 +137,8 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
     }
 
     /// <summary>
-    /// The settings of the answer, with the members of whoever knows the later epoch; null when the answer is not known
-    /// to be of the same deployment.
+    /// Combines the settings of the answer with the members of the later epoch. Returns null unless the answer is known
+    /// to be from the same cluster.
     /// </summary>
     public static ClusterInfo? Merge(ClusterInfo kept, ClusterInfo answer)
     {
@@ -198,7 +198,7 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
         return null;
     }
 
-    /// <summary>Whether what listens at a replica's address is that replica; null if it does not say.</summary>
+    /// <summary>Whether the process at a replica's address is that replica; null if that is unknown.</summary>
     private async Task<bool?> IsThereAsync(ReplicaAddress replica, ClusterInfo told, CancellationToken cancellation)
     {
         try

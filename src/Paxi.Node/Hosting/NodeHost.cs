@@ -10,19 +10,21 @@ using Paxi.Node.Rest;
 
 namespace Paxi.Node.Hosting;
 
-/// <summary>Runs replicas until told to stop. Both forms print what a person needs and return the exit status.</summary>
+/// <summary>Runs replicas until cancelled. Both methods print their progress and return the exit status.</summary>
 public static class NodeHost
 {
-    /// <summary>So long a start may take before it is called slow; it goes on.</summary>
+    /// <summary>A start that takes longer is reported as slow, but continues.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
-    /// <summary>One replica in this process.</summary>
-    /// <param name="joinAddress">A member of the cluster to join through, <c>akka.tcp://paxi@host:port</c>; null for the seeds of the configuration.</param>
-    /// <param name="cancellation">Ends it: the node leaves the cluster and stops within a few seconds.</param>
-    /// <exception cref="ConfigurationException">The one line to print; nothing was started, nothing written.</exception>
-    /// <exception cref="Paxi.Actors.Journal.JournalException">The data directory is another's, in use or damaged: the one line to print.</exception>
+    /// <summary>Runs one replica in this process, as <c>paxi server</c> does.</summary>
+    /// <param name="joinAddress">A member's address, <c>akka.tcp://paxi@host:port</c>; null for the seed nodes.</param>
+    /// <param name="cancellation">Makes the node leave Akka.Cluster and stop within a few seconds.</param>
+    /// <exception cref="ConfigurationException">The settings are invalid. Nothing was started or written.</exception>
+    /// <exception cref="Paxi.Actors.Journal.JournalException">
+    /// The data directory belongs to another replica, is in use, or is damaged.
+    /// </exception>
     public static async Task<int> RunServerAsync(
         PaxiSettings settings, ReplicaId id, string? joinAddress, NodeConsole output, CancellationToken cancellation)
     {
@@ -41,7 +43,7 @@ public static class NodeHost
         return await RunAsync(deployment, [self], arrival, output, cancellation);
     }
 
-    /// <summary>Every replica of the configuration in this process, each an actor system of its own.</summary>
+    /// <summary>Runs all configured replicas in this process, each in its own actor system.</summary>
     /// <inheritdoc cref="RunServerAsync"/>
     public static Task<int> RunUpAsync(PaxiSettings settings, NodeConsole output, CancellationToken cancellation) =>
         RunUpAsync(settings, regions: null, output, cancellation);
@@ -58,7 +60,7 @@ public static class NodeHost
         Deployment deployment, IReadOnlyList<ReplicaAddress> replicas, Arrival? arrival, NodeConsole console,
         CancellationToken cancellation, bool isUp = false)
     {
-        // Ctrl-C ends a verb in its own way only from the moment on in which it has given its task back.
+        // Ctrl-C can cancel a subcommand gracefully only after the subcommand has returned its task.
         await Task.Yield();
         await using var output = new QueuedConsole(console);
         using var telemetry = TelemetryExport.Start();
@@ -185,7 +187,7 @@ public static class NodeHost
         }
     }
 
-    /// <summary>After a slow start: a script waits for the line that says so, and the others may be started much later.</summary>
+    /// <summary>Announces readiness after a slow start, however late, because scripts wait for that line.</summary>
     private static async Task WhenReadyAsync(List<ReplicaNode> nodes, bool needsLeader, Action announce, CancellationToken cancellation)
     {
         Readiness seen;
@@ -199,7 +201,7 @@ public static class NodeHost
         announce();
     }
 
-    /// <summary>A replica alone in its process may have to wait for others, or for the operator, before it may answer anything; it is ready when that is over.</summary>
+    /// <summary>Waits for readiness. A single replica that awaits its peers or the operator has no timeout.</summary>
     private static async Task<Readiness> WaitAsync(List<ReplicaNode> nodes, bool needsLeader, CancellationToken cancellation)
     {
         var seen = await Readiness.WaitForLeaderAsync(nodes, needsLeader, Patience, cancellation);
@@ -213,21 +215,22 @@ public static class NodeHost
         {
             while (seen.Waiting is not null)
             {
-                // Why stands in the log.
+                // The replica logs why it is waiting.
                 seen = await Readiness.WaitForLeaderAsync(nodes, needsLeader, Pause, end.Token);
             }
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
-            // The actor system has ended by itself, which is told below.
+            // The actor system has terminated unexpectedly, which UntilEndAsync reports.
         }
 
         return seen;
     }
 
     /// <summary>
-    /// All at the same time. A start blocks a thread for each actor system while the system's first actors need others, and the pool adds threads slowly of itself:
-    /// a start of nine took 10 s instead of 1.5. Afterwards more threads than cores only make the batches smaller.
+    /// Starts all nodes concurrently, with extra pool threads. Each start blocks a thread while its actors need others,
+    /// and the pool grows slowly: nine nodes would take 10 s instead of 1.5 s. The minimum is restored afterwards,
+    /// because more threads than cores make the batches smaller.
     /// </summary>
     private static async Task StartAsync(List<ReplicaNode> nodes, PaxiSettings settings, CancellationToken cancellation)
     {

@@ -8,7 +8,10 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.Node.Hosting;
 
-/// <summary>Tells who leads, and counts what the replica does for the meter <c>Paxi</c>. Called on the hot path: it adds to plain numbers, which are read when somebody asks.</summary>
+/// <summary>
+/// Reports leader changes, and counts the replica's events for the meter <c>Paxi</c>. It is called on the hot path, so
+/// it only increments fields, which are read when the metrics are collected.
+/// </summary>
 internal sealed class NodeObserver : IReplicaObserver, IDisposable
 {
     private readonly Meter _meter = new("Paxi");
@@ -20,7 +23,7 @@ internal sealed class NodeObserver : IReplicaObserver, IDisposable
     private long _leaderships;
     private long _restores;
 
-    /// <param name="led">The replica has won phase 1.</param>
+    /// <param name="led">Called when the replica becomes the leader.</param>
     public NodeObserver(ReplicaId replica, Action<Ballot> led)
     {
         _led = led;
@@ -64,7 +67,7 @@ internal sealed class NodeObserver : IReplicaObserver, IDisposable
         _leaderships++;
         if (log.Length == 0)
         {
-            // Objects change hands all the time.
+            // Only the leader of the single log is reported, because the owners of objects change constantly.
             _led(ballot);
         }
     }

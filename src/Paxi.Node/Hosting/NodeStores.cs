@@ -9,8 +9,8 @@ namespace Paxi.Node.Hosting;
 /// <summary>Opens the journals of the replicas that this process runs: all of them or none.</summary>
 internal static class NodeStores
 {
-    /// <summary>In the order of <paramref name="replicas"/>. When one cannot be opened the others are closed, and directories that were made are taken away again.</summary>
-    /// <exception cref="JournalException">Another's directory, in use, damaged, or not writable: one line that says which.</exception>
+    /// <summary>Opens the journals in order. On failure, it closes them and removes directories it created.</summary>
+    /// <exception cref="JournalException">A directory is another replica's, in use, damaged or read-only.</exception>
     public static IReadOnlyList<IJournalStore> Open(
         Deployment deployment, IReadOnlyList<ReplicaAddress> replicas, bool joins = false)
     {
@@ -47,7 +47,7 @@ internal static class NodeStores
             made.Reverse();
             foreach (var directory in made.Where(Directory.Exists))
             {
-                // The journals of replicas in it are ours and empty; what holds anything else stays.
+                // These journals were just created and are empty. A directory with any other content is kept.
                 var isJournal = directory != settings.DataDirectory && Path.GetDirectoryName(directory) == settings.DataDirectory;
                 if (isJournal || !Directory.EnumerateFileSystemEntries(directory).Any())
                 {

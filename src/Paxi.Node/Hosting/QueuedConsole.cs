@@ -5,18 +5,18 @@ using Microsoft.Extensions.Logging;
 namespace Paxi.Node.Hosting;
 
 /// <summary>
-/// A console that nobody waits for: what is said goes through a bounded queue to a thread of its own. Roles say who
-/// leads in the middle of a turn, and standard output may be a full disk or a pipe whose reader stands still; neither
-/// may keep a replica from leading, serving, starting or ending.
+/// A console that never blocks: lines go through a bounded queue to a dedicated thread. Actors log while they handle
+/// messages, and standard output may be a full disk or a stalled pipe. That must not keep a replica from leading,
+/// serving, starting or stopping.
 /// </summary>
 internal sealed class QueuedConsole : NodeConsole, IAsyncDisposable
 {
-    /// <summary>With the next bound 8 MB at most.</summary>
+    /// <summary>Together with the length limit of a line, this bounds the queue to 8 MB.</summary>
     private const int MaxLines = 512;
 
     private const int MaxLength = 8192;
 
-    /// <summary>What still waits at the end gets this long.</summary>
+    /// <summary>How long disposal waits for the queued lines to be written.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
     private readonly Channel<LogLine> _lines =
@@ -26,7 +26,7 @@ internal sealed class QueuedConsole : NodeConsole, IAsyncDisposable
     private readonly Task _writing;
     private long _dropped;
 
-    /// <param name="console">Where the lines go, in order. What it throws is dropped with the line.</param>
+    /// <param name="console">Receives the lines in order. If it throws, the line is dropped.</param>
     public QueuedConsole(NodeConsole console)
     {
         _console = console;
@@ -53,7 +53,7 @@ internal sealed class QueuedConsole : NodeConsole, IAsyncDisposable
         }
         catch (TimeoutException)
         {
-            // The output takes nothing; its thread ends with the process.
+            // The output is blocked. Its thread ends with the process.
         }
     }
 
@@ -91,7 +91,7 @@ internal sealed class QueuedConsole : NodeConsole, IAsyncDisposable
         }
         catch (Exception fault) when (fault is not OutOfMemoryException)
         {
-            // The console is anybody's, and so is what it throws. There is no place left to tell it.
+            // A custom console may throw anything, and there is nowhere else to report it.
         }
     }
 }

@@ -37,16 +37,17 @@ using Paxi.Remoting.Transport;
 namespace Paxi.Node.Hosting;
 
 /// <summary>
-/// One node: an actor system on Akka.Remote and Akka.Cluster with a replica, a client actor for REST, and Kestrel, in one host that starts and stops them in order.
+/// One node: a host that starts and stops an actor system and Kestrel in order. The actor system uses Akka.Remote and
+/// Akka.Cluster, and runs a replica and the client actor that serves REST requests.
 /// </summary>
 internal sealed class ReplicaNode : IAsyncDisposable
 {
     private static readonly TimeSpan StatusPatience = TimeSpan.FromSeconds(2);
 
-    /// <summary>For the last actors to stop, before their journal is closed.</summary>
+    /// <summary>How long to wait for the last actors to stop before their journal is closed.</summary>
     private static readonly TimeSpan EndPatience = TimeSpan.FromSeconds(10);
 
-    /// <summary>A graceful end takes no longer than this; then the node ends anyway, which loses nothing.</summary>
+    /// <summary>The timeout of a graceful shutdown. The node then stops anyway, which loses no data.</summary>
     private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(5);
 
     private readonly Deployment _deployment;
@@ -77,8 +78,8 @@ internal sealed class ReplicaNode : IAsyncDisposable
     private bool _hadVote;
     private ActorSystem? _system;
 
-    /// <param name="store">This node's from now on; closed when it stops.</param>
-    /// <param name="arrival">Null for a node that goes by its configuration alone.</param>
+    /// <param name="store">The journal. The node owns it, and closes it when it stops.</param>
+    /// <param name="arrival">Null for a node that is started without <c>--join</c>.</param>
     /// <param name="budget">Shared by the nodes of this process; null for no limit.</param>
     public ReplicaNode(
         Deployment deployment, ReplicaAddress self, IJournalStore store, Arrival? arrival, NodeConsole output,
@@ -112,7 +113,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         ];
         if (arrival?.Told is { } handed)
         {
-            // On disk before it can get a vote: from then on the others may be unable to do without it.
+            // The configuration is stored before the replica becomes a voter, because a quorum may then depend on it.
             _keep(_roster.Now with { Epoch = handed.Epoch, Deployment = handed.Deployment });
         }
 
@@ -154,7 +155,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
     /// <summary>Whether the replica acts in an epoch without a vote.</summary>
     public bool HasNoVote => _observer.Epoch is { } epoch && !epoch.Members.Contains(_self.Id);
 
-    /// <summary>Done when the replica has lost its vote: it has handed over what it had, and may go.</summary>
+    /// <summary>Completes when the replica is no longer a voter, has handed over its state, and may stop.</summary>
     public Task LostVote => _lostVote.Task;
 
     /// <summary>The known addresses of the voters.</summary>
@@ -174,7 +175,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         }
     }
 
-    /// <summary>Starts the actor system, then REST. The replica takes requests as soon as its journal is read.</summary>
+    /// <summary>Starts the actor system, then REST. The replica accepts requests once its journal is read.</summary>
     public Task StartAsync(CancellationToken cancellation) => _host.StartAsync(cancellation);
 
     public Task<ReplicaStatus> StatusAsync(CancellationToken cancellation) =>
@@ -212,7 +213,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         }
         catch (OperationCanceledException)
         {
-            // It took too long to be graceful.
+            // The graceful shutdown timed out.
         }
 
         // The coordinated shutdown leaves the actor system running (FixedAkkaSettings).
@@ -224,11 +225,11 @@ internal sealed class ReplicaNode : IAsyncDisposable
     {
         await _host.DisposeAsync();
         _observer.Dispose();
-        // After the actors: a commit that was handed over is finished, none comes any more.
+        // The journal is closed after the actors, so pending commits finish and no new ones arrive.
         _store.Dispose();
     }
 
-    /// <summary>So that the directory of a stopped replica has all that it knew, should it be the last copy.</summary>
+    /// <summary>Stores all of the replica's state before it stops, in case its directory is the last copy.</summary>
     private async Task CheckpointAsync()
     {
         if (_replica is null || _store.IsVolatile || _deployment.Protocol.CheckpointRole is null
@@ -254,12 +255,12 @@ internal sealed class ReplicaNode : IAsyncDisposable
         var log = new NodeLog(output, _self.Id.ToString(), Peers());
         builder.Logging.SetMinimumLevel(LogLevel.Warning).AddFilter(nameof(Akka), LogLevel.Information).AddProvider(log);
         builder.Services.Configure<HostOptions>(static options => options.ShutdownTimeout = StopPatience);
-        // Who ends this node decides when: signals are the program's business.
+        // The program handles signals and decides when this node stops.
         builder.Services.AddSingleton<IHostLifetime, NoLifetime>();
         builder.Services.AddAkka(PaxiSettings.SystemName, (akka, _) => Configure(akka, log));
         if (_self.Etcd is { } etcd)
         {
-            // Behind Akka: it starts when the client is there, and stops while that still answers.
+            // The ports are added after Akka, so that the client actor runs for as long as they are open.
             var security = RestSecurity
                 .OfEtcd(_deployment.Settings, Access, _self, line => output.Error($"{_self.Id} warning: {line}"))
                 .Within(_budget, Memory);
@@ -284,7 +285,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         return host;
     }
 
-    /// <summary>Who is at which address, for the log.</summary>
+    /// <summary>Maps addresses to replica IDs, for the log.</summary>
     private Dictionary<string, string> Peers() =>
         _roster.Now.Replicas.DistinctBy(static replica => replica.Remote)
             .ToDictionary(static replica => replica.Remote.ToString(), static replica => replica.Id.ToString(), StringComparer.Ordinal);
@@ -368,8 +369,9 @@ internal sealed class ReplicaNode : IAsyncDisposable
         system.ActorOf(
             FormationActor.Props(_seeds, isFirstStart, Voters, () => _observer.Epoch is not null), FormationActor.Name);
         system.ActorOf(FormerMemberActor.Props(Voters, () => TryGetStatusAsync(default)), FormerMemberActor.Name);
-        // Requests go through this node's own replica first, and elsewhere when it is down; histories are asked of this one alone, since they are compared.
-        // Where every replica proposes, back to the own one as soon as it answers again: who asks for an object is where its owner should be.
+        // Requests go to this node's replica, and to others while it is down. Histories are read only from this one,
+        // because they are compared. If every replica proposes, the client returns to this one as soon as it answers,
+        // because an object's owner should be near its callers.
         int? own = _deployment.Protocol.ProposesAnywhere ? 1 : null;
         IClientTransport toReplicas = _deployment.Regions is null
             ? transport

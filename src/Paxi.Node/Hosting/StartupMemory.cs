@@ -3,12 +3,12 @@ using System.Runtime.InteropServices;
 namespace Paxi.Node.Hosting;
 
 /// <summary>
-/// Gives back what only the start needed: the runtime's compiler leaves 15 to 20 MB of free memory in the heap of the C library, which does not return it of
-/// itself. The collected heap is left alone: to compact it would touch the buffers of the network, which are large and mostly never used.
+/// Returns memory to the operating system after startup. The JIT compiler leaves 15 to 20 MB free in the C library's
+/// heap. The managed heap is not compacted, because that would touch the large and mostly unused network buffers.
 /// </summary>
 internal static partial class StartupMemory
 {
-    /// <summary>After the start; and when the methods that run all the time are compiled for good.</summary>
+    /// <summary>Memory is returned after startup, and again once the hot methods have been optimized.</summary>
     private static readonly TimeSpan[] Pauses = [TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(55)];
 
     public static async Task ReturnAsync(CancellationToken cancellation)

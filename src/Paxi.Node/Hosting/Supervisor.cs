@@ -5,11 +5,11 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Node.Hosting;
 
 /// <summary>
-/// What started this process, as systemd or a container engine, is told how its replicas are. It asks for that by the environment:
+/// Reports the replicas' health to systemd or a container engine. These environment variables enable that:
 /// <list type="bullet">
-/// <item><c>NOTIFY_SOCKET</c>: datagrams as of sd_notify(3), <c>READY=1</c> when the replicas take requests.</item>
+/// <item><c>NOTIFY_SOCKET</c>: sd_notify(3) datagrams, with <c>READY=1</c> when the replicas accept requests.</item>
 /// <item><c>PAXI_READY_FILE</c>: written each second while they do, and absent while they do not.</item>
-/// <item><c>PAXI_EXIT_ON_FAILURE=1</c>: the process ends with status 1 when a replica has failed for good.</item>
+/// <item><c>PAXI_EXIT_ON_FAILURE=1</c>: the process ends with status 1 when a replica has failed permanently.</item>
 /// </list>
 /// </summary>
 internal sealed class Supervisor(NodeConsole output) : IAsyncDisposable
@@ -29,13 +29,13 @@ internal sealed class Supervisor(NodeConsole output) : IAsyncDisposable
     private Task _watching = Task.CompletedTask;
     private string? _told;
 
-    /// <summary>Whether the end has come because a replica has failed.</summary>
+    /// <summary>Whether the process is stopping because a replica has failed.</summary>
     public bool HasFailed { get; private set; }
 
-    /// <summary>Cancelled when <paramref name="cancellation"/> is, or when the process is to end with a failure.</summary>
+    /// <summary>Returns a linked token that is also cancelled when the process must exit with a failure.</summary>
     public CancellationToken Until(CancellationToken cancellation) => (_end = CancellationTokenSource.CreateLinkedTokenSource(cancellation)).Token;
 
-    /// <param name="nodes">Started.</param>
+    /// <param name="nodes">The nodes, which must have been started.</param>
     public void Watch(IReadOnlyList<ReplicaNode> nodes, bool needsLeader)
     {
         if (_socket is not null || _readyFile is not null || _exitsOnFailure)
@@ -44,7 +44,7 @@ internal sealed class Supervisor(NodeConsole output) : IAsyncDisposable
         }
     }
 
-    /// <summary>Before the replicas stop.</summary>
+    /// <summary>Reports the shutdown. Call it before the replicas stop.</summary>
     public async Task StopAsync()
     {
         await _end!.CancelAsync();
@@ -72,7 +72,7 @@ internal sealed class Supervisor(NodeConsole output) : IAsyncDisposable
                 output.Error(
                     $"replica {failed.Id} has failed, so the process exits (PAXI_EXIT_ON_FAILURE): {failed.Reason}");
                 HasFailed = true;
-                // Not awaited: the end waits for this loop.
+                // This is not awaited, because the shutdown waits for this loop.
                 _ = _end!.CancelAsync();
                 return;
             }
@@ -110,7 +110,7 @@ internal sealed class Supervisor(NodeConsole output) : IAsyncDisposable
         _told = state;
     }
 
-    /// <summary>A supervisor that cannot be told never decides about a replica.</summary>
+    /// <summary>A failed notification causes one warning, and never affects a replica.</summary>
     private void Try(Action tell, string problem)
     {
         try

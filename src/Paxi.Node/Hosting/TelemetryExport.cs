@@ -7,12 +7,12 @@ using Paxi.Actors.Telemetry;
 
 namespace Paxi.Node.Hosting;
 
-/// <summary>Sends this process's spans and metrics to a collector by OTLP, set up by OpenTelemetry's own variables.</summary>
+/// <summary>Exports spans and metrics over OTLP, as configured by OpenTelemetry's environment variables.</summary>
 internal sealed class TelemetryExport : IDisposable
 {
     private const string Endpoint = "OTEL_EXPORTER_OTLP_ENDPOINT";
 
-    /// <summary>A collector that is away holds up the end of the process no longer than this, for each of the two.</summary>
+    /// <summary>How long an unreachable collector may delay the exit, once for spans and once for metrics.</summary>
     private const int LastMilliseconds = 1000;
 
     private readonly TracerProvider _traces;
@@ -25,7 +25,7 @@ internal sealed class TelemetryExport : IDisposable
             .AddSource(ClientTelemetry.Name, ReplicaTelemetry.Name);
         if (Environment.GetEnvironmentVariable("OTEL_TRACES_SAMPLER") is null)
         {
-            // Only what a caller traces: a span costs more than a command.
+            // Only requests that the caller traces are sampled, because a span costs more than a command.
             traces.SetSampler(new ParentBasedSampler(new AlwaysOffSampler()));
         }
 
@@ -35,7 +35,7 @@ internal sealed class TelemetryExport : IDisposable
     }
 
     /// <summary>Null unless the environment names a collector.</summary>
-    /// <exception cref="Actors.Configuration.ConfigurationException">What it names is no address.</exception>
+    /// <exception cref="Actors.Configuration.ConfigurationException">The collector's address is invalid.</exception>
     public static TelemetryExport? Start() => Environment.GetEnvironmentVariable(Endpoint) switch
     {
         null or "" => null,

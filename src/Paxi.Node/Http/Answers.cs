@@ -6,6 +6,7 @@ using Paxi.Node.Http;
 
 namespace Paxi.Node.Rest;
 
+/// <summary>The plain-text responses, headers and method checks that the HTTP endpoints share.</summary>
 internal static class Answers
 {
     /// <summary>The content type of a stored value, whatever its bytes. A browser displays them as they are.</summary>

@@ -12,29 +12,29 @@ using Paxi.Remoting.Discovery;
 namespace Paxi.Node.Live;
 
 /// <summary>
-/// What the live page asks of the replica that served it: <c>GET /_paxi/state</c>, and <c>POST /_paxi/fault?at=ID&amp;kind=crash&amp;t=5</c>
-/// with the parameters of the route of that kind.
+/// The API of the live page, a replica's web dashboard: <c>GET /_paxi/state</c>, and <c>POST
+/// /_paxi/fault?at=ID&amp;kind=crash&amp;t=5</c> with the parameters of that fault's own route.
 /// </summary>
 /// <param name="survey">A <see cref="SurveyActor"/>.</param>
-/// <param name="faultsOf">The faults of a replica by its id; null for none of this deployment.</param>
+/// <param name="faultsOf">Returns the fault endpoint of a replica, or null if the ID is not in the cluster.</param>
 internal sealed class PageEndpoint(IActorRef survey, Func<ReplicaId, Task<AdminEndpoint?>> faultsOf)
 {
     private const string Prefix = "_paxi/";
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
 
-    /// <summary>For a node to say whether it takes faults. One of 0.1.0 does not say, and is sent the fault after that.</summary>
+    /// <summary>How long a node has to say if it allows faults. Release 0.1.0 is silent, and gets the fault.</summary>
     private static readonly TimeSpan FaultsPatience = TimeSpan.FromSeconds(1.5);
 
-    /// <summary>So long all viewers get the same answer; a little less than the second after which each asks again.</summary>
+    /// <summary>How long the state is cached for all viewers: a little less than their polling interval.</summary>
     private static readonly TimeSpan StateAge = TimeSpan.FromMilliseconds(800);
 
     private readonly Lock _gate = new();
     private Task<SurveyActor.Seen>? _state;
     private long _asked;
 
-    /// <summary>With the two actors behind it.</summary>
-    /// <param name="local">Asks this replica alone.</param>
+    /// <summary>Creates the endpoint, and starts the reporter and survey actors.</summary>
+    /// <param name="local">Sends a command to this replica only.</param>
     /// <param name="regions">The name of each zone's region, from zone 1 on; empty for none.</param>
     public static PageEndpoint Start(
         ActorSystem system, ReplicaHandle replica, ReplicaAccess access, Func<ClusterInfo> roster, SendCommand local,
@@ -66,7 +66,7 @@ internal sealed class PageEndpoint(IActorRef survey, Func<ReplicaId, Task<AdminE
         }
     }
 
-    /// <summary>Null for what is not the page's. Other paths below <c>/_paxi/</c> are keys, and a GET of <c>/</c> with a body is a command.</summary>
+    /// <summary>Null for other <c>/_paxi/</c> paths, which are keys, and for <c>GET /</c> with a command body.</summary>
     public static Route? RouteOf(HttpRequest request, RestPath path) =>
         path.Segment.Length == 0 ? (IsNavigation(request) ? Route.Page : null)
         : !path.Segment.StartsWith(Prefix, StringComparison.Ordinal) ? null

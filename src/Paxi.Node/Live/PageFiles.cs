@@ -12,10 +12,10 @@ namespace Paxi.Node.Live;
 // A visible tab polls once per second. While no page is open, the replicas do no work for it. web/tests/live-cost.mjs
 // measures the cost of a viewer.
 
-/// <summary>The files of the live page, built from <c>web/live</c>. They hold nothing of the deployment, so they take no right.</summary>
+/// <summary>Serves the live page's static files, built from <c>web/live</c>. They contain no cluster data.</summary>
 internal static class PageFiles
 {
-    /// <summary>Stored values are of this origin too, but no browser runs them; see <see cref="Answers.Protect"/>.</summary>
+    /// <summary>Stored values share this origin, but are never executed; see <see cref="Answers.Protect"/>.</summary>
     private const string Policy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; "
         + "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'";
 

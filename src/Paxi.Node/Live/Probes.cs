@@ -9,12 +9,12 @@ namespace Paxi.Node.Live;
 internal readonly record struct ProbeResult(TimeSpan SentAt, TimeSpan? RoundTrip);
 
 /// <summary>
-/// The round trips from one replica. Each turn probes one peer, so the work of a deployment grows with its replicas and not with
-/// its links; besides, those of which nothing is known, or nothing since their faults changed.
+/// Measures the round trips to a replica's peers for the live page. Each turn probes one peer, so the cluster's work is
+/// linear in its size. It also probes new peers, and those whose injected faults have changed.
 /// </summary>
 /// <remarks>
-/// A single probe also measures whatever holds up either process: the first ones wait while their own code is compiled.
-/// So a measurement is a series of probes, each sent when the one before it returns, and the shortest counts.
+/// A single probe also measures delays in either process, such as JIT compilation. So a measurement is a series of
+/// probes, each sent when the previous one returns, and the shortest counts.
 /// </remarks>
 internal sealed class Probes(ReplicaId self)
 {
@@ -30,7 +30,7 @@ internal sealed class Probes(ReplicaId self)
 
     public ProbeResult? Of(ReplicaId peer) => _results.TryGetValue(peer, out var result) ? result : null;
 
-    /// <summary>After a time in which nobody looked.</summary>
+    /// <summary>Discards all measurements, after a period without viewers.</summary>
     public void Forget()
     {
         _open.Clear();
@@ -38,7 +38,7 @@ internal sealed class Probes(ReplicaId self)
         _faults.Clear();
     }
 
-    /// <summary>Whom to probe in this turn, and with which number.</summary>
+    /// <summary>Returns the peers to probe in this turn, each with the number of its probe.</summary>
     public List<(ReplicaId Peer, long Number)> Turn(IReadOnlyList<LinkTraffic> links, TimeSpan now)
     {
         foreach (var (number, lost) in _open.Where(open => now - open.Value.SentAt > Patience).ToList())
@@ -47,7 +47,7 @@ internal sealed class Probes(ReplicaId self)
             Keep(lost, roundTrip: null);
         }
 
-        // Counted from the own place, so that the two ends of a link take it at different times.
+        // The rotation starts at this replica's position, so the two ends of a link probe it at different times.
         var next = (links.Count(link => link.Peer < self) + _turn++) % Math.Max(1, links.Count);
         var due = new List<(ReplicaId, long)>();
         foreach (var (index, link) in links.Index())
@@ -91,6 +91,6 @@ internal sealed class Probes(ReplicaId self)
         }
     }
 
-    /// <param name="Place">In its series, from 1.</param>
+    /// <param name="Place">The position in its series, from 1.</param>
     private readonly record struct OpenProbe(ReplicaId Peer, TimeSpan SeriesAt, TimeSpan SentAt, int Place);
 }

@@ -4,15 +4,15 @@ using Paxi.Actors.Configuration;
 
 namespace Paxi.Node.Live;
 
-/// <summary>The actors of replicas by path, without the number of an incarnation, so that they outlast restarts. Thread-safe.</summary>
+/// <summary>References to replicas' actors by path, without a UID, so they survive restarts. Thread-safe.</summary>
 internal sealed class ReplicaPaths(ActorSystem system)
 {
     private const int MaxKept = 1024;
 
     private readonly ConcurrentDictionary<(Address, string), IActorRef> _kept = new();
 
-    /// <param name="replica">May be this one.</param>
-    /// <param name="name">Below <c>/user</c>.</param>
+    /// <param name="replica">Any replica, including this one.</param>
+    /// <param name="name">The actor's name under <c>/user</c>.</param>
     public IActorRef Of(ReplicaAddress replica, string name)
     {
         if (_kept.Count > MaxKept)

@@ -6,10 +6,13 @@ using Paxi.Actors.Telemetry;
 
 namespace Paxi.Node.Live;
 
-/// <summary>What a replica tells the page of itself, as JSON; <c>web/live/state.ts</c> reads it. Counts only grow, so viewers take nothing from each other.</summary>
+/// <summary>
+/// Formats a replica's state as JSON for the live page (<c>web/live/state.ts</c>). Counters are never reset, so viewers
+/// do not affect each other.
+/// </summary>
 internal static class Report
 {
-    /// <summary>A longer one is not taken from a peer.</summary>
+    /// <summary>A longer report from a peer is ignored.</summary>
     public const int MaxLength = 64 << 10;
 
     /// <summary>For a replica that answers nothing but <see cref="StatusRequest"/>.</summary>
@@ -45,7 +48,7 @@ internal static class Report
                 json.WriteStartObject(role.Role);
                 foreach (var (name, value) in role.Values)
                 {
-                    // The others are three for each peer.
+                    // The per-peer values of the links are omitted, to keep the report small.
                     if (role.Role != ReplicaHandle.LinksName || !name.Contains('.', StringComparison.Ordinal))
                     {
                         json.WriteString(name, value);

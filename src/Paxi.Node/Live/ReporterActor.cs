@@ -9,15 +9,15 @@ using Paxi.Remoting.Discovery;
 namespace Paxi.Node.Live;
 
 /// <summary>
-/// Tells whichever node has a viewer how this replica is. It has no timer of its own: unasked it does nothing. Messages are text,
-/// which a node without this actor drops without a word.
+/// Reports this replica's state to any node whose live page is open, and does nothing unless it is asked. Messages are
+/// plain strings, which a node without this actor silently drops.
 /// <code>
 /// survey    report            → reporter
-/// reporter  ID JSON           → survey      beside the links, so a replica that is cut off is still seen
+/// reporter  ID JSON           → survey      bypasses injected faults, so a partitioned replica is still shown
 /// reporter  probe ID NUMBER   → reporter    through the links, with their faults
 /// reporter  echo ID NUMBER    → reporter    the same
 /// page      faults            → reporter
-/// reporter  allowed | refused → page        a node with admin = off drops a fault unread, and cannot answer that itself
+/// reporter  allowed | refused → page        needed because a node with admin = off drops faults without a reply
 /// </code>
 /// </summary>
 internal sealed class ReporterActor(ReplicaHandle replica, Func<ClusterInfo> roster, ReplicaPaths paths, bool admin)
@@ -32,13 +32,13 @@ internal sealed class ReporterActor(ReplicaHandle replica, Func<ClusterInfo> ros
 
     private const int MaxQuestionLength = 64;
 
-    /// <summary>So long all who ask get the same.</summary>
+    /// <summary>How long a report is cached.</summary>
     private static readonly TimeSpan ReportAge = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Then the replica is asked again: roles that stop take a question with them.</summary>
+    /// <summary>After this time the status request is repeated, because a role that stops may lose it.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1.5);
 
-    /// <summary>After a report, when all replicas are done with theirs: that work is no part of a round trip.</summary>
+    /// <summary>Probes wait until all replicas have built their reports, so that this work is not measured.</summary>
     private static readonly TimeSpan ProbeDelay = TimeSpan.FromMilliseconds(400);
 
     private readonly ReplicaId _self = roster().From;

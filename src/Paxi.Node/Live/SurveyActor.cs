@@ -11,8 +11,8 @@ using Paxi.Remoting.Discovery;
 namespace Paxi.Node.Live;
 
 /// <summary>
-/// Asks every replica for its <see cref="Report"/> when a viewer looks, and answers with the bytes of <c>/_paxi/state</c>. It waits
-/// briefly, and not for those that are silent; what comes late is in the next answer, with its age.
+/// Collects every replica's <see cref="Report"/> when the live page polls, and returns the body of <c>/_paxi/state</c>.
+/// It waits briefly, and not for silent replicas. A late report appears in the next response, with its age.
 /// </summary>
 internal sealed class SurveyActor(
     ReplicaAccess access, Func<ClusterInfo> roster, ReplicaPaths paths, IReadOnlyList<string> regions,
@@ -21,12 +21,12 @@ internal sealed class SurveyActor(
     /// <summary>Its name under <c>/user</c>.</summary>
     public const string Name = "survey";
 
-    /// <summary>After so long without a viewer, what was known is too old to show.</summary>
+    /// <summary>After this long without a viewer, the collected reports are discarded.</summary>
     public static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(400);
 
-    /// <summary>Who has not reported for so long may be of 0.1.0, or a guest of an application, and is asked for its status too.</summary>
+    /// <summary>After this silence, the status is requested too: embedded and 0.1.0 replicas send no reports.</summary>
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(1.5);
 
     /// <summary>After this silence, a replica counts as down. <c>web/live/view.ts</c> has the same limit.</summary>
@@ -102,7 +102,7 @@ internal sealed class SurveyActor(
 
             heard.Place = replica;
             paths.Of(replica, ReporterActor.Name).Tell(ReporterActor.Question);
-            // Silence counts from the last question: a viewer that comes seldom makes nobody silent.
+            // Silence is measured up to the last request, so that infrequent polling does not count as silence.
             if (_lookedAt - heard.ReportedAt > Silence)
             {
                 paths.Of(replica, ReplicaHandle.ReplicaName).Tell(StatusRequest.Instance);
@@ -170,7 +170,7 @@ internal sealed class SurveyActor(
         bool IsDown(Heard heard) => now - heard.At > DownAfter;
     }
 
-    /// <summary>One peer's nonsense must not spoil the answer for all.</summary>
+    /// <summary>Validates a report, because invalid JSON from one peer would corrupt the whole response.</summary>
     private static bool IsObject(string text)
     {
         try
@@ -184,7 +184,7 @@ internal sealed class SurveyActor(
         }
     }
 
-    /// <summary>One at a time; answered with <see cref="Seen"/>.</summary>
+    /// <summary>Requests a survey, and is answered with <see cref="Seen"/>. Send only one at a time.</summary>
     internal sealed record Look : INoSerializationVerificationNeeded
     {
         public static readonly Look Instance = new();
@@ -206,7 +206,7 @@ internal sealed class SurveyActor(
         /// <summary>When it answered last, or was first asked.</summary>
         public TimeSpan At { get; set; }
 
-        /// <summary>The same, of its reporter alone.</summary>
+        /// <summary>When its reporter actor answered last, or was first asked.</summary>
         public TimeSpan ReportedAt { get; set; }
     }
 }

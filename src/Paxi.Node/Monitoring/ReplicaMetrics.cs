@@ -9,10 +9,10 @@ using Paxi.Node.Rest;
 namespace Paxi.Node.Monitoring;
 
 /// <summary>
-/// The state of one replica for Prometheus. It is read when somebody asks, and costs nothing between. What the replica does not
-/// tell, or its protocol does not have, is left out. Dashboards and alerts rest on the names: none may change.
+/// Exports one replica's state to Prometheus. It is read only during a scrape, and values that the replica does not
+/// report are omitted. The names must not change, because dashboards and alerts depend on them.
 /// </summary>
-/// <param name="journal">Its directory; null for one in memory.</param>
+/// <param name="journal">The journal's directory; null for a journal in memory.</param>
 internal sealed class ReplicaMetrics(ReplicaAccess access, ProtocolPromises promises, RequestTimes requests, string? journal)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
@@ -84,7 +84,7 @@ internal sealed class ReplicaMetrics(ReplicaAccess access, ProtocolPromises prom
 
     private void AddStore(MetricsPage page, ReplicaStatus status)
     {
-        // These keep a table of objects of their own, and the store only executes a command on one of them.
+        // These protocols keep their own table of objects, and use the store only to execute a command on one.
         var hasOwnTable = promises.Order == CommandOrder.None || promises.MovesObjects;
         page.Gauge("paxi_keys", "Keys that the replica holds",
             hasOwnTable ? Number(ReplicaHealth.Values(status, "objects").FirstOrDefault()) : OfGateway("keys"));
@@ -110,7 +110,7 @@ internal sealed class ReplicaMetrics(ReplicaAccess access, ProtocolPromises prom
             var disk = new DriveInfo(journal);
             page.Gauge("paxi_disk_free_bytes", "Free bytes on the disk of the journal", disk.AvailableFreeSpace);
             page.Gauge("paxi_disk_size_bytes", "Size of the disk of the journal", disk.TotalSize);
-            // A file may be compacted away between the listing and the look at it.
+            // A compaction may delete a file after it was listed.
             var files = new DirectoryInfo(journal).EnumerateFiles("*", SearchOption.AllDirectories);
             page.Gauge("paxi_journal_disk_bytes", "Bytes of the journal's files", files.Sum(static file => file.Exists ? file.Length : 0));
         }

@@ -7,7 +7,7 @@ using Prometheus;
 
 namespace Paxi.Node.Monitoring;
 
-/// <summary>How long the reads and writes take that come to one replica's REST and etcd ports, and how they end.</summary>
+/// <summary>Records the duration and outcome of the reads and writes on a replica's REST and etcd ports.</summary>
 internal sealed class RequestTimes
 {
     private readonly Histogram _seconds;
@@ -35,7 +35,7 @@ internal sealed class RequestTimes
         };
     }
 
-    /// <summary>All are there from the start: a rate misses what a series has when it appears.</summary>
+    /// <summary>Creates every series in advance, because a Prometheus rate misses a new series' first value.</summary>
     public Series SeriesOf(string port, string operation) => new(
         _seconds.WithLabels(_replica, port, operation, "done"),
         _seconds.WithLabels(_replica, port, operation, "failed"),

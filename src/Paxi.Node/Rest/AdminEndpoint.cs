@@ -12,18 +12,18 @@ using Paxi.Node.Budgets;
 namespace Paxi.Node.Rest;
 
 /// <summary>
-/// What an experimenter may do to this replica: <c>/history</c>, <c>/crash</c>, <c>/drop</c> as Paxi's, and <c>/slow</c>, <c>/flaky</c>, <c>/partition</c>. Faults
-/// answer only when <c>paxi.admin</c> is on.
+/// The routes for experiments: <c>/history</c>, <c>/crash</c> and <c>/drop</c> as in the original Paxi framework, and
+/// <c>/slow</c>, <c>/flaky</c> and <c>/partition</c>. Fault injection needs <c>paxi.admin = on</c>.
 /// </summary>
-/// <param name="send">Asks this replica and no other: that the histories of all replicas can be compared is the point.</param>
+/// <param name="send">Sends a command to this replica only, so that the replicas' histories can be compared.</param>
 internal sealed class AdminEndpoint(ReplicaAccess access, SendCommand send)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
 
-    /// <summary>Base64 has a +, which is no danger in JSON and is not escaped there by Paxi.</summary>
+    /// <summary>Leaves the + of base64 unescaped, which is safe in JSON and matches the original Paxi.</summary>
     private static readonly JsonSerializerOptions AsInPaxi = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    /// <summary>Where the replica is, for whoever is refused.</summary>
+    /// <summary>The replica's location, for the message that refuses a fault.</summary>
     public string Place { get; init; } = "here";
 
     /// <summary>The replicas that were known at the start, and those that have joined since.</summary>
@@ -31,7 +31,7 @@ internal sealed class AdminEndpoint(ReplicaAccess access, SendCommand send)
 
     public static bool Serves(string segment) => segment is "history" or "crash" or "drop" or "slow" or "flaky" or "partition";
 
-    /// <summary>Whether a request for it changes how the replica works.</summary>
+    /// <summary>Whether the request injects or ends a fault.</summary>
     public static bool Changes(RestPath path) => Serves(path.Segment) && path.Segment != "history";
 
     public async Task HandleAsync(HttpContext context, RestPath path)
@@ -68,7 +68,7 @@ internal sealed class AdminEndpoint(ReplicaAccess access, SendCommand send)
                 await access.Replica.Ask<FaultInjected>(new InjectFault(fault), Patience, context.RequestAborted);
             }
 
-            // An empty body, as Paxi's.
+            // The body is empty, as in the original Paxi framework.
             context.Response.ContentLength = 0;
         }
         catch (AskTimeoutException)
@@ -162,7 +162,7 @@ internal sealed class AdminEndpoint(ReplicaAccess access, SendCommand send)
         _ => "",
     };
 
-    /// <summary>A fault replaces the previous one of its kind, and a duration of zero would make it permanent.</summary>
+    /// <summary>A fault replaces the previous one of its kind. A duration of zero would make it permanent.</summary>
     private static Fault[] Healing(ReplicaId peer)
     {
         var instant = TimeSpan.FromTicks(1);
@@ -172,7 +172,7 @@ internal sealed class AdminEndpoint(ReplicaAccess access, SendCommand send)
         ];
     }
 
-    /// <summary>This replica stops sending to whoever is not on its side of <c>ids</c>.</summary>
+    /// <summary>Drops this replica's messages to the other side of the partition that <c>ids</c> defines.</summary>
     private bool TryPartition(RestPath path, TimeSpan time, out IReadOnlyList<Fault> faults, out string error)
     {
         faults = [];

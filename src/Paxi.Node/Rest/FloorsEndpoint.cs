@@ -11,7 +11,7 @@ using Paxi.Shared;
 
 namespace Paxi.Node.Rest;
 
-/// <summary>What a backup saves of one replica's epoch, and what a restore compares with it.</summary>
+/// <summary>A replica's floors (see ClockFloor.cs) and placement, which a backup saves and a restore checks.</summary>
 /// <param name="Configured">The replica's <c>store.revision-floor</c>.</param>
 /// <param name="CanRaise">Whether this replica is a voter of an epoch that can store floors.</param>
 /// <param name="Placement">Null with <c>grid.rows = on</c>.</param>

@@ -5,10 +5,10 @@ using Paxi.Node.Common;
 
 namespace Paxi.Node.Rest;
 
-/// <summary>The body of <c>POST /</c>. Names of fields match in any case, as in Paxi's decoder; fields it does not know are passed over.</summary>
+/// <summary>Parses the body of <c>POST /</c>. As in the original Paxi, case and unknown fields are ignored.</summary>
 internal static class JsonCommand
 {
-    /// <param name="header">The caller as the request's headers have it; fields of the body win.</param>
+    /// <param name="header">The caller's IDs from the request headers. Fields of the body override them.</param>
     public static bool TryParse(ReadOnlyMemory<byte> body, CallerIds header, [NotNullWhen(true)] out KeyCommand? command, out CallerIds caller)
     {
         command = null;

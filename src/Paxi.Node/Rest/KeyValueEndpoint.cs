@@ -14,11 +14,12 @@ using Paxi.Remoting.Security;
 namespace Paxi.Node.Rest;
 
 /// <summary>
-/// <c>GET HEAD PUT POST DELETE /key</c> and <c>POST /</c> as Paxi's. The request's <c>Id</c> and <c>Cid</c> come back in the answer and mean nothing else: Paxi's own client gives
-/// two different commands the same pair, so exactly-once rests on the session of this node's client.
+/// Serves <c>GET HEAD PUT POST DELETE /key</c> and <c>POST /</c> like the original Paxi framework. The headers
+/// <c>Id</c> and <c>Cid</c> are only echoed, because that framework's client reuses them for different commands.
+/// Exactly-once execution relies on the session of this node's client instead.
 /// </summary>
-/// <param name="send">To this node's client.</param>
-/// <param name="readMode">How this deployment answers a read that does not say; a read may say it, as <c>GET /key?read=any</c>.</param>
+/// <param name="send">Sends a command through this node's client.</param>
+/// <param name="readMode">The default read mode. A request can override it, as in <c>GET /key?read=any</c>.</param>
 /// <param name="hasSlots">Whether the protocol gives a command a slot and a ballot for the answer to name.</param>
 internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool hasSlots)
 {
@@ -31,13 +32,13 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
     /// <summary>The longest key and value that the protocol accepts.</summary>
     public EntryLimits Limits { get; init; } = EntryLimits.Base;
 
-    /// <summary>Base64 and the other fields of a value at its limit.</summary>
+    /// <summary>The size limit of a JSON write: the largest value in base64, and the other fields.</summary>
     private int MaxJsonBytes => ((Limits.ValueBytes + 2) / 3 * 4) + MaxJsonReadBytes;
 
-    /// <summary>Of a read as JSON: a key of which every byte is escaped, and the other fields.</summary>
+    /// <summary>The size limit of a JSON read: a fully escaped key, and the other fields.</summary>
     private int MaxJsonReadBytes => (6 * Limits.KeyBytes) + 10_240;
 
-    /// <summary>For a caller that may not both read and write all keys.</summary>
+    /// <summary>Returns an endpoint that checks each command, for a caller with limited permissions.</summary>
     public KeyValueEndpoint For(Caller caller, AccessGuard guard) => new(send, readMode, hasSlots)
     {
         _limited = (caller, guard),
@@ -107,7 +108,7 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
 
     private Denial? Check(Command command) => _limited is var (user, _) ? new CommandAccess(user).Check(command) : null;
 
-    /// <summary>Without counting the bytes of a key that cannot be too long.</summary>
+    /// <summary>Skips counting the bytes of a key that is too short to exceed the limit.</summary>
     private bool IsValidKey(string key) =>
         key.Length > 0 && (key.Length <= Limits.KeyBytes / 3 || KeyEncoding.GetByteCount(key) <= Limits.KeyBytes)
         && (Limits.IsExtended || !KeyEncoding.IsBinary(key));
@@ -193,7 +194,7 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
 
                 if (read == ReadMode.Quorum)
                 {
-                    // Paxi's client rinses when a replica says true; here the replicas have done that before they answer.
+                    // The original Paxi client polls again if this is true. Here the replicas have already waited.
                     headers["Inprogress"] = "false";
                 }
 
@@ -201,7 +202,7 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
                 var value = reply.Value.GetValueOrDefault();
                 if (value.IsEmpty)
                 {
-                    // Paxi's body is the same for all three.
+                    // The body is empty in all three cases, so a header distinguishes them.
                     headers["Paxi-Value"] = !reply.IsValueKnown || !mayRead ? "unknown"
                         : reply.Value is null ? "absent"
                         : "empty";
@@ -276,7 +277,7 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
     }
 }
 
-/// <summary>What the caller calls itself and its command, as it goes back in the answer.</summary>
+/// <summary>The client ID and command ID that a request supplies, and that its response echoes.</summary>
 /// <param name="Id">Empty when there was none, or one that no header can hold.</param>
 /// <param name="Cid">A decimal number; 0 when there was none.</param>
 internal readonly record struct CallerIds(string Id, string Cid)

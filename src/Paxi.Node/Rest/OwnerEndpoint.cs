@@ -7,7 +7,9 @@ using Paxi.Actors.Store;
 
 namespace Paxi.Node.Rest;
 
-/// <summary><c>/owner?key=K</c>: which replica proposes for a key, as far as this one knows; null when it knows none.</summary>
+/// <summary>
+/// <c>/owner?key=K</c>: the key's leader or owner as this replica knows it, or null if it is unknown.
+/// </summary>
 internal sealed class OwnerEndpoint(ReplicaAccess access)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
@@ -45,7 +47,7 @@ internal sealed class OwnerEndpoint(ReplicaAccess access)
     }
 }
 
-/// <summary>The form of <c>/owner</c>.</summary>
+/// <summary>The JSON body of <c>/owner</c>.</summary>
 internal sealed record OwnerLine(string Key, string? Owner, string? Ballot)
 {
     public static readonly JsonSerializerOptions Json = new() { PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower };

@@ -6,7 +6,7 @@ using Paxi.Remoting.Security;
 
 namespace Paxi.Node.Rest;
 
-/// <summary>What a request is for. The same value picks the right and the endpoint, so the two cannot disagree.</summary>
+/// <summary>The kind of a request. It selects both the permission and the endpoint, so the two always agree.</summary>
 internal enum Route
 {
     Key,
@@ -26,7 +26,7 @@ internal enum Route
     Journal,
     Fault,
 
-    /// <summary>A file of the live page. It is served before any right is asked for.</summary>
+    /// <summary>A static file of the live page. It needs no permission.</summary>
     Page,
     PageState,
     PageKeys,
@@ -64,15 +64,15 @@ internal static class Routes
         return (held & anyOf) is null or Rights.None ? Denial.OfAny(anyOf) : null;
     }
 
-    /// <summary>The rights of which a caller needs one. A route that is not named here has none, and is served to nobody.</summary>
+    /// <summary>The caller needs one of these permissions. A route that is not listed is always denied.</summary>
     public static Rights AnyOf(Route route, string method) => route switch
     {
         Route.Key or Route.Api => Answers.IsGetOrHead(method) ? Rights.Read : Rights.Write,
-        // Its body tells which of the two.
+        // The body determines which of the two is needed.
         Route.Json => Rights.Read | Rights.Write,
         Route.Health or Route.Status => Rights.Read | Rights.Monitor,
         Route.Owner or Route.History or Route.PageState => Rights.Read,
-        // Every verb of paxi begins by asking who the replicas are.
+        // Every subcommand of paxi begins by asking for the members.
         Route.Members => Rights.All | Rights.Monitor,
         Route.Keys or Route.Frozen or Route.PageKeys => Rights.Read,
         // A journal also has deleted values and the sessions of clients, which only replicas may see.

@@ -7,8 +7,8 @@ using Paxi.Node.Budgets;
 namespace Paxi.Node.Rest;
 
 /// <summary>
-/// A read with <c>Paxi-Siblings: all</c> gets a JSON array of base64 values, null for a deletion, and a
-/// <c>Paxi-Context</c>. A write with that header replaces just those.
+/// Exposes siblings, the concurrent versions of a key. A read with <c>Paxi-Siblings: all</c> gets a JSON array of
+/// base64 values (null for a deletion) and a <c>Paxi-Context</c>. A write with that context replaces only those.
 /// </summary>
 internal static class SiblingHeaders
 {
@@ -18,7 +18,7 @@ internal static class SiblingHeaders
     public const string Usage =
         $"{Siblings} must be all, and is only for reads; a write takes the {Context} of that read's response";
 
-    /// <summary>What the headers make of the command; null when they make no sense.</summary>
+    /// <summary>Converts the command as the headers request. Returns null if they are invalid for it.</summary>
     public static Command? Apply(Command command, IHeaderDictionary headers)
     {
         var (asked, context) = (headers[Siblings], headers[Context]);
@@ -28,7 +28,7 @@ internal static class SiblingHeaders
             Set set when context.Count > 0 => new SetAfter(set.Key, set.Value, context.ToString()),
             Delete delete when context.Count > 0 => new DeleteAfter(delete.Key, context.ToString()),
 
-            // As a plain write it would replace siblings that its client cares for.
+            // Treating this as a plain write could replace siblings that the client wants to keep.
             _ => asked.Count > 0 ? null : command,
         };
     }

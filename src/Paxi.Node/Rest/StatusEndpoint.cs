@@ -9,8 +9,8 @@ using Paxi.Node.Monitoring;
 
 namespace Paxi.Node.Rest;
 
-/// <summary><c>/status</c> for people and scripts, <c>/health</c> for a load balancer, <c>/metrics</c> for Prometheus.</summary>
-/// <param name="metrics">Null for those of the process alone.</param>
+/// <summary>Serves <c>/status</c>, <c>/health</c> for load balancers, and <c>/metrics</c> for Prometheus.</summary>
+/// <param name="metrics">Null to export only the metrics of the process.</param>
 internal sealed class StatusEndpoint(ReplicaAccess access, ReplicaMetrics? metrics = null)
 {
     private const string VoterHeader = "Paxi-Voter";
@@ -54,7 +54,7 @@ internal sealed class StatusEndpoint(ReplicaAccess access, ReplicaMetrics? metri
         }
     }
 
-    /// <summary><c>/health</c> for who may not read: whether, and not why.</summary>
+    /// <summary>Serves <c>/health</c> without the reason, for a caller that lacks the permission to see it.</summary>
     public async Task ProbeAsync(HttpContext context)
     {
         if (!Answers.IsGetOrHead(context.Request.Method))
@@ -120,7 +120,7 @@ internal sealed class StatusEndpoint(ReplicaAccess access, ReplicaMetrics? metri
     }
 }
 
-/// <summary>The form of <c>/status</c>.</summary>
+/// <summary>The JSON body of <c>/status</c>.</summary>
 /// <param name="Ownership">Null where one leader proposes for all objects.</param>
 internal sealed record NodeStatus(
     string Id,

@@ -10,7 +10,10 @@ using Paxi.Shared;
 
 namespace Paxi.Node.Cli.Backups;
 
-/// <summary>The floors of a cluster, as its replicas report them. A backup saves them, a restore raises them.</summary>
+/// <summary>
+/// A cluster's floors: the lower bounds of new revisions and fencing tokens (see ClockFloor.cs). A backup saves them,
+/// and a restore raises them.
+/// </summary>
 /// <param name="reports">Empty if the protocol or the release reports none.</param>
 internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId, FloorsStatus> reports)
 {

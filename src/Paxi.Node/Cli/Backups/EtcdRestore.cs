@@ -9,13 +9,13 @@ using Paxi.Node.Migration;
 
 namespace Paxi.Node.Backups;
 
-/// <summary>What <c>restore</c> does with a snapshot of etcd.</summary>
+/// <summary>Writes the keys and leases of an etcd snapshot to the cluster, for <c>paxi restore</c>.</summary>
 internal sealed class EtcdRestore(
     CliContext context, StoreCall call, EtcdSnapshot snapshot, CancellationToken cancellation)
 {
     private const int LeasesAtOnce = 256;
 
-    /// <summary>Of the keys and values in a command, unless a single one is larger.</summary>
+    /// <summary>The size limit of the keys and values in one command, unless a single entry is larger.</summary>
     private const int BytesAtOnce = 1 << 20;
 
     private long _written;
@@ -164,7 +164,7 @@ internal sealed class EtcdRestore(
     }
 
     /// <param name="expected">A refusal that is returned instead of thrown.</param>
-    /// <exception cref="PaxiException">It is not done.</exception>
+    /// <exception cref="PaxiException">The command did not succeed.</exception>
     private async Task<StoreResult> SendAsync(StoreCommand command, StoreFault? expected = null)
     {
         var reply = await RepeatedWrite.SendAsync(async () =>

@@ -6,7 +6,7 @@ using Paxi.Node.Export;
 
 namespace Paxi.Node.Cli.Backups;
 
-/// <summary><c>import</c>.</summary>
+/// <summary><c>paxi import</c>: writes the keys of an export file to the cluster.</summary>
 internal static class ImportSubcommand
 {
     public static Verb Create(CliContext context)

@@ -12,8 +12,8 @@ using Paxi.Shared;
 namespace Paxi.Node.Cli.Backups;
 
 /// <summary>
-/// What a restore or an import does before it writes the first key: it checks the file against the cluster, and moves
-/// the revisions and fencing tokens above those of the old one.
+/// Prepares a restore or an import, before the first key is written. It checks the file against the cluster, and moves
+/// the revisions and fencing tokens above those of the old cluster.
 /// </summary>
 internal sealed class RestorePreparation(
     CliContext context, IClusterAccess cluster, ExportSummary summary, ExportNeeds needs)

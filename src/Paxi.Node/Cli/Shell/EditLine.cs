@@ -2,10 +2,10 @@ using System.Globalization;
 
 namespace Paxi.Node.Cli.Shell;
 
-/// <summary>A line under the cursor. What it does, it does by whole characters as people see them (text elements).</summary>
+/// <summary>The line being edited in the shell. Edits apply to whole text elements (grapheme clusters).</summary>
 internal sealed class EditLine
 {
-    /// <summary>A value on the command line may be long; one at its limit belongs into a file.</summary>
+    /// <summary>Allows long values. The largest ones should be passed in a file.</summary>
     public const int MaxLength = 65_536;
 
     public string Text { get; private set; } = "";
@@ -24,7 +24,7 @@ internal sealed class EditLine
         }
     }
 
-    /// <summary>Puts <paramref name="text"/> in place of what lies between <paramref name="start"/> and the cursor.</summary>
+    /// <summary>Replaces the characters between <paramref name="start"/> and the cursor.</summary>
     public void Replace(int start, string text)
     {
         Text = Text.Remove(start, Cursor - start);

@@ -3,7 +3,7 @@ using Spectre.Console;
 
 namespace Paxi.Node.Cli.Shell;
 
-/// <summary>Where keys come from: the console, or a test.</summary>
+/// <summary>The source of key presses: the console, or a test.</summary>
 internal interface IKeys
 {
     ConsoleKeyInfo Read();
@@ -11,12 +11,13 @@ internal interface IKeys
 
 /// <summary>What Tab offers for the word at the cursor.</summary>
 /// <param name="Start">Where the word begins in the line.</param>
-/// <param name="Words">What may stand there, as it is written on a line, in the order to show.</param>
+/// <param name="Words">The candidates, quoted as on a command line, in display order.</param>
 internal sealed record Completions(int Start, IReadOnlyList<string> Words);
 
 /// <summary>
-/// Reads a line with the usual keys: arrows, Home and End, Ctrl-A E B F K U W D L, Alt or Ctrl with arrows for words, Up and Down for the history, Tab to complete.
-/// A line longer than the terminal scrolls sideways. There is no library for this that is both kept up and to be had; RadLine is a preview.
+/// Reads a line with the usual keys: arrows, Home and End, Ctrl-A E B F K U W D L, Alt or Ctrl with arrows for words,
+/// Up and Down for the history, Tab to complete. A line longer than the terminal scrolls sideways. No maintained,
+/// stable library does this; RadLine is a preview.
 /// </summary>
 internal sealed class LineEditor(TextWriter output, IKeys keys, Func<int> width, ShellHistory history, Func<string, int, Completions> complete)
 {
@@ -24,7 +25,7 @@ internal sealed class LineEditor(TextWriter output, IKeys keys, Func<int> width,
     private const int MaxOffered = 60;
 
     /// <summary>Waits for a line.</summary>
-    /// <param name="prompt">What stands in front; plain text.</param>
+    /// <param name="prompt">The prompt as plain text.</param>
     /// <param name="promptShown">The same with styles.</param>
     /// <returns>The line; null at Ctrl-D on an empty one.</returns>
     public string? Read(string prompt, string promptShown)

@@ -4,7 +4,7 @@ using Paxi.Actors.Configuration;
 
 namespace Paxi.Node.Cli.Shell;
 
-/// <summary>What may stand at the cursor: verbs, options and their values, ids of replicas, keys used lately.</summary>
+/// <summary>Tab completion of subcommands, options and their values, replica IDs, and recently used keys.</summary>
 internal sealed class ShellCompletion(RootCommand root, PaxiSettings settings)
 {
     private const int MaxKeys = 200;
@@ -46,7 +46,7 @@ internal sealed class ShellCompletion(RootCommand root, PaxiSettings settings)
         }
         catch (UsageException)
         {
-            // Inside a quote: a text of the user's own.
+            // Text inside quotes is not completed.
             return new Completions(start, []);
         }
 
@@ -83,7 +83,7 @@ internal sealed class ShellCompletion(RootCommand root, PaxiSettings settings)
 
     private Verb? Find(string name) => Verbs.FirstOrDefault(verb => verb.Name == name || verb.Aliases.Contains(name));
 
-    /// <summary>How many arguments stand before the cursor, options and their values left out.</summary>
+    /// <summary>Counts the positional arguments before the cursor.</summary>
     private static int Positional(Verb verb, IReadOnlyList<string> before)
     {
         var count = 0;

@@ -1,6 +1,6 @@
 namespace Paxi.Node.Cli.Shell;
 
-/// <summary>The lines that were typed, the oldest first; kept in a file that only its owner may read, because values stand in it.</summary>
+/// <summary>The shell's history, oldest first. Only the owner may read its file, because it contains values.</summary>
 internal sealed class ShellHistory
 {
     public const int MaxLines = 1000;
@@ -16,7 +16,7 @@ internal sealed class ShellHistory
     public static string DefaultFile => Path.Combine(
         Environment.GetFolderPath(Environment.SpecialFolder.LocalApplicationData, Environment.SpecialFolderOption.DoNotVerify), "paxi", "shell-history");
 
-    /// <summary>Reads it; a history that cannot be read or written is none, and no reason to stop.</summary>
+    /// <summary>Loads the history. A file that cannot be read counts as empty.</summary>
     public static ShellHistory Load(string file)
     {
         try
@@ -44,7 +44,7 @@ internal sealed class ShellHistory
         }
     }
 
-    /// <summary>Writes it to the file, whole, in place of the old one.</summary>
+    /// <summary>Replaces the file with the complete history.</summary>
     public void Save()
     {
         if (_file is null || _lines.Count == 0)
@@ -74,7 +74,7 @@ internal sealed class ShellHistory
         }
         catch (Exception problem) when (problem is IOException or UnauthorizedAccessException)
         {
-            // Nobody asked for the history to be kept at any price.
+            // A failure to save the history must not stop the shell.
         }
     }
 }

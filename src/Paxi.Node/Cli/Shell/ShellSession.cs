@@ -8,7 +8,7 @@ using Paxi.Node.Embedded;
 
 namespace Paxi.Node.Cli.Shell;
 
-/// <summary>Runs line after line on one cluster, until the end of the input. What goes wrong in a line ends that line only.</summary>
+/// <summary>Runs the lines of <c>paxi shell</c> against one cluster. An error affects only its own line.</summary>
 internal sealed class ShellSession
 {
     private const string Prompt = "paxi> ";
@@ -19,11 +19,11 @@ internal sealed class ShellSession
     private readonly RootCommand _root;
     private readonly ShellCompletion _completion;
 
-    /// <summary>How many commands.</summary>
+    /// <summary>The number of commands that have been started.</summary>
     private long _begun;
 
     /// <param name="outer">Where the shell itself reads and prints.</param>
-    /// <param name="cluster">The session's one way to the cluster.</param>
+    /// <param name="cluster">The connection that all commands of the session share.</param>
     public ShellSession(CliContext outer, IClusterAccess cluster, ShellCommands commands)
     {
         (_cluster, _commands) = (cluster, commands);
@@ -42,7 +42,7 @@ internal sealed class ShellSession
     public Task<int> RunAsync(CancellationToken cancellation) =>
         _context.Terminal && !Console.IsInputRedirected ? RunAtPromptAsync(cancellation) : RunLinesAsync(cancellation);
 
-    /// <summary>Runs the lines of a pipe or file: no prompt, no echo. An interrupt ends the command under way, and the shell.</summary>
+    /// <summary>Runs a pipe or file without prompt or echo. An interrupt stops the command and the shell.</summary>
     public async Task<int> RunLinesAsync(CancellationToken cancellation)
     {
         using var running = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
@@ -71,12 +71,12 @@ internal sealed class ShellSession
         using var reader = new StreamReader(Input, new UTF8Encoding(false), leaveOpen: true);
         var status = ExitStatus.Good;
 
-        // A read of standard input does not end by its token.
+        // A read of standard input ignores its cancellation token.
         while (await reader.ReadLineAsync(cancellation).AsTask().WaitAsync(cancellation) is { } line)
         {
             if (line.Contains('\uFFFD', StringComparison.Ordinal))
             {
-                // Every byte that is no UTF-8 reads as this one letter, so different keys would be the same.
+                // Every invalid UTF-8 byte is decoded as U+FFFD, so different keys would become equal.
                 status = Refuse("paxi shell: skipped a line that is not valid UTF-8; save the file as UTF-8");
                 continue;
             }
@@ -143,7 +143,7 @@ internal sealed class ShellSession
             return null;
         }
 
-        // The shell has words that are no verbs, as exit; the list is the answer to those.
+        // Help for a word that is not a subcommand, such as exit, shows the overview.
         if (HelpRequest.UnknownTopic(_root, words) is not null)
         {
             words = ["help", .. words.Where(static word => word == JsonLine.Option)];
@@ -159,7 +159,7 @@ internal sealed class ShellSession
         return await _commands.RunAsync(_root, words, _context, cancellation);
     }
 
-    /// <summary>A line that is no command has its object too, so that a script can count them.</summary>
+    /// <summary>Rejects a line. It gets a JSON object too, so that a script can match results to lines.</summary>
     private int Refuse(string why)
     {
         _context.Error.WriteLine(why);
@@ -177,7 +177,7 @@ internal sealed class ShellSession
         ? new KeptCluster(_cluster)
         : throw new UsageException("pass --config to paxi shell itself; a session uses only one cluster");
 
-    /// <summary>The session's cluster, for one command: the end of the command is not the end of it.</summary>
+    /// <summary>Lends the session's connection to one command. Disposing of it leaves the connection open.</summary>
     private sealed class KeptCluster(IClusterAccess cluster) : IClusterAccess
     {
         public PaxiSettings Settings => cluster.Settings;
@@ -198,7 +198,7 @@ internal sealed class ShellSession
         public ValueTask DisposeAsync() => ValueTask.CompletedTask;
     }
 
-    /// <summary>While a key is awaited Ctrl-C is a key; while a command runs it is a signal.</summary>
+    /// <summary>Reads key presses. Ctrl-C is ordinary input at the prompt, and a signal while a command runs.</summary>
     private sealed class ConsoleKeys : IKeys
     {
         public ConsoleKeyInfo Read()

@@ -1,6 +1,6 @@
 namespace Paxi.Node.Cli.Shell;
 
-/// <summary><c>paxi shell</c>.</summary>
+/// <summary><c>paxi shell</c>: runs subcommands from a prompt or a script over one connection.</summary>
 internal static class ShellVerb
 {
     public static Verb Create(CliContext context, ShellCommands commands)

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Paxi.Node.Cli.Shell;
 
-/// <summary>Splits a line as a shell does: blanks part words; <c>'…'</c> and <c>"…"</c> keep them together; a backslash takes the next character as it is.</summary>
+/// <summary>Splits a line into words at spaces, with the quotes and backslash escapes of a Unix shell.</summary>
 internal static class ShellWords
 {
     /// <exception cref="UsageException">A quote is not closed, or a backslash ends the line.</exception>

@@ -6,7 +6,7 @@ using Paxi.Actors.Store;
 
 namespace Paxi.Node.Cli.Coordination;
 
-/// <summary><c>paxi lock</c>.</summary>
+/// <summary><c>paxi lock</c>: acquires a distributed lock and holds it while a command runs.</summary>
 internal static class LockSubcommand
 {
     public static Verb Create(CliContext context)

@@ -13,22 +13,22 @@ using Paxi.Node.Rest;
 namespace Paxi.Node.Etcd;
 
 /// <summary>The web server for etcd's API: gRPC, the JSON gateway, and the paths for monitoring.</summary>
-/// <param name="node">There when this starts.</param>
+/// <param name="node">Creates the backend. It is called when this server starts.</param>
 internal sealed class EtcdServer(IPEndPoint place, RestSecurity security, ILoggerProvider log, RequestTimes times, Func<Backend> node)
     : IHostedService, IAsyncDisposable
 {
-    /// <summary>Then calls are answered as undecided: a client that only saw its connection end might send a write again.</summary>
+    /// <summary>At shutdown, calls then get an unknown outcome. A bare disconnect could cause a write retry.</summary>
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(1.2);
 
-    /// <summary>Then the connections are closed of those who do not take their last responses.</summary>
+    /// <summary>At shutdown, connections with unread responses are closed after this time.</summary>
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(1.5);
 
     private readonly CancellationTokenSource _givingUp = new();
     private (WebApplication Host, Backend Backend, EtcdMetrics Metrics)? _running;
 
     /// <summary>
-    /// The section <c>paxi</c> for a replica that serves clients of etcd: revisions begin as soon as they can, so that a voter
-    /// that is down at the first call does no harm. It is not handed out, since an earlier version does not know the key.
+    /// Changes the <c>paxi</c> section to enable revisions as early as possible, so that the first etcd call works even
+    /// if a voter is down. The result is not sent to joining nodes, because earlier releases lack the setting.
     /// </summary>
     public static Config WithRevisions(Config section) => section.GetString("store.revisions") == "on-use"
         ? ConfigurationFactory.ParseString("store.revisions = on").WithFallback(section)
