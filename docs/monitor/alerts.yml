@@ -109,6 +109,13 @@ groups:
         annotations:
           summary: "A certificate in paxi.tls.{{ $labels.file }} of replica {{ $labels.replica }} expires soon or has expired."
 
+      - alert: PaxiAccessRulesDiffer
+        expr: paxi_access_different_peers > 0 or (paxi_access_control == 0 and on (job) paxi_access_control == 1)
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Replica {{ $labels.replica }} and a peer have different access rules, or it has none. A revoked user may still have access."
+
       - alert: PaxiDiverged
         expr: paxi_diverged == 1
         for: 1m

@@ -286,7 +286,7 @@ public sealed class ReadinessTests : IDisposable
         }
     }
 
-    private HealthProblem? ProblemOf(ReplicaStatus status) => HealthProblem.Of(status, _cluster.Protocol.NeedsLeader);
+    private HealthProblem? ProblemOf(ReplicaStatus status) => status.Parse().FindProblem(_cluster.Protocol.NeedsLeader);
 
     private HealthProblem? ProblemOf(ReplicaId id)
     {

@@ -24,6 +24,9 @@ internal sealed record StatusReport(string Algorithm, ReplicaStatus Replica, Mem
 /// <summary>The state of a replica in Akka.Cluster.</summary>
 internal sealed record MemberState(ReplicaId Id, string Cluster, bool Reachable)
 {
+    /// <summary>The state of a full member of Akka.Cluster, in lower case like all states here.</summary>
+    public const string Up = "up";
+
     /// <param name="view">Null if the actor system does not use Akka.Cluster.</param>
     public static MemberState[] Of(IEnumerable<ReplicaId> known, MembershipView? view) =>
     [

@@ -1,5 +1,6 @@
 using Akka.Event;
 using Paxi.Actors.Journal;
+using Paxi.Core.Status;
 
 namespace Paxi.Actors.Epochs;
 
@@ -168,7 +169,8 @@ internal sealed class EpochLearner(
         if (epoch.Generation.LostJournals.Ids.Contains(journal.Id))
         {
             host.TellReplica(new JournalRefused(
-                $"Replica {self} must not run on this data directory, because zone {self.Zone} {JournalRefused.Cause}. "
+                $"Replica {self} must not run on this data directory, because zone {self.Zone} "
+                + $"{ReasonMarkers.LostZone}. "
                 + "The directory may hold writes that the cluster has lost. To save them, stop the "
                 + "replica and run `paxi backup FILE --data DIR`. To join again, move the directory aside, and start "
                 + "the replica with --join."));

@@ -194,11 +194,7 @@ public sealed record VoteDenied(string Reason) : INoSerializationVerificationNee
 }
 
 /// <summary>Epochs → replica: it must never run on its current journal again.</summary>
-internal sealed record JournalRefused(string Reason) : INoSerializationVerificationNeeded
-{
-    /// <summary>A part of the reason. The journal stores only the text, so the host recognizes it by this.</summary>
-    public const string Cause = "was removed with --accept-loss";
-}
+internal sealed record JournalRefused(string Reason) : INoSerializationVerificationNeeded;
 
 /// <summary>A role → epochs: this replica is synced in that joint epoch, as defined above.</summary>
 public sealed record Synced(long Number) : INoSerializationVerificationNeeded;

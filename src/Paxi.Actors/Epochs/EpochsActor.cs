@@ -5,6 +5,7 @@ using Paxi.Actors.Journal;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
+using Paxi.Shared;
 
 namespace Paxi.Actors.Epochs;
 
@@ -300,19 +301,20 @@ public sealed class EpochsActor : UntypedActor, IWithTimers
     {
         var (state, epoch) = (_parts.State, _parts.State.Current);
         KeyValuePair<string, string>[] inSync =
-            _options.HasInSyncSet ? [new("take_part", string.Join(' ', _parts.InSync.Current.Members))] : [];
+            _options.HasInSyncSet ? [new(StatusKeys.InSync, string.Join(' ', _parts.InSync.Current.Members))] : [];
         KeyValuePair<string, string>[] level = _options.SupportedLevel == 0 || state.IsNew ? []
-            : [new(UpgradeFinisher.StatusKey, epoch.Level.ToString(CultureInfo.InvariantCulture))];
+            : [new(StatusKeys.Level, epoch.Level.ToString(CultureInfo.InvariantCulture))];
         return new(KernelRoles.Epochs,
         [
-            new("epoch", state.Number.ToString(CultureInfo.InvariantCulture)),
-            new("deployment", epoch.Identity is { } cluster && !state.IsNew ? cluster.ToString() : "none"),
-            new("joint", epoch.IsJoint ? "yes" : "no"),
-            new("voters", string.Join(' ', epoch.Voters)),
+            new(StatusKeys.Epoch, state.Number.ToString(CultureInfo.InvariantCulture)),
+            new(StatusKeys.ClusterId,
+                epoch.Identity is { } cluster && !state.IsNew ? cluster.ToString() : StatusValues.None),
+            new(StatusKeys.Joint, StatusValues.Of(epoch.IsJoint)),
+            new(StatusKeys.Voters, string.Join(' ', epoch.Voters)),
             .. inSync,
             .. level,
-            new("synced", state.IsSynced ? "yes" : "no"),
-            new("heard", string.Join(' ', epoch.Voters.Where(_parts.Heartbeats.WasHeardRecently))),
+            new(StatusKeys.Synced, StatusValues.Of(state.IsSynced)),
+            new(StatusKeys.Heard, string.Join(' ', epoch.Voters.Where(_parts.Heartbeats.WasHeardRecently))),
             new("missed", string.Join(' ', _parts.Liveness.Missed())),
             new("refused", _parts.Voter.Refused.ToString(CultureInfo.InvariantCulture)),
         ]);

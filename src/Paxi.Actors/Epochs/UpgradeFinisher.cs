@@ -17,9 +17,6 @@ internal sealed class UpgradeFinisher(
     IEpochHost host, IEpochState state, EpochOptions options, MemberJournals journals, EpochHeartbeats heartbeats,
     EpochPeers peers)
 {
-    /// <summary>The key of the level in the status. Only a protocol with levels reports it.</summary>
-    public const string StatusKey = "level";
-
     /// <summary>Each phase may take this many heartbeat intervals.</summary>
     private const int TimeoutIntervals = 12;
 

@@ -3,6 +3,7 @@ using Akka.Actor;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
+using Paxi.Shared;
 
 namespace Paxi.Actors.Quotas;
 
@@ -66,15 +67,15 @@ internal sealed class ClusterQuota
 
     public IEnumerable<KeyValuePair<string, string>> Status =>
     [
-        Figure("keys", _context.Usage.Keys),
-        Figure("store_bytes", _context.Usage.HeldBytes),
-        Figure("quota_used", Own.UsedBytes),
-        Figure("quota", Own.QuotaBytes),
-        Figure("quota_default", _defaultBytes),
-        Figure("quota_configured", StoreQuota.IsConfigured(_context.Settings) ? _defaultBytes : 0),
-        Figure("quota_set", _change.Bytes),
-        Figure("quota_version", _durableVersion),
-        .. Fullest.IsFull ? [KeyValuePair.Create("quota_full", Fullest.Replica.ToString())] : NoFigures,
+        Figure(StatusKeys.Keys, _context.Usage.Keys),
+        Figure(StatusKeys.StoreBytes, _context.Usage.HeldBytes),
+        Figure(StatusKeys.QuotaUsed, Own.UsedBytes),
+        Figure(StatusKeys.Quota, Own.QuotaBytes),
+        Figure(StatusKeys.QuotaDefault, _defaultBytes),
+        Figure(StatusKeys.QuotaConfigured, StoreQuota.IsConfigured(_context.Settings) ? _defaultBytes : 0),
+        Figure(StatusKeys.QuotaSet, _change.Bytes),
+        Figure(StatusKeys.QuotaVersion, _durableVersion),
+        .. Fullest.IsFull ? [KeyValuePair.Create(StatusKeys.QuotaFull, Fullest.Replica.ToString())] : NoFigures,
     ];
 
     /// <summary>The quota of this replica.</summary>

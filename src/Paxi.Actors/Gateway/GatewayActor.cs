@@ -9,6 +9,7 @@ using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Quotas;
 using Paxi.Actors.StoreGates;
 using Paxi.Actors.Telemetry;
+using Paxi.Shared;
 
 namespace Paxi.Actors.Replicas;
 
@@ -361,11 +362,11 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
 
     private RoleStatus Status() => new(KernelRoles.Gateway,
     [
-        new("leader", _router.Leader?.ToString() ?? "none"),
-        new("ballot", _router.Ballot.ToString()),
-        new("taken", _router.RoutedCommands.ToString(CultureInfo.InvariantCulture)),
+        new(StatusKeys.Leader, _router.Leader?.ToString() ?? StatusValues.None),
+        new(StatusKeys.Ballot, _router.Ballot.ToString()),
+        new(StatusKeys.Taken, _router.RoutedCommands.ToString(CultureInfo.InvariantCulture)),
         new("forwarded", _router.ForwardedCommands.ToString(CultureInfo.InvariantCulture)),
-        new("refused", _router.Refusals.ToString(CultureInfo.InvariantCulture)),
+        new(StatusKeys.Refused, _router.Refusals.ToString(CultureInfo.InvariantCulture)),
         new("dropped", _router.DroppedCommands.ToString(CultureInfo.InvariantCulture)),
         new("held", _router.HeldCommands.ToString(CultureInfo.InvariantCulture)),
         .. _admission.Status,

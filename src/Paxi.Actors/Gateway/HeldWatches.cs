@@ -8,6 +8,7 @@ using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
+using Paxi.Shared;
 
 namespace Paxi.Actors.StoreGates;
 
@@ -24,12 +25,6 @@ internal sealed class HeldWatches(
     ReplicaContext context, StoreMonitor store, IWithTimers gateway, IActorContext actor, Action<IncomingBatch> pass,
     ReplyRouter replies, bool hasOneLog)
 {
-    /// <summary>The status key of the revision that every watch which keeps up has read.</summary>
-    public const string ReadRevision = "watch_revision";
-
-    /// <summary>The status key of the number of held reads. It is absent if the replica serves no watch.</summary>
-    public const string HeldReads = "watch_reads";
-
     private const int TicksPerPeerRound = 10;
 
     /// <summary>The feed is closed after so many ticks without a read.</summary>
@@ -58,10 +53,11 @@ internal sealed class HeldWatches(
     /// <summary>The fields that it adds to the status of the gateway.</summary>
     public IEnumerable<KeyValuePair<string, string>> Status =>
         _feed is null ? []
-        : !hasOneLog ? [Field(HeldReads, _held.Count)]
+        : !hasOneLog ? [Field(StatusKeys.WatchReads, _held.Count)]
         : [
-            Field(HeldReads, _held.Count),
-            Field(ReadRevision, _answered.Values.Select(static read => read.From).Append(_feed.Recent.End).Min() - 1),
+            Field(StatusKeys.WatchReads, _held.Count),
+            Field(StatusKeys.WatchRevision,
+                _answered.Values.Select(static read => read.From).Append(_feed.Recent.End).Min() - 1),
         ];
 
     private Random Random => field ??= context.Random("watches");

@@ -8,7 +8,7 @@ using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.StoreGates;
-using Paxi.Client.Hosting;
+using Paxi.Shared;
 
 namespace Paxi.Actors.Quotas;
 
@@ -20,11 +20,6 @@ namespace Paxi.Actors.Quotas;
 /// </summary>
 internal sealed class QuotaAdmission : AdmissionFilter
 {
-    /// <summary>In the status while a recently refused write still would not fit. It names the limit.</summary>
-    public const string RefusedBy = HealthKeys.RefusedBy;
-
-    public const string MaximumSize = HealthKeys.MaximumSize;
-
     /// <summary>What a command may add beyond its own bytes: the rows of a new key.</summary>
     private const int CommandOverheadBytes = 256;
 
@@ -67,7 +62,8 @@ internal sealed class QuotaAdmission : AdmissionFilter
     public override IEnumerable<KeyValuePair<string, string>> Status =>
         _lastRefused is var (cost, at) && Time.MonotonicClock - at < WarningInterval
         && cost > Math.Min(Cluster.Fullest.FreeBytes, Cluster.RoomBelowLimit)
-            ? Cluster.Status.Append(new(RefusedBy, cost > Cluster.RoomBelowLimit ? MaximumSize : "quota"))
+            ? Cluster.Status.Append(
+                new(StatusKeys.WritesRefusedBy, cost > Cluster.RoomBelowLimit ? StatusValues.MaximumSize : "quota"))
             : Cluster.Status;
 
     public override void Start() =>

@@ -9,6 +9,7 @@ using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Client.KeyLocks;
+using Paxi.Shared;
 
 namespace Paxi.Actors.StoreGates;
 
@@ -38,7 +39,7 @@ internal sealed class StoreAdmission(
         {
             if (context.StoreMonitor is { HasBegun: true } monitor)
             {
-                yield return new("revision", monitor.Revision.ToString(CultureInfo.InvariantCulture));
+                yield return new(StatusKeys.Revision, monitor.Revision.ToString(CultureInfo.InvariantCulture));
             }
 
             if (Maintenance.IsTicking)

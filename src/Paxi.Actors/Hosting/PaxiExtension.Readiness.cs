@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
 using Paxi.Client.Hosting;
 
@@ -55,7 +54,7 @@ public sealed partial class PaxiExtension : IEmbeddedPaxi
         (null, _) when Replica is null => "this actor system has not started a replica",
         (null, _) => "the replica does not answer; it may be reading its journal",
         ({ State: ReplicaState.Running }, { } joining) =>
-            status.Find(ReplicaHandle.LinksName, LinksActor.Mismatched) is null
+            status.Parse().Links.Mismatched.IsEmpty
                 ? joining
                 : $"{joining}; {status.WhyNotReady(_needsLeader)}",
         ({ State: ReplicaState.Starting }, { } joining) => $"{status.WhyNotReady(_needsLeader)}; {joining}",

@@ -8,7 +8,7 @@ namespace Paxi.Actors.Journal;
 internal sealed class DiskWatch(ReplicaId self, TimeSpan electionTimeout, ILoggingAdapter log)
 {
     /// <summary>The start of the description of a stall.</summary>
-    private const string Stalled = HealthProblem.DiskStalled;
+    private const string Stalled = ReasonMarkers.DiskStalled;
 
     /// <summary>How often a replica syncs its journal to find out whether the disk still responds.</summary>
     public static readonly TimeSpan ProbeInterval = TimeSpan.FromSeconds(5);

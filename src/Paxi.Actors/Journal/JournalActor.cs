@@ -2,6 +2,7 @@ using System.Globalization;
 using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Replicas;
+using Paxi.Shared;
 
 namespace Paxi.Actors.Journal;
 
@@ -19,9 +20,6 @@ public sealed class JournalActor : UntypedActor
 {
     /// <summary>The size of keys and values at which a commit takes no further request.</summary>
     public const long BytesPerCommit = 4 * 1024 * 1024;
-
-    /// <summary>Status key: how long the current commit has been running.</summary>
-    internal const string SyncAge = "sync_age_ms";
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly IJournalStore _store;
@@ -175,7 +173,8 @@ public sealed class JournalActor : UntypedActor
             new("records_per_commit", mean.ToString("0.0", CultureInfo.InvariantCulture)),
             new("bytes", _bytes.ToString(CultureInfo.InvariantCulture)),
             new("waiting", (_waiting.Count + _inFlight.Count).ToString(CultureInfo.InvariantCulture)),
-            new(SyncAge, ((long)(_timer?.Age.TotalMilliseconds ?? 0)).ToString(CultureInfo.InvariantCulture)),
+            new(StatusKeys.SyncAge,
+                ((long)(_timer?.Age.TotalMilliseconds ?? 0)).ToString(CultureInfo.InvariantCulture)),
             new("fault", _fault?.Message ?? "none"),
         ]);
     }

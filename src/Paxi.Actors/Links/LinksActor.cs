@@ -7,7 +7,6 @@ using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Telemetry;
 using Paxi.Actors.Wire;
-using Paxi.Client.Hosting;
 
 namespace Paxi.Actors.Links;
 
@@ -31,30 +30,6 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
     /// as much.
     /// </summary>
     public const int MaxEnvelopeBytes = FrameSize.EnvelopeBytes;
-
-    /// <summary>Status key: the voters that are not connected or cannot vote; absent if there are none.</summary>
-    internal const string Unavailable = HealthKeys.Unavailable;
-
-    /// <summary>Status key: the voters that have sent a message recently. It is absent if there are none.</summary>
-    internal const string Active = "active";
-
-    /// <summary>Status key: the voters that this replica hears, including itself. Absent up to release 0.4.0.</summary>
-    internal const string Hears = "hears";
-
-    /// <summary>Status key: the voters that have different settings. It is absent if there are none.</summary>
-    internal const string Mismatched = "mismatched";
-
-    /// <summary>Status key: the settings in which one of those voters differs; absent if that is unknown.</summary>
-    internal const string Difference = "difference";
-
-    /// <summary>Status key: the voters that this replica must catch up with. It is absent if there are none.</summary>
-    internal const string Behind = "behind";
-
-    /// <summary>Status key: the voters whose first answer may still be on its way; absent if there are none.</summary>
-    internal const string Awaited = "awaited";
-
-    /// <summary>Status key: the <see cref="PeerLocator.Duplicates"/>. It is absent if there are none.</summary>
-    internal const string Duplicates = "duplicates";
 
     private readonly LinkCounters _counters = new();
     private readonly LocalReplica _local;

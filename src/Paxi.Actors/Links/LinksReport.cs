@@ -1,5 +1,6 @@
 using System.Globalization;
 using Paxi.Actors.Replicas;
+using Paxi.Shared;
 
 namespace Paxi.Actors.Links;
 
@@ -15,14 +16,16 @@ internal sealed class LinksReport(LocalReplica local, PeerLinks peers, LinkCount
         new("bytes", peers.All.Sum(link => link.Bytes.Sum).ToString(CultureInfo.InvariantCulture)),
         new("refused", (counters.Refused + refusedByWire).ToString(CultureInfo.InvariantCulture)),
         new("missed", counters.Missed.ToString(CultureInfo.InvariantCulture)),
-        .. local.Guard is { IsDiverged: true } ? (KeyValuePair<string, string>[])[new("diverged", "yes")] : [],
+        .. local.Guard is { IsDiverged: true }
+            ? (KeyValuePair<string, string>[])[new(StatusKeys.Diverged, StatusValues.Yes)]
+            : [],
         .. locator?.Duplicates() is [_, ..] duplicates
-            ? (KeyValuePair<string, string>[])[new(LinksActor.Duplicates, string.Join(' ', duplicates))]
+            ? (KeyValuePair<string, string>[])[new(StatusKeys.Duplicates, string.Join(' ', duplicates))]
             : [],
         .. VoterLists(local.Now).Where(static list => list.Voters.Any())
             .Select(static list => KeyValuePair.Create(list.Key, string.Join(' ', list.Voters))),
         .. MismatchedVoters(local.Now).Select(voter => peers[voter].Mismatch?.Difference)
-            .OfType<string>().Take(1).Select(static text => KeyValuePair.Create(LinksActor.Difference, text)),
+            .OfType<string>().Take(1).Select(static text => KeyValuePair.Create(StatusKeys.Difference, text)),
         .. peers.All.SelectMany(link => (IEnumerable<KeyValuePair<string, string>>)
         [
             new($"sent.{link.Peer}", link.Sent.ToString(CultureInfo.InvariantCulture)),
@@ -42,14 +45,14 @@ internal sealed class LinksReport(LocalReplica local, PeerLinks peers, LinkCount
             var others = local.Voters.Remove(local.Self);
             unavailable = unavailable
                 .Union(others.Where(peer => contacts.With(peer, now) != ContactState.Connected)).Order();
-            yield return (LinksActor.Hears,
+            yield return (StatusKeys.Hears,
                 local.Voters.Where(voter => voter == local.Self || contacts.Hears(voter, now)));
-            yield return (LinksActor.Awaited, others.Where(peer => contacts.With(peer, now) == ContactState.Awaited));
-            yield return (LinksActor.Behind, others.Where(peer => contacts.IsBehind(peer, now)));
+            yield return (StatusKeys.Awaited, others.Where(peer => contacts.With(peer, now) == ContactState.Awaited));
+            yield return (StatusKeys.Behind, others.Where(peer => contacts.IsBehind(peer, now)));
         }
 
-        yield return (LinksActor.Mismatched, MismatchedVoters(now));
-        yield return (LinksActor.Active, local.Guard?.Active(now) ?? []);
-        yield return (LinksActor.Unavailable, unavailable);
+        yield return (StatusKeys.Mismatched, MismatchedVoters(now));
+        yield return (StatusKeys.Active, local.Guard?.Active(now) ?? []);
+        yield return (StatusKeys.Unavailable, unavailable);
     }
 }

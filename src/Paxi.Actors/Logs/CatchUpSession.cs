@@ -1,4 +1,5 @@
 using Paxi.Actors.Replicas;
+using Paxi.Shared;
 
 namespace Paxi.Actors.Logs;
 
@@ -60,10 +61,10 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
     public SnapshotDownload? Download { get; private set; }
 
     /// <summary>Describes the catch-up for the status.</summary>
-    public string State => !IsActive ? "none"
+    public string State => !IsActive ? StatusValues.None
         : Download is { } download
-            ? $"snapshot {download.Slot} from {Peer}, {download.Taken} of {download.Length} bytes"
-        : _wantsSnapshot ? $"snapshot from {Peer}"
+            ? $"{StatusValues.Snapshot} {download.Slot} from {Peer}, {download.Taken} of {download.Length} bytes"
+        : _wantsSnapshot ? $"{StatusValues.Snapshot} from {Peer}"
         : $"log from {Peer}";
 
     /// <summary>The replica that is asked.</summary>

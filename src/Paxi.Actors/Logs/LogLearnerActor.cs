@@ -4,6 +4,7 @@ using Paxi.Actors.Journal;
 using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Shared;
 
 namespace Paxi.Actors.Logs;
 
@@ -167,13 +168,14 @@ public sealed class LogLearnerActor : UntypedActor, IWithTimers, IDisposable
 
     private RoleStatus Status() => new(_roles.Learner,
     [
-        new("executed", _parts.Executed.ToString(CultureInfo.InvariantCulture)),
+        new(StatusKeys.Executed, _parts.Executed.ToString(CultureInfo.InvariantCulture)),
         new("ballot", _parts.Applied.Ballot.ToString()),
         new("commands", _parts.Applied.Commands.ToString()),
         new("snapshot", _store.DurableSlot.ToString(CultureInfo.InvariantCulture)),
-        new("catch_up", _store.IsInstalling ? $"snapshot {_store.LastSlot} to the disk"
+        new(StatusKeys.CatchUp, _store.IsInstalling ? $"{StatusValues.Snapshot} {_store.LastSlot} to the disk"
             : _parts.Snapshots.HasLostState
-                ? $"snapshot or log up to slot {_store.LostSlot} to repair damage: {_parts.Fetcher.Session.State}"
+                ? $"{StatusValues.Snapshot} or log up to slot {_store.LostSlot} to repair damage: "
+                    + _parts.Fetcher.Session.State
             : _parts.Fetcher.Session.State),
         new("reads_waiting", _parts.Executor.Reads.Count.ToString(CultureInfo.InvariantCulture)),
         new("unanswered", _parts.Unanswered.ToString()),

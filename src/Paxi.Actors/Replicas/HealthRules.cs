@@ -1,41 +1,32 @@
 using Paxi.Actors.Journal;
-using Paxi.Actors.Links;
-using Paxi.Actors.OwnMachines;
 using Paxi.Core.Status;
 
 namespace Paxi.Actors.Replicas;
 
 /// <summary>
 /// Decides whether a replica whose roles run is unhealthy. The result becomes the <see cref="ReplicaStatus.Reason"/>,
-/// from which <see cref="HealthProblem"/> reads it. It changes nothing in how requests are served.
+/// from which <see cref="StatusParser"/> reads it. It changes nothing in how requests are served.
 /// </summary>
 internal sealed class HealthRules(IProtocol protocol, ReplicaContext context, DiskWatch disk)
 {
     /// <summary>The reason for a status that has none yet; null if the replica is healthy.</summary>
-    public string? FindProblem(ReplicaStatus status) =>
-        disk.CheckForStall() ?? FindDivergence(status) ?? FindMismatch(status) ?? FindMissingVote()
-        ?? FindLostQuorum(status) ?? FindLag(status);
+    public string? FindProblem(ParsedStatus status) =>
+        disk.CheckForStall() ?? FindDivergence(status.Machine) ?? FindMismatch(status.Links) ?? FindMissingVote()
+        ?? FindLostQuorum(status.Links) ?? FindLag(status.Links);
 
     /// <summary>A difference from a minority does not count, or one replica would make all others unhealthy.</summary>
-    private static string? FindDivergence(ReplicaStatus status) =>
-        status.Find(KernelRoles.Machine, MachineActor.Astray) is { } astray and not "no"
-            ? $"the state machine may have diverged (rejected a command that others executed: {astray})"
-            : status.Find(KernelRoles.Machine, MachineActor.Outvoted) == "yes"
-                ? $"the state machine differs from that of {status.Find(KernelRoles.Machine, MachineActor.Differs)}"
-                : null;
+    private static string? FindDivergence(MachineStatus machine) => machine.RejectedCommand is { } command
+        ? $"the state machine may have diverged (rejected a command that others executed: {command})"
+        : machine.IsOutvoted ? $"the state machine differs from that of {machine.Mismatch}" : null;
 
-    private static string? FindLag(ReplicaStatus status) => Listed(status, LinksActor.Behind) is [var peer, ..]
-        ? $"{HealthProblem.CatchingUp}: log entries that {peer} has executed"
-        : null;
-
-    private static string[] Listed(ReplicaStatus status, string key) =>
-        status.Find(ReplicaHandle.LinksName, key)?.Split(' ') ?? [];
+    private static string? FindLag(LinksStatus links) =>
+        links.Ahead is [var peer, ..] ? $"{ReasonMarkers.CatchingUp}: log entries that {peer} has executed" : null;
 
     /// <summary>This also applies to a joining replica, and to one that can commit some keys alone.</summary>
-    private string? FindMismatch(ReplicaStatus status)
+    private string? FindMismatch(LinksStatus links)
     {
-        var mismatched = Listed(status, LinksActor.Mismatched);
-        var advice = status.Find(ReplicaHandle.LinksName, LinksActor.Difference) is { } difference
+        var mismatched = links.Mismatched;
+        var advice = links.Difference is { } difference
             ? $", because {difference}. Restart it with their settings, or stop all replicas to change them"
             : ". Restart it with their settings, which their logs list";
         return 2 * mismatched.Length > context.Epoch.Members.Length
@@ -47,44 +38,27 @@ internal sealed class HealthRules(IProtocol protocol, ReplicaContext context, Di
     private string? FindMissingVote() =>
         (context.Epoch.IsJoint ? context.Epoch.Before : context.Epoch.Voters).Contains(context.Self)
             ? null
-            : HealthProblem.NoVote;
+            : ReasonMarkers.NoVote;
 
-    private string? FindLostQuorum(ReplicaStatus status)
+    private string? FindLostQuorum(LinksStatus links)
     {
-        if (!status.Roles.Any(static role => role.Role == ReplicaHandle.LinksName))
+        if (!links.HasAnswered)
         {
-            return $"{HealthProblem.NoQuorum}: the replica is too busy to process the messages of its peers";
+            return $"{ReasonMarkers.NoQuorum}: the replica is too busy to process the messages of its peers";
         }
 
         // This stops a rollout even at a replica that can commit some keys alone.
-        var (voters, mismatched) = (context.Epoch.Members, Listed(status, LinksActor.Mismatched));
-        if (Listed(status, LinksActor.Awaited) is var awaited
-            && 2 * (awaited.Length + mismatched.Length) > voters.Length)
+        var voters = context.Epoch.Members;
+        if (2 * (links.Awaited.Length + links.Mismatched.Length) > voters.Length)
         {
-            return $"{HealthProblem.NoQuorum}: waiting for the first answer of {string.Join(", ", awaited)}";
+            return $"{ReasonMarkers.NoQuorum}: waiting for the first answer of {string.Join(", ", links.Awaited)}";
         }
 
-        var missing = Listed(status, LinksActor.Unavailable);
-        return missing.Length == 0 || CanCommit([.. voters.Where(voter => !missing.Contains(voter.ToString()))])
+        // A zone that still serves its own keys must stay in the load balancer when another zone is lost.
+        var missing = links.Unavailable;
+        return missing.IsEmpty
+            || new ClusterQuorums(protocol, context).CommitsSomeKeys([.. voters.Except(missing)], context.Self.Zone)
             ? null
-            : $"{HealthProblem.NoQuorum}: {string.Join(", ", missing)} cannot vote or cannot be reached";
-    }
-
-    /// <summary>
-    /// Some keys are enough. A zone that still serves its own keys must stay in the load balancer when another is lost.
-    /// </summary>
-    private bool CanCommit(HashSet<ReplicaId> available)
-    {
-        var quorums = context.Quorums;
-        var votes = quorums.SetOf(available);
-        if (context.Epoch.Placement is not null)
-        {
-            return context.KeyQuorums.Groups.Any(group => group.Quorums.IsPhase2Quorum(votes));
-        }
-
-        var zone = context.Epoch.Members.Where(voter => voter.Zone == context.Self.Zone).ToList();
-        return quorums.IsPhase2Quorum(votes)
-            || (protocol.Promises.MovesObjects && 2 * zone.Count(available.Contains) > zone.Count)
-            || (!context.Epoch.IsJoint && protocol.HasQuorum(quorums.Members, available, context.Settings));
+            : $"{ReasonMarkers.NoQuorum}: {string.Join(", ", missing)} cannot vote or cannot be reached";
     }
 }

@@ -9,6 +9,7 @@ using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Roles;
 using Paxi.Actors.Stamps;
 using Paxi.Actors.StateMachines;
+using Paxi.Core.Status;
 using static Paxi.Actors.Replicas.ReplicaPhase;
 
 namespace Paxi.Actors.Replicas;
@@ -171,7 +172,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
                 Fail(failed.Fault.Message);
                 break;
             case InjectFault { Fault: CrashFault crash }:
-                Stop(new Stopping("crashed by a fault injection", crash.For > TimeSpan.Zero ? crash.For : null));
+                Stop(new Stopping(ReasonMarkers.Crashed, crash.For > TimeSpan.Zero ? crash.For : null));
                 Sender.Tell(new FaultInjected(crash));
                 break;
             case Terminated terminated:

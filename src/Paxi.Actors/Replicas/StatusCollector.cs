@@ -74,7 +74,7 @@ internal sealed class StatusCollector : UntypedActor
     {
         var access = Security.RemoteAccess.Find(Context.System)?.CompareRules()?.ToRole();
         var status = new ReplicaStatus(_id, _state, _reason, [.. _answers.Append(access).OfType<RoleStatus>()]);
-        _asker.Tell(_health?.FindProblem(status) is { } problem ? status with { Reason = problem } : status);
+        _asker.Tell(status with { Reason = _health?.FindProblem(status.Parse()) ?? _reason });
         Context.Stop(Self);
     }
 }

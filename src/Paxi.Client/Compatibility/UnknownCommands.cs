@@ -8,8 +8,8 @@ namespace Paxi.Client.Compatibility;
 
 /// <summary>
 /// Recognizes the errors with which earlier releases reject a store command that they do not know. Release 0.1.0 knows
-/// none of them. Among others, 0.2.0 lacks scans of per-object protocols and the large encoding, and both 0.2.0 and
-/// 0.3.0 lack the extended encoding.
+/// none of them. Among others, 0.2.0 lacks scans of per-object protocols and the large encoding (code 31), and both
+/// 0.2.0 and 0.3.0 lack the extended encoding (code 33).
 /// </summary>
 internal static class UnknownCommands
 {
@@ -17,5 +17,6 @@ internal static class UnknownCommands
         refusal.SequenceEqual(StoreRequest.Unknown)
         || (command is GetRetention or SetRetention or BumpRevision or ScanKeys or RestoreEntries
             && StoreRefusals.IsUnknown(Encoding.UTF8.GetString(refusal)))
-        || refusal.SequenceEqual(StoreRequest.UnknownLarge) || refusal.SequenceEqual(StoreRequest.UnknownExtended);
+        || refusal.SequenceEqual("31 is not a command of the key-value store"u8)
+        || refusal.SequenceEqual("33 is not a command of the key-value store"u8);
 }

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Paxi.Actors.Replicas;
+using Paxi.Core.Status;
 
 namespace Paxi.Client.Hosting;
 
@@ -16,29 +17,28 @@ internal static class ReplicaHealthCheck
         }
 
         // These problems affect all replicas at once, so a failure would take the whole application out of service.
-        return status is not null && Problems(status).ToArray() is [_, ..] problems
+        return status is not null && Problems(status.Parse()).ToArray() is [_, ..] problems
             ? HealthCheckResult.Degraded(string.Join("; ", problems))
             : HealthCheckResult.Healthy();
     }
 
-    private static IEnumerable<string> Problems(ReplicaStatus status)
+    private static IEnumerable<string> Problems(ParsedStatus status)
     {
-        if (status.Find(KernelRoles.Machine, HealthKeys.Differs) is { } peers and not "none")
+        if (status.Machine.Mismatch is { } peers)
         {
             yield return $"the state machine differs from that of {peers}";
         }
 
-        if (status.Find(ActorNames.Links, HealthKeys.Unavailable) is { Length: > 0 } missing)
+        if (status.Links.Unavailable is { Length: > 0 } missing)
         {
-            yield return $"voters are missing: {missing} (restart or remove them)";
+            yield return $"voters are missing: {string.Join(' ', missing)} (restart or remove them)";
         }
 
-        var limit = status.Find(KernelRoles.Gateway, HealthKeys.RefusedBy);
-        if (limit == HealthKeys.MaximumSize)
+        if (status.Quota.RefusedBy == WriteLimit.MaximumSize)
         {
             yield return "the store is full and has its maximum size (delete data)";
         }
-        else if (limit is not null || status.Find(KernelRoles.Gateway, "quota_full") is not null)
+        else if (status.Quota.RefusesWrites)
         {
             yield return "the store is full (delete data, or raise the quota)";
         }

@@ -538,7 +538,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
     {
         public string? ConnectionError =>
             Security.RemoteAccess.Find(context.System) is { } access
-                ? access.ConnectionError ?? access.Unreached
+                ? access.Rejection?.Message ?? access.Unreached
                 : null;
 
         public bool IsClusterReplaced => client._remote is { IsClusterReplaced: true };

@@ -115,7 +115,7 @@ public sealed record Reply : INoSerializationVerificationNeeded
     {
         get => Outcome == Outcome.Done ? FailureKind.None
             : Store is StoreRefusal refusal ? FailureMarkers.KindOf(refusal.Fault)
-            : field == FailureKind.None ? FailureMarkers.KindOfReleased(Error ?? "")
+            : field == FailureKind.None ? OldFailureTexts.KindOf(Error ?? "")
             : field;
         init;
     }

@@ -50,22 +50,6 @@ internal static class FailureMarkers
         _ => FailureKind.FailedPrecondition,
     };
 
-    /// <summary>
-    /// The kind of a reply that was created without one, for example by a fake client that was written for an earlier
-    /// release. These are the texts on which those releases acted.
-    /// </summary>
-    public static FailureKind KindOfReleased(string error) =>
-        Starts(error, "timed out") ? FailureKind.TimedOut
-        : Starts(error, "cancelled") ? FailureKind.Cancelled
-        : Starts(error, "the client stopped") ? FailureKind.ClientStopped
-        : Starts(error, Overloaded) ? FailureKind.Overloaded
-        : Starts(error, "no session") || Starts(error, "no replica holds the watch") ? FailureKind.Unavailable
-        : Starts(error, "denied") ? FailureKind.PermissionDenied
-        : Starts(error, $"refused: {StoreFull}") ? FailureKind.StoreFull
-        : Starts(error, "refused") ? FailureKind.FailedPrecondition
-        : Starts(error, "invalid") ? FailureKind.Invalid
-        : FailureKind.Other;
-
     /// <summary>Whether the store has refused a command because its result would exceed a page.</summary>
     public static bool IsResultTooLarge(Reply reply) => Exceeds(reply, StoreRefusals.LargeResult);
 

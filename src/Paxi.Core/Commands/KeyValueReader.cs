@@ -114,8 +114,8 @@ internal ref struct KeyValueReader
         if (!known)
         {
             throw new InvalidCommandException(string.Create(CultureInfo.InvariantCulture,
-                $"{(byte)Operation} is not a command of the key-value "
-                    + $"store{(IsTransaction ? " that a transaction may hold" : "")}"));
+                $"{(byte)Operation} {StoreRefusals.NotACommand}"
+                    + $"{(IsTransaction ? " that a transaction may hold" : "")}"));
         }
 
         Key = ReadKey();

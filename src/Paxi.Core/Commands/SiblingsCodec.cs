@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Text;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Revisions;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.StateMachines;
@@ -92,7 +93,7 @@ public static class SiblingsCodec
 
     /// <summary>Turns a replica's rejection into an error message for the user.</summary>
     internal static string Explain(string reason) => reason == NoRoom ? reason
-        : reason.StartsWith($"{Mark[0]} is not a command", StringComparison.Ordinal)
+        : reason.StartsWith($"{Mark[0]} {StoreRefusals.NotACommand}", StringComparison.Ordinal)
             ? "invalid: this protocol keeps no siblings and takes no context; use plain reads and writes"
             : $"invalid: {reason}";
 }

@@ -27,6 +27,9 @@ internal static partial class StoreRefusals
     /// <summary>The start of the line of a refusal because a command compares, sorts or deletes too much.</summary>
     public const string ManyVisited = "a command visits at most";
 
+    /// <summary>Follows the first byte of a command that the store does not know.</summary>
+    public const string NotACommand = "is not a command of the key-value store";
+
     /// <summary>Creates the exception that the store throws.</summary>
     public static InvalidCommandException Of(StoreFault fault, string line, long oldest = 0, long revision = 0) =>
         new(Reason(fault, line, oldest, revision));
@@ -39,7 +42,7 @@ internal static partial class StoreRefusals
     /// because sessions store the text and must be equal on replicas of both releases.
     /// </summary>
     public static InvalidCommandException Unknown(StoreCode code) =>
-        new(string.Create(CultureInfo.InvariantCulture, $"{(byte)code} is not a command of the key-value store"));
+        new(string.Create(CultureInfo.InvariantCulture, $"{(byte)code} {NotACommand}"));
 
     /// <summary>
     /// Parses the error text of a <see cref="StoreCommand"/> into a refusal and its message. If the text is not a
@@ -73,6 +76,6 @@ internal static partial class StoreRefusals
     [GeneratedRegex(@" \[fault ([0-9]{1,2}), oldest ([0-9]{1,18}), revision ([0-9]{1,18})\]$")]
     private static partial Regex Figures();
 
-    [GeneratedRegex("^[0-9]{1,3} is not a command of the key-value store$")]
+    [GeneratedRegex("^[0-9]{1,3} " + NotACommand + "$")]
     private static partial Regex UnknownCommand();
 }

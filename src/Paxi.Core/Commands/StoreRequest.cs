@@ -1,4 +1,6 @@
+using System.Text;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 
 namespace Paxi.Actors.StoreGates;
@@ -14,17 +16,13 @@ namespace Paxi.Actors.StoreGates;
 /// </summary>
 internal static class StoreRequest
 {
+    private static readonly byte[] s_unknown = Encoding.UTF8.GetBytes($"{First} {StoreRefusals.NotACommand}");
+
     /// <summary>Arbitrary bytes that no other command starts with by accident.</summary>
     public static ReadOnlySpan<byte> Mark => [First, 0x52, 0xB7, 0x0E, 0x84, 0xF1, 0x3D, 0x6A, 0xD0, 0x29, 0x95, 0x4C];
 
     /// <summary>The error of the key-value store for a request whose prefix no gate has removed.</summary>
-    public static ReadOnlySpan<byte> Unknown => "201 is not a command of the key-value store"u8;
-
-    /// <summary>The error of release 0.2.0 for <see cref="Revisions.StoreCode.Large"/>.</summary>
-    public static ReadOnlySpan<byte> UnknownLarge => "31 is not a command of the key-value store"u8;
-
-    /// <summary>The error of releases 0.2.0 and 0.3.0 for <see cref="Revisions.StoreCode.Extended"/>.</summary>
-    public static ReadOnlySpan<byte> UnknownExtended => "33 is not a command of the key-value store"u8;
+    public static ReadOnlySpan<byte> Unknown => s_unknown;
 
     /// <summary>The error of a gate whose replica runs a custom state machine.</summary>
     public static ReadOnlySpan<byte> NoStore =>

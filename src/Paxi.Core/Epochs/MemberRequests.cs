@@ -18,7 +18,7 @@ public sealed record ChangeEnded(EpochView Epoch, string? Error) : IColdMessage
     /// </summary>
     private const string UnknownMarker = "; the change may still complete";
 
-    /// <summary>The start of <see cref="Error"/> while another change runs.</summary>
+    /// <summary>The start of <see cref="Error"/> while another change runs. It is part of the wire format.</summary>
     internal const string Busy = "the members are being changed already";
 
     internal bool IsBusy => Error?.StartsWith(Busy, StringComparison.Ordinal) == true;
@@ -34,6 +34,7 @@ public sealed record ChangeEnded(EpochView Epoch, string? Error) : IColdMessage
     /// <summary>Why the change was refused, or why its outcome is unknown. It is empty if the change is done.</summary>
     internal string Reason => Outcome == ChangeOutcome.Unknown ? Error![..^UnknownMarker.Length] : Error ?? "";
 
+    /// <summary>The error of a request that would change nothing. It is part of the wire format.</summary>
     internal static string Redundant(IEnumerable<ReplicaId> voters) =>
         $"the voters are {string.Join(", ", voters)} already";
 

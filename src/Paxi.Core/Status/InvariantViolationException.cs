@@ -1,3 +1,5 @@
+using Paxi.Core.Compatibility;
+
 namespace Paxi.Actors.Replicas;
 
 /// <summary>
@@ -11,11 +13,10 @@ public class InvariantViolationException(string message) : InvalidOperationExcep
     private const string Prefix = "Invariant violated: ";
 
     /// <summary>Returns the violation that caused a failure, or null if it has another cause.</summary>
-    /// <remarks>Protocols that were written for release 0.4.0 mark a violation only by the prefix.</remarks>
     internal static Exception? FindIn(Exception? failure) => failure switch
     {
         null or InvariantViolationException => failure,
-        InvalidOperationException when failure.Message.StartsWith(Prefix, StringComparison.Ordinal) => failure,
+        _ when OldErrors.IsInvariantViolation(failure) => failure,
         _ => FindIn(failure.InnerException),
     };
 }

@@ -60,9 +60,8 @@ public sealed record ReplicaStatus(ReplicaId Id, ReplicaState State, string Reas
     /// <param name="needsLeader">
     /// The protocol's <c>IProtocol.NeedsLeader</c>. If true, a replica that knows no leader is not ready.
     /// </param>
-    public string? WhyNotReady(bool needsLeader) => HealthProblem.Of(this, needsLeader)?.Message;
+    public string? WhyNotReady(bool needsLeader) => Parse().FindProblem(needsLeader)?.Message;
 
-    /// <summary>Whether the replica runs and knows where to send requests, which an unhealthy one may too.</summary>
-    internal bool AcceptsRequests(bool needsLeader) =>
-        State == ReplicaState.Running && (!needsLeader || Find(KernelRoles.Gateway, "leader") is not (null or "none"));
+    /// <summary>The result is not cached, because a new field would change this message on the wire.</summary>
+    internal ParsedStatus Parse() => StatusParser.Parse(this);
 }

@@ -61,7 +61,7 @@ internal sealed class ListedKeys : IDisposable
 
             if (attempt == Attempts)
             {
-                throw new PaxiFailedException(new Reply { Outcome = Outcome.Failed, Error = problem });
+                throw new PaxiFailedException(Replies.Failed(problem));
             }
 
             await Task.Delay(Pause, cancellation);
@@ -121,7 +121,7 @@ internal sealed class ListedKeys : IDisposable
             cancellation.ThrowIfCancellationRequested();
             if (attempt == Attempts)
             {
-                throw new PaxiFailedException(new Reply { Outcome = Outcome.Failed, Error = $"key '{get.Key}' was not read: {reply.Error}" });
+                throw new PaxiFailedException(Replies.Failed($"key '{get.Key}' was not read: {reply.Error}"));
             }
         }
     }

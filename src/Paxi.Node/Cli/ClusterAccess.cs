@@ -129,7 +129,7 @@ internal sealed class ClusterAccess(PaxiSettings settings, ReplicaId? nearest = 
         var id = first ?? nearest ?? Settings.Ids[0];
         if (await Listeners.FindNobodyAsync(Settings, id, cancellation) is { } nobody)
         {
-            throw new PaxiFailedException(new Reply { Outcome = Outcome.Failed, Error = nobody });
+            throw new PaxiFailedException(Replies.Failed(nobody));
         }
 
         if (!_clients.TryGetValue(id, out var client))

@@ -40,7 +40,7 @@ internal static class Hangup
 
         // The output may be blocked, or gone with the terminal. That must not keep the replicas running.
         var logged = Task.Run(
-            () => output.Error("warning: the terminal has closed (SIGHUP), stopping"),
+            () => output.Warning("the terminal has closed (SIGHUP), stopping"),
             CancellationToken.None);
         await stop.CancelAsync();
         await Task.WhenAll(running, logged.WaitAsync(LogTimeout, CancellationToken.None))

@@ -23,7 +23,7 @@ internal static class PortCheck
     /// <summary>First waits until the replica's own name resolves: a container may start before DNS has it.</summary>
     /// <param name="settings">Of the node.</param>
     /// <param name="replica">The one that it runs.</param>
-    /// <param name="report">Takes the line that says what is waited for.</param>
+    /// <param name="report">Receives a warning if the check waits for DNS.</param>
     /// <param name="cancellation">Ends the waiting.</param>
     /// <param name="timeout">After it the name is an error; null for five minutes.</param>
     /// <inheritdoc cref="Check"/>
@@ -37,7 +37,7 @@ internal static class PortCheck
         {
             if (attempt == 0)
             {
-                report($"warning: the host name {host} of replica {replica.Id} does not resolve yet; waiting up to "
+                report($"the host name {host} of replica {replica.Id} does not resolve yet; waiting up to "
                     + $"{limit.TotalSeconds:0} s. Check paxi.address, or set {HostKey} = \"::\" to start without it");
             }
 

@@ -1,8 +1,5 @@
-using Paxi.Actors.Quotas;
-using Paxi.Actors.Replicas;
 using Paxi.Core.Status;
 using Paxi.Node.Cli;
-using Paxi.Remoting.Security;
 
 namespace Paxi.Node.Diagnosis;
 
@@ -33,7 +30,8 @@ internal sealed record ClusterVerdict(Severity Severity, string Title, string Ca
 
         // An old copy takes the current one for the second process, so only the replicas with a quorum count, if any.
         var ready = status.Replicas.Where(static line => line.Health is null).ToList();
-        var duplicates = (ready.Count > 0 ? ready : [.. status.Replicas]).SelectMany(static line => line.Duplicates)
+        var duplicates = (ready.Count > 0 ? ready : [.. status.Replicas])
+            .SelectMany(static line => line.Parsed.Links.Duplicates)
             .Select(static one => ValueText.Escape($"{one.Id} runs at {one.Address ?? "an unknown address"}"))
             .Distinct().ToList();
         var cause = $"second process with the ID {string.Join(", and one with the ID ", duplicates)}";
@@ -89,32 +87,31 @@ internal sealed record ClusterVerdict(Severity Severity, string Title, string Ca
     /// </summary>
     public static ClusterVerdict? OfAccessRules(ClusterStatus status)
     {
-        if (status.Replicas.All(static line => Access(line) is null))
+        if (status.Replicas.All(static line => line.Parsed.Access is null))
         {
             return null;
         }
 
-        // Every release with keepalives reports the role if it has users.
-        if (Replicas(static line => Access(line) is { } access ? !access.IsOn : line.HasKeepalives) is { } open)
+        if (Replicas(AccessCheck.IsOpen) is { } open)
         {
             return new(Severity.Warning, "Access control incomplete", $"every caller has full access through {open}",
                 "Restart each with the paxi.access of the other replicas.");
         }
 
-        if (Replicas(HasFailedReload) is { } stale)
+        if (Replicas(AccessCheck.HasFailedReload) is { } stale)
         {
             return new(Severity.Warning, "Access rules not reloaded", $"no change of users takes effect at {stale}",
                 "Correct the problem that each has logged.");
         }
 
-        if (Replicas(static line => Access(line) is { } access && access.Different > access.Same) is { } odd)
+        if (Replicas(static line => line.Parsed.Access is { } access && access.Different > access.Same) is { } odd)
         {
             return new(Severity.Warning, "Access rules differ",
                 $"the users, tokens or permissions are different at {odd}",
                 "Compare paxi.access and its files, including the order of users with certificates.");
         }
 
-        return Replicas(static line => line.Status is not null && Access(line) is null) is { } unknown
+        return Replicas(static line => line.Status is not null && line.Parsed.Access is null) is { } unknown
             ? new(Severity.Healthy, "Access control unknown", $"it is not reported by {unknown}",
                 "This is normal up to release 0.4.0. Check that each has paxi.access.users.")
             : null;
@@ -123,11 +120,6 @@ internal sealed record ClusterVerdict(Severity Severity, string Title, string Ca
             ? string.Join(", ", status.Replicas.Where(matches).Select(static line => line.Id))
             : null;
     }
-
-    public static bool HasFailedReload(ReplicaLine line) => Access(line) is { HasFailedReload: true };
-
-    private static AccessStatus? Access(ReplicaLine line) =>
-        AccessStatus.Read(line.Status?.Roles.GetValueOrDefault(AccessStatus.Role));
 
     /// <summary>This includes a replica without a vote, which may be replacing a voter.</summary>
     private static ReplicaLine? FindUnready(ClusterStatus status) =>
@@ -140,21 +132,17 @@ internal sealed record ClusterVerdict(Severity Severity, string Title, string Ca
 
     private static ClusterVerdict? OfFullStore(ClusterStatus status)
     {
-        if (Reported(QuotaAdmission.RefusedBy).Contains(QuotaAdmission.MaximumSize))
+        if (status.Replicas.Any(static line => line.Parsed.Quota.RefusedBy == WriteLimit.MaximumSize))
         {
             return new(Severity.Critical, "Store full",
                 "writes fail because the store has reached its maximum size", "Delete keys.");
         }
 
-        return (Reported("quota_full").Any() || Reported(QuotaAdmission.RefusedBy).Any())
+        return status.Replicas.Any(static line => line.Parsed.Quota.RefusesWrites)
             && ReplicaQuota.Fullest(status) is { } fullest
             ? new(Severity.Critical, "Store full",
                 $"{fullest.Id} uses {fullest.Usage}, and writes that do not fit fail",
                 "Delete keys, or raise the quota with `paxi quota SIZE`.")
             : null;
-
-        IEnumerable<string> Reported(string name) => status.Replicas
-            .Select(line => line.Status?.Roles.GetValueOrDefault(KernelRoles.Gateway)?.GetValueOrDefault(name))
-            .OfType<string>();
     }
 }

@@ -41,15 +41,15 @@ internal static class JoinedVoters
         var listed = status.Replicas.Select(static line => line.Replica).ToImmutableArray();
 
         // An old address may lead to another cluster, so only the cluster of most answers counts.
-        var ids = status.Replicas.Select(static line => line.Deployment).OfType<string>().ToList();
+        var ids = status.Replicas.Select(static line => line.Epoch.ClusterId).OfType<string>().ToList();
         var own = status.Replicas
-            .Where(line => ids.Count == 0 || 2 * ids.Count(id => id == line.Deployment) > ids.Count).ToList();
+            .Where(line => ids.Count == 0 || 2 * ids.Count(id => id == line.Epoch.ClusterId) > ids.Count).ToList();
 
         // An old copy can know the newest epoch too, but it hears no voters.
-        var newest = own.Where(static line => line.Epoch is not null)
-            .MaxBy(static line => (line.Epoch, line.Health is null, line.Heard.Length));
-        var sought = newest?.Voters.Except(
-            own.Where(static line => line.Health is null).Select(static line => line.Id.ToString()));
+        var newest = own.Where(static line => line.Epoch.Number is not null)
+            .MaxBy(static line => (line.Epoch.Number, line.Health is null, line.Heard?.Length));
+        var sought = newest?.Epoch.Voters.Except(
+            own.Where(static line => line.Health is null).Select(static line => line.Id));
         if (newest is null || !sought!.Any())
         {
             return listed;
@@ -61,7 +61,7 @@ internal static class JoinedVoters
             return listed;
         }
 
-        var found = info.Replicas.Where(replica => sought!.Contains(replica.Id.ToString())
+        var found = info.Replicas.Where(replica => sought!.Contains(replica.Id)
             && !listed.Any(known => (known.Id, known.Remote) == (replica.Id, replica.Remote))
             && !IsDowngrade(newest.Replica, replica)).ToList();
         return [.. listed.Select(known => found.Find(one => one.Id == known.Id) ?? known).Union(found)];

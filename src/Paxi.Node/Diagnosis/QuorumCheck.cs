@@ -1,8 +1,7 @@
-using System.Collections.Immutable;
 using Akka.Configuration;
 using Paxi.Actors;
-using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
+using Paxi.Core.Status;
 using Paxi.Node.Cli;
 
 namespace Paxi.Node.Diagnosis;
@@ -60,7 +59,7 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
                 : new(false, "no running replica answers");
         }
 
-        if (status.Replicas.Select(static replica => replica.Deployment).OfType<string>().Distinct().Count() > 1)
+        if (status.Replicas.Select(static replica => replica.Epoch.ClusterId).OfType<string>().Distinct().Count() > 1)
         {
             return Unknown("the replicas belong to more than one cluster");
         }
@@ -72,7 +71,8 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
 
         try
         {
-            return Of(status, newest, protocol, settings);
+            var placement = newest.Status?.Placement?.ToPlacement();
+            return Of(status, newest.Epoch, new ClusterQuorums(protocol, settings, newest.Epoch, placement));
         }
         catch (ArgumentException problem)
         {
@@ -95,12 +95,9 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
             : Describe(links[0]);
     }
 
-    private static QuorumCheck Of(ClusterStatus status, ReplicaLine newest, IProtocol protocol, Config settings)
+    private static QuorumCheck Of(ClusterStatus status, EpochStatus newest, ClusterQuorums quorums)
     {
-        var (voters, inSync) = (Ids(newest.Voters), Ids(newest.Needed));
-        var placement = newest.Status?.Placement?.ToPlacement();
-        var rules = placement?.Rules.Add(placement.Default)
-            .Select(rule => (rule.Prefix, Quorums: placement.QuorumsOf(rule, voters))).ToArray() ?? [];
+        var voters = newest.Voters;
         var running = status.Replicas.Where(replica => replica.IsIntact && voters.Contains(replica.Id)).ToArray();
 
         // This command may reach both sides of a partition, so two voters count together only if each hears the other.
@@ -108,7 +105,7 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
             .Select(replica => running.Where(peer => Hears(replica, peer) && Hears(peer, replica))
                 .Select(static peer => peer.Id).ToHashSet())
             .OrderByDescending(static view => view.Count).ToArray();
-        var quorum = Array.Find(views, IsEnough);
+        var quorum = Array.Find(views, quorums.ServesAllKeys);
         var available = quorum ?? views.FirstOrDefault() ?? [];
         var cutOff = running.Select(static replica => replica.Id).Except(available).ToArray();
         var missing = string.Join(", ", voters.Except(available).Except(cutOff));
@@ -119,8 +116,7 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
             .SelectMany(from => running.Where(to => IsCut(from, to)).Select(to => (from.Id, to.Id))).ToArray();
         if (quorum is not null)
         {
-            var atRisk = Array.FindAll(rules, rule =>
-                quorum.Any(voter => !rule.Quorums.HasBothQuorums([.. quorum.Where(other => other != voter)])));
+            var atRisk = quorums.PrefixesAtRisk(quorum);
 
             // The status of a replica lists only the new voters of a joint epoch.
             return newest.IsJoint ? Unknown("a membership change is in progress") : new(true, count)
@@ -128,41 +124,28 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
                 Missing = [.. voters.Except(quorum)],
                 CutLinks = cutLinks,
                 CutOff = cutOff,
-                Critical = [.. voters.Where(voter => quorum.Contains(voter) && !SurvivesLossOf(voter))],
-                PrefixesAtRisk = atRisk.Length < rules.Length ? [.. atRisk.Select(static rule => rule.Prefix)] : [],
+                Critical = [.. voters.Where(voter => quorum.Contains(voter) && !quorums.SurvivesLossOf(voter, quorum))],
+                PrefixesAtRisk = atRisk.Length < quorums.Rules.Length ? atRisk : [],
             };
         }
 
         var asked = status.Replicas.Select(static line => line.Id).Except(status.Unasked);
         var unasked = voters.Except(asked).ToArray();
-        var result = unasked.Length > 0 && IsEnough([.. available, .. unasked])
+        var result = unasked.Length > 0 && quorums.ServesAllKeys([.. available, .. unasked])
             ? Unknown($"the configuration has no http-address for {string.Join(", ", unasked)}")
             : status.Unresolved.Intersect(voters).ToArray() is [_, ..] unresolved
-                && IsEnough([.. available, .. unresolved])
+                && quorums.ServesAllKeys([.. available, .. unresolved])
             ? Unknown($"the name server does not answer for {string.Join(", ", unresolved)}; check this machine's DNS")
-            : rules.Length > 1 ? Lacking(rules, views, count)
+            : quorums.Rules.Length > 1 ? Lacking(quorums, views, count)
             : new(false, count);
         return result with { CutLinks = cutLinks, CutOff = cutOff };
-
-        // A majority removes a failed replica from the in-sync replica set.
-        bool SurvivesLossOf(ReplicaId voter) => inSync.IsEmpty
-            ? IsEnough([.. available.Where(other => other != voter)])
-            : 2 * (available.Count - 1) > voters.Length && inSync.Any(other => other != voter);
-
-        // A majority of all voters maintains the in-sync replica set, and the protocol runs on that set.
-        bool IsEnough(HashSet<ReplicaId> replicas) =>
-            placement is not null ? rules.All(rule => rule.Quorums.HasBothQuorums(replicas))
-            : inSync.IsEmpty ? protocol.HasQuorum(voters, replicas, settings)
-            : 2 * replicas.Count > voters.Length && protocol.HasQuorum(inSync, replicas, settings);
     }
 
     /// <summary>A rule whose quorum is on any side of a partition still serves the clients on that side.</summary>
     /// <param name="views">The groups of connected voters, with the largest first.</param>
-    private static QuorumCheck Lacking(
-        (string Prefix, QuorumSystem Quorums)[] rules, HashSet<ReplicaId>[] views, string count)
+    private static QuorumCheck Lacking(ClusterQuorums quorums, HashSet<ReplicaId>[] views, string count)
     {
-        var prefixes = rules.Where(rule => !views.Any(rule.Quorums.HasBothQuorums))
-            .Select(static rule => rule.Prefix).ToArray();
+        var prefixes = quorums.PrefixesWithoutQuorum(views);
         if (prefixes.Length > 0)
         {
             return new(false, $"{count}; affected: {string.Join(", ", prefixes.Select(NameOf))}")
@@ -171,8 +154,7 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
             };
         }
 
-        var elsewhere = string.Join(", ", rules.Where(rule => !rule.Quorums.HasBothQuorums(views[0]))
-            .Select(static rule => NameOf(rule.Prefix)));
+        var elsewhere = string.Join(", ", quorums.PrefixesWithoutQuorum([views[0]]).Select(NameOf));
         return new(false, $"{count}; {elsewhere} are available only through voters that are cut off")
         {
             IsSplit = true,
@@ -182,11 +164,7 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
     private static bool IsCut(ReplicaLine from, ReplicaLine to) =>
         from.Id != to.Id && !Hears(to, from) && ((from.HasKeepalives && to.HasKeepalives) || !Hears(from, to));
 
-    private static bool Hears(ReplicaLine replica, ReplicaLine peer) =>
-        replica.Heard.IsEmpty || Ids(replica.Heard).Contains(peer.Id);
+    private static bool Hears(ReplicaLine replica, ReplicaLine peer) => replica.Heard?.Contains(peer.Id) ?? true;
 
     private static QuorumCheck Unknown(string reason) => new(null, reason);
-
-    private static ImmutableArray<ReplicaId> Ids(ImmutableArray<string> words) =>
-        [.. words.SelectMany(static word => ReplicaId.TryParse(word, out var id) ? new[] { id } : [])];
 }

@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text.Json;
 using Paxi.Actors;
 using Paxi.Actors.Quotas;
-using Paxi.Actors.Replicas;
 
 namespace Paxi.Node.Diagnosis;
 
@@ -24,20 +23,12 @@ internal sealed record ReplicaQuota(ReplicaId Id, long Used, long Quota, long De
     public string Summary => $"store: {Usage} used ({Percent}) on {Id}, the fullest replica";
 
     /// <summary>Null if the replica does not answer, does not run, or is of a release without a quota.</summary>
-    public static ReplicaQuota? Of(ReplicaLine replica)
-    {
-        var gateway = replica.Status?.Roles.GetValueOrDefault(KernelRoles.Gateway);
-        return Number("quota") is > 0 and var quota
-            ? new(replica.Id, Number("quota_used"), quota, Number("quota_default"), Number("quota_set"),
-                Number("quota_version"))
-            {
-                IsConfigured = Number("quota_configured") > 0,
-            }
-            : null;
-
-        long Number(string name) =>
-            long.TryParse(gateway?.GetValueOrDefault(name), CultureInfo.InvariantCulture, out var number) ? number : 0;
-    }
+    public static ReplicaQuota? Of(ReplicaLine replica) => replica.Parsed.Quota is { Limit: > 0 and var limit } quota
+        ? new(replica.Id, quota.Used ?? 0, limit, quota.Default, quota.Set, quota.Version)
+        {
+            IsConfigured = quota.IsConfigured,
+        }
+        : null;
 
     public static ReplicaQuota[] All(ClusterStatus status) => [.. status.Replicas.Select(Of).OfType<ReplicaQuota>()];
 

@@ -9,8 +9,10 @@ using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Security;
 using Paxi.Client.Members;
 using Paxi.Node.Cli;
+using Paxi.Node.Compatibility;
 using Paxi.Node.Discovery;
 using Paxi.Node.Rest;
 using Paxi.Remoting.Discovery;
@@ -228,7 +230,7 @@ internal sealed class DiscoveryClient(
         var body = Encoding.UTF8.GetString(await response.Content.ReadAsByteArrayAsync(cancellation));
         return response.StatusCode switch
         {
-            HttpStatusCode.OK => body.StartsWith("epoch ", StringComparison.Ordinal) ? TooOld : Read(body),
+            HttpStatusCode.OK => OldReplicas.IsVoterList(body) ? TooOld : Read(body),
             >= HttpStatusCode.BadGateway =>
                 new Answer(null, $"no replica answers there (HTTP status {(int)response.StatusCode})"),
             _ when RestClient.Denial(response, body) is { } denial =>
@@ -267,10 +269,10 @@ internal sealed class DiscoveryClient(
                     ? new Answer(info, "") { IsEmbedded = isEmbedded }
                 : NotANode;
         }
-        catch (AskTimeoutException) when (SocketTransport.FindObstacle(system) is { } obstacle
-            && obstacle.StartsWith($"{route.Host}:{route.Port} ", StringComparison.Ordinal))
+        catch (AskTimeoutException) when (RemoteAccess.Find(system)?.Rejection is { } rejection
+            && rejection.Concerns(route))
         {
-            return new Answer(null, obstacle.Split(' ', 2)[1], IsFinal: true, IsDenied: true);
+            return new Answer(null, rejection.Detail, IsFinal: true, IsDenied: true);
         }
 
         async Task<IActorRef?> FindAsync(string name) => (await system.ActorSelection($"{there.Remote}/user/{name}")

@@ -3,6 +3,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Remoting;
+using Paxi.Actors.Security;
 using Paxi.Client.Members;
 using Paxi.Node.Cli;
 using Paxi.Node.Configuration;
@@ -84,7 +85,7 @@ internal sealed class AdminChannel(PaxiSettings settings) : IAsyncDisposable
     /// <summary>Null unless one side has rejected the other's token, certificate or name.</summary>
     private async Task<AdminException?> FindRejectionAsync(Address address, CancellationToken cancellation)
     {
-        if (SocketTransport.FindObstacle(_system.Value) is not { } obstacle)
+        if (RemoteAccess.Find(_system.Value)?.Rejection is not { } rejection)
         {
             return null;
         }
@@ -93,9 +94,8 @@ internal sealed class AdminChannel(PaxiSettings settings) : IAsyncDisposable
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         timeout.CancelAfter(DefaultTimeout);
         var answer = await ContactRoutes.Of(_system.Value).ProbeAsync(address, sendsToken: true, timeout.Token);
-        return answer is { IsDenied: true } ? new AdminException(AdminOutcome.Denied, obstacle)
-            : obstacle.StartsWith($"{address.Host}:{address.Port} ", StringComparison.Ordinal)
-                ? new AdminException(AdminOutcome.Unreachable, obstacle)
+        return answer is { IsDenied: true } ? new AdminException(AdminOutcome.Denied, rejection.Message)
+            : rejection.Concerns(address) ? new AdminException(AdminOutcome.Unreachable, rejection.Message)
             : null;
     }
 }

@@ -1,10 +1,8 @@
-using System.Globalization;
 using Grpc.Core;
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
-using Paxi.Actors.StoreGates;
+using Paxi.Core.Status;
 
 namespace Paxi.Node.Etcd;
 
@@ -34,11 +32,10 @@ internal static class Compactions
         ReplicaAddress self, IEnumerable<ReplicaAddress> voters, Func<ReplicaAddress, Task<ReplicaStatus>> ask)
     {
         var own = await ask(self);
-        var down = Listed(LinksActor.Unavailable).Except(Listed(LinksActor.Hears)).ToHashSet();
-        var peers = voters.Where(voter => voter.Id != self.Id && !down.Contains(voter.Id.ToString()));
+        var links = own.Parse().Links;
+        var down = links.Unavailable.Except(links.Hears ?? []).ToHashSet();
+        var peers = voters.Where(voter => voter.Id != self.Id && !down.Contains(voter.Id));
         return [own, .. await Task.WhenAll(peers.Select(ask))];
-
-        string[] Listed(string key) => own.Find(ReplicaHandle.LinksName, key)?.Split(' ') ?? [];
     }
 
     /// <summary>Waits until each voter reports that it has no watches, or that they have read the revision.</summary>
@@ -49,11 +46,10 @@ internal static class Compactions
         {
             await Task.Delay(PollInterval, cancellation);
         }
-        while (!Array.TrueForAll(await askVoters(cancellation), HasRead));
+        while (!Array.TrueForAll(await askVoters(cancellation), status => HasRead(status.Parse())));
 
-        bool HasRead(ReplicaStatus status) => status.Find(KernelRoles.Gateway, HeldWatches.ReadRevision) is { } read
-            ? long.Parse(read, CultureInfo.InvariantCulture) >= revision
-            : status.AcceptsRequests(needsLeader: false)
-                && status.Find(KernelRoles.Gateway, HeldWatches.HeldReads) is null;
+        bool HasRead(ParsedStatus status) => status.Gateway.WatchRevision is { } read
+            ? read >= revision
+            : status.AcceptsRequests(needsLeader: false) && !status.Gateway.HasWatches;
     }
 }

@@ -1,6 +1,6 @@
 using System.Diagnostics.Metrics;
 using Paxi.Actors.Journal;
-using Paxi.Actors.Replicas;
+using Paxi.Core.Status;
 using Paxi.Node.Monitoring;
 using Prometheus;
 
@@ -26,31 +26,30 @@ internal sealed class EtcdMetrics : IDisposable
         }
     }
 
-    public async Task WriteAsync(Stream body, ReplicaStatus? status, CancellationToken cancellation)
+    public async Task WriteAsync(Stream body, ParsedStatus? status, CancellationToken cancellation)
     {
         var page = new MetricsPage(replica: null);
 
         // Unlike a learner of etcd, a healthy replica without a vote knows no leader.
-        if (!_backend.Access.ProposesAnywhere && (status is null || ReplicaHealth.HasVote(status) != false))
+        if (!_backend.Access.ProposesAnywhere && status?.HasVote != false)
         {
-            var leader = status?.Find(KernelRoles.Gateway, "leader");
-            page.Gauge("etcd_server_has_leader", "1 while the replica knows a leader", leader is not (null or "none"));
-            page.Gauge("etcd_server_is_leader", "1 while the replica considers itself the leader", leader == _self);
+            var leader = status?.Gateway.Leader;
+            page.Gauge("etcd_server_has_leader", "1 while the replica knows a leader", leader is not null);
+            page.Gauge("etcd_server_is_leader", "1 while the replica considers itself the leader",
+                leader == _backend.Access.Self);
             page.Counter("etcd_server_leader_changes_seen_total",
                 "How often the replica has learned of a new leader", _backend.LeaderChanges);
         }
 
         page.Counter("etcd_server_proposals_failed_total",
             "Writes through this port that timed out or found no leader", _backend.FailedProposals);
-        page.Gauge("etcd_mvcc_db_total_size_in_bytes", "Bytes that count towards the quota", OfGateway("quota_used"));
-        page.Gauge("etcd_server_quota_backend_bytes", "The usage at which writes are refused", OfGateway("quota"));
+        page.Gauge("etcd_mvcc_db_total_size_in_bytes", "Bytes that count towards the quota", status?.Quota.Used);
+        page.Gauge("etcd_server_quota_backend_bytes", "The usage at which writes are refused", status?.Quota.Limit);
 
         // etcdctl check datascale reads this one.
         page.Gauge("process_resident_memory_bytes", "Resident memory of the process", Environment.WorkingSet);
         await page.Registry.CollectAndExportAsTextAsync(body, cancellation);
         await _syncs.CollectAndExportAsTextAsync(body, cancellation);
-
-        long? OfGateway(string name) => ReplicaMetrics.Number(status?.Find(KernelRoles.Gateway, name));
     }
 
     public void Dispose() => _listener.Dispose();

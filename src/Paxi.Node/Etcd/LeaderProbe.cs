@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Akka.Actor;
 using Paxi.Actors.Replicas;
+using Paxi.Core.Status;
 using Paxi.Node.Rest;
 
 namespace Paxi.Node.Etcd;
@@ -74,11 +75,11 @@ internal sealed class LeaderProbe(ReplicaAccess access)
     }
 
     /// <summary>Null when it does not answer.</summary>
-    public async Task<ReplicaStatus?> StatusAsync()
+    public async Task<ParsedStatus?> StatusAsync()
     {
         try
         {
-            return await access.Replica.Ask<ReplicaStatus>(StatusRequest.Instance, StatusTimeout);
+            return (await access.Replica.Ask<ReplicaStatus>(StatusRequest.Instance, StatusTimeout)).Parse();
         }
         catch (AskTimeoutException)
         {

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Akka.Actor;
 using Grpc.Core;
 using Paxi.Actors;
@@ -23,10 +22,6 @@ internal sealed class MaintenanceService(Backend backend) : Maintenance.Maintena
 
     private static RpcException NoAnswer => Errors.Of(StatusCode.Unavailable, "paxi: the replica does not answer");
 
-    /// <summary>The replica that has the alarm NOSPACE, as far as the given one knows.</summary>
-    public static ReplicaId? FullReplica(ReplicaStatus? status) =>
-        ReplicaId.TryParse(status?.Find(KernelRoles.Gateway, "quota_full"), out var full) ? full : null;
-
     /// <summary>Of this replica alone, so that it answers without a quorum too.</summary>
     public override async Task<StatusResponse> Status(Nothing request, ServerCallContext context)
     {
@@ -41,25 +36,25 @@ internal sealed class MaintenanceService(Backend backend) : Maintenance.Maintena
             Version = Version,
             Size = store?.Bytes ?? 0,
             SizeInUse = store?.Bytes ?? 0,
-            Leader = ReplicaId.TryParse(replica.Find(KernelRoles.Gateway, "leader"), out var leader) ? leader.Packed : 0,
+            Leader = replica.Gateway.Leader?.Packed ?? 0,
             Term = header.Term,
             Index = (ulong)Math.Max(0, reply.Executed),
             AppliedIndex = (ulong)Math.Max(0, reply.Executed),
             IsLearner = !backend.Roster.HasVote(backend.Access.Self),
             StorageVersion = Version,
-            Quota = long.Parse(replica.Find(KernelRoles.Gateway, "quota") ?? "0", CultureInfo.InvariantCulture),
+            Quota = replica.Quota.Limit ?? 0,
             DowngradeInfo = new Nothing(),
         };
         if (!replica.AcceptsRequests(!backend.Access.ProposesAnywhere))
         {
             response.Errors.Add(Errors.NoLeader.Status.Detail);
         }
-        else if (replica.WhyNotReady(needsLeader: false) is { } problem)
+        else if (replica.FindProblem(needsLeader: false)?.Message is { } problem)
         {
             response.Errors.Add($"paxi: {problem}");
         }
 
-        if (FullReplica(replica) is { } full)
+        if (replica.Quota.FullReplica is { } full)
         {
             response.Errors.Add($"memberID:{full.Packed} alarm:NOSPACE");
         }
@@ -77,7 +72,7 @@ internal sealed class MaintenanceService(Backend backend) : Maintenance.Maintena
 
         var response = new AlarmResponse { Header = await backend.CurrentHeaderAsync(context) };
         if (request.Action == AlarmRequest.Types.Action.Get
-            && FullReplica(await backend.Leader.StatusAsync() ?? throw NoAnswer) is { } full)
+            && (await backend.Leader.StatusAsync() ?? throw NoAnswer).Quota.FullReplica is { } full)
         {
             response.Alarms.Add(new AlarmMember { MemberId = full.Packed, Alarm = AlarmMember.Types.Kind.Nospace });
         }
@@ -90,8 +85,7 @@ internal sealed class MaintenanceService(Backend backend) : Maintenance.Maintena
     {
         var access = backend.Access;
         if (backend.TransfersLeadership
-            && (await backend.Leader.StatusAsync() ?? throw NoAnswer).Find(KernelRoles.Gateway, "leader")
-            != access.Self.ToString())
+            && (await backend.Leader.StatusAsync() ?? throw NoAnswer).Gateway.Leader != access.Self)
         {
             throw Errors.NotLeader;
         }

@@ -12,14 +12,11 @@ namespace Paxi.Node.Export;
 /// </summary>
 internal sealed class ExportReader(Stream source)
 {
-    private const string HeaderForm = """an export begins with a line such as {"paxi_export":1,"revision":7}""";
-
     private ExportSummary _summary = new(0, 0, 0);
     private BackupOrigin? _origin;
 
     /// <summary>Whether the error says that the file does not begin like an export.</summary>
-    public static bool IsUnknownFormat(Exception problem) =>
-        problem is InvalidDataException && problem.Message.EndsWith(HeaderForm, StringComparison.Ordinal);
+    public static bool IsUnknownFormat(Exception problem) => problem.InnerException is NoHeaderException;
 
     /// <summary>Validates the whole file without keeping its keys.</summary>
     public ExportSummary Check() => Check(inspect: null);
@@ -82,7 +79,8 @@ internal sealed class ExportReader(Stream source)
             var cause = fault.LineNumber > 0 || fault.BytePositionInLine >= text.Span.TrimEnd("\r\n"u8).Length
                 ? "its JSON is incomplete; each object must be on one line, as jq -c writes it"
                 : $"it is not JSON at byte {fault.BytePositionInLine + 1}";
-            throw new InvalidDataException($"line {lines.Number}: {cause}{(isHeader ? $"; {HeaderForm}" : "")}", fault);
+            var problem = isHeader ? new NoHeaderException(cause) : new FormatException(cause, fault);
+            throw new InvalidDataException($"line {lines.Number}: {problem.Message}", problem);
         }
         catch (FormatException fault)
         {
@@ -91,7 +89,7 @@ internal sealed class ExportReader(Stream source)
     }
 
     private static (long Revision, bool IsSealed) ReadHeader(JsonElement line) =>
-        Find(line, "paxi_export") is null ? throw new FormatException($"it is not a header; {HeaderForm}")
+        Find(line, "paxi_export") is null ? throw new NoHeaderException("it is not a header")
         : Number(line, "paxi_export") is var format and not ExportFile.Format
         ? throw new FormatException($"it has format {format}, and this version reads {ExportFile.Format}")
         : (Number(line, "revision"), Find(line, "checksum") is not null);
@@ -211,6 +209,9 @@ internal sealed class ExportReader(Stream source)
         JsonValueKind.Number => "a number",
         _ => field.GetRawText(),
     };
+
+    private sealed class NoHeaderException(string cause)
+        : FormatException(cause + """; an export begins with a line such as {"paxi_export":1,"revision":7}""");
 }
 
 /// <param name="IsLeased">Whether the key was attached to a lease.</param>

@@ -45,8 +45,7 @@ internal sealed class RevisionExport(IPaxiClient client, FrozenSource frozen, St
         return await _file!.EndAsync(origin: null, cancellation);
     }
 
-    private static PaxiFailedException Failed(string error) =>
-        new(new Reply { Outcome = Outcome.Failed, Error = error });
+    private static PaxiFailedException Failed(string error) => new(Replies.Failed(error));
 
     private async Task<ScanResult> FirstPageAsync(Scan scan, CancellationToken cancellation)
     {

@@ -59,18 +59,18 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
 
         foreach (var warning in _settings.Warnings.Concat(FixedAkkaSettings.WarningsFor(_settings)))
         {
-            output.Error($"warning: {warning}");
+            output.Warning(warning);
         }
 
         if (Exposure.Warning(_settings, replicas, _settings.Akka) is { } exposed)
         {
-            output.Error($"warning: {exposed}");
+            output.Warning(exposed);
         }
 
         var floor = _settings.Section.GetLong(StoreBodies.RevisionFloorSetting);
         if (ClockFloor.PrecisionWarning(StoreBodies.RevisionFloorSetting, floor) is { } imprecise)
         {
-            output.Error($"warning: {imprecise}");
+            output.Warning(imprecise);
         }
     }
 
@@ -93,9 +93,11 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
             _ when seen.Running < replicas.Count => "not ready yet",
             not (null, true) when seen.Problem is { } problem =>
                 $"after {time} s a replica is not ready yet: {problem.Message}",
-            (_, false) when !deployment.Protocol.NeedsLeader => $"ready after {time} s: every replica proposes",
-            (null, false) => $"ready after {time} s",
-            ({ } leader, _) => $"ready after {time} s: the leader is {leader} with ballot {seen.Ballot}{(IsSingle ? "" : $", all {seen.Voters} agree")}",
+            (_, false) when !deployment.Protocol.NeedsLeader =>
+                $"{LogLine.Ready} after {time} s: every replica proposes",
+            (null, false) => $"{LogLine.Ready} after {time} s",
+            ({ } leader, _) => $"{LogLine.Ready} after {time} s: the leader is {leader} with ballot {seen.Ballot}"
+                + (IsSingle ? "" : $", all {seen.Voters} agree"),
             _ =>
                 $"after {time} s there is no agreed "
                 + $"leader{(IsSingle ? ": are enough of the other replicas running?" : "")}; still trying",
@@ -105,7 +107,7 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
     }
 
     /// <summary>What was missing at first has come: a vote, a leader, or the state.</summary>
-    public void ReadyAtLast(TimeSpan after) => output.Highlight($"ready after {Seconds(after)} s");
+    public void ReadyAtLast(TimeSpan after) => output.Highlight($"{LogLine.Ready} after {Seconds(after)} s");
 
     public void Joined(int members, TimeSpan after)
     {

@@ -2,7 +2,6 @@ using Akka.Actor;
 using Akka.Cluster;
 using Paxi.Actors.Membership;
 using Paxi.Actors.Replicas;
-using Paxi.Core.Status;
 
 namespace Paxi.Node.Hosting;
 
@@ -37,7 +36,7 @@ internal sealed class FormerMemberActor : ReceiveActor, IWithTimers
                 .Select(static pair => pair.Key.Address).Except(voters()).ToList();
 
             // A replica that is not ready may have been replaced itself, and then knows outdated voters.
-            if (former.Count > 0 && await status() is { } own && HealthProblem.Of(own, needsLeader: false) is null)
+            if (former.Count > 0 && await status() is { } own && own.Parse().FindProblem(needsLeader: false) is null)
             {
                 former.ForEach(cluster.Down);
             }

@@ -51,8 +51,8 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
     public async Task<int> RunAsync(ImmutableArray<Contact> contacts, NodeConsole output, CancellationToken cancellation)
     {
         var alone = SharedSettings.Create("--address, --http-address", [self], [], own);
-        await PortCheck.CheckAsync(alone, self, output.Error, cancellation);
-        var file = new ClusterInfoFile(alone, self, line => output.Error($"warning: {line}"));
+        await PortCheck.CheckAsync(alone, self, output.Warning, cancellation);
+        var file = new ClusterInfoFile(alone, self, output.Warning);
         var kept = file.Read();
 
         // TLS is enabled while all replicas are stopped. The reverse needs an answer, because --config may be missing.

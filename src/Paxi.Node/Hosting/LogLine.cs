@@ -3,10 +3,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Paxi.Node.Hosting;
 
-/// <summary>What a line of a node is.</summary>
+/// <summary>The kinds of lines in a node's log.</summary>
 internal enum LineKind
 {
-    /// <summary>What Akka and the roles tell of their work.</summary>
+    /// <summary>An informational message of Akka.NET or a role.</summary>
     Detail,
     News,
     Highlight,
@@ -15,9 +15,15 @@ internal enum LineKind
     Error,
 }
 
-/// <summary>Something that a node has said, and when.</summary>
+/// <summary>A line of a node's log: an optional replica ID, an optional label of the level, and the message.</summary>
 internal readonly partial record struct LogLine(LineKind Kind, string Text, DateTimeOffset Time)
 {
+    /// <summary>Starts the line for which scripts wait, so it must not change.</summary>
+    public const string Ready = "ready";
+
+    public const string WarningLabel = "warning: ";
+    public const string ErrorLabel = "error: ";
+
     public LogLevel Level => Kind switch
     {
         LineKind.Detail => LogLevel.Debug,
@@ -32,10 +38,8 @@ internal readonly partial record struct LogLine(LineKind Kind, string Text, Date
     /// <summary>The text without the word for its level.</summary>
     public string Message => Start().Match(Text).Groups["level"] is { Success: true } word ? Text.Remove(word.Index, word.Length) : Text;
 
-    /// <summary>An error whose text calls itself a warning is one.</summary>
-    public static LogLine Now(LineKind kind, string text) => new(
-        kind == LineKind.Error && Start().Match(text).Groups["level"].Value == "warning: " ? LineKind.Warning : kind, text, DateTimeOffset.UtcNow);
+    public static LogLine Now(LineKind kind, string text) => new(kind, text, DateTimeOffset.UtcNow);
 
-    [GeneratedRegex(@"^(?:(?<replica>\d+\.\d+) )?(?<level>warning: |error: )?")]
+    [GeneratedRegex($@"^(?:(?<replica>\d+\.\d+) )?(?<level>{WarningLabel}|{ErrorLabel})?")]
     private static partial Regex Start();
 }

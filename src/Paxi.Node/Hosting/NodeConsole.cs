@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Paxi.Actors;
 
 namespace Paxi.Node.Hosting;
 
@@ -24,6 +25,11 @@ public abstract class NodeConsole
 
     /// <summary>Standard output and standard error of this process.</summary>
     public static NodeConsole OfProcess() => new StandardConsole();
+
+    internal void Warning(string text) => Write(LogLine.Now(LineKind.Warning, LogLine.WarningLabel + text));
+
+    internal void Warning(ReplicaId replica, string text) =>
+        Write(LogLine.Now(LineKind.Warning, $"{replica} {LogLine.WarningLabel}{text}"));
 
     /// <summary>For a console that shows times and levels; any other gets the text.</summary>
     internal virtual void Write(LogLine line)

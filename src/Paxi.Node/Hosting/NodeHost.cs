@@ -38,7 +38,7 @@ public static class NodeHost
         CancellationToken cancellation)
     {
         var deployment = StartingDeployment.Of(settings, [self], joins: join is not null);
-        await PortCheck.CheckAsync(settings, self, output.Error, cancellation);
+        await PortCheck.CheckAsync(settings, self, output.Warning, cancellation);
         var arrival = join is null ? null : await join.ArriveAsync(deployment, self, output, cancellation);
         return await RunAsync(deployment, [self], arrival, output, cancellation);
     }
@@ -67,13 +67,13 @@ public static class NodeHost
         var clock = Stopwatch.StartNew();
         var first = arrival?.Epoch;
         RestSecurity.Check(deployment.Settings, replicas);
-        deployment.Settings.Tls?.Unusable += line => output.Error($"warning: {line}");
+        deployment.Settings.Tls?.Unusable += output.Warning;
         var stores = NodeStores.Open(deployment, replicas, joins: first is not null);
         var announce = new Announcements(deployment, replicas, output);
         announce.Starting(stores[0]);
         var diagnosis = isUp ? new StartDiagnosis(deployment.Settings, output) : null;
         diagnosis?.CheckJournals(stores);
-        await using var watch = CertificateWatch.Start(deployment.Settings.Tls, replicas, line => output.Error($"warning: {line}"));
+        await using var watch = CertificateWatch.Start(deployment.Settings.Tls, replicas, output.Warning);
         await using var supervisor = new Supervisor(output);
         cancellation = supervisor.Until(cancellation);
         var budget = new ConnectionBudget(OpenFileLimit.Read(), replicas.Count)
@@ -82,7 +82,7 @@ public static class NodeHost
         };
         if (OpenFileLimit.WarningFor(budget) is { } warning)
         {
-            output.Error(warning);
+            output.Warning(warning);
         }
 
         var nodes = replicas.Select((replica, index) =>

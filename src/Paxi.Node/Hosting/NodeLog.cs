@@ -73,8 +73,8 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
         {
             // Whoever can reach the port can send this, so it is no defect, and must not fill the console.
             NodeMetrics.GarbageReceived(node);
-            Show(
-                $"warning: {garbage.Groups["who"].Value} sent an invalid frame to the Akka.Remote port; "
+            Warn(
+                $"{garbage.Groups["who"].Value} sent an invalid frame to the Akka.Remote port; "
                 + "the connection is closed",
                 TimeSpan.Zero);
             return;
@@ -93,7 +93,8 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
 
         // The trace of an error goes with it: it is no message to a person's mistake but the sign of a defect.
         var trace = fault is null ? "" : isError ? $": {fault}" : $": {fault.Message.ReplaceLineEndings(" ")}";
-        Show($"{(isError ? "error" : "warning")}: {line}{trace}", TimeSpan.Zero, kind: isError ? LineKind.Error : LineKind.Warning);
+        var (label, kind) = isError ? (LogLine.ErrorLabel, LineKind.Error) : (LogLine.WarningLabel, LineKind.Warning);
+        Show($"{label}{line}{trace}", TimeSpan.Zero, kind: kind);
     }
 
     /// <summary>What the cluster and the remoting say when somebody is slower than the load, or silent.</summary>
@@ -108,27 +109,27 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
         }
         else if (HeartbeatDelayed().Match(line) is { Success: true } delayed)
         {
-            Show(
-                $"warning: the node got no processor time for {delayed.Groups[1].Value} ms; its machine is overloaded, "
+            Warn(
+                $"the node got no processor time for {delayed.Groups[1].Value} ms; its machine is overloaded, "
                 + "or the process was paused",
                 TimeSpan.Zero, "delayed");
         }
         else if (HeartbeatLate().Match(line) is { Success: true } late)
         {
-            Show(
-                $"warning: heartbeats from {Name(late.Groups[1].Value)} are late; that node, "
+            Warn(
+                $"heartbeats from {Name(late.Groups[1].Value)} are late; that node, "
                 + "this node or the network is overloaded",
                 TimeSpan.Zero);
         }
         else if (line.StartsWith("Couldn't join seed nodes", StringComparison.Ordinal))
         {
-            Show("warning: cannot join Akka.Cluster yet; this replica serves without it", Patience);
+            Warn("cannot join Akka.Cluster yet; this replica serves without it", Patience);
         }
         else if (Buffered().Match(line) is { Success: true } buffered)
         {
             var peer = Name(buffered.Groups[2].Value);
-            Show(
-                $"warning: {buffered.Groups[1].Value} messages are queued for {peer}; that node or the network cannot "
+            Warn(
+                $"{buffered.Groups[1].Value} messages are queued for {peer}; that node or the network cannot "
                 + "keep up with the load",
                 TimeSpan.Zero, $"buffered {peer}");
         }
@@ -143,6 +144,8 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
     private string Away(string address) => $"{Name(address)} cannot be reached; retrying";
 
     private string Name(string address) => peers.TryGetValue(address, out var id) ? $"replica {id} at {address}" : address;
+
+    private void Warn(string line, TimeSpan after, string? key = null) => Show(LogLine.WarningLabel + line, after, key);
 
     /// <param name="line">What is shown.</param>
     /// <param name="after">Only when it has been said for so long.</param>

@@ -20,7 +20,7 @@ internal static partial class OpenFileLimit
     /// <summary>Returns null if the limit leaves room for enough clients.</summary>
     public static string? WarningFor(ConnectionBudget budget) => budget.MaxClients >= FewClients
         ? null
-        : $"warning: this process may open only {budget.OpenFiles} files, so it accepts at most {budget.MaxClients} "
+        : $"this process may open only {budget.OpenFiles} files, so it accepts at most {budget.MaxClients} "
             + "client connections; raise the limit to 65536 (ulimit -n, or LimitNOFILE under systemd)";
 
     [LibraryImport("libc", EntryPoint = "getrlimit")]

@@ -1,20 +1,18 @@
 using System.Diagnostics;
 using Akka.Actor;
 using Paxi.Actors;
-using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
 using Paxi.Core.Status;
-using Paxi.Node.Monitoring;
 
 namespace Paxi.Node.Hosting;
 
-/// <summary>What the replicas of this process say of themselves while they come up.</summary>
-/// <param name="Running">How many run.</param>
-/// <param name="Leader">Whom all that run take for the leader; null while they do not agree.</param>
+/// <summary>The combined status of the replicas of this process while they start.</summary>
+/// <param name="Running">The number of running replicas.</param>
+/// <param name="Leader">The leader on which the running replicas agree; null while they disagree.</param>
 /// <param name="Waiting">Why a replica does not run yet, or what it fetches; null when none says so.</param>
-internal sealed record Readiness(int Running, string? Leader, string? Ballot, string? Waiting = null)
+internal sealed record Readiness(int Running, ReplicaId? Leader, Ballot? Ballot, string? Waiting = null)
 {
-    /// <summary>Why a replica waits that does not answer at all: with a large state that takes long.</summary>
+    /// <summary>The reason shown for a replica that does not answer. Loading a large state takes long.</summary>
     private const string Busy = "it is reading its journal";
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50);
@@ -64,31 +62,29 @@ internal sealed record Readiness(int Running, string? Leader, string? Ballot, st
 
     /// <summary>Such a replica never catches up, so its requests for a vote would only block other changes.</summary>
     public static async Task<bool> IsOfLostZoneAsync(ReplicaNode node, CancellationToken cancellation) =>
-        (await AskAsync(node, cancellation))?.Reason.Contains(JournalRefused.Cause, StringComparison.Ordinal) == true;
+        await AskAsync(node, cancellation) is { IsInLostZone: true };
 
     private static async Task<Readiness> AskAsync(IReadOnlyList<ReplicaNode> nodes, CancellationToken cancellation)
     {
         var all = await Task.WhenAll(nodes.Select(node => AskAsync(node, cancellation)));
-        var running = all.Where(static status => status?.State == ReplicaState.Running).ToList();
+        var running = all.OfType<ParsedStatus>().Where(static status => status.State == ReplicaState.Running).ToList();
 
         // A replica without a vote hears no leader, so the voters in its process do not wait for it.
-        var voters = running.FindAll(static status => ReplicaHealth.HasVote(status!) != false);
+        var voters = running.FindAll(static status => status.HasVote != false);
         var awaited = voters.Count > 0 ? voters : running;
-        var views = awaited.Select(static status => (
-                Leader: status!.Find(KernelRoles.Gateway, "leader"),
-                Ballot: status.Find(KernelRoles.Gateway, "ballot")))
-            .Distinct().ToList();
-        var agreed = views.Count == 1 && views[0].Leader is not (null or "none") ? views[0] : default;
-        var waiting = all.FirstOrDefault(static status => status is { State: ReplicaState.Starting, Reason.Length: > 0 });
-        var fetching = awaited.Select(static status => ReplicaHealth.Fetching(status!))
+        var views = awaited.Select(static status => (status.Gateway.Leader, status.Gateway.Ballot)).Distinct().ToList();
+        var agreed = views.Count == 1 && views[0].Leader is not null ? views[0] : default;
+        var waiting = all.FirstOrDefault(static status => status is { State: ReplicaState.Starting, Reason: not null });
+        var fetching = awaited.Select(static status => status.Protocol.CatchUp?.Description)
             .FirstOrDefault(static what => what is not null);
         return new Readiness(
-            running.Count, agreed.Leader, agreed.Ballot, waiting?.Reason ?? (all.Contains(null) ? Busy : fetching))
+            running.Count, agreed.Leader, agreed.Ballot,
+            waiting?.Reason?.Message ?? (all.Contains(null) ? Busy : fetching))
         {
             Voters = voters.Count,
 
             // A replica asks for its vote only after this wait.
-            Problem = awaited.Select(static status => HealthProblem.Of(status!, needsLeader: false))
+            Problem = awaited.Select(static status => status.FindProblem(needsLeader: false))
                 .FirstOrDefault(static problem => problem is { Kind: not ProblemKind.NoVote }),
         };
     }
@@ -98,7 +94,8 @@ internal sealed record Readiness(int Running, string? Leader, string? Ballot, st
         try
         {
             var view = await node.MembersAsync(cancellation);
-            return [.. view.Members.Where(static member => member.Status == "Up").Select(static member => member.Id)];
+            var up = view.Members.Where(static member => member.Status == nameof(Akka.Cluster.MemberStatus.Up));
+            return [.. up.Select(static member => member.Id)];
         }
         catch (AskTimeoutException)
         {
@@ -107,10 +104,10 @@ internal sealed record Readiness(int Running, string? Leader, string? Ballot, st
         }
     }
 
-    private static async Task<ReplicaStatus?> AskAsync(ReplicaNode node, CancellationToken cancellation)
+    private static async Task<ParsedStatus?> AskAsync(ReplicaNode node, CancellationToken cancellation)
     {
         var status = await node.TryGetStatusAsync(cancellation);
         cancellation.ThrowIfCancellationRequested();
-        return status;
+        return status?.Parse();
     }
 }

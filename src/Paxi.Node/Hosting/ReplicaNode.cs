@@ -85,7 +85,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         Deployment deployment, ReplicaAddress self, IJournalStore store, Arrival? arrival, NodeConsole output,
         ConnectionBudget? budget = null)
     {
-        _warn = line => output.Error($"{self.Id} warning: {line}");
+        _warn = line => output.Warning(self.Id, line);
         Access = new AccessControl(deployment.Settings.Access, line => output.Line($"{self.Id} {line}"), _warn);
         _ = AccessMark.KeepCompletionAsync(deployment.Settings, self.Id, Access.Replicas, _warn);
         _budget = budget ?? ConnectionBudget.Unlimited;
@@ -98,7 +98,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         _observer.Sweeping += keys => output.Line($"{self.Id} begins to reclaim {keys} deleted keys and locks");
         NodeMetrics.Start();
         _requests = new RequestTimes(self.Id);
-        var file = new ClusterInfoFile(deployment.Settings, self, line => output.Error($"warning: {line}"));
+        var file = new ClusterInfoFile(deployment.Settings, self, output.Warning);
         _keep = arrival?.Told is null ? file.WriteIfNeeded : file.Write;
         var told = arrival?.Told ?? file.ReadUnlessCopied(joins: arrival is not null);
         _roster = new AddressBook(
@@ -128,7 +128,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
 
         if (PortCheck.OtherFamily(deployment.Settings, self) is { } mismatch)
         {
-            output.Error($"{self.Id} warning: {mismatch}");
+            output.Warning(self.Id, mismatch);
         }
 
         _host = Build(output);
@@ -262,7 +262,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         {
             // The ports are added after Akka, so that the client actor runs for as long as they are open.
             var security = RestSecurity
-                .OfEtcd(_deployment.Settings, Access, _self, line => output.Error($"{_self.Id} warning: {line}"))
+                .OfEtcd(_deployment.Settings, Access, _self, line => output.Warning(_self.Id, line))
                 .Within(_budget, Memory);
             builder.Services.AddHostedService(_ => new EtcdServer(PortCheck.RestEndPoint(etcd), security, log, _requests, () => _etcd!));
         }

@@ -30,8 +30,8 @@ internal sealed class StartDiagnosis(PaxiSettings settings, NodeConsole output)
 
         if (!newest.Members.ToHashSet().SetEquals(settings.Ids))
         {
-            output.Error(
-                $"warning: the cluster in {settings.DataDirectory} has the voters {string.Join(", ", newest.Members)}, "
+            output.Warning(
+                $"the cluster in {settings.DataDirectory} has the voters {string.Join(", ", newest.Members)}, "
                 + $"but this command runs {string.Join(", ", settings.Ids)}; paxi up does not change the voters, so "
                 + "give the --zones and --nodes or the --config of the earlier run, or another directory with --data");
         }
@@ -40,8 +40,8 @@ internal sealed class StartDiagnosis(PaxiSettings settings, NodeConsole output)
             .Select(static one => one.Id).ToList();
         if (lost.Count > 0)
         {
-            output.Error(
-                $"warning: {settings.DataDirectory} has no usable journal of {string.Join(", ", lost)}; to replace a "
+            output.Warning(
+                $"{settings.DataDirectory} has no usable journal of {string.Join(", ", lost)}; to replace a "
                 + "lost journal, run each replica with paxi server and add --join to that one, or start a new cluster "
                 + "in another directory with --data");
         }
@@ -67,7 +67,7 @@ internal sealed class StartDiagnosis(PaxiSettings settings, NodeConsole output)
     /// <summary>Reports each kind of problem only once, because its text may contain a running time.</summary>
     public void Report(ReplicaId id, ReplicaStatus? status, bool needsLeader)
     {
-        var problem = status is null ? null : HealthProblem.Of(status, needsLeader);
+        var problem = status?.Parse().FindProblem(needsLeader);
         if ((status is null || problem is not null) && _reported.Add((id, status?.State, problem?.Kind)))
         {
             output.Line($"{id} is not ready: {problem?.Message ?? NoAnswer}");

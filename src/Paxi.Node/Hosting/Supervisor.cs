@@ -121,7 +121,7 @@ internal sealed class Supervisor(NodeConsole output) : IAsyncDisposable
         {
             if (_warned.Add(problem))
             {
-                output.Error($"warning: {problem}: {fault.Message.ReplaceLineEndings(" ")}");
+                output.Warning($"{problem}: {fault.Message.ReplaceLineEndings(" ")}");
             }
         }
     }

@@ -1,7 +1,6 @@
 using System.Text.Json;
 using Akka.Configuration;
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Replicas;
 using Paxi.Core.Status;
 using Paxi.Node.Diagnosis;
 using Paxi.Node.Rest;
@@ -56,13 +55,10 @@ internal sealed class HealthSummary(ReplicaAccess access, Config settings)
             }
 
             // A report has only the state, the reason and the roles.
-            var gateway = roles.GetValueOrDefault(KernelRoles.Gateway);
             return status with
             {
                 Id = replica.Id.ToString(),
                 Algorithm = access.Algorithm,
-                Leader = gateway?.GetValueOrDefault("leader") is { } leader and not "none" ? leader : null,
-                Ballot = gateway?.GetValueOrDefault("ballot"),
                 Members = [],
                 Placement = access.Epoch()?.Placement is { } placement ? PlacementDocument.Of(placement) : null,
             };

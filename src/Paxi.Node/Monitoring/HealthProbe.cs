@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Akka.Actor;
 using Paxi.Actors.Replicas;
+using Paxi.Core.Status;
 using Paxi.Node.Rest;
 
 namespace Paxi.Node.Monitoring;
@@ -15,11 +16,11 @@ internal sealed class HealthProbe(ReplicaAccess access)
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
 
     private readonly Lock _lock = new();
-    private Task<ReplicaStatus?>? _status;
+    private Task<ParsedStatus?>? _status;
     private long _asked;
 
     /// <summary>Null if the replica does not answer.</summary>
-    public Task<ReplicaStatus?> StatusAsync()
+    public Task<ParsedStatus?> StatusAsync()
     {
         lock (_lock)
         {
@@ -33,13 +34,13 @@ internal sealed class HealthProbe(ReplicaAccess access)
     }
 
     public async Task<bool> IsReadyAsync() =>
-        await StatusAsync() is { } status && status.WhyNotReady(!access.ProposesAnywhere) is null;
+        await StatusAsync() is { } status && status.FindProblem(!access.ProposesAnywhere) is null;
 
-    private async Task<ReplicaStatus?> AskAsync()
+    private async Task<ParsedStatus?> AskAsync()
     {
         try
         {
-            return await access.Replica.Ask<ReplicaStatus>(StatusRequest.Instance, Timeout);
+            return (await access.Replica.Ask<ReplicaStatus>(StatusRequest.Instance, Timeout)).Parse();
         }
         catch (AskTimeoutException)
         {

@@ -1,9 +1,7 @@
-using System.Globalization;
 using Akka.Actor;
-using Paxi.Actors.Journal;
-using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Security;
+using Paxi.Core.Status;
 using Paxi.Node.Rest;
 
 namespace Paxi.Node.Monitoring;
@@ -23,21 +21,25 @@ internal sealed class ReplicaMetrics(ReplicaAccess access, ProtocolPromises prom
     public bool HasDisk => journal is not null;
 
     /// <returns>The status that the metrics show; null if the replica did not answer.</returns>
-    public async Task<ReplicaStatus?> WriteAsync(Stream body, CancellationToken cancellation)
+    public async Task<ParsedStatus?> WriteAsync(Stream body, CancellationToken cancellation)
     {
         var page = new MetricsPage(access.Self.ToString());
         var status = await AskAsync(cancellation);
-        var isReady = status is not null && status.WhyNotReady(!access.ProposesAnywhere) is null;
+        var isReady = status is not null && status.FindProblem(!access.ProposesAnywhere) is null;
         page.Gauge("paxi_ready", "1 while /health returns ok", isReady);
         page.Gauge(
             "paxi_diverged", "1 while the replica does not serve because its history differs from that of other voters",
-            ReplicaHealth.HasDiverged(status));
+            status is { Links.HasDiverged: true });
         if (!access.ProposesAnywhere)
         {
-            var leader = status?.Find(KernelRoles.Gateway, "leader");
-            page.Gauge("paxi_leader_known", "1 while the replica knows a leader", leader is not (null or "none"));
-            page.Gauge(
-                "paxi_leading", "1 while the replica considers itself the leader", leader == access.Self.ToString());
+            var leader = status?.Gateway.Leader;
+            page.Gauge("paxi_leader_known", "1 while the replica knows a leader", leader is not null);
+            page.Gauge("paxi_leading", "1 while the replica considers itself the leader", leader == access.Self);
+        }
+
+        if (status is not null)
+        {
+            AddAccess(page, status.Access);
         }
 
         if (status is { State: ReplicaState.Running })
@@ -48,7 +50,7 @@ internal sealed class ReplicaMetrics(ReplicaAccess access, ProtocolPromises prom
         }
 
         page.Gauge("paxi_journal_sync_age_seconds", "How long the current sync has been running; 0 if there is none",
-            Number(status?.Find(KernelRoles.Journal, JournalActor.SyncAge)) / 1000.0);
+            status?.SyncAge?.TotalSeconds);
         AddDisk(page);
         AddCertificates(page);
         await page.Registry.CollectAndExportAsTextAsync(body, cancellation);
@@ -56,46 +58,48 @@ internal sealed class ReplicaMetrics(ReplicaAccess access, ProtocolPromises prom
         return status;
     }
 
-    public static long? Number(string? text) =>
-        long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) ? number : null;
-
-    private static void AddVoters(MetricsPage page, ReplicaStatus status)
+    /// <summary>A replica without users may be unable to compare itself with peers, so it has its own gauge.</summary>
+    private static void AddAccess(MetricsPage page, AccessStatus? rules)
     {
-        page.Gauge("paxi_epoch", "The number of the current epoch", Number(status.Find(KernelRoles.Epochs, "epoch")));
-        page.Gauge("paxi_voters", "Voters in the current epoch", Count("voters"));
+        page.Gauge("paxi_access_control", "1 if the replica has access rules", rules is { IsOn: true });
+        page.Gauge("paxi_access_different_peers",
+            "Connected replicas that have access rules, but not those of this replica", rules?.Different ?? 0);
+    }
+
+    private static void AddVoters(MetricsPage page, ParsedStatus status)
+    {
+        page.Gauge("paxi_epoch", "The number of the current epoch", status.Epoch.Number);
+        page.Gauge("paxi_voters", "Voters in the current epoch",
+            status.Epoch.Voters.IsEmpty ? null : status.Epoch.Voters.Length);
         page.Gauge("paxi_voters_reachable",
             "Voters that the replica has heard from recently, including itself",
-            status.Find(ReplicaHandle.LinksName, LinksActor.Hears)?.Split(' ').Length ?? Count("heard"));
-
-        long? Count(string name) => status.Find(KernelRoles.Epochs, name)?.Split(' ', StringSplitOptions.RemoveEmptyEntries).Length;
+            (status.Links.Hears ?? status.Epoch.Heard)?.Length);
     }
 
-    private static void AddProgress(MetricsPage page, ReplicaStatus status)
+    private static void AddProgress(MetricsPage page, ParsedStatus status)
     {
-        page.Gauge("paxi_executed_slot", "The last slot executed", Number(ReplicaHealth.Values(status, "executed").FirstOrDefault()));
+        page.Gauge("paxi_executed_slot", "The last slot executed", status.Protocol.Executed);
         page.Gauge("paxi_catching_up", "1 while the replica fetches missing slots, objects or a snapshot",
-            ReplicaHealth.Fetching(status) is not null || ReplicaHealth.Values(status, "wanted").Any(static wanted => Number(wanted) > 0));
+            status.Protocol.CatchUp is not null || status.Protocol.FetchesObjects);
         page.Counter("paxi_commands_taken_total",
             "Commands received from clients or forwarded by other replicas",
-            Number(status.Find(KernelRoles.Gateway, "taken")));
+            status.Gateway.TakenCommands);
         page.Counter("paxi_requests_refused_total",
-            "Requests that the replica's gateway refused", Number(status.Find(KernelRoles.Gateway, "refused")));
+            "Requests that the replica's gateway refused", status.Gateway.RefusedRequests);
     }
 
-    private void AddStore(MetricsPage page, ReplicaStatus status)
+    private void AddStore(MetricsPage page, ParsedStatus status)
     {
         // These protocols keep their own table of objects, and use the store only to execute a command on one.
         var hasOwnTable = promises.Order == CommandOrder.None || promises.MovesObjects;
         page.Gauge("paxi_keys", "Keys that the replica holds",
-            hasOwnTable ? Number(ReplicaHealth.Values(status, "objects").FirstOrDefault()) : OfGateway("keys"));
+            hasOwnTable ? status.Protocol.Objects : status.Gateway.Keys);
         page.Gauge("paxi_store_bytes", "Bytes of keys, versions and the sessions of objects in memory",
-            promises.Order == CommandOrder.None ? null : OfGateway("store_bytes"));
-        page.Gauge("paxi_quota_bytes", "The usage at which writes are refused", OfGateway("quota"));
-        page.Gauge("paxi_quota_used_bytes", "Bytes that count towards the quota", OfGateway("quota_used"));
+            promises.Order == CommandOrder.None ? null : status.Gateway.StoreBytes);
+        page.Gauge("paxi_quota_bytes", "The usage at which writes are refused", status.Quota.Limit);
+        page.Gauge("paxi_quota_used_bytes", "Bytes that count towards the quota", status.Quota.Used);
         page.Gauge("paxi_revision", "The revision of the store; 0 until revisions are enabled",
-            promises.OneLog ? OfGateway("revision") ?? 0 : null);
-
-        long? OfGateway(string name) => Number(status.Find(KernelRoles.Gateway, name));
+            promises.OneLog ? status.Gateway.Revision ?? 0 : null);
     }
 
     private void AddDisk(MetricsPage page)
@@ -132,11 +136,11 @@ internal sealed class ReplicaMetrics(ReplicaAccess access, ProtocolPromises prom
         }
     }
 
-    private async Task<ReplicaStatus?> AskAsync(CancellationToken cancellation)
+    private async Task<ParsedStatus?> AskAsync(CancellationToken cancellation)
     {
         try
         {
-            return await access.Replica.Ask<ReplicaStatus>(StatusRequest.Instance, Patience, cancellation);
+            return (await access.Replica.Ask<ReplicaStatus>(StatusRequest.Instance, Patience, cancellation)).Parse();
         }
         catch (AskTimeoutException)
         {

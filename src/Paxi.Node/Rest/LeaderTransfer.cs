@@ -37,7 +37,7 @@ internal static class LeaderTransfer
         }
     }
 
-    /// <summary>The response to a successful transfer.</summary>
+    /// <summary>The response to a successful transfer. Clients compare it, so it is part of the wire format.</summary>
     public static string Success(ReplicaId target) => $"{target} is the leader";
 
     public static string Explain(TransferResult result, ReplicaId self, string algorithm, ReplicaId target) =>

@@ -2,10 +2,13 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Akka.Actor;
 using Microsoft.AspNetCore.Http;
+using Paxi.Actors;
 using Paxi.Actors.Administration;
 using Paxi.Actors.Membership;
 using Paxi.Actors.Replicas;
+using Paxi.Core.Status;
 using Paxi.Node.Monitoring;
+using Paxi.Shared;
 
 namespace Paxi.Node.Rest;
 
@@ -77,8 +80,9 @@ internal sealed class StatusEndpoint(ReplicaAccess access, ReplicaMetrics? metri
     private async Task HealthAsync(HttpContext context)
     {
         var replica = await access.Replica.Ask<ReplicaStatus>(StatusRequest.Instance, Patience, context.RequestAborted);
-        var missing = replica.WhyNotReady(needsLeader: !access.ProposesAnywhere);
-        if (ReplicaHealth.HasVote(replica) is { } hasVote)
+        var status = replica.Parse();
+        var missing = status.FindProblem(needsLeader: !access.ProposesAnywhere)?.Message;
+        if (status.HasVote is { } hasVote)
         {
             context.Response.Headers[VoterHeader] = hasVote ? "true" : "false";
         }
@@ -103,13 +107,12 @@ internal sealed class StatusEndpoint(ReplicaAccess access, ReplicaMetrics? metri
     private static NodeStatus StatusOf(StatusReport report)
     {
         var replica = report.Replica;
-        var leader = replica.Find(KernelRoles.Gateway, "leader");
+        var status = replica.Parse();
         return new NodeStatus(
             replica.Id.ToString(), report.Algorithm, replica.State.ToString().ToLowerInvariant(), replica.Reason,
-            leader is null or "none" ? null : leader,
-            replica.Find(KernelRoles.Gateway, "ballot"),
+            status.Gateway.Leader?.ToString(), status.Gateway.Ballot?.ToString(),
             [.. report.Members.Select(static one => new MemberStatus(one.Id.ToString(), one.Cluster, one.Reachable))],
-            OwnershipStatus.Of(replica),
+            OwnershipStatus.Of(status),
             replica.Roles.ToDictionary(
                 role => role.Role,
                 role => (IReadOnlyDictionary<string, string>)role.Values.ToDictionary(StringComparer.Ordinal)))
@@ -140,6 +143,16 @@ internal sealed record NodeStatus(
     /// <summary>Null unless the epoch has one. In a joint epoch, this is the new placement.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public PlacementDocument? Placement { get; init; }
+
+    /// <summary>Parses a document that a replica has sent. An unknown state counts as stopped.</summary>
+    public ParsedStatus Parse() => new ReplicaStatus(
+        ReplicaId.TryParse(Id, out var id) ? id : default,
+        Enum.TryParse<ReplicaState>(State, ignoreCase: true, out var state) ? state : ReplicaState.Stopped,
+        Reason,
+        [
+            .. Roles.Select(static role => new RoleStatus(role.Key, role.Value?.ToArray() ?? [])),
+            new(KernelRoles.Gateway, [new(StatusKeys.Leader, Leader ?? ""), new(StatusKeys.Ballot, Ballot ?? "")]),
+        ]).Parse();
 }
 
 internal sealed record MemberStatus(string Id, string Cluster, bool Reachable);

@@ -344,7 +344,7 @@ internal sealed class RegistersActor : RoleActor
     private string NameOf(in Register register) => _context.Observer.LogOf(register.Object);
 
     protected override RoleStatus Status() => StatusOf(AbdProtocol.Registers,
-        ("objects", _table.Count - _table.DeletedCount),
+        (StatusKeys.Objects, _table.Count - _table.DeletedCount),
         ("deleted", _table.DeletedCount),
         ("generation", _table.Generation),
         ("requests", _operations.OpenRequests));

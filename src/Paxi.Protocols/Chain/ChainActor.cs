@@ -566,7 +566,7 @@ internal sealed class ChainActor : RoleActor
     }
 
     protected override RoleStatus Status() => StatusOf(ChainProtocol.Role,
-        ("place", _position < 0 ? "left out" : IsHead ? "head" : IsTail ? "tail" : "middle"),
+        (StatusKeys.ChainPosition, _position < 0 ? "left out" : IsHead ? "head" : IsTail ? "tail" : "middle"),
         ("chain", string.Join(' ', _chain)),
         ("ballot", _ballot),
         ("held", _held),

@@ -5,6 +5,7 @@ using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Rounds;
 using Paxi.Actors.StateMachines;
+using Paxi.Shared;
 
 namespace Paxi.Protocols.Dynamo;
 
@@ -222,7 +223,7 @@ internal sealed class DynamoActor : RoleActor
     }
 
     protected override RoleStatus Status() => StatusOf(DynamoProtocol.Registers,
-        ("objects", _table.Objects),
+        (StatusKeys.Objects, _table.Objects),
         ("deleted", _table.Deleted),
         ("conflicts", _table.Conflicts),
         ("hints", _table.Hints),

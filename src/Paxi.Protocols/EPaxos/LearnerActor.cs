@@ -5,6 +5,7 @@ using Paxi.Actors.Logs;
 using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Shared;
 
 namespace Paxi.Protocols.EPaxos;
 
@@ -190,11 +191,11 @@ internal sealed class LearnerActor : RoleActor, ILabelledState, IDisposable
     }
 
     protected override RoleStatus Status() => StatusOf(EPaxosProtocol.Learner,
-        ("executed", _graph.Executed.Count),
+        (StatusKeys.Executed, _graph.Executed.Count),
         ("pending", _graph.Pending),
         ("commands", _commands),
         ("snapshot", _stored),
-        ("catch_up", _snapshots.IsDownloading ? "snapshot" : "none"));
+        (StatusKeys.CatchUp, _snapshots.IsDownloading ? StatusValues.Snapshot : StatusValues.None));
 
     private sealed record Kept(ReplicatedState State, ExecutedSet Executed, LabelledSnapshots Snapshots);
 }

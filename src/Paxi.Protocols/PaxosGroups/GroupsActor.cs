@@ -6,6 +6,7 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.Paxos;
+using Paxi.Shared;
 
 namespace Paxi.Protocols.PaxosGroups;
 
@@ -160,7 +161,7 @@ internal sealed class GroupsActor : UntypedActor
         _statusMissing--;
         foreach (var (name, value) in status.Values)
         {
-            if (name == "executed")
+            if (name == StatusKeys.Executed)
             {
                 _executed += long.Parse(value, CultureInfo.InvariantCulture);
             }
@@ -179,12 +180,15 @@ internal sealed class GroupsActor : UntypedActor
         var status = new RoleStatus(PaxosGroupsRoles.Groups,
         [
             new("groups", _groups.Length.ToString(CultureInfo.InvariantCulture)),
-            new("leaders", string.Join(' ', _groups.Select(static group => group.Leader?.ToString() ?? "none"))),
-            new("leads", string.Join(' ', Enumerable.Range(0, _groups.Length).Where(number => _groups[number].Leader == _context.Self))),
-            new("ballots", string.Join(' ', _groups.Select(static group => group.Ballot.ToString()))),
+            new(StatusKeys.Leaders,
+                string.Join(' ', _groups.Select(static group => group.Leader?.ToString() ?? StatusValues.None))),
+            new(StatusKeys.Leads, string.Join(
+                ' ', Enumerable.Range(0, _groups.Length).Where(number => _groups[number].Leader == _context.Self))),
+            new(StatusKeys.Ballots, string.Join(' ', _groups.Select(static group => group.Ballot.ToString()))),
 
             // If a replica has only some groups, its sum is not comparable with those of other replicas.
-            new(_groups.All(static group => group.Learner is not null) ? "executed" : "executed_here", _executed.ToString(CultureInfo.InvariantCulture)),
+            new(_groups.All(static group => group.Learner is not null) ? StatusKeys.Executed : "executed_here",
+                _executed.ToString(CultureInfo.InvariantCulture)),
             new("split", _splitter.Parted.ToString(CultureInfo.InvariantCulture)),
             new("refused_commands", _splitter.Refused.ToString()),
             new("refused", _refused.ToString()),

@@ -4,6 +4,7 @@ using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.WPaxos.Shared;
+using Paxi.Shared;
 
 namespace Paxi.Protocols.WPaxos;
 
@@ -385,7 +386,7 @@ internal sealed class PeersActor : RoleActor
         ("suspected", string.Join(",",
             _peers.Where(static peer => peer is { IsSuspected: true }).Select(static peer => peer!.Id.ToString()))),
         ("hears-quorum", _hearsQuorum ? "yes" : "no"),
-        ("catch_up", IsCatchingUp() ? "tables" : "none"),
+        (StatusKeys.CatchUp, IsCatchingUp() ? StatusValues.Tables : StatusValues.None),
         ("compared", _comparisons.Count),
         ("gap-requests", _gaps.Requests),
         ("refused", _refused));

@@ -7,6 +7,7 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.Paxos;
 using Paxi.Protocols.PaxosGroups;
+using Paxi.Shared;
 
 namespace Paxi.Protocols.Zones;
 
@@ -341,13 +342,14 @@ internal sealed class ZoneOwnersActor : RoleActor
             .AggregateBy(static group => group.Leader!.Value, 0L, (sum, group) => sum + _views.Counts.GetValueOrDefault(group.Zone))
             .OrderBy(static owner => owner.Key).ToArray();
         return StatusOf(Role,
-            ("above", _options.Rules.WideName),
-            ("leaders", string.Join(' ', _byNumber.Select(static group => group.Leader?.ToString() ?? "none"))),
-            ("ballots", string.Join(' ', _byNumber.Select(static group => group.Ballot))),
-            ("owned", owners.FirstOrDefault(owner => owner.Key == _context.Self).Value),
-            ("owners", string.Join(' ', owners.Select(static owner => $"{owner.Key}={owner.Value}"))),
-            ("steals-per-minute", Own.IsLedHere ? _views.Arrivals.Count(Now) : 0),
-            ("objects", _options.Rules.HasCopies
+            (StatusKeys.TopLeaderTitle, _options.Rules.WideName),
+            (StatusKeys.Leaders,
+                string.Join(' ', _byNumber.Select(static group => group.Leader?.ToString() ?? StatusValues.None))),
+            (StatusKeys.Ballots, string.Join(' ', _byNumber.Select(static group => group.Ballot))),
+            (StatusKeys.Owned, owners.FirstOrDefault(owner => owner.Key == _context.Self).Value),
+            (StatusKeys.Owners, string.Join(' ', owners.Select(static owner => $"{owner.Key}={owner.Value}"))),
+            (StatusKeys.StealsPerMinute, Own.IsLedHere ? _views.Arrivals.Count(Now) : 0),
+            (StatusKeys.Objects, _options.Rules.HasCopies
                 ? _views.Counts.Values.Sum()
                 : _views.Counts.GetValueOrDefault(Own.Zone)),
             ("waiting", _router.Waiting.Count),

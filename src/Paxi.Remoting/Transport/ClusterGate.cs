@@ -41,7 +41,7 @@ internal sealed class ClusterGate(
     private volatile State _state = new(0, 0, Requests.Pass);
     private volatile bool _isOpen;
     private volatile ForeignPeer? _foreign;
-    private volatile string? _dropReason;
+    private volatile ConnectionRejection? _dropReason;
     private ulong _uid;
     private bool _hasHandshake;
     private volatile bool _hasCarriedEnvelope;
@@ -180,9 +180,9 @@ internal sealed class ClusterGate(
             _state = state = own.IsReplica && _hasHandshake ? CheckAccess(state, peer) : state;
             _isOpen = _sent is not null && state is { Requests: Requests.Pass, IsExcluded: false, MayBeReplica: false }
                 && (own.IsClient || !state.IsUnverified);
-            if (state.Requests == Requests.Pass && _dropReason is { } reason && _access.ConnectionError == reason)
+            if (state.Requests == Requests.Pass && _dropReason is { } reason && _access.Rejection == reason)
             {
-                _access.ConnectionError = null;
+                _access.Rejection = null;
             }
 
             if (state.Peer != 0)
@@ -199,7 +199,8 @@ internal sealed class ClusterGate(
 
         if (mismatch is var (ours, theirs, foreign))
         {
-            Report(Describe(pin, ours, theirs), isConnectionError: !theirs.IsClient);
+            Report(new(ConnectionRejection.PeerAt(remote), Describe(pin, ours, theirs)),
+                isConnectionError: !theirs.IsClient);
             system.EventStream.Publish(foreign);
         }
 
@@ -338,7 +339,7 @@ internal sealed class ClusterGate(
         _ids.Refresh();
         if (conflict is not null)
         {
-            Report(conflict, isConnectionError: true);
+            Report(new(Peer: null, conflict), isConnectionError: true);
         }
     }
 
@@ -351,7 +352,7 @@ internal sealed class ClusterGate(
                 + $"{remote.Host} expects cluster {theirs}. Its requests are ignored");
         }
 
-        var place = Refused.Line(FormattableString.Invariant($"{remote.Host}:{remote.Port}"));
+        var place = Refused.Line(ConnectionRejection.PeerAt(remote));
         return pin is null
             ? $"{place} has a cluster ID mismatch: it is in cluster {theirs}, and this replica is in cluster {ours}. "
                 + "Its messages are ignored. Check the addresses, DNS and data directories of both"
@@ -363,19 +364,19 @@ internal sealed class ClusterGate(
     /// <summary>The connection stays open, because the peer's cluster may be about to admit this replica.</summary>
     private void ReportDrop(ulong peer)
     {
-        var reason = Refused.Line(FormattableString.Invariant($"{remote.Host}:{remote.Port}"))
+        var reason = Refused.Line(ConnectionRejection.PeerAt(remote))
             + $" is in cluster {DeploymentIdentity.Show(peer)} and lists other addresses than this replica, which has "
             + "no cluster ID yet. Requests are not sent there. Use another replica, or start this one with --join";
         warnings.Warn(reason);
-        _access.ConnectionError = _dropReason = reason;
+        _access.Rejection = _dropReason = new(ConnectionRejection.PeerAt(remote), reason);
     }
 
-    private void Report(string line, bool isConnectionError)
+    private void Report(ConnectionRejection rejection, bool isConnectionError)
     {
-        warnings.Warn(line);
+        warnings.Warn(rejection.Message);
         if (isConnectionError)
         {
-            _access.ConnectionError = line;
+            _access.Rejection = rejection;
         }
 
         _ = TryAgainAsync();

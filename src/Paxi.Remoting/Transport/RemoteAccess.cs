@@ -6,7 +6,9 @@ using Paxi.Actors.Remoting;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.StoreGates;
+using Paxi.Core.Status;
 using Paxi.Remoting.Security;
+using Paxi.Remoting.Transport;
 
 namespace Paxi.Actors.Security;
 
@@ -21,7 +23,7 @@ internal sealed class RemoteAccess(ActorSystem system) : IExtension
     private readonly Lock _gate = new();
     private readonly ConcurrentDictionary<string, SessionThrottle> _sessions = new(StringComparer.Ordinal);
     private volatile IStateMachine? _machine;
-    private volatile string? _connectionError;
+    private volatile ConnectionRejection? _rejection;
     private volatile Failure? _unreached;
     private bool _assignsSessions;
 
@@ -32,10 +34,10 @@ internal sealed class RemoteAccess(ActorSystem system) : IExtension
     public AccessControl Control { get; set; } = new(AccessRules.Off, static _ => { }, static _ => { });
 
     /// <summary>Why the last outbound connection was rejected by either side, or null if it was not.</summary>
-    public string? ConnectionError
+    public ConnectionRejection? Rejection
     {
-        get => _connectionError;
-        set => _connectionError = value;
+        get => _rejection;
+        set => _rejection = value;
     }
 
     /// <summary>

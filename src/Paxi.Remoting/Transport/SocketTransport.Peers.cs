@@ -44,7 +44,7 @@ public sealed partial class SocketTransport
     /// token, permission, name or port. The text starts with the peer's <c>HOST:PORT</c>. It is null if no reason is
     /// known. Use it to explain a timeout.
     /// </summary>
-    public static string? FindObstacle(ActorSystem system) => RemoteAccess.Find(system)?.ConnectionError;
+    public static string? FindObstacle(ActorSystem system) => RemoteAccess.Find(system)?.Rejection?.Message;
 
     private async Task AcceptPeerAsync(Socket socket, IAssociationEventListener associations)
     {
@@ -213,7 +213,7 @@ public sealed partial class SocketTransport
         Socket socket, Address remote, Address route, HandshakeProbe? probe, ReadHandoffs.Entry? handoffs,
         IDisposable? slot, CancellationToken deadline)
     {
-        var peer = FormattableString.Invariant($"{route.Host}:{route.Port}");
+        var peer = ConnectionRejection.PeerAt(route);
         SslStream? tls = null;
         string? validationError = null;
         try
@@ -245,7 +245,7 @@ public sealed partial class SocketTransport
                     Handoffs = handoffs,
                     ReadsOnOwnThread = _access.IsClientAlone && probe is null && !SocketDefaults.CompletesInline,
                     Answered = frame => probe is not null || IsRightPeer(frame, remote, peer),
-                    AnsweredNoFrame = probe is null ? () => _access.ConnectionError = OtherProtocol(peer) : () => { },
+                    AnsweredNoFrame = probe is null ? () => _access.Rejection = OtherProtocol(peer) : () => { },
                     Cluster = probe is null
                         ? new ClusterGate(System, remote, isDialled: true, ProbeAsync, _warnings)
                         {
@@ -285,7 +285,7 @@ public sealed partial class SocketTransport
                 ? $"{peer} is refused: {validationError}"
                 : $"{peer} did not complete the TLS handshake (it may not use TLS, or the port may be wrong): "
                     + $"{fault.GetBaseException().Message}";
-            _access.ConnectionError = probe is null ? Refused.Line(reason) : _access.ConnectionError;
+            _access.Rejection = probe is null ? new(peer, Refused.Line(reason)) : _access.Rejection;
             throw new InvalidAssociationException(Refused.Line(reason), fault);
         }
 
@@ -296,19 +296,19 @@ public sealed partial class SocketTransport
         }
     }
 
-    private string OtherProtocol(string peer)
+    private ConnectionRejection OtherProtocol(string peer)
     {
         var line = $"{peer} answers, but not as Akka.Remote does; this may be the wrong port, such as the REST port. "
             + "Use the port in paxi.address";
         _log.Warning("{0}", line);
-        return line;
+        return new(peer, line);
     }
 
     /// <summary>A connection to the wrong peer is closed, so that the next attempt resolves the name again.</summary>
     private bool IsRightPeer(ByteString? first, Address dialled, string peer)
     {
         var wrong = OtherName(first, dialled, peer);
-        _access.ConnectionError = wrong ?? ErrorIn(first, peer);
+        _access.Rejection = (wrong ?? ErrorIn(first, peer)) is { } line ? new(peer, line) : null;
         return wrong is null;
     }
 

@@ -8,6 +8,9 @@ namespace Paxi.TestKit.Simulation;
 /// </summary>
 public sealed class Coverage
 {
+    /// <summary>Starts the name of a counter of the runs whose plan has a family of faults.</summary>
+    internal const string PlannedPrefix = "planned ";
+
     private readonly Dictionary<(string Log, long Slot), TimeSpan> _executed = [];
     private readonly SortedDictionary<string, long> _others = new(StringComparer.Ordinal);
 

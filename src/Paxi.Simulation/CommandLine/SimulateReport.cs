@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using Paxi.Actors.Replicas;
+using Paxi.Shared;
 using Paxi.TestKit.Film;
 using Paxi.TestKit.Histories;
 using Paxi.TestKit.Linearizability;
@@ -209,9 +210,9 @@ internal sealed class SimulateReport(SimulateOptions options, SimulateTally tall
         }
 
         var values = tally.Coverage.Values.Where(
-            value => !value.Key.StartsWith("planned", StringComparison.Ordinal) && value.Value > 0);
-        output.WriteLine(
-            $"exercised: {string.Join(", ", values.Select(value => Text($"{value.Key} {value.Value:N0}")))}");
+            value => !value.Key.StartsWith(Coverage.PlannedPrefix, StringComparison.Ordinal) && value.Value > 0);
+        output.WriteLine($"{SimulateLabels.Exercised} "
+            + string.Join(", ", values.Select(value => Text($"{value.Key} {value.Value:N0}"))));
         foreach (var family in tally.NeverExercised())
         {
             output.WriteLine($"NEVER EXERCISED: {family}; these seeds prove nothing about it");

@@ -117,7 +117,7 @@ internal sealed class SimulateTally(ulong first, int count)
                 FaultPlan.Leases => Coverage["reads at a previous owner"],
                 _ => Coverage[$"fault {family}"],
             };
-            var planned = Coverage[$"planned {family}"];
+            var planned = Coverage[Coverage.PlannedPrefix + family];
             if (planned >= Enough && effect == 0)
             {
                 missing.Add(string.Create(CultureInfo.InvariantCulture, $"{family} (planned in {planned} runs)"));

@@ -62,10 +62,9 @@ public sealed class FilmPage
         if (report.Linearizability?.Fragment.FirstOrDefault(static item => item.IsImpossible)?.Operation
             is { End: { } end } impossible)
         {
-            var client = string.Create(CultureInfo.InvariantCulture, $"client {impossible.Client}:");
             reel.Culprit = reel.Steps.FirstOrDefault(step => step.Kind == StepKind.Answer
                 && step.Ticks >= end / TimeSpan.NanosecondsPerTick
-                && step.Text.StartsWith(client, StringComparison.Ordinal))?.Number;
+                && step.Client == impossible.Client)?.Number;
         }
 
         var title = string.Create(CultureInfo.InvariantCulture, $"{protocol.Name}, seed {options.Seed}");

@@ -115,6 +115,7 @@ internal sealed partial class FilmRecorder
                 { Swapped: false } => "not swapped",
                 _ => "done",
             },
+            Client = operation.Client,
             Text = $"client {Number(operation.Client)}: {what}",
             Subject = subject,
         });

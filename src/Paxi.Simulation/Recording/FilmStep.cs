@@ -78,6 +78,9 @@ internal sealed class FilmStep(StepKind kind, int lane = -1)
     /// <summary>The lane that a message is for.</summary>
     public int To { get; init; }
 
+    /// <summary>The client that receives an answer.</summary>
+    public long Client { get; init; }
+
     /// <summary>The <see cref="Number"/> of the step in which a message that arrives or is lost was sent.</summary>
     public long Sent { get; init; }
 

@@ -93,10 +93,7 @@ internal sealed class ObjectLogProbe(RunContext run, ProbeClients probes)
         return !run.IsOver;
     }
 
-    private long VoteBytes(ReplicaId replica) =>
-        run.Cluster.StatusOf(replica)?.Find("acceptor", "vote_bytes") is { } text
-            ? long.Parse(text, CultureInfo.InvariantCulture)
-            : 0;
+    private long VoteBytes(ReplicaId replica) => run.Cluster.StatusOf(replica)?.Parse().Protocol.VoteBytes ?? 0;
 
     /// <summary>
     /// A zone dies. Nothing may be able to change hands any more, but owners that have a phase-2 quorum go on.

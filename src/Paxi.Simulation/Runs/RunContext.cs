@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
+using Paxi.Shared;
 using Paxi.TestKit.World;
 
 namespace Paxi.TestKit.Simulation;
@@ -102,7 +103,8 @@ internal sealed class RunContext(
         return false;
 
         string Leader(ReplicaId id) => Cluster.StatusOf(id) is not { } status ? "no leader, because it does not respond"
-            : status.Find(KernelRoles.Gateway, "leader") ?? $"no leader, because it is {status.State}: {status.Reason}";
+            : status.Find(KernelRoles.Gateway, StatusKeys.Leader)
+                ?? $"no leader, because it is {status.State}: {status.Reason}";
     }
 
     private bool IsLivelocked()

@@ -197,7 +197,7 @@ public sealed class SimulationRun : IDisposable
             || family is not ("clog" or FaultPlan.LostDisks or FaultPlan.LastingFaults or FaultPlan.Corruption
                 or FaultPlan.OldDisks or FaultPlan.DuplicateDisks)))
         {
-            _cluster.Coverage[$"planned {family}"] = 1;
+            _cluster.Coverage[Coverage.PlannedPrefix + family] = 1;
         }
 
         return new RunReport

@@ -35,6 +35,7 @@ public sealed class RunningClusterTests
         await cluster.StopAsync(1);
         await cluster.StartAsync(WithUsers(cluster, 1, "old"), 1);
         await UntilVerdictAsync(cluster, "every caller has full access through 1.2, 1.3");
+        await UntilGaugeAsync(cluster, "paxi_access_control", 1, 0, 0);
         await cluster.PutAsync(2, "k", "v");
         await CheckJoinAsync(cluster, cluster.Settings.Replicas[1].Remote.ToString());
         await CheckJoinAsync(cluster, cluster.Settings.Replicas[1].Rest!.ToString());
@@ -54,12 +55,14 @@ public sealed class RunningClusterTests
         await cluster.AbortAsync(3);
         await cluster.StartAsync(WithUsers(cluster, 3, "old"), 3);
         await UntilVerdictAsync(cluster, "the users, tokens or permissions are different at 1.2");
+        await UntilGaugeAsync(cluster, "paxi_access_different_peers", 1, 2, 1);
         File.Delete(Path.Combine(cluster.Directory, "2.hocon"));
         cluster[2].Access.Reload();
         await UntilVerdictAsync(cluster, "no change of users takes effect at 1.2");
         WithUsers(cluster, 2, "old");
         cluster[2].Access.Reload();
         await UntilVerdictAsync(cluster, null);
+        await UntilGaugeAsync(cluster, "paxi_access_different_peers", 0, 0, 0);
 
         await cluster.StopAsync(3);
         var refusal = await Assert.ThrowsAsync<ConfigurationException>(() => cluster.StartAsync(3));
@@ -146,6 +149,18 @@ public sealed class RunningClusterTests
         using var rest = new ReplicaApi(http);
         await cluster.UntilAsync(cause ?? "the rules agree", async () =>
             await ClusterStatus.ReadAsync(cluster.Settings, rest, CancellationToken.None) is { Answering: 3 } status
-            && ClusterVerdict.OfAccessRules(status)?.Cause == cause);
+            && ClusterVerdict.OfAccessRules(status)?.Cause == cause
+            && AccessCheck.RulesDiffer(status) == (cause is not null));
+    }
+
+    private static async Task UntilGaugeAsync(TestCluster cluster, string name, params int[] values)
+    {
+        using var http = new HttpClient { DefaultRequestHeaders = { Authorization = new("Bearer", "scraper") } };
+        foreach (var (replica, value) in cluster.Settings.Replicas.Zip(values))
+        {
+            var line = $"{name}{{replica=\"{replica.Id}\"}} {value}";
+            await cluster.UntilAsync(line, async () =>
+                (await http.GetStringAsync(new Uri(replica.Rest!, "/metrics"))).Split('\n').Contains(line));
+        }
     }
 }

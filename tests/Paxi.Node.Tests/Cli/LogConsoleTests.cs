@@ -50,7 +50,7 @@ public sealed class LogConsoleTests
         (LineKind, string)[] lines =
         [
             (LineKind.Highlight, "ready after 1 s"), (LineKind.News, ""), (LineKind.News, "1.1 leads"), (LineKind.Detail, "1.1 a detail"),
-            (LineKind.Error, "1.1 warning: slow"), (LineKind.Error, "broken"),
+            (LineKind.Warning, "1.1 warning: slow"), (LineKind.Error, "broken"),
         ];
         foreach (var (kind, text) in lines)
         {

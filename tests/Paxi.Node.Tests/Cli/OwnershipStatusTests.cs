@@ -79,7 +79,7 @@ public sealed class OwnershipStatusTests : CommandLineSpec
         [
             new RoleStatus("links", [new("sent", "4")]),
             new RoleStatus("owners", [new("owned", "5"), new("steals-per-minute", "2"), new("owners", "1.1=5 1.2=1 12.3=9")]),
-        ]))!;
+        ]).Parse())!;
         Assert.Equal((5, 2), (status.Objects, status.StealsPerMinute));
         Assert.Equal([new("1.1", 5), new("1.2", 1), new("12.3", 9)], status.Owners);
         Assert.Equal([new("1", 6), new("12", 9)], status.Zones);
@@ -87,5 +87,6 @@ public sealed class OwnershipStatusTests : CommandLineSpec
 
     [Fact]
     public void NoneWhereThereAreNoOwners() =>
-        Assert.Null(OwnershipStatus.Of(new ReplicaStatus(new ReplicaId(1, 1), ReplicaState.Running, "", [new RoleStatus("leader", [new("ballot", "1.1.1")])])));
+        Assert.Null(OwnershipStatus.Of(new ReplicaStatus(new ReplicaId(1, 1), ReplicaState.Running, "",
+            [new RoleStatus("leader", [new("ballot", "1.1.1")])]).Parse()));
 }

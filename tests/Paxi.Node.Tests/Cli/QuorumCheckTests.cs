@@ -212,6 +212,34 @@ public sealed class QuorumCheckTests : CommandLineSpec
     }
 
     [Fact]
+    public async Task The_json_says_whether_access_rules_differ_or_that_this_is_unknown()
+    {
+        var (old, open) = (new Recorded(), new Recorded { Hears = Three });
+        var equal = open with { Reload = "ok" };
+        var pair = equal with { Same = 1 };
+
+        await ExpectAsync("false", equal, equal);
+        await ExpectAsync("false", open, open);
+        await ExpectAsync("true", pair with { Different = 1 }, equal with { Same = 0, Different = 2 });
+        await ExpectAsync("true", pair with { Different = 1 }, null);
+        await ExpectAsync("true", pair, open);
+        await ExpectAsync("null", pair, equal with { Same = 0 });
+        await ExpectAsync("null", pair, null);
+        await ExpectAsync("null", pair, old);
+        await ExpectAsync("null", open, old);
+
+        async Task ExpectAsync(string expected, Recorded firstTwo, Recorded? third)
+        {
+            Answer(firstTwo, firstTwo, third);
+            foreach (var command in (string[])["status --json", "status --check --json --id 1.1"])
+            {
+                var ran = await RunAsync(command);
+                Assert.Equal((0, expected), (ran.Status, ran.Json.GetProperty("access_rules_differ").GetRawText()));
+            }
+        }
+    }
+
+    [Fact]
     public async Task Only_the_check_fails_without_a_quorum()
     {
         Answer(new(), null, null);
@@ -354,6 +382,10 @@ public sealed class QuorumCheckTests : CommandLineSpec
         /// <summary>Null without access control.</summary>
         public string? Reload { get; init; }
 
+        public int Same { get; init; } = 2;
+
+        public int Different { get; init; }
+
         public string Placement { get; init; } = "null";
 
         public bool IsFull { get; init; }
@@ -363,7 +395,7 @@ public sealed class QuorumCheckTests : CommandLineSpec
         public bool IsDiverged { get; init; }
 
         private string Access => Reload is null ? ""
-            : $""" "control": "on", "same_peers": "2", "different_peers": "0", "reload": "{Reload}" """;
+            : $""" "control": "on", "same_peers": "{Same}", "different_peers": "{Different}", "reload": "{Reload}" """;
 
         public RestAnswer Hearing(string id, string peers) =>
             new(ReplicaId.Parse(id), (this with { Hears = peers }).ToJson(id), null);

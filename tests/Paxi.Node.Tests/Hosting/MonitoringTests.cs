@@ -23,7 +23,7 @@ public sealed partial class MonitoringTests
         "paxi_disk_size_bytes", "paxi_request_duration_seconds", "paxi_commands_taken_total", "paxi_requests_refused_total",
         "paxi_journal_sync_duration_seconds", "process_working_set_bytes", "process_cpu_seconds_total",
         "paxi_journal_damaged_total", "paxi_journal_repairs_total", "paxi_quota_bytes", "paxi_quota_used_bytes",
-        "paxi_diverged", "paxi_journal_sync_age_seconds",
+        "paxi_diverged", "paxi_journal_sync_age_seconds", "paxi_access_control", "paxi_access_different_peers",
     ];
 
     /// <summary>The same, for those that only <c>wpaxos</c> serves.</summary>

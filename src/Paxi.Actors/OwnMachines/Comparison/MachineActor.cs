@@ -4,7 +4,7 @@ using System.Globalization;
 using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Replicas;
-using Paxi.Client.Hosting;
+using Paxi.Shared;
 
 namespace Paxi.Actors.OwnMachines;
 
@@ -15,19 +15,6 @@ namespace Paxi.Actors.OwnMachines;
 /// </summary>
 internal sealed class MachineActor : UntypedActor, IWithTimers
 {
-    /// <summary>
-    /// Status keys: the peers with a state hash mismatch, and whether they are a majority of the voters.
-    /// </summary>
-    public const string Differs = HealthKeys.Differs;
-
-    /// <inheritdoc cref="Differs"/>
-    public const string Outvoted = "outvoted";
-
-    /// <summary>
-    /// Status key: whether this replica has diverged by refusing a command that others executed, and so serves nothing.
-    /// </summary>
-    public const string Astray = "astray";
-
     private static readonly TimeSpan MaxHeartbeatInterval = TimeSpan.FromSeconds(1);
     private static readonly Meter Meter = new("Paxi");
 
@@ -146,10 +133,12 @@ internal sealed class MachineActor : UntypedActor, IWithTimers
             .. _peers.Select(peer => KeyValuePair.Create($"version.{peer}", Show(_monitor.VersionOf(peer)))),
             new("hashing", _monitor.CompareInterval == TimeSpan.Zero ? "off" : _monitor.Hashes.Obstacle ?? "on"),
             new("compared", _comparisons.ToString()),
-            new(Differs, differing.Count == 0 ? "none"
+            new(StatusKeys.Differs, differing.Count == 0 ? StatusValues.None
                 : string.Join(", ", differing.Select(static one => $"{one.Peer} in {one.Point}"))),
-            new(Outvoted, 2 * differing.Count > _context.Epoch.Members.Length ? "yes" : "no"),
-            new(Astray, _monitor.Repairs.Values.Select(static log => log.Problem).Max(StringComparer.Ordinal) ?? "no"),
+            new(StatusKeys.Outvoted, StatusValues.Of(2 * differing.Count > _context.Epoch.Members.Length)),
+            new(StatusKeys.RejectedCommand,
+                _monitor.Repairs.Values.Select(static log => log.Problem).Max(StringComparer.Ordinal)
+                ?? StatusValues.No),
             new("repairs", Show(_monitor.Repairs.Values.Sum(static log => log.Count))),
         ]);
 

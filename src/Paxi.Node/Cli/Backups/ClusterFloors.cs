@@ -130,11 +130,8 @@ internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId
             }
         }
 
-        throw new PaxiUnknownOutcomeException(new Reply
-        {
-            Outcome = Outcome.Unknown,
-            Error = "the voters did not confirm the new floors of revisions and fencing tokens in time; "
-                + (refusal ?? "check `paxi status`, and run the command again"),
-        });
+        throw new PaxiUnknownOutcomeException(Replies.Unknown(
+            "the voters did not confirm the new floors of revisions and fencing tokens in time; "
+                + (refusal ?? "check `paxi status`, and run the command again")));
     }
 }

@@ -95,11 +95,8 @@ internal sealed class FloorBump(
         {
             if (writes == MaxWrites)
             {
-                throw new PaxiFailedException(new Reply
-                {
-                    Outcome = Outcome.Failed,
-                    Error = $"the lock {keys.Name} keeps changing, so a client is still running",
-                });
+                throw new PaxiFailedException(Replies.Failed(
+                    $"the lock {keys.Name} keeps changing, so a client is still running"));
             }
 
             record = await SendAsync(keys.Replace(record, record.Above(least)));

@@ -107,8 +107,7 @@ internal sealed class RestorePreparation(
         }
     }
 
-    private static PaxiFailedException Failed(string error) =>
-        new(new Reply { Outcome = Outcome.Failed, Error = error });
+    private static PaxiFailedException Failed(string error) => new(Replies.Failed(error));
 
     /// <summary>A backup without floors is still restored, because release 0.4.0 restores it.</summary>
     private void ReportUnreachableFloors()

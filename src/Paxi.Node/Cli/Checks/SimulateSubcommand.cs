@@ -3,6 +3,7 @@ using System.CommandLine;
 using System.Diagnostics;
 using System.Globalization;
 using Paxi.Node.Configuration;
+using Paxi.Shared;
 using Paxi.TestKit.Simulation;
 using Spectre.Console;
 
@@ -180,8 +181,8 @@ internal static class SimulateSubcommand
         foreach (var line in verdict.ToString().Split('\n').SkipLast(1))
         {
             // Only this long list is wrapped, because other lines contain commands to copy.
-            context.Out.WriteLine(
-                line.StartsWith("exercised:", StringComparison.Ordinal) ? Styled.Wrap(context, line) : line);
+            var isList = line.StartsWith(SimulateLabels.Exercised, StringComparison.Ordinal);
+            context.Out.WriteLine(isList ? Styled.Wrap(context, line) : line);
         }
 
         return status;

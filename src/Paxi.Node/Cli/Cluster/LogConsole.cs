@@ -51,7 +51,7 @@ internal sealed class LogConsole(CliContext context, LogLevel level, bool isJson
     /// Scripts wait for a line that begins with <c>ready</c>, so that line has its timestamp at the end.
     /// </summary>
     private static string Timed(LogLine line) =>
-        line.Kind == LineKind.Highlight && line.Text.StartsWith("ready", StringComparison.Ordinal)
+        line.Kind == LineKind.Highlight && line.Text.StartsWith(LogLine.Ready, StringComparison.Ordinal)
             ? $"{line.Text} ({TimeOf(line)})"
             : $"{TimeOf(line)} {LevelOf(line),-7} {line.Message}";
 

@@ -100,8 +100,8 @@ internal static class QuotaSubcommand
     }
 
     private static bool HoldsForMajority(ClusterStatus status, Func<ReplicaQuota, bool> condition) =>
-        status.NewestEpoch?.Voters is { } voters && voters.Length < 2 * ReplicaQuota.All(status)
-            .Count(replica => voters.Contains(replica.Id.ToString()) && condition(replica));
+        status.NewestEpoch?.Epoch.Voters is { } voters && voters.Length < 2 * ReplicaQuota.All(status)
+            .Count(replica => voters.Contains(replica.Id) && condition(replica));
 
     private static void WarnAboveDefault(CliContext context, ClusterStatus status)
     {

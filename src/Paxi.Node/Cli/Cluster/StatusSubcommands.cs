@@ -63,7 +63,8 @@ internal static class StatusSubcommands
 
             if (parsed.GetValue(json))
             {
-                StatusScreen.PrintJson(context, status, hasRoles: only is not null, quorum);
+                StatusScreen.PrintJson(
+                    context, status, hasRoles: only is not null, quorum, AccessCheck.RulesDiffer(all));
             }
             else if (only is not null)
             {
@@ -105,7 +106,7 @@ internal static class StatusSubcommands
             }
 
             if (only is not null
-                && (all.LacksVote(status.Replicas[0]) ? HealthProblem.NoVote : quorum.WhyUnhealthy(status.Replicas[0]))
+                && (all.LacksVote(status.Replicas[0]) ? ReasonMarkers.NoVote : quorum.WhyUnhealthy(status.Replicas[0]))
                     is { } problem)
             {
                 context.Error.WriteLine(
@@ -114,7 +115,7 @@ internal static class StatusSubcommands
             }
 
             // A rolling restart asks with --id whether a replica serves, which it does with its previous rules.
-            if (only is null && all.Replicas.Where(ClusterVerdict.HasFailedReload).ToArray() is [_, ..] stale)
+            if (only is null && all.Replicas.Where(AccessCheck.HasFailedReload).ToArray() is [_, ..] stale)
             {
                 context.Error.WriteLine($"{context.NameOf(verb.Name)}: the access rules cannot be reloaded at "
                     + $"{string.Join(", ", stale.Select(static line => line.Id))}; see the log there for the reason");
@@ -134,7 +135,7 @@ internal static class StatusSubcommands
     /// <summary>Prints the problems that the table of replicas does not show.</summary>
     private static void PrintConnectivity(CliContext context, ClusterStatus status, QuorumCheck quorum)
     {
-        var line = quorum.CutLinks.Count > 0 || status.Replicas.Any(static replica => replica.Duplicates.Any())
+        var line = quorum.CutLinks.Count > 0 || status.Replicas.Any(static one => !one.Parsed.Links.Duplicates.IsEmpty)
             ? ClusterVerdict.Of(status, quorum).Line
             : quorum.Prefixes.Count > 0 ? quorum.Summary
             : null;
@@ -165,7 +166,7 @@ internal static class StatusSubcommands
         {
             var name = parsed.GetRequiredValue(key);
             var status = await ClusterStatus.ReadAsync(cluster.Settings, cluster.Rest, cancellation);
-            var (owner, ballot) = (status.Leader, status.Ballot?.ToString());
+            var (owner, ballot) = (status.Leader?.ToString(), status.Ballot?.ToString());
             if (owner is null && status.Answering > 0)
             {
                 (owner, ballot) = await FindOwnerAsync(cluster, name, cancellation);

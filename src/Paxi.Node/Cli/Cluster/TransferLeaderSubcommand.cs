@@ -1,4 +1,5 @@
 using Paxi.Actors;
+using Paxi.Node.Compatibility;
 using Paxi.Node.Diagnosis;
 using Paxi.Node.Rest;
 
@@ -41,7 +42,7 @@ internal static class TransferLeaderSubcommand
 
             // If there is no leader, any replica can say why.
             var asked = status.Replicas.FirstOrDefault(
-                replica => status.Leader is null ? replica.Status is not null : replica.Id.ToString() == status.Leader);
+                replica => status.Leader is null ? replica.Status is not null : replica.Id == status.Leader);
             if (asked?.Status is null)
             {
                 var problem = asked?.Problem ?? "it is not in the configuration file; use --at";
@@ -67,7 +68,7 @@ internal static class TransferLeaderSubcommand
 
     private static void RequireVoter(ClusterStatus status, ReplicaId target)
     {
-        if (status.NewestEpoch is { Voters.IsEmpty: false } newest && !newest.Voters.Contains(target.ToString()))
+        if (status.NewestEpoch?.Epoch is { Voters.IsEmpty: false } newest && !newest.Voters.Contains(target))
         {
             var problem = status.Replicas.Any(replica => replica.Id == target) ? "a voter" : "a known replica";
             throw new UsageException($"{target} is not {problem}; the voters are {string.Join(", ", newest.Voters)}");
@@ -84,9 +85,8 @@ internal static class TransferLeaderSubcommand
         }
 
         var text = answer.Body!.Trim();
-        if (text.StartsWith("epoch ", StringComparison.Ordinal))
+        if (OldReplicas.IsVoterList(text))
         {
-            // An older replica ignores the parameter and lists the voters.
             return Fail(context, ExitStatus.Failed,
                 $"replica {answer.Id} runs release 0.2.0 or earlier, which cannot transfer leadership; upgrade it");
         }

@@ -49,7 +49,7 @@ internal static class UpgradeSubcommand
     {
         var status = await ClusterStatus.ReadAsync(cluster.Settings, cluster.Rest, cancellation);
         var finished = new ChangeResult(ChangeOutcome.Done, "The upgrade is finished.");
-        if (status.NewestEpoch?.Level >= Epoch.NewestLevel)
+        if (status.NewestEpoch?.Epoch.Level >= Epoch.NewestLevel)
         {
             return finished;
         }

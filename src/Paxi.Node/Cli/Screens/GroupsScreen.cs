@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using Paxi.Actors;
+using Paxi.Core.Status;
 using Paxi.Node.Diagnosis;
 
 namespace Paxi.Node.Cli;
@@ -11,7 +12,7 @@ internal static class GroupsScreen
     /// <summary>How many groups there are and which lack a leader; null where there are none.</summary>
     public static string? Headline(CliContext context, ClusterStatus status)
     {
-        var leaders = Leaders(status);
+        var leaders = Leaders(status, static protocol => protocol.Groups);
         if (leaders.Count == 0)
         {
             return null;
@@ -24,13 +25,13 @@ internal static class GroupsScreen
 
     public static void WriteJson(Utf8JsonWriter json, ClusterStatus status)
     {
-        var leaders = Leaders(status);
+        var leaders = Leaders(status, static protocol => protocol.Groups);
         if (leaders.Count > 0)
         {
             json.WriteStartArray("groups");
             foreach (var leader in leaders)
             {
-                json.WriteStringValue(leader);
+                json.WriteStringValue(leader?.ToString());
             }
 
             json.WriteEndArray();
@@ -40,25 +41,12 @@ internal static class GroupsScreen
     /// <summary>
     /// The leader of each group, by the highest ballot that any replica reports; null if none reports one.
     /// </summary>
-    public static IReadOnlyList<string?> Leaders(ClusterStatus status, string role = ReplicaLine.GroupsRole)
-    {
-        var best = new SortedDictionary<int, (string? Leader, Ballot Ballot)>();
-        foreach (var replica in status.Replicas)
-        {
-            var values = replica.Status?.Roles.GetValueOrDefault(role);
-            var (leaders, ballots) = (values?.GetValueOrDefault("leaders")?.Split(' ')
-                ?? [], values?.GetValueOrDefault("ballots")?.Split(' ') ?? []);
-            for (var group = 0; group < Math.Min(leaders.Length, ballots.Length); group++)
-            {
-                best.TryAdd(group, default);
-                if (leaders[group] != "none" && Ballot.TryParse(ballots[group], out var ballot)
-                    && ballot >= best[group].Ballot)
-                {
-                    best[group] = (leaders[group], ballot);
-                }
-            }
-        }
-
-        return [.. best.Values.Select(static one => one.Leader)];
-    }
+    public static List<ReplicaId?> Leaders(
+        ClusterStatus status, Func<ProtocolStatus, IEnumerable<GroupStatus>> groups) =>
+    [
+        .. status.Replicas.SelectMany(replica => groups(replica.Parsed.Protocol).Index())
+            .GroupBy(static view => view.Index, static view => view.Item)
+            .Select(static views => views.Where(static view => view is { Leader: not null, Ballot: not null })
+                .OrderBy(static view => view.Ballot).LastOrDefault().Leader),
+    ];
 }

@@ -23,7 +23,7 @@ internal static class OwnershipScreen
         {
             table.Add(
                 replica.Id.ToString(), StatusScreen.State(replica), Owns(status, replica),
-                Number(replica.Ownership?.StealsPerMinute), Number(replica.Held),
+                Number(replica.Ownership?.StealsPerMinute), Number(replica.Parsed.Protocol.StoredObjects),
                 StatusScreen.Cluster(replica.Cluster), StatusScreen.Address(replica));
         }
 
@@ -72,13 +72,9 @@ internal static class OwnershipScreen
     /// <summary>The leader of the group above the zones' groups, if there is one.</summary>
     private static string Above(ClusterStatus status)
     {
-        const string Role = "owners";
-        var name = status.Replicas
-            .Select(static replica => replica.Status?.Roles.GetValueOrDefault(Role)?.GetValueOrDefault("above")).Max();
-        return name is null
-            ? ""
-            : ValueText.Escape(
-                GroupsScreen.Leaders(status, Role) is [{ } leader, ..] ? $", {name} {leader}" : $", no {name}");
+        var title = status.Replicas.Max(static replica => replica.Parsed.Protocol.TopLeaderTitle);
+        var leader = GroupsScreen.Leaders(status, static protocol => protocol.ZoneGroups).ElementAtOrDefault(0);
+        return title is null ? "" : ValueText.Escape(leader is null ? $", no {title}" : $", {title} {leader}");
     }
 
     private static IEnumerable<IGrouping<ushort, ReplicaLine>> Zones(ClusterStatus status) =>

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Paxi.Actors.Administration;
 using Paxi.Actors.Replicas;
 using Paxi.Core.Status;
 using Paxi.Node.Diagnosis;
@@ -9,7 +10,7 @@ namespace Paxi.Node.Cli;
 internal static class StatusScreen
 {
     private const string None = "-";
-    private const string NoVote = HealthProblem.NoVote;
+    private const string NoVote = ReasonMarkers.NoVote;
 
     private const string FinishUpgrade = "Every voter is upgraded. When you no longer need a rollback, run "
         + "`paxi upgrade finish`. Until then, deleted keys may not be reclaimed.";
@@ -55,9 +56,9 @@ internal static class StatusScreen
 
     private static void PrintAwaited(CliContext context, ClusterStatus status)
     {
-        var needed = status.NewestEpoch?.Needed ?? [];
+        var needed = status.NewestEpoch?.Epoch.InSync ?? [];
         var silent = status.Replicas.Where(static replica => replica.Status is null)
-            .Select(static replica => replica.Id.ToString()).Intersect(needed).ToArray();
+            .Select(static replica => replica.Id).Intersect(needed).ToArray();
         if (silent.Length > 0)
         {
             var until = silent.Length == needed.Length
@@ -77,8 +78,8 @@ internal static class StatusScreen
     /// </summary>
     private static void PrintClusterIdConflicts(CliContext context, ClusterStatus status)
     {
-        var deployments = status.Replicas.Where(static replica => replica.Deployment is not null)
-            .GroupBy(static replica => replica.Deployment!, static replica => replica.Id).ToArray();
+        var deployments = status.Replicas.Where(static replica => replica.Epoch.ClusterId is not null)
+            .GroupBy(static replica => replica.Epoch.ClusterId!, static replica => replica.Id).ToArray();
         if (deployments.Length > 1)
         {
             var each = deployments.Select(
@@ -106,14 +107,16 @@ internal static class StatusScreen
 
     private static void PrintEqual(CliContext context, ClusterStatus status)
     {
-        var executes = status.Replicas.Any(static replica => replica is { Executed: not null, Held: null });
+        var executes = status.Replicas
+            .Any(static replica => replica.Parsed.Protocol is { Executed: not null, StoredObjects: null });
         var table = new TextTable("id", "state", executes ? "executed" : "holds", "cluster", "address");
         foreach (var replica in status.Replicas)
         {
-            var state = replica is { Status.State: "running", Role: { } role }
+            var state = replica is { Parsed.State: ReplicaState.Running, Role: { } role }
                 ? new Cell(role, "yellow")
                 : State(replica);
-            table.Add(replica.Id.ToString(), state, Number(executes ? replica.Executed : replica.Held),
+            table.Add(replica.Id.ToString(), state,
+                Number(executes ? replica.Executed : replica.Parsed.Protocol.StoredObjects),
                 Cluster(replica.Cluster), Address(replica));
         }
 
@@ -127,7 +130,7 @@ internal static class StatusScreen
         var styled = Styled.Text(context, state.Text, state.Style);
         var reason = ReasonOf(replica);
         context.Out.WriteLine($"{replica.Id}  {styled}  {Address(replica)}  {reason}".TrimEnd());
-        if (lacksVote && reason != NoVote)
+        if (lacksVote && replica.Parsed.Reason?.Kind != ProblemKind.NoVote)
         {
             context.Out.WriteLine(NoVote);
         }
@@ -146,14 +149,17 @@ internal static class StatusScreen
         }
     }
 
-    public static void PrintJson(CliContext context, ClusterStatus status, bool hasRoles, QuorumCheck? check) =>
+    public static void PrintJson(
+        CliContext context, ClusterStatus status, bool hasRoles, QuorumCheck? check, bool? accessRulesDiffer) =>
         JsonLine.Print(context.Out, json =>
         {
             json.WriteString("algorithm", status.Algorithm);
-            json.WriteString("leader", status.Leader);
+            json.WriteString("leader", status.Leader?.ToString());
             json.WriteString("ballot", status.Ballot?.ToString());
             GroupsScreen.WriteJson(json, status);
-            JsonLine.WriteNumber(json, "epoch", status.NewestEpoch?.Epoch);
+            JsonLine.WriteNumber(json, "epoch", status.NewestEpoch?.Epoch.Number);
+            json.WritePropertyName("access_rules_differ");
+            System.Text.Json.JsonSerializer.Serialize(json, accessRulesDiffer);
             if (status.CanFinishUpgrade)
             {
                 json.WriteBoolean("can_finish_upgrade", true);
@@ -213,7 +219,7 @@ internal static class StatusScreen
         : status.HasEqualReplicas
         ? "leaderless"
         : status.Leader is { } leader
-        ? $"leader {Styled.Text(context, leader, "bold green")}"
+        ? $"leader {Styled.Text(context, leader.ToString(), "bold green")}"
         : GroupsScreen.Headline(context, status) ?? Styled.Text(context, "no leader", "yellow");
 
     private static string ReasonOf(ReplicaLine replica) => replica.Health is { Kind: ProblemKind.CatchingUp } copy
@@ -235,37 +241,33 @@ internal static class StatusScreen
     }
 
     /// <summary>The replica's state, taking into account whether it is joining or has left.</summary>
-    internal static Cell State(ReplicaLine replica) => replica.Status?.State switch
+    internal static Cell State(ReplicaLine replica) => replica switch
     {
-        null => new Cell("no answer", "red"),
-        "running" when replica is { Ownership: not null, Role: { } role } => new Cell(role, "yellow"),
-        "running" => new Cell("running", "green"),
-        "failed" => new Cell("failed", "red"),
-        var state => new Cell(ValueText.Escape(state), "yellow"),
+        { Status: null } => new Cell("no answer", "red"),
+        { Parsed.State: ReplicaState.Running, Ownership: not null, Role: { } role } => new Cell(role, "yellow"),
+        { Parsed.State: ReplicaState.Running } => new Cell("running", "green"),
+        { Parsed.State: ReplicaState.Failed } => new Cell("failed", "red"),
+        _ => new Cell(ValueText.Escape(replica.Status.State ?? None), "yellow"),
     };
 
-    private static Cell Role(ReplicaLine replica) => replica.Role switch
-    {
-        null => None,
-        "leader" => new Cell("leader", "bold green"),
-        var role => role,
-    };
+    private static Cell Role(ReplicaLine replica) =>
+        replica is { IsLeader: true, Role: { } role } ? new Cell(role, "bold green") : replica.Role ?? None;
 
     private static string Ballot(ReplicaLine replica) =>
-        Actors.Ballot.TryParse(replica.Status?.Ballot, out var ballot) && !ballot.IsZero ? ballot.ToString() : None;
+        replica.Parsed.Gateway.Ballot is { IsZero: false } ballot ? ballot.ToString() : None;
 
     private static Cell Lag(long? lag) => lag is > 0 ? new Cell(Number(lag), "yellow") : Number(lag);
 
     public static Cell Cluster(string cluster) =>
-        cluster is "up" ? cluster : new Cell(ValueText.Escape(cluster), "yellow");
+        cluster is MemberState.Up ? cluster : new Cell(ValueText.Escape(cluster), "yellow");
 
     public static string Address(ReplicaLine replica) =>
         replica.Replica.Rest?.GetLeftPart(UriPartial.Authority) ?? replica.Replica.Remote.ToString();
 
-    private static string Epoch(ClusterStatus status) => status.NewestEpoch is { } newest
+    private static string Epoch(ClusterStatus status) => status.NewestEpoch?.Epoch is { } newest
         ? string.Create(
             CultureInfo.InvariantCulture,
-            $", epoch {newest.Epoch}{(newest.IsJoint ? " (joint)" : "")} with {newest.Voters.Length} voters")
+            $", epoch {newest.Number}{(newest.IsJoint ? " (joint)" : "")} with {newest.Voters.Length} voters")
         : "";
 
     private static string Number(long? number) => number?.ToString(CultureInfo.InvariantCulture) ?? None;

@@ -6,6 +6,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
 using Paxi.Node.Backups;
+using Paxi.Node.Compatibility;
 using Paxi.Node.Configuration;
 using Paxi.Node.Embedded;
 using Paxi.Node.Export;
@@ -111,8 +112,7 @@ internal sealed class FrozenDownload(IClusterAccess cluster, IPaxiClient client,
             }
             catch (Exception problem) when (IsOfTheReplica(problem, cancellation))
             {
-                // Release 0.2.0 takes the request for a listing of keys, and refuses that.
-                problems.Add(problem.Message.Contains("has begun revisions", StringComparison.Ordinal)
+                problems.Add(OldReplicas.LacksSnapshotReads(problem.Message)
                     ? $"{id}: its release cannot send a frozen state"
                     : $"{id}: {Reason(problem)}");
             }

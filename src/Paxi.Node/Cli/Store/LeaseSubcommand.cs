@@ -106,12 +106,7 @@ internal static class LeaseSubcommand
         var time = (await call.DoAsync<RenewResult>(new RenewLeases([id]))).TimesToLive[0];
         return time > TimeSpan.Zero
             ? call.Done("ok", json => WriteLease(json, id, time))
-            : call.NotDone(
-                new Reply
-                {
-                    Outcome = Outcome.Failed,
-                    Error = $"lease {LeaseText.Show(id)} has expired or does not exist",
-                });
+            : call.NotDone(Replies.Failed($"lease {LeaseText.Show(id)} has expired or does not exist"));
     }
 
     private static async Task<int> RevokeAsync(StoreCall call, long id)
@@ -137,7 +132,7 @@ internal static class LeaseSubcommand
         var result = await call.DoAsync<ConditionalResult>(
             renews ? KeyLeases.Renewal(key, id) : KeyLeases.Revocation(key, id));
         var ended = $"lease {LeaseText.Show(id)} has expired or does not belong to this key";
-        return !result.Succeeded ? call.NotDone(new Reply { Outcome = Outcome.Failed, Error = ended })
+        return !result.Succeeded ? call.NotDone(Replies.Failed(ended))
             : call.Done("ok", json =>
             {
                 WriteLease(json, id, KeyLeases.TimeToLiveOf(id));

@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Replicas;
+using Paxi.Core.Status;
 using Paxi.Node.Monitoring;
 
 namespace Paxi.Node.Etcd.Server;
@@ -10,12 +11,12 @@ internal sealed class HealthChecks(HealthProbe probe, bool needsLeader)
     private const string NoAnswer = "the replica does not answer";
     private const string NotReady = "not ready";
 
-    private readonly (string Path, string Name, Func<ReplicaStatus, bool> Passes)[] _checks =
+    private readonly (string Path, string Name, Func<ParsedStatus, bool> Passes)[] _checks =
     [
         ("/livez", "serializable_read", static _ => true),
-        ("/readyz", "data_corruption", static status => !ReplicaHealth.HasDiverged(status)),
+        ("/readyz", "data_corruption", static status => !status.Links.HasDiverged),
         ("/readyz", "serializable_read", static status => status.State == ReplicaState.Running),
-        ("/readyz", "linearizable_read", status => status.WhyNotReady(needsLeader) is null),
+        ("/readyz", "linearizable_read", status => status.FindProblem(needsLeader) is null),
     ];
 
     /// <summary>Whether the path is <c>/livez</c>, <c>/readyz</c> or one of their checks.</summary>
@@ -36,12 +37,12 @@ internal sealed class HealthChecks(HealthProbe probe, bool needsLeader)
         // The serializable check is a liveness probe. A restart does not help a replica that waits for others.
         var passes = status is not null && (query["serializable"] == "true"
             ? status.State != ReplicaState.Failed
-            : status.WhyNotReady(needsLeader) is null);
-        var hasAlarm = MaintenanceService.FullReplica(status) is not null && !query["exclude"].Contains("NOSPACE");
+            : status.FindProblem(needsLeader) is null);
+        var hasAlarm = status?.Quota.FullReplica is not null && !query["exclude"].Contains("NOSPACE");
         return !passes ? NotReady : hasAlarm ? "ALARM NOSPACE" : null;
     }
 
-    private IEnumerable<Func<ReplicaStatus, bool>> ChecksOf(string path, IQueryCollection query) => _checks
+    private IEnumerable<Func<ParsedStatus, bool>> ChecksOf(string path, IQueryCollection query) => _checks
         .Where(check => path == $"{check.Path}/{check.Name}"
             || (path == check.Path && !query["exclude"].Contains(check.Name)))
         .Select(static check => check.Passes);

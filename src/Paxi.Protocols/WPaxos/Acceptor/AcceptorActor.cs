@@ -7,6 +7,7 @@ using Paxi.Actors.Store;
 using Paxi.Protocols.WPaxos.Acceptor;
 using Paxi.Protocols.WPaxos.Messages;
 using Paxi.Protocols.WPaxos.Shared;
+using Paxi.Shared;
 
 namespace Paxi.Protocols.WPaxos;
 
@@ -192,7 +193,7 @@ internal sealed class AcceptorActor : RoleActor
     protected override RoleStatus Status() => StatusOf(WPaxosRoles.Acceptor,
         ("objects", _table.Objects),
         ("votes", _table.Votes),
-        ("vote_bytes", _table.Bytes),
+        (StatusKeys.VoteBytes, _table.Bytes),
         ("watched", _undecided.Count),
         ("unwritten", _storage.PendingWrites),
         ("rejected", _voter.Rejected),

@@ -8,6 +8,7 @@ using Paxi.Actors.StateMachines;
 using Paxi.Protocols.WPaxos.Learner;
 using Paxi.Protocols.WPaxos.Messages;
 using Paxi.Protocols.WPaxos.Shared;
+using Paxi.Shared;
 
 namespace Paxi.Protocols.WPaxos;
 
@@ -238,12 +239,12 @@ internal sealed class LearnerActor : RoleActor
     private bool IsMember(ReplicaId from) => _context.Quorums.IndexOf(from) >= 0;
 
     protected override RoleStatus Status() => StatusOf(WPaxosRoles.Learner,
-        ("objects", _table.Objects),
+        (StatusKeys.Objects, _table.Objects),
         ("commands", _states.CommandCount),
         ("digest", _table.Digest.ToString("x16", CultureInfo.InvariantCulture)),
         ("caught-up", _readiness.HasCaughtUp ? "yes" : "no"),
         ("waiting", _executor.WaitingCount),
-        ("wanted", _catchUp.WantedCount),
+        (StatusKeys.Wanted, _catchUp.WantedCount),
         ("restored", _states.RestoredCount),
         ("tied", _ties.Count),
         ("dirty", _checkpointer.DirtyCount),

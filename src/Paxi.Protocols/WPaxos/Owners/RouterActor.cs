@@ -6,6 +6,7 @@ using Paxi.Actors.StateMachines;
 using Paxi.Protocols.WPaxos.Messages;
 using Paxi.Protocols.WPaxos.Owners;
 using Paxi.Protocols.WPaxos.Shared;
+using Paxi.Shared;
 
 namespace Paxi.Protocols.WPaxos;
 
@@ -328,9 +329,9 @@ internal sealed class RouterActor : RoleActor
     }
 
     protected override RoleStatus Status() => StatusOf(WPaxosRoles.Owners,
-        ("owned", _owners.Table.Owned),
-        ("steals-per-minute", _router.Counts.RecentSteals.Count(_router.Now)),
-        ("owners", _owners.Table.Owners),
+        (StatusKeys.Owned, _owners.Table.Owned),
+        (StatusKeys.StealsPerMinute, _router.Counts.RecentSteals.Count(_router.Now)),
+        (StatusKeys.Owners, _owners.Table.Owners),
         ("objects", _owners.Table.Objects),
         ("active", _owners.Table.Active),
         ("waiting", _owners.Waiting),

@@ -1,0 +1,94 @@
+using System.Collections.Immutable;
+using Akka.Configuration;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Quorums;
+using Paxi.Core.Status;
+
+namespace Paxi.Actors.Replicas;
+
+/// <summary>
+/// Decides which keys a set of available voters can serve. A replica is healthy while it can commit some keys, and
+/// <c>status --check</c> requires all keys.
+/// </summary>
+internal sealed class ClusterQuorums
+{
+    private readonly IProtocol _protocol;
+    private readonly Config _settings;
+    private readonly ImmutableArray<ReplicaId> _voters;
+    private readonly bool _hasInSyncSet;
+    private readonly bool _isJoint;
+
+    /// <summary>The replicas on which the protocol runs: the in-sync replica set, or else all voters.</summary>
+    private readonly ImmutableArray<ReplicaId> _participants;
+
+    private QuorumSystem? _quorums;
+
+    /// <summary>Creates the quorums of a replica's own epoch.</summary>
+    public ClusterQuorums(IProtocol protocol, ReplicaContext context)
+    {
+        (_protocol, _settings, _voters) = (protocol, context.Settings, context.Epoch.Members);
+        (_hasInSyncSet, _participants) = (context.Epoch.Lineup is not null, context.Quorums.Members);
+        (_isJoint, _quorums) = (context.Epoch.IsJoint, context.Quorums);
+        Rules = context.Epoch.Placement is null ? []
+            : [.. context.KeyQuorums.Groups.Select(static group => (group.Prefix, group.Quorums))];
+    }
+
+    /// <summary>Creates the quorums of a reported epoch. A joint epoch reports only its new voters.</summary>
+    /// <param name="settings">The section <c>paxi</c>.</param>
+    /// <exception cref="ArgumentException">The placement is invalid for these voters.</exception>
+    public ClusterQuorums(IProtocol protocol, Config settings, EpochStatus epoch, Placement? placement)
+    {
+        (_protocol, _settings, _voters) = (protocol, settings, epoch.Voters);
+        (_hasInSyncSet, _participants) = epoch.InSync.IsEmpty ? (false, epoch.Voters) : (true, epoch.InSync);
+        Rules = placement?.Rules.Add(placement.Default)
+            .Select(rule => (rule.Prefix, placement.QuorumsOf(rule, epoch.Voters))).ToImmutableArray() ?? [];
+    }
+
+    /// <summary>The quorums of each placement rule, including the default rule; empty without a placement.</summary>
+    public ImmutableArray<(string Prefix, QuorumSystem Quorums)> Rules { get; }
+
+    private QuorumSystem Quorums => _quorums ??= _protocol.CreateQuorums(_participants, _settings);
+
+    /// <summary>Whether the voters can elect leaders and commit for every key.</summary>
+    /// <remarks>A majority of all voters maintains the in-sync replica set.</remarks>
+    public bool ServesAllKeys(HashSet<ReplicaId> available) => Rules.IsEmpty
+        ? (!_hasInSyncSet || HasMajority(available, _voters)) && SatisfiesProtocol(available)
+        : PrefixesWithoutQuorum([available]).Length == 0;
+
+    /// <summary>Whether a replica in the zone can commit at least one key that already has a leader.</summary>
+    public bool CommitsSomeKeys(HashSet<ReplicaId> available, ushort zone) => Rules.IsEmpty
+        ? CanCommit(Quorums, available)
+            || (_protocol.Promises.MovesObjects && HasMajority(available, [.. _voters.Where(id => id.Zone == zone)]))
+            || SatisfiesProtocol(available)
+        : Rules.Any(rule => CanCommit(rule.Quorums, available));
+
+    /// <summary>Whether the available voters would still serve all keys after one of them has failed.</summary>
+    /// <remarks>A majority removes a failed replica from the in-sync replica set, unless it is the last one.</remarks>
+    public bool SurvivesLossOf(ReplicaId voter, HashSet<ReplicaId> available) => _hasInSyncSet
+        ? HasMajority(Without(voter, available), _voters) && _participants.Any(other => other != voter)
+        : ServesAllKeys(Without(voter, available));
+
+    /// <summary>The prefixes of the rules that have a quorum on no side of a partition.</summary>
+    public string[] PrefixesWithoutQuorum(HashSet<ReplicaId>[] sides) =>
+        PrefixesWhere(quorums => !sides.Any(quorums.HasBothQuorums));
+
+    /// <summary>The prefixes of the rules that one more failure can leave without a quorum.</summary>
+    public string[] PrefixesAtRisk(HashSet<ReplicaId> available) =>
+        PrefixesWhere(quorums => available.Any(voter => !quorums.HasBothQuorums(Without(voter, available))));
+
+    private static bool CanCommit(QuorumSystem quorums, HashSet<ReplicaId> available) =>
+        quorums.IsPhase2Quorum(quorums.SetOf(available));
+
+    private static bool HasMajority(HashSet<ReplicaId> available, ImmutableArray<ReplicaId> voters) =>
+        2 * voters.Count(available.Contains) > voters.Length;
+
+    private static HashSet<ReplicaId> Without(ReplicaId voter, HashSet<ReplicaId> available) =>
+        [.. available.Where(other => other != voter)];
+
+    /// <summary>A protocol's own rule takes one list of voters, so it does not apply to a joint epoch.</summary>
+    private bool SatisfiesProtocol(HashSet<ReplicaId> available) =>
+        _isJoint ? Quorums.HasBothQuorums(available) : _protocol.HasQuorum(_participants, available, _settings);
+
+    private string[] PrefixesWhere(Func<QuorumSystem, bool> matches) =>
+        [.. Rules.Where(rule => matches(rule.Quorums)).Select(static rule => rule.Prefix)];
+}
