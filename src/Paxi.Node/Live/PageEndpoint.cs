@@ -66,7 +66,7 @@ internal sealed class PageEndpoint(IActorRef survey, Func<ReplicaId, Task<AdminE
         }
     }
 
-    /// <summary>Null for other <c>/_paxi/</c> paths, which are keys, and for <c>GET /</c> with a command body.</summary>
+    /// <summary>Null for other <c>/_paxi/</c> paths, which are keys, and for a command sent to <c>/</c>.</summary>
     public static Route? RouteOf(HttpRequest request, RestPath path) =>
         path.Segment.Length == 0 ? (IsNavigation(request) ? Route.Page : null)
         : !path.Segment.StartsWith(Prefix, StringComparison.Ordinal) ? null
