@@ -8,7 +8,7 @@ using Paxi.Remoting.Transport;
 
 namespace Paxi.Node.Configuration;
 
-/// <summary>Takes every port that replicas are about to use, and lets go of them again: what is taken is known before anything is started or written.</summary>
+/// <summary>Binds and releases the replicas' ports, to find conflicts before anything is started or written.</summary>
 internal static class PortCheck
 {
     private const string HostKey = "akka.remote.dot-netty.tcp.hostname";
@@ -21,11 +21,11 @@ internal static class PortCheck
     private static readonly TimeSpan NameInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>First waits until the replica's own name resolves: a container may start before DNS has it.</summary>
-    /// <param name="settings">Of the node.</param>
-    /// <param name="replica">The one that it runs.</param>
+    /// <param name="settings">The node's settings.</param>
+    /// <param name="replica">The replica that the node runs.</param>
     /// <param name="report">Receives a warning if the check waits for DNS.</param>
     /// <param name="cancellation">Ends the waiting.</param>
-    /// <param name="timeout">After it the name is an error; null for five minutes.</param>
+    /// <param name="timeout">How long to wait for the name; null for five minutes.</param>
     /// <inheritdoc cref="Check"/>
     public static async Task CheckAsync(
         PaxiSettings settings, ReplicaAddress replica, Action<string> report, CancellationToken cancellation,
@@ -47,7 +47,7 @@ internal static class PortCheck
         Check(settings, [replica]);
     }
 
-    /// <exception cref="ConfigurationException">A port in use, or an address that is not this machine's; one line that names the key.</exception>
+    /// <exception cref="ConfigurationException">A port is in use, or an address is not this machine's.</exception>
     public static void Check(PaxiSettings settings, IReadOnlyList<ReplicaAddress> replicas)
     {
         SystemConfiguration.CheckNode(settings);
@@ -88,14 +88,14 @@ internal static class PortCheck
         }
     }
 
-    /// <summary>Where the replica's remoting listens: its own address, unless the file's section <c>akka</c> says otherwise.</summary>
+    /// <summary>The host that Akka.Remote binds: the replica's own, unless the <c>akka</c> section sets one.</summary>
     public static string RemotingHost(PaxiSettings settings, ReplicaAddress replica) =>
         settings.Akka.IsEmpty
             ? Bare(replica.Remote.Host)
             : SocketSettings.Supported(Bare(settings.Akka.GetString(HostKey, replica.Remote.Host)));
 
-    /// <summary>And at which port: within a container it may be another than the one that is published.</summary>
-    /// <exception cref="ConfigurationException">The file's is no port.</exception>
+    /// <summary>The port that Akka.Remote binds. In a container, it may differ from the published one.</summary>
+    /// <exception cref="ConfigurationException">The configured port is invalid.</exception>
     public static int RemotingPort(PaxiSettings settings, ReplicaAddress replica) =>
         (settings.Akka.IsEmpty ? null : settings.Akka.GetString(PortKey)) is not { } text ? replica.Remote.Port!.Value
         : !ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var port)
@@ -105,7 +105,8 @@ internal static class PortCheck
         : port;
 
     /// <summary>
-    /// The warning for a replica whose address is of one family while it listens on the other alone; else null. No refusal, since a proxy may translate.
+    /// Returns a warning if the replica announces IPv4 but listens only on IPv6, or the reverse; otherwise null. This
+    /// is not an error, because a proxy may translate.
     /// </summary>
     public static string? OtherFamily(PaxiSettings settings, ReplicaAddress replica)
     {
@@ -122,7 +123,7 @@ internal static class PortCheck
         static string Family(IPAddress ip) => ip.AddressFamily == AddressFamily.InterNetwork || ip.IsIPv4MappedToIPv6 ? "IPv4" : "IPv6";
     }
 
-    /// <summary>Where REST listens: at that address of this machine; for a name at all of them, since a name may mean something else to clients.</summary>
+    /// <summary>The REST endpoint. A host name binds all addresses, as clients may resolve it differently.</summary>
     public static IPEndPoint RestEndPoint(Uri rest)
     {
         if (IPAddress.TryParse(Bare(rest.Host), out var ip))
@@ -135,7 +136,7 @@ internal static class PortCheck
             : new IPEndPoint(Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any, rest.Port);
     }
 
-    /// <summary>All addresses of that one's family, as HOCON takes them.</summary>
+    /// <summary>The wildcard address of the same family, in HOCON syntax.</summary>
     private static string AllOf(IPAddress ip) => ip.AddressFamily == AddressFamily.InterNetwork ? "0.0.0.0" : "\"::\"";
 
     /// <summary>A host without the brackets of an IPv6 literal.</summary>

@@ -6,10 +6,10 @@ using Paxi.Node.Rest;
 
 namespace Paxi.Node.Etcd;
 
-/// <summary>Whether the replica knows a leader, for callers that require one. However many they are, it is seldom asked.</summary>
+/// <summary>Checks whether the replica knows a leader, for calls that require one. The result is cached.</summary>
 internal sealed class LeaderProbe(ReplicaAccess access)
 {
-    /// <summary>So many looks in a row without a leader end a stream: an ordinary election does not.</summary>
+    /// <summary>This many failed checks in a row end a stream. An ordinary election takes less time.</summary>
     private const int MaxMisses = 3;
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
@@ -23,7 +23,7 @@ internal sealed class LeaderProbe(ReplicaAccess access)
 
     public static bool IsRequired(EtcdCall call) => call.RequiresLeader;
 
-    /// <summary>Looks until the replica knows its first leader, or the node stops.</summary>
+    /// <summary>Polls until the replica knows its first leader, or the node stops.</summary>
     public async Task StartAsync(CancellationToken stopping)
     {
         while (!stopping.IsCancellationRequested && !await IsReadyAsync())
@@ -35,8 +35,8 @@ internal sealed class LeaderProbe(ReplicaAccess access)
     }
 
     /// <summary>
-    /// True also where the protocol needs none, and before the first one. A member of etcd serves nobody until then, so its clients
-    /// wait through a restart of all; "no leader" would end their watches for good.
+    /// Also true for a leaderless protocol, and until the first leader is known. An etcd member serves no calls until
+    /// then, so its clients wait through a full restart. A "no leader" error would end their watches permanently.
     /// </summary>
     public Task<bool> IsKnownAsync()
     {
@@ -56,7 +56,7 @@ internal sealed class LeaderProbe(ReplicaAccess access)
         }
     }
 
-    /// <summary>Returns when it is cancelled, by whomever.</summary>
+    /// <summary>Cancels the source when the leader is lost. Returns once it is cancelled for any reason.</summary>
     public async Task CancelWhenLostAsync(CancellationTokenSource end)
     {
         try
@@ -74,7 +74,7 @@ internal sealed class LeaderProbe(ReplicaAccess access)
         }
     }
 
-    /// <summary>Null when it does not answer.</summary>
+    /// <summary>Returns null if the replica does not answer.</summary>
     public async Task<ParsedStatus?> StatusAsync()
     {
         try

@@ -9,20 +9,20 @@ using Paxi.Node.Rest;
 
 namespace Paxi.Node.Etcd;
 
-/// <summary>The service Maintenance.</summary>
+/// <summary>etcd's Maintenance service: status, alarms, snapshots, defragmentation and leader transfer.</summary>
 internal sealed class MaintenanceService(Backend backend) : Maintenance.MaintenanceBase
 {
-    /// <summary>Of etcd, whose interface this is; clients choose by it what they use.</summary>
+    /// <summary>The etcd version to report. Clients use it to decide which features are available.</summary>
     public const string Version = "3.6.0";
 
     private static readonly TimeSpan s_defragmentTimeout = TimeSpan.FromMinutes(30);
 
-    /// <summary>Places of their own: a snapshot may keep one for minutes, and no range is to wait for that.</summary>
+    /// <summary>Snapshots have their own budget, because they may take minutes and must not block reads.</summary>
     private readonly LargeResponses _snapshots = new();
 
     private static RpcException NoAnswer => Errors.Of(StatusCode.Unavailable, "paxi: the replica does not answer");
 
-    /// <summary>Of this replica alone, so that it answers without a quorum too.</summary>
+    /// <summary>Reports only this replica's status, so it needs no quorum.</summary>
     public override async Task<StatusResponse> Status(Nothing request, ServerCallContext context)
     {
         var reading = backend.ReadLocalStatusAsync(context);

@@ -10,10 +10,10 @@ using Paxi.Shared;
 
 namespace Paxi.Node.Hosting;
 
-/// <summary>What a person is told about a start and an end.</summary>
+/// <summary>Prints the startup and shutdown messages of a node.</summary>
 internal sealed class Announcements(Deployment deployment, IReadOnlyList<ReplicaAddress> replicas, NodeConsole output)
 {
-    /// <summary>Of a terminal as it comes.</summary>
+    /// <summary>The default width of a terminal.</summary>
     private const int MaxGridWidth = 80;
 
     private readonly PaxiSettings _settings = deployment.Settings;
@@ -74,7 +74,7 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
         }
     }
 
-    /// <param name="needsLeader">False for a protocol whose replicas all propose, and for a node that is new to its deployment.</param>
+    /// <param name="needsLeader">False for a leaderless protocol, and for a node that is joining the cluster.</param>
     /// <param name="hasVote">False for a node that still has to get one.</param>
     public void Ready(Readiness seen, bool needsLeader, bool hasVote, TimeSpan after)
     {
@@ -106,7 +106,7 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
         EtcdAddresses();
     }
 
-    /// <summary>What was missing at first has come: a vote, a leader, or the state.</summary>
+    /// <summary>Reports readiness after a start that had to wait for a vote, a leader or the state.</summary>
     public void ReadyAtLast(TimeSpan after) => output.Highlight($"{LogLine.Ready} after {Seconds(after)} s");
 
     public void Joined(int members, TimeSpan after)
@@ -172,7 +172,7 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
             .Prepend(Row("", zones.Select(static zone => $"zone {zone}")));
     }
 
-    /// <summary>A row for each zone and a column for each node; a line for each replica where that would be too wide.</summary>
+    /// <summary>Prints a row per zone and a column per node, or a line per replica if that is too wide.</summary>
     private static IEnumerable<string> Grid(IReadOnlyList<ReplicaAddress> serving)
     {
         var nodes = serving.Select(static replica => replica.Id.Node).Distinct().Order().ToList();

@@ -4,23 +4,24 @@ using Paxi.Actors;
 namespace Paxi.Node.Hosting;
 
 /// <summary>
-/// Where a node says what a person needs to know: plain lines. Thread-safe. It may be slow, or throw, without harm to the node: see <see cref="QueuedConsole"/>.
+/// Receives a node's messages for the operator, as plain lines. Thread-safe. An implementation may be slow or throw
+/// without harming the node; see <see cref="QueuedConsole"/>.
 /// </summary>
 public abstract class NodeConsole
 {
     /// <summary>The lowest level that it shows.</summary>
     internal virtual LogLevel Level => LogLevel.Information;
 
-    /// <summary>News, on standard output.</summary>
+    /// <summary>Writes an informational line to standard output.</summary>
     public abstract void Line(string text);
 
-    /// <summary>The news that was waited for. A terminal may show it so.</summary>
+    /// <summary>Writes an important line, such as the ready message. A terminal may emphasize it.</summary>
     public virtual void Highlight(string text) => Line(text);
 
-    /// <summary>A line to type.</summary>
+    /// <summary>Writes an example command for the user to type.</summary>
     public virtual void Example(string text) => Line(text);
 
-    /// <summary>What went wrong, on standard error.</summary>
+    /// <summary>Writes an error or a warning to standard error.</summary>
     public abstract void Error(string text);
 
     /// <summary>Standard output and standard error of this process.</summary>
@@ -31,7 +32,7 @@ public abstract class NodeConsole
     internal void Warning(ReplicaId replica, string text) =>
         Write(LogLine.Now(LineKind.Warning, $"{replica} {LogLine.WarningLabel}{text}"));
 
-    /// <summary>For a console that shows times and levels; any other gets the text.</summary>
+    /// <summary>Passes on only the text. A console that shows times and levels overrides this.</summary>
     internal virtual void Write(LogLine line)
     {
         Action<string> say = line.Kind switch

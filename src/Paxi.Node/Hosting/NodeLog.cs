@@ -6,23 +6,23 @@ using Paxi.Node.Rest;
 namespace Paxi.Node.Hosting;
 
 /// <summary>
-/// What Akka and Kestrel log, as one line each on the node's console. A peer that is down makes Akka.Remote complain several times a second for as long as it
-/// is down: that becomes one line, once the peer has been away for a while, and one more each hour. So it is with all lines that repeat. What
-/// Akka's own words for an overload tell only its developers is said in ours.
+/// Writes the logs of Akka and Kestrel to the node's console, one line per event. A line that keeps repeating is shown
+/// once an hour. Akka.Remote reports an unreachable peer several times a second, which is first shown after a short
+/// delay. Akka's messages about overload are reworded for operators.
 /// </summary>
 internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnlyDictionary<string, string> peers) : ILoggerProvider
 {
     private const int MaxRemembered = 256;
 
-    /// <summary>An actor system's address. It ends with its port, not at a bracket, which may be that of an IPv6 host.</summary>
+    /// <summary>Matches an actor system's address up to its port. A bracket may be part of an IPv6 host.</summary>
     private const string Address = @"(akka(?:\.ssl)?\.tcp://[^\s/]+:\d+)";
 
     private const string Ipv6Host = @"\[[0-9a-fA-F]*:[0-9a-fA-F:.]+(?:%\w+)?\]";
 
-    /// <summary>Peers of a node that starts, or was just restarted, are often a little late.</summary>
+    /// <summary>The delay before an unreachable peer is reported, because peers often start a little later.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
-    /// <summary>A peer that nobody has complained of for so long had come back.</summary>
+    /// <summary>A problem that is not logged again for this long counts as resolved.</summary>
     private static readonly TimeSpan Forget = TimeSpan.FromSeconds(15);
 
     private static readonly TimeSpan Repeat = TimeSpan.FromHours(1);
@@ -53,7 +53,7 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
     private void Write(LogLevel level, string text, Exception? fault)
     {
         var line = Heading().Replace(text.ReplaceLineEndings(" ").Trim(), "");
-        // Each line gets the id in front; a reason that also serves /health has it already.
+        // Show adds the replica ID, but a message that /health also uses already starts with it.
         line = line.StartsWith($"{node} ", StringComparison.Ordinal) ? line[(node.Length + 1)..] : line;
         if (level < LogLevel.Warning)
         {
@@ -63,15 +63,15 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
 
         if (Gone().IsMatch(line) || (fault is OperationCanceledException && line.StartsWith("Hosting failed to start", StringComparison.Ordinal)))
         {
-            // A client has gone, or a peer, which is told of if it stays away; or a node leaves, in good order or while those who should hear of it are away; or
-            // somebody ends the program while it starts.
+            // These events are normal: a client or peer disconnects, a node leaves, or startup is interrupted. A peer
+            // that stays unreachable is reported separately.
             return;
         }
 
         var isError = level >= LogLevel.Error;
         if (Garbage().Match(line) is { Success: true } garbage)
         {
-            // Whoever can reach the port can send this, so it is no defect, and must not fill the console.
+            // Anyone who can reach the port can cause this, so it is not a bug, and must not flood the console.
             NodeMetrics.GarbageReceived(node);
             Warn(
                 $"{garbage.Groups["who"].Value} sent an invalid frame to the Akka.Remote port; "
@@ -91,13 +91,13 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
             return;
         }
 
-        // The trace of an error goes with it: it is no message to a person's mistake but the sign of a defect.
+        // An error includes its stack trace, because it indicates a bug rather than a user's mistake.
         var trace = fault is null ? "" : isError ? $": {fault}" : $": {fault.Message.ReplaceLineEndings(" ")}";
         var (label, kind) = isError ? (LogLine.ErrorLabel, LineKind.Error) : (LogLine.WarningLabel, LineKind.Warning);
         Show($"{label}{line}{trace}", TimeSpan.Zero, kind: kind);
     }
 
-    /// <summary>What the cluster and the remoting say when somebody is slower than the load, or silent.</summary>
+    /// <summary>Rewords the warnings of Akka.Cluster and Akka.Remote about overloaded or unreachable nodes.</summary>
     private bool TryTranslate(string line)
     {
         if (line.Contains("Marking node(s) as UNREACHABLE", StringComparison.Ordinal))
@@ -147,10 +147,10 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
 
     private void Warn(string line, TimeSpan after, string? key = null) => Show(LogLine.WarningLabel + line, after, key);
 
-    /// <param name="line">What is shown.</param>
-    /// <param name="after">Only when it has been said for so long.</param>
-    /// <param name="key">What makes it a repetition, where the line has numbers that differ; null for the line itself.</param>
-    /// <param name="kind">What it is.</param>
+    /// <param name="line">The text to show.</param>
+    /// <param name="after">How long the line must have been repeating before it is shown.</param>
+    /// <param name="key">Identifies repetitions of a line whose numbers vary; null to use the line itself.</param>
+    /// <param name="kind">The level of the line.</param>
     private void Show(string line, TimeSpan after, string? key = null, LineKind kind = LineKind.Warning)
     {
         var now = Environment.TickCount64;
@@ -200,7 +200,7 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
     [GeneratedRegex($@"(?:associate with unreachable remote address|Association (?:with|to)(?: remote system)?|No response from remote(?: for outbound association)?).*?{Address}")]
     private static partial Regex PeerAway();
 
-    /// <summary>In our transport's words, and in those of Akka's own.</summary>
+    /// <summary>Matches the report of an invalid frame, from Paxi's transport or from Akka's.</summary>
     [GeneratedRegex($@"^(?:refused what (?<who>\S+) sent to the port|Error caught channel \[.*->(?<who>{Ipv6Host}|[^\s\[]+?):\d+\].*DotNetty\.Codecs\.\w*Exception)", RegexOptions.Singleline)]
     private static partial Regex Garbage();
 
@@ -222,7 +222,7 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
 
         public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
         {
-            // Akka.Remote complains about each message that our serializers refuse; they have logged its kind once and count the rest.
+            // Akka.Remote logs each message that our serializers reject. They already log each kind once, and count it.
             if (IsEnabled(logLevel) && exception is not WireFormatException)
             {
                 log.Write(logLevel, formatter(state, exception), exception);

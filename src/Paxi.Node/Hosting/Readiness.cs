@@ -44,7 +44,7 @@ internal sealed record Readiness(int Running, ReplicaId? Leader, Ballot? Ballot,
         }
     }
 
-    /// <summary>How many members the cluster has when all nodes of this process are in it, or when the time is up.</summary>
+    /// <summary>Waits until all local nodes are in Akka.Cluster, or the timeout. Returns the member count.</summary>
     public static async Task<int> WaitForMembersAsync(IReadOnlyList<ReplicaNode> nodes, TimeSpan patience, CancellationToken cancellation)
     {
         var clock = Stopwatch.StartNew();
@@ -99,7 +99,7 @@ internal sealed record Readiness(int Running, ReplicaId? Leader, Ballot? Ballot,
         }
         catch (AskTimeoutException)
         {
-            // Too busy to say; asked again.
+            // A replica is too busy to answer. The caller polls again.
             return [];
         }
     }

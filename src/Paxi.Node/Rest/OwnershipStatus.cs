@@ -3,7 +3,7 @@ using Paxi.Core.Status;
 
 namespace Paxi.Node.Rest;
 
-/// <summary>In <c>/status</c>, for a protocol in which each object has an owner of its own.</summary>
+/// <summary>The part of <c>/status</c> for a protocol in which each object (key) has its own owner.</summary>
 /// <param name="Objects">How many the replica owns.</param>
 /// <param name="StealsPerMinute">How many it took over from other owners in the last minute.</param>
 /// <param name="Owners">How many each replica owns, as far as this one has heard.</param>
