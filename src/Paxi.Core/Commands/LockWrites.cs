@@ -22,6 +22,14 @@ internal static class LockWrites
     public static long LeaseId(long random) =>
         (LeasePrefix << LeaseRandomBits) | (random & ((1L << LeaseRandomBits) - 1));
 
+    /// <summary>Makes the ID of a repeatable acquisition, which is positive and has 16 hexadecimal digits.</summary>
+    public static long AcquisitionId(long random) => (random & long.MaxValue) | (1L << 62);
+
+    /// <summary>Whether the key is in a lock's queue: it ends with the ID of its lease or of an acquisition.</summary>
+    public static bool IsQueueKey(string key, long lease) => IsNamedAfter(KeyEncoding.GetBytes(key), lease)
+        || (IsLockLease(lease) && key[(key.LastIndexOf('/') + 1)..] is { Length: 16 } id
+            && id.All(char.IsAsciiHexDigitLower));
+
     public static bool IsLockLease(long lease) => lease >> LeaseRandomBits == LeasePrefix;
 
     /// <summary>Whether a key with that lease, or 0 for none, belongs to a lock.</summary>

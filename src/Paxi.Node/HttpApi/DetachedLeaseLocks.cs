@@ -11,8 +11,11 @@ internal sealed class DetachedLeaseLocks(StoreClient store) : IDetachedLocks
         string name, long id, LockOptions options, bool waits, CancellationToken cancellation) =>
         new RepeatableLock(store, name, id, options).AcquireAsync(waits, cancellation);
 
-    public IReadOnlyList<Condition> IsHeld(LockHandle handle) =>
-        [Condition.CreatedAt(new LockKeys(store, handle.Name).KeyOf(handle.KeyId), handle.Fence)];
+    public IReadOnlyList<Condition> IsHeld(LockHandle handle)
+    {
+        var isCreated = Condition.CreatedAt(new LockKeys(store, handle.Name).KeyOf(handle.KeyId), handle.Fence);
+        return [isCreated, new(isCreated.Range, EntryField.Lease, Relation.Equal) { Number = handle.Holder }];
+    }
 
     public async Task<TimeSpan> RenewAsync(LockHandle handle, RangeSet? leaseScope, CancellationToken cancellation)
     {

@@ -146,7 +146,7 @@ internal sealed class LockRoutes(
 
         string[] parts = [request.UserName, name, id, options.Value, $"{options.TimeToLive.Ticks}"];
         var hash = SHA256.HashData([.. parts.SelectMany(static part => SHA256.HashData(KeyEncoding.GetBytes(part)))]);
-        return Math.Max(1, BinaryPrimitives.ReadInt64BigEndian(hash) & long.MaxValue);
+        return LockWrites.AcquisitionId(BinaryPrimitives.ReadInt64BigEndian(hash));
     }
 
     private static LockHandle AuthorizedHandle(ApiRequest request)

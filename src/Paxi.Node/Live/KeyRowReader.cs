@@ -54,7 +54,7 @@ internal sealed class KeyRowReader(
     private async Task<string> QueueStateAsync(StoreEntry entry)
     {
         var slash = entry.Key.LastIndexOf('/');
-        if (!_hasTotalOrder || slash < 0 || !LockWrites.IsNamedAfter(KeyEncoding.GetBytes(entry.Key), entry.Lease))
+        if (!_hasTotalOrder || slash < 0 || !LockWrites.IsQueueKey(entry.Key, entry.Lease))
         {
             // An Akka lease has one key and no queue.
             return "held";

@@ -85,6 +85,22 @@ public sealed class RepeatedAcquisitionTests(ApiReplicas replicas) : IClassFixtu
         }
     }
 
+    [Fact]
+    public async Task A_key_that_is_not_named_after_its_lease_still_belongs_to_it_and_to_its_queue()
+    {
+        var api = await replicas.OfAsync("paxos");
+        var held = await api.ExpectAsync(201, $"POST lock/named{Options}");
+        await using var other = await api.Client.GrantLeaseAsync(TimeSpan.FromHours(1));
+        var altered = held.LockHeader.Replace(held.LockHeader.Split('.')[1], $"{other.Id:x}");
+        await api.ExpectAsync(410, "PUT lock/named", altered);
+
+        var waiting = api.ExpectAsync(201, $"POST lock/named{Options}0&wait=90");
+        await UntilQueuedAsync(api, "named");
+        Assert.Contains("waiting", await api.Cluster.GetAsync(1, "_paxi/browse?prefix=named/"));
+        await api.ExpectAsync(204, "DELETE lock/named", held.LockHeader);
+        await waiting;
+    }
+
     private static Task UntilQueuedAsync(ApiReplica api, string name) => api.Cluster.UntilAsync(
         "a request waits", async () => (await api.SendAsync($"GET list/{name}/"))["entries"]!.AsArray().Count == 2);
 }
