@@ -10,8 +10,9 @@ namespace Paxi.Actors.Store;
 // IsHeld stays true, also for earlier holders, until the key is deleted.
 
 /// <summary>
-/// The keys of one lock, and the commands on them. Each command names one key, so it needs only that key's owner.
-/// The keys are two levels below the name, where the locks of a protocol with a total order ignore them.
+/// Builds the commands of one lock on a protocol without a total order; see <see cref="LockRecord"/>. Each names one
+/// key, so it needs only that key's owner. The keys are two levels below the name, where totally ordered locks ignore
+/// them.
 /// </summary>
 internal sealed class KeyLock(string name)
 {
@@ -36,8 +37,8 @@ internal sealed class KeyLock(string name)
     public Conditional ReadClaim(ReadMode mode) => new([], [Read(Next)], []) { Mode = mode };
 
     /// <summary>
-    /// Reads a past revision, which the nearest replica refuses with a list of what it offers instead. See
-    /// <see cref="LockExpiry.Offer"/>.
+    /// Asks whether the nearest replica expires locks. The command reads a past revision, and the replica's refusal
+    /// lists the features that it supports. See <see cref="LockExpiry.Offer"/>.
     /// </summary>
     public Conditional AskAboutExpiry() => new([], [Read(State) with { Revision = 1 }], []) { Mode = ReadMode.Any };
 
@@ -59,7 +60,7 @@ internal sealed class KeyLock(string name)
     public Conditional Abandon(LockRecord? expected, LockRecord record) =>
         new(Holds(expected), [Write(record.Released())], [Release(record)]);
 
-    /// <summary>The release and all later holders write greater values.</summary>
+    /// <summary>True until the release, because it and all later holders write greater values.</summary>
     public Condition IsHeld(LockRecord record) => Compare(State, Relation.Less, record.TenurePrefix + '!');
 
     /// <summary>

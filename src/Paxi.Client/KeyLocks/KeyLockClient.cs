@@ -83,7 +83,7 @@ internal sealed class KeyLockClient
             : held;
     }
 
-    /// <summary>Makes one attempt of an acquisition that <see cref="LockAcquisition.IsRepeatable"/>.</summary>
+    /// <summary>Makes one attempt of an acquisition that any client can repeat with the same ID.</summary>
     /// <returns>The attempt after its last step. Nothing renews the lock.</returns>
     public async Task<LockAcquisition> ContinueAsync(
         string name, long id, LockOptions options, bool waits, CancellationToken cancellation)
@@ -144,13 +144,13 @@ internal sealed class KeyLockClient
     }
 
     /// <summary>
-    /// The replica that this client reads from may not have heard of the release yet. If the release has failed, the
-    /// next acquisition finds that out.
+    /// Caches the released record, because the replica that this client reads from may not have it yet. If the release
+    /// has failed, the next acquisition finds that out.
     /// </summary>
     public void RememberRelease(string name, LockRecord released) =>
         Remember(name, new LockSighting(released, Store.Now), unlessLater: true);
 
-    /// <summary>Sends the commands of the steps and makes their pauses.</summary>
+    /// <summary>Runs the steps: sends their commands and sleeps for their pauses.</summary>
     /// <exception cref="PaxiException">
     /// A required command was refused, or not answered and it does not wait.
     /// </exception>

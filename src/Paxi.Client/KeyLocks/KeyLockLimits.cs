@@ -10,7 +10,7 @@ internal static class KeyLockLimits
 {
     private const int MaxValueBytes = KeyValueLimits.MaxValueBytes - LockRecord.MaxHeaderBytes;
 
-    /// <summary>Raises it to the minimum, and to whole milliseconds.</summary>
+    /// <summary>Rounds a time to live up to the minimum and to whole milliseconds.</summary>
     /// <exception cref="StoreRefusedException">It is too long.</exception>
     public static TimeSpan Checked(TimeSpan timeToLive)
     {

@@ -12,8 +12,8 @@ internal sealed class LeaderReader(LockView view)
     public LockRecord? Leader { get; private set; }
 
     /// <summary>
-    /// Reads linearizably. If it <see cref="LockView.MustOutwait"/>, it goes on until the record changes or has stayed
-    /// the same for its time to live.
+    /// Reads the holder linearizably. If <see cref="LockView.MustOutwait"/> is set, polls until the record changes or
+    /// has stayed the same for its time to live.
     /// </summary>
     public IEnumerable<LockStep> Read()
     {
@@ -51,9 +51,7 @@ internal sealed class LeaderReader(LockView view)
         }
     }
 
-    /// <summary>
-    /// After <see cref="Read"/>: goes on until there is another leader, or the leader has another value.
-    /// </summary>
+    /// <summary>Polls, after <see cref="Read"/>, until the leader or its value changes.</summary>
     public IEnumerable<LockStep> ReadNext()
     {
         var (known, started) = (view.Record, view.Clock.Now);

@@ -3,19 +3,21 @@ using Paxi.Shared;
 
 namespace Paxi.Actors.Store;
 
-/// <summary>How long an acquisition goes on when the lock is not free.</summary>
+/// <summary>How long an acquisition waits when the lock is not free.</summary>
 internal enum LockWait : byte
 {
-    /// <summary>Until it has the lock.</summary>
+    /// <summary>Waits until the lock is acquired.</summary>
     UntilAcquired,
 
     /// <summary>
-    /// Only if it <see cref="LockView.MustOutwait"/>. It leaves a lock that was just released to its claimant.
+    /// Waits only for the time to live of a holder that seems dead (<see cref="LockView.MustOutwait"/>). A lock that
+    /// was just released is left to the waiter that has claimed the next turn.
     /// </summary>
     ForTheDead,
 
     /// <summary>
-    /// Not at all, and it ignores claims. The caller keeps the view, and so notices a dead holder later.
+    /// Never waits, and ignores the claims of waiters. The caller keeps the <see cref="LockView"/>, and so notices a
+    /// dead holder in a later attempt.
     /// </summary>
     Never,
 }
@@ -32,11 +34,11 @@ internal sealed class LockAcquisition(
     private readonly ReadOnlyMemory<byte> _value = KeyLockLimits.Checked(value);
     private readonly LockTurn _turn = new(view, id, waits: wait == LockWait.UntilAcquired);
 
-    /// <summary>The replacement that has been sent, and has not been seen to fail.</summary>
+    /// <summary>The compare-and-set that was sent and is not known to have failed.</summary>
     private (LockRecord? Expected, LockRecord Record)? _sent;
 
     /// <summary>
-    /// Whether it may replace a holder with the same value at once, as an earlier process of its owner.
+    /// Whether a holder with the same value is replaced at once, because it is an earlier process of the same owner.
     /// </summary>
     public bool ReplacesSameValue { get; init; }
 
@@ -56,7 +58,7 @@ internal sealed class LockAcquisition(
     /// <summary>The time to live counts from this tick of the monotonic clock. It may have run out already.</summary>
     public long RenewedAt { get; private set; }
 
-    /// <summary>What to send if the steps were not run to their end, or the tenure is not used.</summary>
+    /// <summary>The commands to send if the steps were interrupted or the acquired lock is not used.</summary>
     public IEnumerable<Conditional> Cleanup => !IsRepeatable && _sent is var (expected, record)
         ? _turn.Cleanup.Prepend(Keys.Abandon(expected, record))
         : _turn.Cleanup;
@@ -188,8 +190,8 @@ internal sealed class LockAcquisition(
         var record = new LockRecord(fence, IsHeld: true, id, Write: 1, _timeToLive, wallTime, Version: 1, _value);
         _sent = (expected, record);
 
-        // After an unknown outcome the same command goes again. It writes, or finds its own record, or finds another,
-        // and then no copy of it can write any more.
+        // After an unknown outcome, the same command is sent again. It writes, finds its own record, or finds another
+        // record. In each case, no delayed copy of it can write afterwards.
         LockStep write;
         yield return write = LockStep.Send(Keys.Replace(expected, record));
         while (write.Result is null)

@@ -18,7 +18,7 @@ internal static class LockExpiry
     /// </summary>
     public const string Offer = FailureMarkers.ExpiringLocks;
 
-    /// <summary>More than follows the value of the put in the encoded command, plus that value.</summary>
+    /// <summary>The mark of an encoded expiry lies within this many bytes of the command's end.</summary>
     private const int TailBytes = 16;
 
     /// <summary>The value of the released record.</summary>
@@ -39,7 +39,7 @@ internal static class LockExpiry
 
     public static bool HasWritten(LockRecord record) => !record.IsHeld && record.Value.Span.SequenceEqual(Mark);
 
-    /// <summary>The same for a valid encoded command. It decodes only one that ends as an expiry does.</summary>
+    /// <summary>Whether a valid encoded command is an expiry. It is decoded only if it has the mark.</summary>
     public static bool IsOne(ReadOnlySpan<byte> body) =>
         StoreBodies.CodeOf(body) == StoreCode.MarkedConditional
         && body.Length > TailBytes && body[^TailBytes..].IndexOf(Mark) >= 0

@@ -3,8 +3,8 @@ using Paxi.Actors.Clients;
 namespace Paxi.Actors.Store;
 
 /// <summary>
-/// What the logic of a lock needs next: a pause, or commands that are sent together. The logic is written as iterators
-/// of steps and does no input or output itself, so the client and the simulator run the same code.
+/// One step of a lock operation: a pause, or commands that are sent together. The logic is written as iterators of
+/// steps and does no input or output itself, so the client and the simulator run the same code.
 /// </summary>
 internal sealed class LockStep
 {
@@ -19,20 +19,20 @@ internal sealed class LockStep
     public TimeSpan Pause { get; }
 
     /// <summary>
-    /// Whether the logic needs the first command. If that is refused for good, whoever runs the steps throws instead of
-    /// going on. The logic can do without any other command.
+    /// Whether the first command is required. If it is refused permanently, the caller that runs the steps throws. All
+    /// other commands are optional.
     /// </summary>
     public bool IsRequired { get; private init; }
 
     /// <summary>
-    /// If it is set, whoever runs the steps does not wait for the one command, and calls this when that is done.
+    /// If set, the step's only command is sent in the background, and this is called when it succeeds.
     /// </summary>
     public Action? Posted { get; private init; }
 
-    /// <summary>Whoever runs the steps fills in one for each command.</summary>
+    /// <summary>One reply for each command, filled in by the caller that runs the steps.</summary>
     public Reply[] Replies { get; }
 
-    /// <summary>The result of the first command; null unless it is done.</summary>
+    /// <summary>The result of the first command; null unless it succeeded.</summary>
     public ConditionalResult? Result => ResultOf(0);
 
     public static LockStep Send(Conditional required, params Conditional[] optional) =>
@@ -46,12 +46,12 @@ internal sealed class LockStep
     public static LockStep Poll(long waited) =>
         new([], TimeSpan.FromTicks(Math.Clamp(waited / 4, ShortestPoll.Ticks, LongestPoll.Ticks)));
 
-    /// <summary>The pause after a command that was not done.</summary>
+    /// <summary>The pause before a command is retried.</summary>
     public static LockStep Retry() => new([], LongestPoll);
 
     public ConditionalResult? ResultOf(int index) =>
         Replies[index] is { Outcome: Outcome.Done, Store: ConditionalResult result } ? result : null;
 
-    /// <summary>The key of a claim may be unavailable while that of the lock is not.</summary>
+    /// <summary>Sets a short timeout, because the claim's key may be down while the lock's is up.</summary>
     private static Conditional Brief(Conditional command) => command with { Timeout = TimeSpan.FromSeconds(1) };
 }

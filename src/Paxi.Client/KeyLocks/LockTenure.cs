@@ -16,7 +16,7 @@ internal sealed class LockTenure(KeyLock keys, LockClock clock, LockRecord first
 
     public Condition IsHeld => keys.IsHeld(First);
 
-    /// <summary>A claim that this holder has passed over and has not yet managed to remove.</summary>
+    /// <summary>A waiter's claim (<see cref="LockTurn"/>) that this holder skipped and must remove.</summary>
     public byte[]? VoidClaim
     {
         get => _voidClaim;
@@ -26,7 +26,7 @@ internal sealed class LockTenure(KeyLock keys, LockClock clock, LockRecord first
     /// <summary>The record that a release writes now.</summary>
     public LockRecord Released => First.Released() with { WrittenAt = clock.WallTime, Value = VoidClaim };
 
-    /// <summary>It carries the latest value, so it also completes a proclamation.</summary>
+    /// <summary>Builds the next renewal, which also writes the latest proclaimed value.</summary>
     public Conditional Renewal()
     {
         lock (_gate)
@@ -36,7 +36,7 @@ internal sealed class LockTenure(KeyLock keys, LockClock clock, LockRecord first
         }
     }
 
-    /// <summary>A renewal that did not write is as good if a copy of it, or a later one, has.</summary>
+    /// <summary>A renewal that did not write still counts if a duplicate or a later renewal did.</summary>
     public bool IsRenewed(ConditionalResult result) =>
         result.Succeeded || (KeyLock.Found(result) is { } bytes && First.IsSameTenure(LockRecord.Parse(bytes)));
 

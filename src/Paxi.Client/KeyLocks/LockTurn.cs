@@ -5,18 +5,16 @@ using Paxi.Client.KeyLocks;
 namespace Paxi.Actors.Store;
 
 /// <summary>
-/// Keeps a contender near the owner from shutting out a distant one. A waiter writes a claim to a second key, so the
+/// Keeps a contender near the key's owner from starving a distant one. A waiter writes a claim to a second key, so the
 /// lock's own key gets no request from it. The claim begins with the fence that the waiter first saw, and the smallest
 /// claim wins. The others leave a free lock to that waiter. Later waiters see greater fences, so each gets its turn.
-/// <para>
-/// A claim is void once its waiter has held the lock, or another holder has passed it over. The lock's record shows
-/// both, so a claim that cannot be removed, because its key's zone is down, delays only one acquisition.
-/// </para>
+/// <para> A claim is void once its waiter has held the lock, or another holder has skipped it. The lock's record shows
+/// both, so a claim that cannot be removed, because its key's zone is down, delays only one acquisition. </para>
 /// </summary>
 /// <param name="waits">Whether the contender can wait for <see cref="ClaimTimeout"/> on its own clock.</param>
 internal sealed class LockTurn(LockView view, long id, bool waits)
 {
-    /// <summary>More than a claim takes.</summary>
+    /// <summary>An upper bound on the size of a claim.</summary>
     public const int MaxClaimBytes = 64;
 
     /// <summary>How long a free lock is left to the waiter that has claimed it, which may have died.</summary>
@@ -43,8 +41,8 @@ internal sealed class LockTurn(LockView view, long id, bool waits)
     public bool IsOwn => _claim is { } claim && _own is not null && Ascii.Equals(claim.Span, _own);
 
     /// <summary>
-    /// What a contender sends when it gives up. It also removes a lapsed claim that it was waiting for, or calls with a
-    /// timeout below <see cref="ClaimTimeout"/> would all fail.
+    /// The commands that a contender sends when it gives up. They also remove an expired claim that it was waiting for,
+    /// or calls with a timeout below <see cref="ClaimTimeout"/> would all fail.
     /// </summary>
     public IEnumerable<Conditional> Cleanup => new[]
     {
@@ -64,7 +62,7 @@ internal sealed class LockTurn(LockView view, long id, bool waits)
     private long? DeferringSince =>
         _deferring is var (record, since) && (record?.IsSameWrite(view.Record) ?? view.Record is null) ? since : null;
 
-    /// <param name="read">Of the claim's key; null if that could not be read.</param>
+    /// <param name="read">The result of reading the claim's key; null if the read failed.</param>
     public void Take(ConditionalResult? read)
     {
         var claim = read is null ? null : KeyLock.Found(read);
@@ -80,7 +78,7 @@ internal sealed class LockTurn(LockView view, long id, bool waits)
             : null;
     }
 
-    /// <summary>The lock is free and left to another. This starts the <see cref="ClaimTimeout"/>.</summary>
+    /// <summary>Leaves the free lock to another waiter, and starts the <see cref="ClaimTimeout"/>.</summary>
     public void Defer() => _deferring = (view.Record, DeferringSince ?? view.Clock.Now);
 
     /// <summary>Reads the claim linearizably, because the nearest replica may not know that it was withdrawn.</summary>
@@ -99,7 +97,7 @@ internal sealed class LockTurn(LockView view, long id, bool waits)
         }
     }
 
-    /// <summary>Claims the next turn, unless it has it, an earlier waiter has it, or it has just tried.</summary>
+    /// <summary>Claims the next turn at a limited rate, unless this or an earlier waiter has it.</summary>
     public IEnumerable<LockStep> Claim()
     {
         if (view.Clock.Now < _claimAt)
@@ -116,7 +114,7 @@ internal sealed class LockTurn(LockView view, long id, bool waits)
         }
     }
 
-    /// <summary>Removes the new holder's claim and one that it has passed over, without waiting.</summary>
+    /// <summary>Removes the new holder's claim and any claim that it skipped, in the background.</summary>
     public IEnumerable<LockStep> End(LockTenure tenure)
     {
         if (Withdrawal is { } withdrawal)

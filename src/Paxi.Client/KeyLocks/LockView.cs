@@ -14,7 +14,7 @@ internal sealed record LockClock(Func<long> Ticks, Func<DateTimeOffset> Wall)
 
     public long Now => Ticks();
 
-    /// <summary>The last fence floor that the store has shown. Knowing it saves each new lock a write.</summary>
+    /// <summary>The last known floor that a new lock's fence must exceed. Caching it saves a write.</summary>
     public long FenceFloor
     {
         get => Volatile.Read(ref _fenceFloor);
@@ -29,7 +29,7 @@ internal sealed record LockClock(Func<long> Ticks, Func<DateTimeOffset> Wall)
 internal sealed record LockSighting(LockRecord Record, long Since);
 
 /// <summary>The newest state of a lock that one operation knows. Not thread-safe.</summary>
-/// <param name="known">What an earlier operation on the same clock has seen.</param>
+/// <param name="known">The record that an earlier operation with the same clock saw.</param>
 internal sealed class LockView(KeyLock keys, LockClock clock, LockSighting? known = null)
 {
     public KeyLock Keys => keys;
@@ -42,8 +42,8 @@ internal sealed class LockView(KeyLock keys, LockClock clock, LockSighting? know
     public LockRecord? Record => Sighting?.Record;
 
     /// <summary>
-    /// Whether it is released, or was not renewed for its time to live. The view may be stale, so only a linearizable
-    /// command that finds the same record proves it.
+    /// Whether the lock is released, or was not renewed for its time to live. The view may be stale, so only a
+    /// linearizable command that finds the same record proves it.
     /// </summary>
     public bool IsFree =>
         Sighting is not { Record.IsHeld: true } held || clock.Now - held.Since >= held.Record.TimeToLive.Ticks;
@@ -55,10 +55,10 @@ internal sealed class LockView(KeyLock keys, LockClock clock, LockSighting? know
     public bool MustOutwait { get; private set; }
 
     /// <summary>
-    /// Takes the result of a read in mode <see cref="ReadMode.Any"/>, unless it is older than the view.
+    /// Applies the result of a read in mode <see cref="ReadMode.Any"/>, unless it is older than the view.
     /// </summary>
     /// <returns>
-    /// False if a linearizable read should confirm it: the key holds something else than a record, or a held record
+    /// False if a linearizable read should confirm it: the key holds something other than a record, or a held record
     /// has vanished. Either the replica is behind, or the lock was released and then erased.
     /// </returns>
     public bool TakeStale(ConditionalResult result)
@@ -77,8 +77,8 @@ internal sealed class LockView(KeyLock keys, LockClock clock, LockSighting? know
         return record is not null;
     }
 
-    /// <summary>Takes what a linearizable command has found.</summary>
-    /// <exception cref="PaxiFailedException">The key holds something else than a record.</exception>
+    /// <summary>Updates the view from the result of a linearizable command.</summary>
+    /// <exception cref="PaxiFailedException">The key holds something other than a record.</exception>
     public void Take(ConditionalResult result) => Take(KeyLock.Found(result) is { } bytes
         ? LockRecord.Parse(bytes) ?? throw new PaxiFailedException(Replies.Failed(
             $"the key '{keys.State}' holds a value that is not the state of a lock; delete it, or use another name",
@@ -100,7 +100,7 @@ internal sealed class LockView(KeyLock keys, LockClock clock, LockSighting? know
         }
     }
 
-    /// <summary>Reads linearizably, until that is done.</summary>
+    /// <summary>Updates the view with a linearizable read, which is retried until it succeeds.</summary>
     public IEnumerable<LockStep> Confirm()
     {
         while (true)

@@ -4,21 +4,21 @@ using Paxi.Actors.Store;
 namespace Paxi.Client.KeyLocks;
 
 /// <summary>
-/// Writes a saved record of a lock where the key is absent, or holds an earlier record that is released. An absent key
+/// Imports a saved <see cref="LockRecord"/> if its key is absent or holds an earlier, released record. An absent key
 /// may have been erased after later holders. So the write has the form of an acquisition, which the store checks
-/// against its fence floor.
+/// against its fence floor: the bound that it keeps on the fencing tokens of erased locks.
 /// </summary>
 /// <param name="raisedFloor">
 /// The record is moved above this fence, so that no token repeats and a held lock stays held; 0 to keep its fence.
 /// </param>
 internal sealed class RecordImport(KeyLock keys, LockRecord saved, long raisedFloor = 0)
 {
-    /// <summary>A sweep can cause one more. A lock that changes more often is in use, and is left alone.</summary>
+    /// <summary>Allows for one sweep (an erasure of keys). A lock that changes more often is in use.</summary>
     private const int MaxWrites = 3;
 
     public bool IsWritten { get; private set; }
 
-    /// <summary>Each step has one command, which may be repeated. They end at the first that is not done.</summary>
+    /// <summary>Each step has one idempotent command. The steps end when one does not succeed.</summary>
     public IEnumerable<LockStep> Steps()
     {
         var record = saved.Fence > raisedFloor ? saved : saved.Above(raisedFloor);

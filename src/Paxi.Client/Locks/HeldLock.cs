@@ -241,7 +241,7 @@ internal sealed class HeldLock : IClientLock
         }
         catch (Exception fault) when (fault is OperationCanceledException or PaxiException)
         {
-            // It was released, or may not be watched.
+            // The lock was released, or the client has no permission to watch its key.
         }
         finally
         {

@@ -31,7 +31,7 @@ internal sealed class LockKeys(StoreClient store, string name)
     }
 
     /// <summary>The command of <see cref="EnqueueAsync"/>.</summary>
-    /// <param name="keyId">Ends the key in place of the lease ID.</param>
+    /// <param name="keyId">If set, the key's suffix in place of the lease ID.</param>
     public Conditional Enqueue(long lease, ReadOnlyMemory<byte> value, bool isShared, long? keyId = null)
     {
         var key = KeyOf(keyId ?? lease);

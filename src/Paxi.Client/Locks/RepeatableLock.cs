@@ -19,7 +19,7 @@ internal sealed class RepeatableLock(StoreClient store, string name, long id, Lo
 
     private readonly LockKeys _keys = new(store, name) { LeaseScope = options.LeaseScope };
 
-    /// <summary>The time to live begins after this call does. Nothing renews the lock afterwards.</summary>
+    /// <summary>Acquires the lock without renewing it later. Its time to live starts during the call.</summary>
     /// <returns>Null if another caller holds the lock, and this call does not wait.</returns>
     public Task<LockHandle?> AcquireAsync(bool waits, CancellationToken cancellation) => waits
         ? HeldLock.ThroughOutagesAsync(store, () => AttemptAsync(waits, cancellation), cancellation)

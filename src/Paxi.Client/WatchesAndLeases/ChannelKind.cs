@@ -1,4 +1,4 @@
 namespace Paxi.Client.WatchesAndLeases;
 
-/// <summary>The properties in which all watches of a channel agree.</summary>
+/// <summary>The properties that watches must have in common to share a <see cref="WatchChannel"/>.</summary>
 internal readonly record struct ChannelKind(bool WantsPrevious, bool IsPinned, bool IsCutOff);

@@ -1,7 +1,7 @@
 namespace Paxi.Actors.Store;
 
 /// <summary>A lease of this client. Its times are ticks of <see cref="StoreClient.Now"/>.</summary>
-/// <param name="key">Null for a lease of the store.</param>
+/// <param name="key">The commands of a lease that is kept in a key; null if the store granted the lease.</param>
 internal sealed class HeldLease(StoreClient store, long id, TimeSpan timeToLive, IKeyLease? key = null) : ILease
 {
     private readonly CancellationTokenSource _lost = new();
@@ -23,10 +23,10 @@ internal sealed class HeldLease(StoreClient store, long id, TimeSpan timeToLive,
     /// <summary>The sources of the two tokens.</summary>
     public CancellationTokenSource[] Signals => [_lost, _lostUnreleased];
 
-    /// <summary>It is no longer renewed. Only the <see cref="LeaseRenewer"/> uses this, under its lock.</summary>
+    /// <summary>Whether renewals have stopped. Guarded by the lock of <see cref="LeaseRenewer"/>.</summary>
     public bool HasEnded { get; set; }
 
-    /// <summary>It was disposed of before it was lost. Only the <see cref="LeaseRenewer"/> uses this.</summary>
+    /// <summary>Whether the holder released the lease before it was lost. Guarded by the same lock.</summary>
     public bool IsReleased { get; set; }
 
     public long LostAt => Volatile.Read(ref _lostAt);

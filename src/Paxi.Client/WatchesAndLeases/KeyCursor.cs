@@ -58,9 +58,7 @@ internal sealed class KeyCursor
 
     private enum Phase
     {
-        /// <summary>
-        /// A read of one key makes the voters agree on revisions, or shows that the protocol has none.
-        /// </summary>
+        /// <summary>Reads one key, which enables per-key revisions or shows that there are none.</summary>
         Enabling,
         Opening,
         Scanning,
@@ -78,7 +76,7 @@ internal sealed class KeyCursor
     /// <summary>Whether the caller waits for <see cref="PollInterval"/> before it sends the next command.</summary>
     public bool Pauses => IsUpToDate && (Polls || HasDoubts);
 
-    /// <summary>Whether it has changes to confirm, so that it cannot wait on a channel.</summary>
+    /// <summary>Whether changes await a confirming scan, so the watch cannot join a channel.</summary>
     public bool HasDoubts => _keys.Doubts.Count > 0;
 
     /// <summary>Whether the next command must not be retried, because the feed would wait for it.</summary>
@@ -177,7 +175,8 @@ internal sealed class KeyCursor
                 (Position, _replica) = (WatchCursor.After(page), reply.Leader);
                 return Restart();
             case ChangesResult page:
-                // The feed has outlasted the first scan, so that scan did not come from a replica that had restarted.
+                // The feed is still open after the first scan, so the replica did not restart before it answered that
+                // scan.
                 (HasBegun, IsUpToDate) = (true, page.NextRevision > page.Revision);
                 var batch = Follow(page.Changes, WatchCursor.After(page));
                 ConfirmIfDue();
@@ -302,7 +301,7 @@ internal sealed class KeyCursor
         }
     }
 
-    /// <summary>A key that the page lists without a state is being written, and remains a doubt.</summary>
+    /// <summary>Applies a confirming scan. A key without a state is being written, and stays in doubt.</summary>
     /// <param name="page">Null if the scan has failed.</param>
     private WatchBatch? Confirm(KeyPage? page)
     {

@@ -27,7 +27,7 @@ internal static class LossSignals
             return;
         }
 
-        // A thread that is still in a callback after a round gets another one beside it.
+        // If the threads are still busy with callbacks after a round, one more thread is started.
         var queue = new ConcurrentQueue<CancellationTokenSource>(all);
         for (var round = 0; round < MaxRounds && !queue.IsEmpty && TryStartThread(queue); round++)
         {

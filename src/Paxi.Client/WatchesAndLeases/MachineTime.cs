@@ -3,7 +3,8 @@ using Paxi.Actors.Scheduling;
 namespace Paxi.Actors.Store;
 
 /// <summary>
-/// The system's timers with the <see cref="MachineClock"/>, by which a lease also ends while the machine is suspended.
+/// A time provider that reads the <see cref="MachineClock"/>, so that the time during which the machine is suspended
+/// counts toward a lease's expiry.
 /// </summary>
 internal sealed class MachineTime : TimeProvider
 {

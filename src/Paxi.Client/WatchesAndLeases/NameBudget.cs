@@ -3,12 +3,12 @@ using Paxi.Actors.Clients;
 namespace Paxi.Client.WatchesAndLeases;
 
 /// <summary>
-/// Bounds the memory for the names that watches keep where each key has its own log. Large watches may grow only while
-/// half of it is free, so that they cannot displace the small ones. Thread-safe.
+/// Bounds the memory for the key names that watches keep where each key has its own log. Large watches may grow only
+/// while half of it is free, so that they cannot displace the small ones. Thread-safe.
 /// </summary>
 internal sealed class NameBudget(long maxBytes)
 {
-    /// <summary>What one watch keeps of deleted keys.</summary>
+    /// <summary>The most memory that one watch uses to remember deleted keys.</summary>
     public const int DeletedBytes = 16 << 10;
 
     public const int SmallWatchBytes = 128 << 10;

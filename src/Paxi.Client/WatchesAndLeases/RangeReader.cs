@@ -120,7 +120,7 @@ internal sealed class RangeReader(StoreClient store)
         }
     }
 
-    /// <summary>The keys that are present; those without an entry are read, several at a time.</summary>
+    /// <summary>Yields the page's entries. Keys listed without one are read, several at a time.</summary>
     private async IAsyncEnumerable<StoreEntry> EntriesAsync(
         Scan scan, KeyPage page, [EnumeratorCancellation] CancellationToken cancellation)
     {
@@ -142,7 +142,7 @@ internal sealed class RangeReader(StoreClient store)
         }
     }
 
-    /// <summary>Only a transaction returns a revision, but it needs a feature level, which a get does not.</summary>
+    /// <summary>Reads one key. Only a transaction returns a revision, but a get needs no feature level.</summary>
     private async Task<StoreEntry?> ReadKeyAsync(
         Scan scan, string key, bool hasRevisions, CancellationToken cancellation)
     {

@@ -21,7 +21,7 @@ internal sealed class Signal(TimeProvider time)
         return Reset(set);
     }
 
-    /// <summary>The same inside a <see cref="BlockingCall"/>.</summary>
+    /// <summary>Blocks the thread until the signal is set, for use inside a <see cref="BlockingCall"/>.</summary>
     public bool Wait(TimeSpan longest)
     {
         var set = _set.Task;

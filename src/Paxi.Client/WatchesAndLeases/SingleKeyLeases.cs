@@ -121,7 +121,7 @@ internal sealed class SingleKeyLeases(StoreClient store)
     private bool IsOwn(Put put) =>
         _held.TryGetValue(put.Lease, out var binding) && binding.Lease is { Lost.IsCancellationRequested: false };
 
-    /// <summary>The store accepts a start unconditionally, so only a lease that has no key yet is started.</summary>
+    /// <summary>Marks the puts that start a lease. A start is unconditional, so later puts get no mark.</summary>
     private StoreOperation Starting(StoreOperation operation) => operation switch
     {
         Put put when IsOwn(put) && _held.GetValueOrDefault(put.Lease) is { IsWritten: false } =>
@@ -135,8 +135,8 @@ internal sealed class SingleKeyLeases(StoreClient store)
     };
 
     /// <summary>
-    /// A renewal before the key is written finds nothing and still counts: the write is executed later, and the time
-    /// to live starts then.
+    /// Ties a lease to its key. A renewal before the key is written finds nothing and still counts, because the time to
+    /// live starts only when the write is executed.
     /// </summary>
     private sealed class Binding(long id) : IKeyLease
     {

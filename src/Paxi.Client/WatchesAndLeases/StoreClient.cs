@@ -45,7 +45,7 @@ internal sealed class StoreClient
 
     public LocalWaiters Waiters { get; }
 
-    /// <summary>The client has stopped, or was disposed of.</summary>
+    /// <summary>Cancelled when the client stops or is disposed of.</summary>
     public CancellationToken Closed => _closed.Token;
 
     /// <summary>The monotonic clock, in ticks.</summary>
@@ -120,7 +120,7 @@ internal sealed class StoreClient
         return reply;
     }
 
-    /// <summary>Sends it once, and throws as the typed methods do.</summary>
+    /// <summary>Sends a command once, and throws unless it succeeds.</summary>
     public async Task<T> DoAsync<T>(StoreCommand command, CancellationToken cancellation)
         where T : StoreResult
     {
@@ -128,7 +128,7 @@ internal sealed class StoreClient
         return reply.Outcome == Outcome.Done ? (T)reply.Store! : throw Ending(command, reply, cancellation);
     }
 
-    /// <summary>Sends a plain read once, and throws as the typed methods do. Null if the key is absent.</summary>
+    /// <summary>Sends a plain read once, and throws unless it succeeds. Null if the key is absent.</summary>
     public async Task<ReadOnlyMemory<byte>?> GetAsync(Get get, CancellationToken cancellation)
     {
         var reply = await _send(get, cancellation).ConfigureAwait(false);
@@ -147,7 +147,7 @@ internal sealed class StoreClient
         where T : StoreResult =>
         (T)(await SendWithRetriesAsync(command, cancellation, onUnknownOutcome).ConfigureAwait(false)).Store!;
 
-    /// <summary>The same, with the whole reply.</summary>
+    /// <summary>Retries an idempotent command until it succeeds or is refused, and returns the reply.</summary>
     public async Task<Reply> SendWithRetriesAsync(
         StoreCommand command, CancellationToken cancellation, Action<Reply>? onUnknownOutcome = null)
     {
@@ -282,7 +282,7 @@ internal sealed class StoreClient
         [scan],
         [new DeleteRange(scan.Range)]);
 
-    /// <summary>Asks the cluster once. With a revision for each key, this counts as their first use.</summary>
+    /// <summary>Asks the cluster which revisions it has. Asking enables per-key revisions.</summary>
     /// <exception cref="PaxiException">No answer came, or not every voter supports revisions yet.</exception>
     public async Task<StoreKind> KindAsync(CancellationToken cancellation)
     {
@@ -311,7 +311,7 @@ internal sealed class StoreClient
         _ => command is Put or DeleteRange or RevokeLease,
     };
 
-    /// <summary>An unknown lease expires by itself, so a cancelled grant counts as having no effect.</summary>
+    /// <summary>Picks the exception. A cancelled grant counts as having no effect: its lease expires.</summary>
     private static Exception Ending(StoreCommand command, Reply reply, CancellationToken cancellation) =>
         cancellation.IsCancellationRequested
         && (reply.Outcome == Outcome.Failed || !(ChangesKeys(command) || command is Compact))

@@ -7,9 +7,9 @@ using Paxi.Client.WatchesAndLeases;
 namespace Paxi.Actors.Store;
 
 /// <summary>
-/// One listener's cursor and buffer. While the watch is up to date, a <see cref="WatchChannel"/> fills the buffer. If
-/// the buffer is full or the watch starts in the past, it catches up by reading one page itself whenever the listener
-/// asks.
+/// A watch of a key range: the cursor and buffer of one listener. While the watch is up to date, a
+/// <see cref="WatchChannel"/> fills the buffer. If the buffer is full or the watch starts in the past, it catches up by
+/// reading one page itself whenever the listener asks.
 /// </summary>
 internal sealed class Watch
 {
@@ -18,7 +18,7 @@ internal sealed class Watch
 
     private const int BytesOfChange = 128;
 
-    /// <summary>Long enough for the client to leave a replica that has failed.</summary>
+    /// <summary>A watch without a reply for this long is stale. It allows time for a failover.</summary>
     private static readonly TimeSpan StaleAfter = TimeSpan.FromSeconds(3);
 
     private readonly StoreClient _store;
@@ -41,7 +41,7 @@ internal sealed class Watch
     /// <summary>Ends the watch when its buffer is empty.</summary>
     private PaxiFailedException? _failure;
 
-    /// <summary>The listener waits for a batch, so the next one does not stay in the buffer.</summary>
+    /// <summary>Whether the listener is waiting, so that the next batch will not stay in the buffer.</summary>
     private bool _isAsked;
 
     /// <summary>

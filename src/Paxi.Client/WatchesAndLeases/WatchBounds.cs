@@ -34,6 +34,6 @@ internal sealed class WatchBounds
     public bool HasRoom(long held, long more) =>
         held + more <= OwnBytes || Interlocked.Read(ref _buffered) + more <= MaxBufferedBytes;
 
-    /// <param name="bytes">Negative for what has left a buffer.</param>
+    /// <param name="bytes">Negative for bytes that have left a buffer.</param>
     public void Count(long bytes) => Interlocked.Add(ref _buffered, bytes);
 }

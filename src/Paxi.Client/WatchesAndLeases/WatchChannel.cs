@@ -5,9 +5,9 @@ using Paxi.Client.WatchesAndLeases;
 namespace Paxi.Actors.Store;
 
 /// <summary>
-/// Keeps one read of changes waiting at a replica, for a group of watches. That replica may lag, so whatever it answers
-/// besides changes and progress is checked by a linearizable read. With a replica that does not hold reads, such as
-/// one of release 0.2.0, this amounts to polling.
+/// A long poll that a group of watches share: a replica holds one read until there are changes. That replica may lag,
+/// so whatever it answers besides changes and progress is checked by a linearizable read. With a replica that does not
+/// hold reads, such as one of release 0.2.0, this amounts to polling.
 /// </summary>
 /// <remarks>
 /// A client with many channels reads each of them less often: 10,000 ranges get their changes every 50 ms. Watches that
@@ -44,10 +44,10 @@ internal sealed class WatchChannel(StoreClient store, int number, ChannelKind ki
         NoAnswer,
     }
 
-    /// <summary>A watch has joined, so the read that waits is replaced.</summary>
+    /// <summary>Replaces the pending read, because a watch has joined.</summary>
     public void Renew() => Volatile.Read(ref _renewed).TrySetResult();
 
-    /// <summary>The next read is linearizable, and is sent now.</summary>
+    /// <summary>Sends the next read now, and makes it linearizable.</summary>
     public void CatchUp()
     {
         Interlocked.Exchange(ref _needsLinearizable, true);

@@ -9,7 +9,7 @@ namespace Paxi.Actors.Store;
 /// </summary>
 internal sealed class WatchChannels(StoreClient store)
 {
-    /// <summary>One range of each read is the <see cref="WatchHold"/>.</summary>
+    /// <summary>One range of each read is reserved to encode the <see cref="WatchHold"/>.</summary>
     public const int MaxRanges = StoreLimits.WatchedRanges - 1;
 
     private const int MaxRangeBytes = 256 << 10;
@@ -71,7 +71,7 @@ internal sealed class WatchChannels(StoreClient store)
         }
     }
 
-    /// <summary>The watch's channel reads up to the store's present revision without delay.</summary>
+    /// <summary>Makes the watch's channel read up to the store's current revision without delay.</summary>
     public void CatchUp(Watch watch)
     {
         lock (_gate)

@@ -1,6 +1,6 @@
 namespace Paxi.Actors.Store;
 
-/// <summary>The first change that was not read yet.</summary>
+/// <summary>A watch's position in the history: the first change that it has not read yet.</summary>
 /// <param name="Index">
 /// The index among that revision's changes to all keys, so that it means the same for every range.
 /// </param>

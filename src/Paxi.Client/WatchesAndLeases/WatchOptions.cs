@@ -28,7 +28,7 @@ public sealed record WatchOptions
     /// </summary>
     internal Func<WatchBatch, Task>? OnInitialState { get; init; }
 
-    /// <summary>If set, the watch keeps few deleted keys, and fails when its names do not fit.</summary>
+    /// <summary>If set, the watch remembers few deleted keys, and fails if its keys exceed the budget.</summary>
     internal NameBudget? NameBudget { get; init; }
 }
 

@@ -16,7 +16,7 @@ namespace Paxi.Actors.Store;
 /// <param name="maxDeletedBytes">If set, a limit for all deleted keys, including those of the first scan.</param>
 internal sealed class WatchedKeys(int? maxDeletedBytes = null)
 {
-    /// <summary>So many reported deletes are kept, in case the next replica still has those keys.</summary>
+    /// <summary>The most reported deletes to remember, in case the next replica still has those keys.</summary>
     private const int MaxDeleted = 65_536;
 
     private const int BytesOfEntry = 128;
@@ -78,7 +78,7 @@ internal sealed class WatchedKeys(int? maxDeletedBytes = null)
         }
     }
 
-    /// <summary>Leaves out what is not newer than what it knows, and marks the gaps.</summary>
+    /// <summary>Records the changes that are newer than the known state, and marks the gaps.</summary>
     /// <param name="areCurrent">Whether the states were read linearizably.</param>
     /// <returns>Null if nothing is new.</returns>
     public WatchBatch? Take(IEnumerable<KeyChange> changes, bool areCurrent)
@@ -105,7 +105,7 @@ internal sealed class WatchedKeys(int? maxDeletedBytes = null)
                 continue;
             }
 
-            // A pushed key may have been deleted during a gap. A polled one would be known.
+            // With a feed, an unknown key may have been deleted during a gap. With polling, it would be known.
             var follows = found.Revision > 1 && (isKnown || IsPolled
                 ? change.Revision == Math.Max(known.Revision, 1) + 1
                     || (known.HasVanished && change.Revision == known.Revision + 2 && change.Entry is { Version: 1 })

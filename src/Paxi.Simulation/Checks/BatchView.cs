@@ -10,7 +10,7 @@ namespace Paxi.TestKit.Checks;
 /// different batches of one run collide with a probability below 2^-80.
 /// </summary>
 /// <param name="Count">The number of commands.</param>
-/// <param name="Digest">A hash of the payload, and of the kind and the attempt of a share.</param>
+/// <param name="Digest">A hash of the payload, and of the kind and attempt of any <see cref="SlotShare"/>.</param>
 public readonly record struct BatchView(int Count, UInt128 Digest)
 {
     /// <summary>The step that a transaction over several logs takes in this slot, or null if there is none.</summary>
@@ -19,15 +19,15 @@ public readonly record struct BatchView(int Count, UInt128 Digest)
     /// <summary>Whether the slot has neither a command nor a share.</summary>
     public bool IsNoOp => Count == 0 && Share is null;
 
-    /// <summary>The batch alone.</summary>
+    /// <summary>The view of the same batch without its transaction step.</summary>
     internal BatchView WithoutShare => Share is null ? this : new(Count, Payload);
 
-    /// <summary>Where there is a share: the digest without it.</summary>
+    /// <summary>The digest of the payload alone. Set only if <see cref="Share"/> is.</summary>
     private UInt128 Payload { get; init; }
 
     public static BatchView Of(Batch batch) => new(batch.Count, DigestOf(batch.Payload.Span));
 
-    /// <summary>A batch with the share that its slot has beside it, if any.</summary>
+    /// <summary>Creates the view of a batch and of the transaction step in its slot, if any.</summary>
     public static BatchView Of(Batch batch, SlotShare? share)
     {
         if (share is not { } known)

@@ -42,56 +42,57 @@ public abstract class Check
     /// <summary>Whether it applies only under <see cref="ProtocolPromises.PaxosVotes"/>.</summary>
     internal virtual bool NeedsPaxosVotes => false;
 
-    /// <summary>The roles of a replica start, in this epoch.</summary>
+    /// <summary>Called when a replica's roles start in an epoch (a membership configuration).</summary>
     public virtual void Began(ReplicaId replica, Epoch epoch, QuorumSystem quorums) { }
 
-    /// <summary>The log has its own quorums instead of the epoch's.</summary>
+    /// <summary>Called when a log gets its own quorums instead of the epoch's.</summary>
     public virtual void Placed(ReplicaId replica, string log, QuorumSystem quorums) { }
 
-    /// <summary>An acceptor's promise is durable.</summary>
+    /// <summary>Called when an acceptor's promise is durable.</summary>
     public virtual void Promised(ReplicaId replica, string log, Ballot ballot) { }
 
-    /// <summary>An acceptor's vote is durable.</summary>
+    /// <summary>Called when an acceptor's vote is durable.</summary>
     public virtual void Accepted(ReplicaId replica, string log, long slot, Ballot ballot, BatchView batch) { }
 
     /// <summary>
-    /// A batch is durable at an acceptor, for a slot above <paramref name="after"/> that it does not know yet.
+    /// Called when a batch is durable at an acceptor, for a slot above <paramref name="after"/> that it does not know
+    /// yet.
     /// </summary>
     public virtual void Witnessed(ReplicaId replica, string log, long after, Ballot ballot, BatchView batch) { }
 
-    /// <summary>A replica has won phase 1 and leads.</summary>
+    /// <summary>Called when a replica has won phase 1 and become the leader.</summary>
     public virtual void Led(ReplicaId replica, string log, Ballot ballot) { }
 
-    /// <summary>From that slot on, the ballot is a fast ballot, in which any replica may propose.</summary>
+    /// <summary>Called when a ballot becomes fast from that slot on, so that any replica may propose.</summary>
     public virtual void Opened(ReplicaId replica, string log, Ballot ballot, long firstSlot) { }
 
-    /// <summary>A replica knows the slot's command.</summary>
+    /// <summary>Called when a replica learns the slot's decided batch.</summary>
     public virtual void Decided(ReplicaId replica, string log, long slot, BatchView batch) { }
 
-    /// <summary>The slot has a share of a transaction; called after <see cref="Decided"/>.</summary>
+    /// <summary>Called after <see cref="Decided"/> if the slot holds a step of a multi-log transaction.</summary>
     public virtual void DecidedShare(ReplicaId replica, string log, long slot, SlotShare share) { }
 
-    /// <summary>A replica has applied the slot to its state machine.</summary>
+    /// <summary>Called when a replica has applied the slot to its state machine.</summary>
     public virtual void Executed(ReplicaId replica, string log, long slot, BatchView batch) { }
 
     /// <summary>
-    /// What the slot changed in the replica's state machine; called after
+    /// Reports what the slot changed in the replica's state machine; called after
     /// <see cref="Executed(ReplicaId, string, long, BatchView)"/>.
     /// </summary>
     public virtual void TookEffect(ReplicaId replica, string log, long slot, Batch batch, SlotEffects effects) { }
 
     /// <summary>
-    /// A replica has restored a snapshot that covers all slots up to and including <paramref name="slot"/>.
+    /// Called when a replica has restored a snapshot that covers all slots up to and including <paramref name="slot"/>.
     /// </summary>
     public virtual void Restored(ReplicaId replica, string log, long slot, RestoredState state) { }
 
     /// <summary>Called when this version of a register is durable at the replica.</summary>
     public virtual void Holds(ReplicaId replica, string register, RegisterVersion version) { }
 
-    /// <summary>The replica answers a client with that version of a register.</summary>
+    /// <summary>Called when the replica answers a client with this version of a register.</summary>
     public virtual void Serves(ReplicaId replica, string register, RegisterVersion version) { }
 
-    /// <summary>The replica has forgotten a register whose last version was this deletion.</summary>
+    /// <summary>Called when the replica discards a register whose last version was this deletion.</summary>
     public virtual void Forgets(ReplicaId replica, string register, RegisterVersion version) { }
 
     /// <summary>
@@ -112,26 +113,26 @@ public abstract class Check
         ReplicaId replica, string register, IReadOnlyCollection<RegisterVersion> siblings, string context)
     { }
 
-    /// <summary>A replica's vote for an instance is durable.</summary>
+    /// <summary>Called when a replica's vote for an instance is durable.</summary>
     public virtual void Accepted(
         ReplicaId replica, Instance instance, Ballot ballot, BatchView batch, InstanceSet dependencies)
     { }
 
-    /// <summary>A replica knows the instance's batch and what it depends on.</summary>
+    /// <summary>Called when a replica learns the instance's committed batch and dependencies.</summary>
     public virtual void Committed(ReplicaId replica, Instance instance, Batch batch, InstanceSet dependencies) { }
 
-    /// <summary>A replica has applied the instance to its state machine.</summary>
+    /// <summary>Called when a replica has applied the instance to its state machine.</summary>
     public virtual void Executed(ReplicaId replica, Instance instance, BatchView batch) { }
 
-    /// <summary>A replica's state machine is that of a snapshot in which these instances were executed.</summary>
+    /// <summary>Called when a replica has restored a snapshot that covers these instances.</summary>
     public virtual void Restored(ReplicaId replica, InstanceSet executed, RestoredState state) { }
 
-    /// <summary>The replica's roles start again from what it had synced.</summary>
+    /// <summary>Called when the replica's roles restart from the data that it had synced.</summary>
     public virtual void Restarted(ReplicaId replica) { }
 
     /// <summary>
-    /// The replica has lost everything that it stored, including its votes and promises. A replica that returns with
-    /// its ID counts as a new one.
+    /// Called when the replica has lost everything that it stored, including its votes and promises. A replica that
+    /// returns with its ID counts as a new one.
     /// </summary>
     public virtual void LostDisk(ReplicaId replica) { }
 
@@ -140,7 +141,7 @@ public abstract class Check
     /// </summary>
     public virtual void Answered(ClientAnswer answer) { }
 
-    /// <summary>The faults have ended, and all replicas are quiescent.</summary>
+    /// <summary>Called when the faults have ended and all replicas are quiescent.</summary>
     /// <param name="states">In the order of the replicas.</param>
     public virtual void Converged(IReadOnlyList<FinalState> states) { }
 
@@ -152,6 +153,6 @@ public abstract class Check
         (_suite ?? throw new InvalidOperationException($"the check {Name} has not been added to a suite"))
             .Report(this, name, source, message);
 
-    /// <summary>The log in a message: nothing where there is only one.</summary>
+    /// <summary>Names the log for a message. Returns "" if the protocol has only one.</summary>
     protected static string In(string log) => log.Length == 0 ? "" : $" of {log}";
 }

@@ -4,7 +4,7 @@ using Paxi.Actors.Replicas;
 
 namespace Paxi.TestKit.Checks;
 
-/// <content>Of protocols that order instances, and of registers with siblings.</content>
+/// <content>Forwards the events of instances (as in EPaxos) and of multi-version registers to all checks.</content>
 public sealed partial class CheckSuite
 {
     /// <inheritdoc cref="Check.Holds(ReplicaId, string, IReadOnlyCollection{RegisterVersion})"/>

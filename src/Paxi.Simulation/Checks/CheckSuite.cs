@@ -85,7 +85,7 @@ public sealed partial class CheckSuite
     ];
 
     /// <summary>The checks that hold for every protocol that orders instances by their dependencies.</summary>
-    /// <param name="book">Who votes, and by which quorums.</param>
+    /// <param name="book">The voters and quorums of each epoch.</param>
     /// <param name="machine">A state machine that says which commands conflict. It must not be shared.</param>
     public static IReadOnlyList<Check> ForInstances(EpochBook book, IStateMachine machine)
     {
@@ -114,11 +114,11 @@ public sealed partial class CheckSuite
     }
 
     /// <summary>
-    /// Acknowledged writes were lost, so slots are decided again. The checks of consensus start anew. Those that
-    /// compare with all earlier executions end.
+    /// Restarts the consensus checks after acknowledged writes were lost, because slots are then decided again. Removes
+    /// the checks that compare with all earlier executions.
     /// </summary>
     /// <param name="kept">A check whose guarantee holds across the loss.</param>
-    /// <param name="ended">The name of a property that is reported from outside the suite, and ends too.</param>
+    /// <param name="ended">The name of an externally reported property that is ignored from now on.</param>
     internal void RestartAfterLoss(Check kept, string ended)
     {
         (_checks, _ended) = ([.. _checks.Where(check => check == kept || check is EpochCheck)], ended);

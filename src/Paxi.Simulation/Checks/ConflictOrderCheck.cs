@@ -7,7 +7,7 @@ namespace Paxi.TestKit.Checks;
 /// Checks that all replicas execute conflicting writes in the same order, and each instance once, also after a restart.
 /// The position of a read matters only to its client, and the linearizability check covers that.
 /// </summary>
-/// <param name="book">Knows what conflicts.</param>
+/// <param name="book">Determines which instances conflict.</param>
 public sealed class ConflictOrderCheck(InstanceBook book) : Check
 {
     private readonly SortedDictionary<ReplicaId, Places> _executed = [];
@@ -83,7 +83,7 @@ public sealed class ConflictOrderCheck(InstanceBook book) : Check
         return null;
     }
 
-    /// <summary>What a replica has executed, by the places in the order.</summary>
+    /// <summary>The positions in the order of the instances that one replica has executed.</summary>
     private sealed class Places
     {
         private readonly HashSet<int> _beyond = [];

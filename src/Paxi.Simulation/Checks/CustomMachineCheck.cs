@@ -11,13 +11,13 @@ namespace Paxi.TestKit.Checks;
 /// command may take effect more often than it was sent without failing, and the invariant must hold after each command.
 /// </summary>
 /// <param name="reference">An empty state machine.</param>
-/// <param name="invariant">What is wrong with a state; null when nothing is.</param>
+/// <param name="invariant">Describes what is wrong with a state, or returns null if it is valid.</param>
 internal sealed class CustomMachineCheck(IStateMachine reference, Func<IStateMachine, string?>? invariant) : Check
 {
     private const string Invariant = "invariant";
     private const int MaxShownBytes = 80;
 
-    /// <summary>By the digest of a command: how often it may still take effect.</summary>
+    /// <summary>How many more times each command may take effect, keyed by its digest.</summary>
     private readonly Dictionary<UInt128, int> _allowed = [];
     private readonly List<Call> _open = [];
     private readonly ArrayBufferWriter<byte> _result = new();
@@ -26,7 +26,7 @@ internal sealed class CustomMachineCheck(IStateMachine reference, Func<IStateMac
 
     public override string Source => "Schneider, Implementing Fault-Tolerant Services (1990), section 2";
 
-    /// <summary>A client sends the command.</summary>
+    /// <summary>Records that a client sends the command.</summary>
     /// <param name="body">The command as the state machine gets it.</param>
     /// <param name="isAnswerChecked">False if the reply lacks the bytes of the result, or may be stale.</param>
     /// <returns>A callback for the command's reply.</returns>
@@ -46,7 +46,7 @@ internal sealed class CustomMachineCheck(IStateMachine reference, Func<IStateMac
         return reply => End(call, reply, isAnswerChecked);
     }
 
-    /// <summary>The command takes effect for the first time.</summary>
+    /// <summary>Executes a command on the reference when it first takes effect on any replica.</summary>
     public void Apply(UInt128 digest, byte[] body)
     {
         var result = Run(body);
@@ -129,7 +129,7 @@ internal sealed class CustomMachineCheck(IStateMachine reference, Func<IStateMac
 
         public bool IsRead => isRead;
 
-        /// <summary>What it may be answered with.</summary>
+        /// <summary>The results that are valid replies to this call.</summary>
         public List<byte[]?> Results { get; } = [];
     }
 }

@@ -63,12 +63,12 @@ public sealed class DecidedByQuorumCheck(EpochBook book) : Check
         }
         else if (votes.FastChosenBeside(batch, book, log) is { } other)
         {
-            // Often nobody learns of it: the votes are overtaken by the next ballot.
+            // Often no replica learns of that choice, because the next ballot replaces the votes.
             Violate($"{replica} decides slot {slot}{In(log)} as {batch}, but a fast quorum has voted for {other}");
         }
     }
 
-    /// <summary>One witness may stand in for one vote.</summary>
+    /// <summary>One acceptor that stored the batch without knowing its slot may count as a vote.</summary>
     private bool IsChosenWithWitness(Slot votes, string log, long slot, BatchView batch) =>
         _witnesses.TryGetValue((log, batch), out var witnesses) && witnesses.Exists(witness => witness.After < slot
             && book.QuorumsOf(witness.Epoch, log)
@@ -83,7 +83,7 @@ public sealed class DecidedByQuorumCheck(EpochBook book) : Check
 
         public void Add(long epoch, Ballot ballot, BatchView batch, int member, bool isFast)
         {
-            // The latest ballot is the one that is voted for now, nearly always.
+            // Search backward, because a vote is nearly always for the latest ballot.
             for (var index = _ballots.Count - 1; index >= 0; index--)
             {
                 var known = _ballots[index];

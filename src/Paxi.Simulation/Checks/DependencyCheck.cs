@@ -8,7 +8,7 @@ namespace Paxi.TestKit.Checks;
 /// Checks that of two committed instances with conflicting commands, at least one depends directly on the other.
 /// Otherwise their order would be undefined.
 /// </summary>
-/// <param name="book">Knows what conflicts.</param>
+/// <param name="book">Determines which instances conflict.</param>
 public sealed class DependencyCheck(InstanceBook book) : Check
 {
     private readonly HashSet<Instance> _seen = [];

@@ -7,8 +7,8 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.TestKit.Checks;
 
 /// <summary>
-/// Tracks the epoch of each replica, and the voters and quorums of each epoch. A replica is in the first epoch until it
-/// reports another.
+/// Tracks the epoch (membership configuration) of each replica, and the voters and quorums of each epoch. A replica is
+/// in the first epoch until it reports another.
 /// </summary>
 /// <param name="first">The quorums of the first epoch.</param>
 /// <param name="leavesOut">
@@ -33,7 +33,7 @@ public sealed class EpochBook(QuorumSystem first, bool leavesOut = false)
     public IEnumerable<ReplicaId> Those(long epoch) =>
         _of.Where(pair => pair.Value == epoch).Select(pair => pair.Key).Order();
 
-    /// <summary>Whether some epoch had no vote for it.</summary>
+    /// <summary>Whether the replica was missing from the members of any epoch.</summary>
     internal bool WasEverOut(ReplicaId replica) => _epochs.Values.Any(known => !known.Epoch.Members.Contains(replica));
 
     /// <summary>Forgets a replica's epoch, because it has lost its disk.</summary>
@@ -48,7 +48,7 @@ public sealed class EpochBook(QuorumSystem first, bool leavesOut = false)
         _placed.TryGetValue(log, out var own) ? own
         : KeyQuorumsOf(epoch)?.Of(new ObjectKey(log)).Quorums ?? QuorumsOf(epoch);
 
-    /// <summary>Null if that epoch has no placement.</summary>
+    /// <summary>The quorums for each key, or null if the epoch has no placement rules.</summary>
     internal KeyQuorums? KeyQuorumsOf(long epoch) => _byKey.GetValueOrDefault(epoch);
 
     /// <summary>
@@ -65,8 +65,8 @@ public sealed class EpochBook(QuorumSystem first, bool leavesOut = false)
     public bool Holds(ReplicaId replica, string log) =>
         !_placed.TryGetValue(log, out var own) || own.IndexOf(replica) >= 0;
 
-    /// <summary>That log is decided by these quorums, in every epoch.</summary>
-    /// <returns>The same as <see cref="Begin"/>.</returns>
+    /// <summary>Records that these quorums decide the log in every epoch.</summary>
+    /// <returns>A description of the conflict with an earlier report, or null if there is none.</returns>
     public string? Place(ReplicaId replica, string log, QuorumSystem quorums) =>
         _placed.TryAdd(log, quorums)
         || _placed[log].Members.SequenceEqual(quorums.Members) && _placed[log].Name == quorums.Name
@@ -74,7 +74,7 @@ public sealed class EpochBook(QuorumSystem first, bool leavesOut = false)
             : $"{replica} places the log of {log} on {string.Join(", ", quorums.Members)}, "
                 + $"others on {string.Join(", ", _placed[log].Members)}";
 
-    /// <returns>What is wrong, in one line; null when nothing is.</returns>
+    /// <returns>A description of the conflict with an earlier report, or null if there is none.</returns>
     public string? Begin(ReplicaId replica, Epoch epoch, QuorumSystem quorums)
     {
         if (_of.TryGetValue(replica, out var before) && before > epoch.Number)

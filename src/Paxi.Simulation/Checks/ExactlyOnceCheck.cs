@@ -33,9 +33,7 @@ public sealed class ExactlyOnceCheck : Check
         }
     }
 
-    /// <summary>
-    /// Finds for each effect the command of the batch that it came from, of those that had not taken effect before.
-    /// </summary>
+    /// <summary>Matches each effect, in order, to a command of the batch that has not taken effect before.</summary>
     private void Match(ReplicaId replica, string log, long slot, Batch batch, IReadOnlyList<UInt128> bodies)
     {
         var next = 0;

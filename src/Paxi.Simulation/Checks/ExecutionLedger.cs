@@ -21,9 +21,7 @@ public sealed class ExecutionLedger
     private readonly Func<IStateMachine> _machine;
     private readonly SortedDictionary<ReplicaId, ReplicaExecution> _replicas = [];
 
-    /// <summary>
-    /// Where each log has a state machine of its own: that of a log on a replica, and what all of them must come to.
-    /// </summary>
+    /// <summary>The execution of each log on each replica, if each log has its own state machine.</summary>
     private readonly SortedDictionary<(string Log, ReplicaId Replica), ReplicaExecution> _parts = new(
         Comparer<(string Log, ReplicaId Replica)>.Create(static (left, right) =>
             string.CompareOrdinal(left.Log, right.Log) is not 0 and var order
@@ -35,12 +33,12 @@ public sealed class ExecutionLedger
     private readonly SortedDictionary<string, long> _positions = new(StringComparer.Ordinal);
     private readonly ArrayBufferWriter<byte> _discarded = new();
 
-    /// <summary>Those that any replica has executed, with what took effect in them, and a digest of that.</summary>
+    /// <summary>The digests of the effective commands of each executed instance, and their hash.</summary>
     private readonly Dictionary<Instance, (UInt128[] Bodies, UInt128 Chain)> _instances = [];
 
     /// <summary>
-    /// Commands over several objects that took effect in the log of the first, and not yet in the log of this one on
-    /// any replica.
+    /// The multi-object commands that took effect in the log of their first object, each paired with a log in which no
+    /// replica has executed it yet.
     /// </summary>
     private readonly HashSet<(UInt128 Command, string Log)> _halves = [];
 
@@ -53,7 +51,7 @@ public sealed class ExecutionLedger
     /// <summary>Executes every command that took effect anywhere, once, in the order of the first executions.</summary>
     public IStateMachine Reference { get; }
 
-    /// <summary>Where objects go from log to log: it follows each of them. Null elsewhere.</summary>
+    /// <summary>Tracks each object if the protocol moves objects between logs; otherwise null.</summary>
     internal ObjectHistoryCheck? Histories { get; init; }
 
     /// <summary>Replicas that get another state machine than the reference, from their next start on.</summary>
@@ -72,7 +70,7 @@ public sealed class ExecutionLedger
     /// </summary>
     public event Action<UInt128>? TookEffectFirst;
 
-    /// <summary>The same with the command's bytes, just before.</summary>
+    /// <summary>Raised just before <see cref="TookEffectFirst"/>, with the command's bytes too.</summary>
     internal event Action<UInt128, byte[]>? ExecutedFirst;
 
     /// <summary>
@@ -133,7 +131,7 @@ public sealed class ExecutionLedger
         [.. _parts.Keys.Where(part => part.Log == log).Select(part => part.Replica)];
 
     /// <summary>The snapshot of one replica's state machine; null before it has one.</summary>
-    /// <param name="log">Of that log alone; null where the replica has one for everything.</param>
+    /// <param name="log">The log whose state machine is meant; null if all logs share one.</param>
     public ReadOnlyMemory<byte>? SnapshotOf(ReplicaId replica, string? log = null)
     {
         var execution = log is null ? _replicas.GetValueOrDefault(replica) : _parts.GetValueOrDefault((log, replica));
@@ -142,7 +140,7 @@ public sealed class ExecutionLedger
         return execution is null ? default(ReadOnlyMemory<byte>?) : SnapshotOf(execution.Machine.Inner);
     }
 
-    /// <summary>The store of a replica that has one for everything; otherwise null.</summary>
+    /// <summary>The replica's key-value store, or null if each log has its own state machine.</summary>
     internal KeyValueStore? StoreOf(ReplicaId replica) =>
         _references.Count == 0 && _replicas.TryGetValue(replica, out var execution)
             ? IWrappedMachine.StoreWithin(execution.Machine)
@@ -171,14 +169,14 @@ public sealed class ExecutionLedger
         OrdersEachObject = null;
     }
 
-    /// <summary>An epoch has erased the key.</summary>
+    /// <summary>Removes a key that a new epoch has erased from the reference.</summary>
     internal void Erase(string key)
     {
         _positions.Remove(key);
         IWrappedMachine.StoreWithin(Reference)!.ReadObject(new ObjectKey(key), default);
     }
 
-    /// <summary>The replica may keep its state machine, but not its positions in the logs of these keys.</summary>
+    /// <summary>Forgets the replica's positions in the logs of these keys, but not its state machine.</summary>
     internal void Forget(ReplicaId replica, IEnumerable<string> keys)
     {
         foreach (var key in keys)
@@ -187,14 +185,14 @@ public sealed class ExecutionLedger
         }
     }
 
-    /// <summary>The replica has executed the slot.</summary>
-    /// <param name="life">The name of the log, if it has started again after an erasure.</param>
+    /// <summary>Records that the replica has executed the slot, and returns the slot's effects.</summary>
+    /// <param name="life">A distinct name for the log if it has restarted after its key was erased.</param>
     internal SlotEffects Executed(ReplicaId replica, string log, long slot, string? life = null)
     {
         life ??= log;
         var execution = Of(replica, log);
 
-        // Where objects move a log is no object's, also if one has its name.
+        // If objects move between logs, no log belongs to an object, even if they have the same name.
         var effects = execution.Take(Histories is null ? log : "");
         UInt128[] bodies = [.. effects.Where(effect => effect.IsNew).Select(effect => effect.Effect.Digest)];
         UInt128[] chained = [.. effects.Select(effect => effect.Effect.Digest)];
@@ -213,7 +211,7 @@ public sealed class ExecutionLedger
         if (effects.Count == 0 && _halves.Any(half => half.Log == log)
             && StateOf(execution.Machine.Inner, log).SequenceEqual(StateOf(Reference, log)))
         {
-            // The object was given the state that the command makes of it, instead of the command.
+            // The replica installed the object's resulting state instead of executing the command.
             _halves.RemoveWhere(half => half.Log == log);
         }
 
@@ -261,7 +259,7 @@ public sealed class ExecutionLedger
         }
         catch (InvalidCommandException)
         {
-            // That of one log lacks the objects that moved there. Elsewhere the states differ in the end.
+            // A log's reference lacks the objects that moved to it. Any other cause shows in the final states.
         }
 
         ExecutedFirst?.Invoke(effect.Digest, effect.Body);
@@ -290,8 +288,8 @@ public sealed class ExecutionLedger
         }
     }
 
-    /// <summary>The replica's state machine was restored from a snapshot that covers the slot.</summary>
-    /// <param name="life">The name of the log, if it has started again after an erasure.</param>
+    /// <summary>Records that the replica has restored a snapshot that covers the slot.</summary>
+    /// <param name="life">A distinct name for the log if it has restarted after its key was erased.</param>
     internal RestoredState Restored(ReplicaId replica, string log, long slot, string? life = null)
     {
         life ??= log;
@@ -301,16 +299,14 @@ public sealed class ExecutionLedger
         UInt128? expected = _slots.TryGetValue((life, slot), out var known) ? known.Chain : null;
         if (Histories is not null)
         {
-            // Its snapshot has objects alone; whether they are right shows at their next write.
+            // The snapshot holds only objects, and each of them is checked at its next write.
             return new RestoredState(expected ?? UInt128.One, expected, IsFaithful: true);
         }
 
         return new RestoredState(execution.Chains.GetValueOrDefault(log), expected, execution.Machine.IsFaithful);
     }
 
-    /// <summary>
-    /// The replica's state machine was restored from a snapshot in which these instances were executed.
-    /// </summary>
+    /// <summary>Records that the replica has restored a snapshot that covers these instances.</summary>
     internal RestoredState Restored(ReplicaId replica, InstanceSet executed)
     {
         var execution = _replicas[replica];
@@ -366,7 +362,7 @@ public sealed class ExecutionLedger
     }
 }
 
-/// <summary>One start of one replica.</summary>
+/// <summary>The state machine of one replica and what it has executed, from one start until the next.</summary>
 internal sealed class ReplicaExecution
 {
     public ReplicaExecution(ExecutionLedger ledger, IStateMachine machine) =>
@@ -376,18 +372,18 @@ internal sealed class ReplicaExecution
 
     public ObservedStateMachine Machine { get; }
 
-    /// <summary>What took effect and was not yet reported as executed in every log that it is in.</summary>
+    /// <summary>The effective commands that are not yet reported as executed in all of their logs.</summary>
     public List<PendingEffect> Pending { get; } = [];
 
-    /// <summary>A digest, by log, of all that took effect, also before a snapshot that it was restored from.</summary>
+    /// <summary>For each log, a hash chain of all effective commands, including those in snapshots.</summary>
     public SortedDictionary<string, UInt128> Chains { get; } = new(StringComparer.Ordinal);
 
     public SortedDictionary<string, long> Positions { get; } = new(StringComparer.Ordinal);
 
     /// <summary>
-    /// What took effect in a slot of that log. Where logs are those of objects, a command over several of them is in
-    /// the chain of each, and new in that of the first: whether it is executed in all at one instant and reported once
-    /// for each, or in each by itself. Where a log is none of the objects, everything is its.
+    /// Takes the pending commands of a slot of this log. With a log for each object, a multi-object command is returned
+    /// for each of its logs, but is new only in the first object's, whether the logs execute it together or separately.
+    /// A log that is not named after an object takes all pending commands.
     /// </summary>
     public IReadOnlyList<(PendingEffect Effect, bool IsNew)> Take(string log)
     {
@@ -439,9 +435,7 @@ internal sealed class PendingEffect(UInt128 digest, byte[] body, IReadOnlyList<s
     /// <summary>The objects in whose logs the effect has not been reported yet.</summary>
     public HashSet<string> Left { get; } = [.. objects];
 
-    /// <summary>
-    /// Where objects move: for each of <see cref="Objects"/> a digest of the writes that it had before.
-    /// </summary>
+    /// <summary>If objects move between logs, a digest of the earlier writes of each object.</summary>
     public UInt128[] Found { get; set; } = [];
 
     public bool IsReported { get; set; }

@@ -13,7 +13,7 @@ public sealed class FailedCommandCheck(StoreModel model) : Check
 {
     private readonly Dictionary<UInt128, Operation> _failed = [];
 
-    /// <summary>What they would have written.</summary>
+    /// <summary>The failed operations, by the key and value that they would have written.</summary>
     private readonly Dictionary<(string Key, string Value), Operation> _values = [];
 
     public override string Name => "failed means without effect";

@@ -3,14 +3,14 @@ using Paxi.Actors.Quorums;
 
 namespace Paxi.TestKit.Checks;
 
-/// <summary>Where acceptors may vote for different commands in one ballot (Lamport, Fast Paxos, 2006).</summary>
+/// <summary>Tracks the fast ballots, in which acceptors may vote for different commands (Fast Paxos, 2006).</summary>
 internal sealed class FastBallots
 {
     private readonly Dictionary<(string Log, Ballot Ballot), long> _firstSlots = [];
 
     /// <summary>
-    /// Whether any two sets of that size and any phase-1 quorum have a member in common (Howard et al., Fast Flexible
-    /// Paxos, 2021). The protocol is not asked what it takes for a fast quorum.
+    /// Whether the votes are a fast quorum: any two sets of that size and any phase-1 quorum intersect (Howard et al.,
+    /// Fast Flexible Paxos, 2021). This is independent of the protocol's own definition.
     /// </summary>
     public static bool IsQuorum(QuorumSystem quorums, VoteSet votes) =>
         quorums.SmallestPhase1(0).Count + (2 * votes.Count) > 2 * quorums.Members.Length;

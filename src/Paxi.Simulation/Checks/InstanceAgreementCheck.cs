@@ -8,7 +8,7 @@ namespace Paxi.TestKit.Checks;
 /// Checks that no two replicas commit an instance with different commands or dependencies, that no replica changes a
 /// commit even across a restart, and that only committed instances are executed.
 /// </summary>
-/// <param name="book">Takes down what is committed.</param>
+/// <param name="book">Records the committed instances.</param>
 public sealed class InstanceAgreementCheck(InstanceBook book) : Check
 {
     public override string Name => "instances agree";

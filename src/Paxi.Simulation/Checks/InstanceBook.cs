@@ -6,8 +6,8 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.TestKit.Checks;
 
-/// <summary>The instances that any replica has ever committed, and which of them conflict.</summary>
-/// <param name="machine">Says what conflicts; nothing is executed.</param>
+/// <summary>Records the instances (as in EPaxos) that any replica has committed, and finds their conflicts.</summary>
+/// <param name="machine">Determines which commands conflict. It executes nothing.</param>
 public sealed class InstanceBook(IStateMachine machine)
 {
     private readonly Dictionary<Instance, CommittedInstance> _committed = [];
@@ -21,7 +21,7 @@ public sealed class InstanceBook(IStateMachine machine)
 
     public CommittedInstance? Find(Instance instance) => _committed.GetValueOrDefault(instance);
 
-    /// <summary>What was first committed there: this, when nothing was.</summary>
+    /// <summary>Records a commit unless the instance has one, and returns the first commit.</summary>
     public CommittedInstance Commit(ReplicaId replica, Instance instance, Batch batch, InstanceSet dependencies)
     {
         if (_committed.TryGetValue(instance, out var known))
@@ -39,7 +39,7 @@ public sealed class InstanceBook(IStateMachine machine)
     /// <summary>The committed instances that are not in the set.</summary>
     public IEnumerable<CommittedInstance> Outside(InstanceSet set)
     {
-        // As a rule the set has all but the last few; indices may also be far apart.
+        // The set usually lacks only the last few instances. If the indices are sparse, a full scan is cheaper.
         var few = _highest.Sum(highest => Math.Max(0, highest.Value - set.PrefixOf(highest.Key))) < _all.Count;
         return (few ? BeyondPrefixes(set) : _all).Where(other => !set.Contains(other.Instance));
     }

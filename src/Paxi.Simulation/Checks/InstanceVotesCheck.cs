@@ -6,8 +6,8 @@ using Paxi.Actors.Replicas;
 namespace Paxi.TestKit.Checks;
 
 /// <summary>
-/// An instance is committed only when a phase-2 quorum has durable votes for its batch in one ballot, and it depends on
-/// all that these votes depend on.
+/// Checks that an instance is committed only if a phase-2 quorum has durable votes for its batch in one ballot, and
+/// that its dependencies include those of the votes.
 /// </summary>
 /// <param name="book">Votes count in the epoch in which they were given.</param>
 public sealed class InstanceVotesCheck(EpochBook book) : Check

@@ -40,7 +40,7 @@ public sealed class MonotonicReadsCheck(StoreModel model) : Check
 
         if (model.ResultsOf(answer.Body) is [var only])
         {
-            // More than one: equal commands (deletes), and which of them this was is not known.
+            // Several results would mean identical commands (deletes), which cannot be told apart.
             foreach (var result in only)
             {
                 See(operation.Client, result.Key, result.Version, operation);

@@ -3,8 +3,8 @@ using Paxi.Actors;
 namespace Paxi.TestKit.Checks;
 
 /// <summary>
-/// Where objects go from log to log: a write finds its object with all writes before it, in whichever log they were.
-/// So no two groups serve an object at a time, and no move or snapshot loses anything.
+/// Checks, for protocols that move objects between logs, that each write sees all earlier writes of its object. This
+/// shows that no two groups serve an object at once, and that no move or snapshot loses a write.
 /// </summary>
 internal sealed class ObjectHistoryCheck : Check
 {
@@ -16,8 +16,8 @@ internal sealed class ObjectHistoryCheck : Check
     public override string Source =>
         "Lamport, Malkhi and Zhou, Vertical Paxos and Primary-Backup Replication (PODC 2009)";
 
-    /// <summary>Adds a write to the digests that travel with its objects.</summary>
-    /// <returns>The digests before.</returns>
+    /// <summary>Appends a write to the hash chain of each of its objects, which moves with the object.</summary>
+    /// <returns>The hash chains before the write.</returns>
     public static UInt128[] Extend(ReplicaExecution execution, PendingEffect write)
     {
         var found = write.Objects.Select(key => execution.Chains.GetValueOrDefault(key)).ToArray();

@@ -10,15 +10,16 @@ namespace Paxi.TestKit.Checks;
 /// </summary>
 /// <param name="Bodies">Digests of the commands' bodies.</param>
 /// <param name="First">
-/// What the first replica to execute this slot saw; equal to <paramref name="Bodies"/> where this replica is the first.
+/// The digests on the replica that executed this slot first. They equal <paramref name="Bodies"/> if that is this
+/// replica.
 /// </param>
 /// <param name="IsFirst">No replica has executed this slot before.</param>
 public sealed record SlotEffects(IReadOnlyList<UInt128> Bodies, IReadOnlyList<UInt128> First, bool IsFirst);
 
-/// <summary>What a replica's state machine holds after it was restored from a snapshot.</summary>
+/// <summary>Describes a replica's state machine after it was restored from a snapshot.</summary>
 /// <param name="Effects">A digest of every command that ever took effect in it, in their order.</param>
 /// <param name="Expected">
-/// The same of the replica that executed the slot first; null when no replica has executed the slot.
+/// That digest on the replica that executed the slot first; null when no replica has executed the slot.
 /// </param>
 /// <param name="IsFaithful">
 /// Whether the state machine, asked for a snapshot at once, writes the bytes that it was restored from.
@@ -27,8 +28,8 @@ public sealed record RestoredState(UInt128 Effects, UInt128? Expected, bool IsFa
 
 /// <summary>An operation that completed or certainly failed, as its client saw it.</summary>
 /// <param name="Operation">
-/// With its results, if it completed; its client is the session of the client's program, which may share a session of
-/// the protocol with others.
+/// The operation, with its results if it completed. Its client number identifies a logical client, which may share a
+/// protocol session with others.
 /// </param>
 /// <param name="Mode">How reads were answered.</param>
 /// <param name="Body">The digest of the command as the state machine gets it.</param>

@@ -4,14 +4,13 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.TestKit.Checks;
 
 /// <summary>
-/// As <see cref="ObservedStateMachine"/>, of a state machine that writes and reads its state in parts: it does so here
-/// too.
+/// An <see cref="ObservedStateMachine"/> for a state machine that writes and restores its snapshots in parts.
 /// </summary>
 internal sealed class ObservedPartedStateMachine(
     ExecutionLedger ledger, ReplicaExecution execution, IPartedStateMachine inner)
     : ObservedStateMachine(ledger, execution, inner), IPartedStateMachine
 {
-    /// <summary>So short that a small state too comes in several.</summary>
+    /// <summary>Small, so that even a small state is restored in several parts.</summary>
     private const int PartBytes = 1000;
 
     public long StateBytes => inner.StateBytes;
@@ -49,9 +48,7 @@ internal sealed class ObservedPartedStateMachine(
         public void Dispose() => parts.Dispose();
     }
 
-    /// <summary>
-    /// Keeps everything until the end: the ledger compares it with what the state machine writes then.
-    /// </summary>
+    /// <summary>Collects the whole snapshot, so that it can be compared with the restored state.</summary>
     private sealed class Target(Action<ReadOnlyMemory<byte>> read) : ISnapshotTarget
     {
         private readonly ArrayBufferWriter<byte> _whole = new();

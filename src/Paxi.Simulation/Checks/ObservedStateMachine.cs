@@ -15,12 +15,12 @@ internal class ObservedStateMachine(ExecutionLedger ledger, ReplicaExecution exe
 {
     public IStateMachine Inner { get; } = inner;
 
-    /// <summary>Whether the last snapshot that was read is what the state machine writes again.</summary>
+    /// <summary>Whether the state machine serialized the last restored snapshot to the same bytes.</summary>
     public bool IsFaithful { get; private set; } = true;
 
     public void Execute(ReadOnlySpan<byte> command, IBufferWriter<byte> result)
     {
-        // What cannot be executed throws and takes no effect.
+        // An invalid command throws here, and so is not recorded.
         Inner.Execute(command, result);
         if (!Inner.IsReadOnly(command))
         {
@@ -56,8 +56,8 @@ internal class ObservedStateMachine(ExecutionLedger ledger, ReplicaExecution exe
     public void ReadSnapshot(ReadOnlyMemory<byte> snapshot) => Read(snapshot, Inner.ReadSnapshot);
 
     /// <summary>Reads a snapshot with its header.</summary>
-    /// <param name="snapshot">All of it.</param>
-    /// <param name="restore">Gives the state machine its own.</param>
+    /// <param name="snapshot">The header and the state.</param>
+    /// <param name="restore">Restores the wrapped state machine from the bytes after the header.</param>
     protected void Read(ReadOnlyMemory<byte> snapshot, Action<ReadOnlyMemory<byte>> restore)
     {
         var reader = new WireReader(snapshot);
@@ -93,15 +93,15 @@ internal class ObservedStateMachine(ExecutionLedger ledger, ReplicaExecution exe
         }
         catch (InvalidCommandException) when (StoreBodies.CodeOf(command) != StoreCode.None)
         {
-            // It needs one log, and is about the store as a whole.
+            // The command needs a total order and applies to the whole store, so it has no objects.
         }
 
         return [.. keys.Select(key => key.ToString())];
     }
 
     /// <summary>
-    /// Protocols that can do without objects treat a command whose objects are not told as one of a machine that has
-    /// none.
+    /// Throws if the wrapped state machine has no objects. Protocols for which objects are optional then treat the
+    /// command as they would without this wrapper.
     /// </summary>
     public void ListObjects(ReadOnlySpan<byte> command, ICollection<ObjectKey> objects) =>
         (Inner as IObjectStateMachine ?? throw new InvalidCommandException($"{Inner.GetType().Name} has no objects"))
@@ -150,7 +150,7 @@ internal class ObservedStateMachine(ExecutionLedger ledger, ReplicaExecution exe
         IsFaithful = again.WrittenSpan.SequenceEqual(own.Span);
         if (ledger.Histories is null)
         {
-            // Objects that move come and go in the middle of a slot.
+            // This is skipped if objects move between logs, because they can arrive in the middle of a slot.
             execution.Pending.Clear();
         }
         else if (!IsFaithful)

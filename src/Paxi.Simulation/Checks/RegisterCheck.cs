@@ -9,13 +9,13 @@ namespace Paxi.TestKit.Checks;
 /// Checks that a replica never returns to an earlier version of a register, even across a restart. A client may get a
 /// version only if a quorum has it or a later one on disk, and a deletion may be forgotten only if all voters had it.
 /// </summary>
-/// <param name="book">Who votes, and by which quorums.</param>
+/// <param name="book">The voters and quorums of each epoch.</param>
 /// <param name="isLinearizable">If false, replies may come from any replica and are not checked.</param>
 public sealed class RegisterCheck(EpochBook book, bool isLinearizable) : Check
 {
     private readonly HashSet<ReplicaId> _lost = [];
 
-    /// <summary>Each time that a replica began anew: the epoch in which, and what it had had until then.</summary>
+    /// <summary>For each time that a replica's state was reset, the epoch and the versions that it held.</summary>
     private readonly Dictionary<ReplicaId, List<(long Epoch, SortedDictionary<string, RegisterVersion> Held)>>
         _before = [];
     private readonly SortedDictionary<string, SortedDictionary<ReplicaId, RegisterVersion>> _held =

@@ -9,7 +9,7 @@ namespace Paxi.TestKit.Checks;
 /// Checks that once writes have stopped, the owners of each register converge to the same versions, and that no other
 /// replica holds any if registers are partitioned. The run calls it at its end.
 /// </summary>
-/// <param name="book">Who votes, and which registers have places of their own.</param>
+/// <param name="book">The voters, and the registers that have their own replica sets.</param>
 public sealed class ReplicasConvergeCheck(EpochBook book) : Check
 {
     private readonly SortedDictionary<string, SortedDictionary<ReplicaId, RegisterVersion[]>> _held =
@@ -41,7 +41,7 @@ public sealed class ReplicasConvergeCheck(EpochBook book) : Check
     public override void Spreads(ReplicaId replica, Spread spread) =>
         _newest = book.EpochOf(replica) >= _newest.Epoch ? (book.EpochOf(replica), spread) : _newest;
 
-    /// <summary>Who is to hold it in the newest epoch.</summary>
+    /// <summary>The replicas that should hold the register in the newest epoch.</summary>
     internal IReadOnlyCollection<ReplicaId> OwnersOf(string register) =>
         _newest.Epoch == book.Newest.Number && _newest.Spread is { } spread
             ? spread.OwnersOf(register)
@@ -50,7 +50,7 @@ public sealed class ReplicasConvergeCheck(EpochBook book) : Check
     internal RegisterVersion[] HeldBy(ReplicaId replica, string register) =>
         _held.GetValueOrDefault(register)?.GetValueOrDefault(replica) ?? [];
 
-    /// <summary>A register of which two voters hold different versions, in one line; null when there is none.</summary>
+    /// <summary>Describes a register on which the replicas have not converged, or returns null.</summary>
     /// <param name="broken">Voters that do not count.</param>
     public string? FindDifference(IReadOnlyCollection<ReplicaId> broken)
     {
@@ -74,7 +74,7 @@ public sealed class ReplicasConvergeCheck(EpochBook book) : Check
                 first ??= (voter, held);
             }
 
-            // For an owner that stays away others keep what they have.
+            // While an owner is down, other replicas may keep their copies for it.
             if (_newest.Spread is not null && !owners.Any(broken.Contains)
                 && replicas.Keys.Except(owners).Except(broken).Where(other => replicas[other].Length > 0).ToArray()
                     is [var stray, ..])
@@ -87,7 +87,7 @@ public sealed class ReplicasConvergeCheck(EpochBook book) : Check
         return null;
     }
 
-    /// <summary>The replicas did not come to that.</summary>
+    /// <summary>Reports that the replicas did not converge.</summary>
     public void Fail(string message) => Violate(message);
 
     private static string Show(RegisterVersion[] versions) =>

@@ -10,7 +10,7 @@ namespace Paxi.TestKit.Checks;
 /// the mode <see cref="ReadMode.Any"/> are not checked.
 /// </summary>
 /// <param name="guarantee">The guarantee to check.</param>
-/// <param name="order">Shared by the checks of a run: one client's reads tell what another one's mean.</param>
+/// <param name="order">The order of versions inferred from all clients' reads. A run's checks share it.</param>
 /// <param name="model">Knows what the clients issued.</param>
 public sealed class SessionCheck(SessionGuarantees guarantee, VersionOrder order, StoreModel model) : Check
 {
