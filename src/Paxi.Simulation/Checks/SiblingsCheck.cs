@@ -9,8 +9,8 @@ namespace Paxi.TestKit.Checks;
 /// and reaches its owners. The check does not trust the protocol's version vectors. A write with a context replaces
 /// what readers were shown with that context, a plain write replaces all lower versions, and replacement is transitive.
 /// </summary>
-/// <param name="book">Who votes.</param>
-/// <param name="placed">Knows the owners, and what each replica has told since its last start.</param>
+/// <param name="book">The voters of each epoch.</param>
+/// <param name="placed">Tracks the owners, and the versions that each replica has reported since it started.</param>
 public sealed class SiblingsCheck(EpochBook book, ReplicasConvergeCheck placed) : Check
 {
     private readonly SortedDictionary<string, Register> _registers = new(StringComparer.Ordinal);
@@ -80,7 +80,7 @@ public sealed class SiblingsCheck(EpochBook book, ReplicasConvergeCheck placed) 
         known.Held[replica] = [.. siblings];
         known.EverHeld.UnionWith(siblings.Select(sibling => (replica, sibling)));
 
-        // Who drops a register has handed it to others.
+        // A replica that drops a register must have handed it off to other replicas.
         var rest = siblings.Count > 0 ? siblings : known.Held.Values.SelectMany(static held => held).Concat(known.Lost);
         foreach (var gone in before.Where(version => !known.Cover(rest, version)))
         {
@@ -112,8 +112,8 @@ public sealed class SiblingsCheck(EpochBook book, ReplicasConvergeCheck placed) 
         }
     }
 
-    /// <summary>An acknowledged version that an owner lacks, in one line; null when there is none.</summary>
-    /// <param name="broken">They do not count, nor does what only they have, or only disks had that are lost.</param>
+    /// <summary>Describes an acknowledged version that an owner lacks, or returns null.</summary>
+    /// <param name="broken">Exempt replicas. Versions that only they or lost disks had are ignored.</param>
     public string? FindMissing(IReadOnlyCollection<ReplicaId> broken)
     {
         foreach (var (register, known) in _registers)
@@ -137,10 +137,10 @@ public sealed class SiblingsCheck(EpochBook book, ReplicasConvergeCheck placed) 
         return null;
     }
 
-    /// <summary>A client sends the command of that digest, which writes this value; null deletes.</summary>
+    /// <summary>Records the value that the command with this digest writes; null for a delete.</summary>
     internal void Issue(UInt128 body, string? value) => _issued[body] = value;
 
-    /// <summary>A client has read these values with that context.</summary>
+    /// <summary>Checks that the values which a client read match the versions shown with that context.</summary>
     internal void Read(string register, string?[] values, string context)
     {
         var known = Find(register);
@@ -153,7 +153,7 @@ public sealed class SiblingsCheck(EpochBook book, ReplicasConvergeCheck placed) 
         }
     }
 
-    /// <summary>What a client has written in the latest version that these owners hold.</summary>
+    /// <summary>The value of the latest version that these owners hold.</summary>
     internal string? LatestValue(string register, IEnumerable<ReplicaId> owners) =>
         Find(register).Values.GetValueOrDefault(
             owners.SelectMany(owner => placed.HeldBy(owner, register)).DefaultIfEmpty().Max());
@@ -161,7 +161,7 @@ public sealed class SiblingsCheck(EpochBook book, ReplicasConvergeCheck placed) 
     private Register Find(string register) =>
         _registers.TryGetValue(register, out var known) ? known : _registers[register] = new Register();
 
-    /// <summary>All versions up to the floor, and these.</summary>
+    /// <summary>A causal past: all versions up to the floor, plus the listed ones.</summary>
     private sealed record Past(RegisterVersion Floor, ImmutableHashSet<RegisterVersion> Versions)
     {
         public static readonly Past None = new(default, []);
@@ -177,8 +177,8 @@ public sealed class SiblingsCheck(EpochBook book, ReplicasConvergeCheck placed) 
         public Dictionary<RegisterVersion, Past> Pasts { get; } = [];
 
         /// <summary>
-        /// Writes with a context that no disk has had, and in which start of their coordinator they were given. Nobody
-        /// hears of one before its sync, so after a crash its version is free.
+        /// The writes with a context that are on no disk yet, with their coordinator's start count. Such a write is not
+        /// sent before it is synced, so its version may be reused after a crash.
         /// </summary>
         public Dictionary<RegisterVersion, int> OnlyInMemory { get; } = [];
 
@@ -188,7 +188,7 @@ public sealed class SiblingsCheck(EpochBook book, ReplicasConvergeCheck placed) 
 
         public List<(string Context, RegisterVersion[] Versions)> Shown { get; } = [];
 
-        /// <summary>Stays across restarts.</summary>
+        /// <summary>The versions on each replica's disk. A restart does not clear them.</summary>
         public Dictionary<ReplicaId, RegisterVersion[]> Held { get; } = [];
 
         public HashSet<(ReplicaId Replica, RegisterVersion Version)> EverHeld { get; } = [];

@@ -2,7 +2,7 @@ using Paxi.TestKit.Histories;
 
 namespace Paxi.TestKit.Checks;
 
-/// <summary>What a write of the model did.</summary>
+/// <summary>The result of one operation in the <see cref="StoreModel"/>.</summary>
 /// <param name="Found">The value before it; null for absent.</param>
 /// <param name="Swapped">For a compare-and-set: whether it wrote.</param>
 /// <param name="Key">The key.</param>
@@ -25,7 +25,7 @@ public sealed class StoreModel
     /// <summary>The number of unknown commands: those that took effect although no client issued them.</summary>
     public long Strangers { get; private set; }
 
-    /// <summary>A client is about to issue the operation, whose command has that digest.</summary>
+    /// <summary>Records an operation that a client is about to send, by the digest of its command.</summary>
     public void Issue(UInt128 body, Operation operation)
     {
         _issued[body] = operation;
@@ -42,7 +42,7 @@ public sealed class StoreModel
         }
     }
 
-    /// <summary>A client is about to issue a command that is none of the store's.</summary>
+    /// <summary>Records a command that the model does not execute, so it does not count as unknown.</summary>
     internal void IssueOther(UInt128 body) => _others.Add(body);
 
     /// <summary>Whether a client ever issued a write of that value to that key.</summary>
@@ -51,7 +51,7 @@ public sealed class StoreModel
     /// <summary>Whether a client ever issued a deletion of that key.</summary>
     public bool WasDeleted(string key) => _deleted.Contains(key);
 
-    /// <summary>The command takes effect.</summary>
+    /// <summary>Executes the command with this digest in the model.</summary>
     public void Apply(UInt128 body)
     {
         if (!_issued.TryGetValue(body, out var operation))

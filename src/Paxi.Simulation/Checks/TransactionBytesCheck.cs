@@ -13,7 +13,7 @@ public sealed class TransactionBytesCheck : Check
     /// <summary>The states before, the states after, and the command twice.</summary>
     private const int Copies = 4;
 
-    /// <summary>For the names of objects and places.</summary>
+    /// <summary>An allowance for the object names and log positions in each slot.</summary>
     private const int BytesPerSlot = 256;
 
     private readonly HashSet<(string Log, long Slot)> _counted = [];

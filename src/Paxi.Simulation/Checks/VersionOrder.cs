@@ -10,9 +10,9 @@ public sealed class VersionOrder
 {
     private readonly Dictionary<(string Key, string Value), Dictionary<string, Operation>> _later = [];
 
-    /// <summary>A client saw the one, and then this.</summary>
-    /// <param name="read">Found the later one.</param>
-    /// <returns>The read by which it is the earlier one; null when nothing speaks against it.</returns>
+    /// <summary>Records that a client saw one value, and afterwards read another.</summary>
+    /// <param name="read">The read that returned the later value.</param>
+    /// <returns>A read that implies the opposite order, or null if there is none.</returns>
     public Operation? Add(string earlier, Operation read)
     {
         var later = read.Result!;

@@ -70,6 +70,6 @@ public sealed record ClusterOptions
     /// <summary>Creates additional checks for each cluster.</summary>
     public Func<IEnumerable<Checks.Check>>? MoreChecks { get; init; }
 
-    /// <summary>Puts something around each key-value store: a planted bug.</summary>
+    /// <summary>Wraps each key-value store, so that a test can plant a bug.</summary>
     internal Func<KeyValueStore, IStateMachine>? WrapStore { get; init; }
 }

@@ -27,7 +27,7 @@ public sealed class Coverage
     /// <summary>Slots that some replica executed.</summary>
     public long Slots { get; set; }
 
-    /// <summary>Slots of them without a command.</summary>
+    /// <summary>Executed slots that had no command.</summary>
     public long NoOps { get; set; }
 
     /// <summary>
@@ -67,7 +67,7 @@ public sealed class Coverage
         set => _others[name] = value;
     }
 
-    /// <summary>Adds what another run went through.</summary>
+    /// <summary>Adds the counters of another run.</summary>
     public void Add(Coverage other)
     {
         foreach (var (name, value) in other._others)
@@ -86,7 +86,7 @@ public sealed class Coverage
         SnapshotsFromPeers += other.SnapshotsFromPeers;
     }
 
-    /// <summary>Those that are counted at every step, and so have no entry to look up.</summary>
+    /// <summary>The frequently updated counters, which are properties to avoid a dictionary lookup.</summary>
     private IEnumerable<(string Name, long Value)> Steps() => new[]
     {
         ("elections", Elections), ("promises", Promises), ("votes", Votes), ("decisions", Decisions), ("slots", Slots),
@@ -108,7 +108,7 @@ public sealed class Coverage
         }
     }
 
-    /// <summary>Reads off what the world counted.</summary>
+    /// <summary>Copies the counters of the network, the disks and the fault injector.</summary>
     internal void Take(
         SimulatedCluster cluster, long momentsMet, long rivalsWon, IReadOnlyDictionary<string, long> faults)
     {

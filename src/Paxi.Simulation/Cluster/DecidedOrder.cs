@@ -12,7 +12,7 @@ public sealed class DecidedOrder
     private readonly Dictionary<UInt128, List<int>> _issued = [];
     private readonly List<(UInt128 Body, long Time)> _effects = [];
 
-    /// <summary>An operation of the history, by its number there, is the command of that digest.</summary>
+    /// <summary>Associates an operation's index in the history with the digest of its command.</summary>
     public void Issue(int operation, UInt128 body)
     {
         if (!_issued.TryGetValue(body, out var operations))
@@ -23,7 +23,7 @@ public sealed class DecidedOrder
         operations.Add(operation);
     }
 
-    /// <summary>The command takes effect for the first time at any replica.</summary>
+    /// <summary>Records that a command takes effect for the first time at any replica.</summary>
     /// <param name="body">Its digest.</param>
     /// <param name="time">In the time of the history.</param>
     public void TakeEffect(UInt128 body, long time) => _effects.Add((body, time));
@@ -52,9 +52,9 @@ public sealed class DecidedOrder
     private static bool IsRead(Operation operation) => PartsOf(operation).All(part => part.Kind == OperationKind.Get);
 
     /// <summary>
-    /// The operations that took effect. Equal commands (deletes of a key) are told apart by their answers and their
-    /// times: of those that fit, one that says what it found before one that does not (an absent value says nothing,
-    /// and fits everywhere), and then the one that ends first.
+    /// Returns the operations that took effect, in order. Identical commands (deletes of a key) are matched by their
+    /// results and times. Among those that fit, one with a previous value is preferred, because a null result fits
+    /// everywhere. Ties go to the one that ended first.
     /// </summary>
     private List<int> Writes(IReadOnlyList<Operation> operations)
     {
@@ -99,7 +99,7 @@ public sealed class DecidedOrder
         return Replay(part, operation);
     }
 
-    /// <summary>Does the operation to the store; whether its answers, if it has any, are those that it finds.</summary>
+    /// <summary>Applies the operation, and returns whether its recorded results, if any, match.</summary>
     private static bool Replay(Dictionary<string, string?> store, Operation operation)
     {
         var agrees = true;
@@ -112,8 +112,8 @@ public sealed class DecidedOrder
     }
 
     /// <summary>
-    /// The proof: every completed operation is in the order once, real time is kept, and the answers are those of the
-    /// replay.
+    /// Verifies the linearization: it has every completed operation once, respects real time, and reproduces every
+    /// result.
     /// </summary>
     private static bool Holds(IReadOnlyList<Operation> operations, IReadOnlyList<int> order)
     {
@@ -158,7 +158,7 @@ public sealed class DecidedOrder
 }
 
 /// <summary>
-/// Finds for each read the earliest place between the writes that real time allows and where it finds what it returned.
+/// Places each read at the earliest position among the writes that respects real time and gives its result.
 /// </summary>
 internal sealed class ReadPlacement
 {
@@ -303,7 +303,7 @@ internal sealed class ReadPlacement
 
         if (versions.Count > 0 && versions[^1].From == place)
         {
-            // A transaction that writes a key twice: what is between is seen by nobody.
+            // A transaction wrote the key twice, and no reader can see the intermediate value.
             versions.RemoveAt(versions.Count - 1);
         }
 

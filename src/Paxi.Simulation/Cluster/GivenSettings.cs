@@ -9,8 +9,8 @@ namespace Paxi.TestKit.Simulation;
 /// <summary>Implements <c>--set</c>: settings that override the randomly generated ones.</summary>
 internal static class GivenSettings
 {
-    /// <summary>To be put behind the settings of a plan, where the later of two counts.</summary>
-    /// <exception cref="GivenSettingsException">It is no HOCON, or has a key or a value that there is not.</exception>
+    /// <summary>Validates the settings and returns lines to append to a plan's, which they override.</summary>
+    /// <exception cref="GivenSettingsException">The text is not HOCON, or has an invalid key or value.</exception>
     public static string Lines(string given)
     {
         if (string.IsNullOrWhiteSpace(given))
@@ -22,7 +22,7 @@ internal static class GivenSettings
         SettingFault? fault;
         try
         {
-            // Behind another key, as it will be: braces around it all would not do there.
+            // Parse the text after another key, as it will be used, because enclosing braces are invalid there.
             var written = ConfigurationFactory.ParseString($"thrifty = off\n{lines}").Root.GetObject();
             fault = SettingsCheck.FindFault(written, Reference.Section().Root.GetObject(), "");
         }
@@ -35,12 +35,12 @@ internal static class GivenSettings
         return fault is null ? lines : throw new GivenSettingsException($"--set: {fault.Message}");
     }
 
-    /// <summary>Whether replicas would start with these settings.</summary>
-    /// <param name="protocol">It has the last word.</param>
-    /// <param name="sizes">The replicas of each zone.</param>
-    /// <param name="settings">Empty is right.</param>
+    /// <summary>Checks that replicas would start with these settings.</summary>
+    /// <param name="protocol">The protocol, which validates its own settings.</param>
+    /// <param name="sizes">The number of replicas in each zone.</param>
+    /// <param name="settings">HOCON. An empty text is valid.</param>
     /// <param name="generatedBy">The seed that generated the other settings, if any.</param>
-    /// <exception cref="GivenSettingsException">They would not.</exception>
+    /// <exception cref="GivenSettingsException">The settings are invalid.</exception>
     public static void Check(IProtocol protocol, ImmutableArray<int> sizes, string settings, ulong? generatedBy = null)
     {
         if (settings.Length == 0)

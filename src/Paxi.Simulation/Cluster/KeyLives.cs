@@ -7,8 +7,8 @@ using Paxi.TestKit.Simulation;
 namespace Paxi.Simulation.Cluster;
 
 /// <summary>
-/// Follows the keys that epochs erase. The log of such a key starts again, so the checks of logs see it under a new
-/// name, such as <c>k1#2</c>. The checks of what clients see continue across an erasure.
+/// Tracks and checks sweeps, in which a new epoch erases deleted keys. The log of an erased key starts again, so the
+/// log checks see it under a new name, such as <c>k1#2</c>. The checks of client results continue across it.
 /// </summary>
 internal sealed class KeyLives(SimulatedCluster cluster)
 {
@@ -62,7 +62,7 @@ internal sealed class KeyLives(SimulatedCluster cluster)
             replica, _committed.Where(one => one > applied && one <= swept).SelectMany(one => _proposed[one]));
     }
 
-    /// <summary>A replica in that epoch is the first to execute a slot of the key.</summary>
+    /// <summary>Checks that no slot is first executed in an epoch before the one that erased its key.</summary>
     public void OnFirstExecuted(string key, long slot, long epoch)
     {
         if (_erasedIn.TryGetValue(key, out var epochs) && epochs[^1] > epoch)

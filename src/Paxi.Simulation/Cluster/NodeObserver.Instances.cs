@@ -5,7 +5,7 @@ using Paxi.TestKit.Checks;
 
 namespace Paxi.TestKit.Simulation;
 
-/// <content>Of protocols that order instances, and of registers with siblings.</content>
+/// <content>Passes the steps of instances (as in EPaxos) and of multi-version registers to the checks.</content>
 internal sealed partial class NodeObserver
 {
     public void Holds(ReplicaId replica, string register, IReadOnlyCollection<RegisterVersion> siblings)

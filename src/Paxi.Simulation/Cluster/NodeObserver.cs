@@ -19,7 +19,7 @@ internal sealed partial class NodeObserver(SimulatedCluster cluster, SimulatedSy
     /// <summary>The check that only a replica whose disk was copied is taken for stale or diverged.</summary>
     private const string NoFalseAlarm = "no false divergence";
 
-    /// <summary>In the trace; the others are moments.</summary>
+    /// <summary>The trace tag of a new epoch. The other tags are values of <see cref="Moment"/>.</summary>
     private const ulong EpochRecord = 63;
 
     private static readonly TimeSpan Late = TimeSpan.FromMilliseconds(500);
@@ -194,7 +194,7 @@ internal sealed partial class NodeObserver(SimulatedCluster cluster, SimulatedSy
     }
 
     /// <summary>
-    /// Who executes a slot first has proposed it, nearly always, and goes on with the transaction from there.
+    /// Reports a transaction step at the replica that executed its slot first, which is nearly always its coordinator.
     /// </summary>
     private void ReportShare(ReplicaId replica, SlotShare share)
     {

@@ -22,7 +22,7 @@ internal sealed class RecordCorruptor(SimulatedCluster cluster)
     /// <summary>Whether all other members must have a record, because any of them may be the one that stays.</summary>
     public bool NeedsAllCopies { get; set; }
 
-    /// <summary>Whose disk was damaged; null before the first time.</summary>
+    /// <summary>The replica whose disk was damaged, or null if there is none yet.</summary>
     public ReplicaId? Victim { get; private set; }
 
     /// <summary>

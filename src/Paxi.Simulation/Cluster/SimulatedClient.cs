@@ -20,10 +20,7 @@ namespace Paxi.TestKit.Simulation;
 /// </summary>
 public sealed class SimulatedClient
 {
-    /// <summary>
-    /// Numbers of the history's clients that are chosen here, not by the caller: this client's number times this, and
-    /// on.
-    /// </summary>
+    /// <summary>Client numbers that this class assigns in the history start at its own number times this.</summary>
     private const long Numbers = 100_000;
 
     private readonly SimulatedCluster _cluster;
@@ -59,7 +56,7 @@ public sealed class SimulatedClient
     /// <param name="command">Any command.</param>
     /// <param name="answered">Called once, on the world's thread.</param>
     /// <param name="session">
-    /// The client's number in the history, which has one command under way at most; null takes a free one.
+    /// The client number in the history, which may have one command in flight. Null picks a free one.
     /// </param>
     public void Send(Command command, Action<Reply> answered, long? session = null)
     {
@@ -73,7 +70,7 @@ public sealed class SimulatedClient
         }
     }
 
-    /// <summary>The same; a conditional that means the same goes in the command's place.</summary>
+    /// <summary>Records a command and sends it, or sends the equivalent conditional if one is given.</summary>
     internal void Send(Command command, Conditional? conditional, Action<Reply> answered, long? session)
     {
         var body = Digest(conditional ?? command, isMarked: conditional is not null
@@ -152,7 +149,7 @@ public sealed class SimulatedClient
         return reply ?? throw new TimeoutException($"{command} has no answer at {_cluster.World.Now}");
     }
 
-    /// <summary>The checks must know each command, so the client actor is not left to make them.</summary>
+    /// <summary>Sends a write's steps here instead of in the client actor, so the checks see each one.</summary>
     private void SendSteps(ExpiringWrite write, Action<Reply> answered, long? session) => Send(write.Next, null, step =>
     {
         if (write.OnReply(step) is not { } reply)
@@ -189,7 +186,7 @@ public sealed class SimulatedClient
         }
     }
 
-    /// <param name="isMarked">Whether it takes effect with the mark of a gateway.</param>
+    /// <param name="isMarked">Whether the gateway marks the command before it is executed.</param>
     private UInt128 Digest(Command command, bool isMarked)
     {
         _body.Clear();
@@ -201,7 +198,7 @@ public sealed class SimulatedClient
     }
 }
 
-/// <summary>Commands as a history shows them, and back.</summary>
+/// <summary>Converts commands and their replies to the operations of a history.</summary>
 internal static class HistoryCommands
 {
     /// <summary>

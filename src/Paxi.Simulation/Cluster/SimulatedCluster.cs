@@ -220,7 +220,7 @@ public sealed class SimulatedCluster : IDisposable
     /// </summary>
     public ReplicaId? LeaderOf(string log) => _leaders.TryGetValue(log, out var leader) ? leader.Replica : null;
 
-    /// <summary>With which <see cref="LeaderOf"/> has won.</summary>
+    /// <summary>The ballot with which <see cref="LeaderOf"/> won.</summary>
     internal Ballot BallotOf(string log) => _leaders.GetValueOrDefault(log).Ballot;
 
     /// <summary>Called at each step that a replica reports, before it goes on.</summary>
@@ -297,7 +297,7 @@ public sealed class SimulatedCluster : IDisposable
     }
 
     /// <summary>Asks a replica to change the members.</summary>
-    /// <returns>Gets the answer when it comes.</returns>
+    /// <returns>A list that receives the result when it arrives.</returns>
     public IReadOnlyList<ChangeEnded> ChangeMembers(
         ReplicaId at, IReadOnlyList<ReplicaId> add, IReadOnlyList<ReplicaId> remove)
     {
@@ -309,7 +309,7 @@ public sealed class SimulatedCluster : IDisposable
     }
 
     /// <summary>Asks a replica to change the placement rules.</summary>
-    /// <returns>Gets the answer when it comes.</returns>
+    /// <returns>A list that receives the result when it arrives.</returns>
     public IReadOnlyList<ChangeEnded> ChangePlacement(ReplicaId at, Placement placement)
     {
         var answers = new List<ChangeEnded>();
@@ -331,7 +331,7 @@ public sealed class SimulatedCluster : IDisposable
     /// <summary>Asks a running replica to transfer its leadership.</summary>
     /// <param name="at">The leader.</param>
     /// <param name="target">The next leader; null for the best voter that is caught up.</param>
-    /// <returns>Gets the result when it comes.</returns>
+    /// <returns>A list that receives the result when it arrives.</returns>
     public IReadOnlyList<TransferResult> TransferLeadership(ReplicaId at, ReplicaId? target)
     {
         var results = new List<TransferResult>();
@@ -406,8 +406,8 @@ public sealed class SimulatedCluster : IDisposable
 
     /// <summary>Adds a client: a real client actor on its own machine.</summary>
     /// <param name="replicas">The replicas that it may contact, in order, or null for all.</param>
-    /// <param name="adjust">Changes what the settings say of clients.</param>
-    /// <param name="zone">Where it is.</param>
+    /// <param name="adjust">Changes the client's settings.</param>
+    /// <param name="zone">The client's zone.</param>
     public SimulatedClient AddClient(
         IEnumerable<ReplicaId>? replicas = null,
         Func<Actors.Clients.ClientSettings, Actors.Clients.ClientSettings>? adjust = null,
@@ -576,7 +576,7 @@ public sealed class SimulatedCluster : IDisposable
         }
     }
 
-    /// <summary>What a gateway makes or marks, no client has issued.</summary>
+    /// <summary>Registers a command that a gateway created or marked, because no client issued it.</summary>
     private void NoteGatewayCommand(UInt128 digest, byte[] body)
     {
         if (_options.StateMachine is null

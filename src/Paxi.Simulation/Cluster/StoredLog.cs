@@ -7,16 +7,16 @@ using Paxi.TestKit.World;
 namespace Paxi.TestKit.Simulation;
 
 /// <summary>
-/// What a disk holds of one log, in the layout of <see cref="LogJournal"/> and <see cref="SnapshotJournal"/>.
+/// Reads one log from a simulated disk, in the layout of <see cref="LogJournal"/> and <see cref="SnapshotJournal"/>.
 /// </summary>
-/// <param name="Disk">Is read as it was written, damaged or not.</param>
-/// <param name="Prefix">Of all keys: the group's byte where a replica has several logs, and else empty.</param>
+/// <param name="Disk">The disk. Its records are read as they were written, even if they were corrupted.</param>
+/// <param name="Prefix">The prefix of all keys: the group's byte if a replica has several logs, else empty.</param>
 internal sealed record StoredLog(SimulatedDisk Disk, byte[] Prefix)
 {
     private const int HeaderBytes = (3 * sizeof(long)) + sizeof(int) + SnapshotHeader.HashBytes;
     private const int LogHashBytes = 2 * sizeof(long);
 
-    /// <summary>The slot of the snapshot that counts; 0 if there is none.</summary>
+    /// <summary>The slot of the current snapshot; 0 if there is none.</summary>
     public long Snapshot => Of(LogJournal.StateTable).Where(IsHeader)
         .Select(static row => BinaryPrimitives.ReadInt64LittleEndian(row.Value)).FirstOrDefault();
 
@@ -24,7 +24,7 @@ internal sealed record StoredLog(SimulatedDisk Disk, byte[] Prefix)
     public IEnumerable<(byte[] Key, long Slot)> Parts => Of(SnapshotJournal.SnapshotTable)
         .Where(static row => row.Value.Length > 0).Select(row => (row.Key, SlotOf(row.Key)));
 
-    /// <summary>The votes, each with the slot up to which it knows the log to be decided.</summary>
+    /// <summary>The stored votes, each with the commit index that was written with it.</summary>
     public IEnumerable<(byte[] Key, long Slot, long Commit)> Votes => Of(LogJournal.LogTable)
         .Select(row => (row.Key, SlotOf(row.Key), new WireReader(row.Value.AsMemory(sizeof(ulong))).VarInt()));
 

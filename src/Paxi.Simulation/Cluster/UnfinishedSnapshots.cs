@@ -10,7 +10,7 @@ internal static class UnfinishedSnapshots
     /// <summary>One that the replica writes, and one that it downloads.</summary>
     private const int MaxCount = 2;
 
-    /// <summary>Reports a violation if the node's disk has more of them.</summary>
+    /// <summary>Reports a violation if the node's disk has too many unfinished snapshots.</summary>
     public static void Check(SimulatedCluster cluster, SimulatedNode node)
     {
         // A replica that never completes a snapshot has no header; the other disks show which logs there are.

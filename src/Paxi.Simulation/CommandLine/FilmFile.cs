@@ -4,13 +4,13 @@ using Paxi.TestKit.Simulation;
 namespace Paxi.TestKit.Film;
 
 /// <summary>
-/// What <c>--film FILE</c> does: runs one seed again, the first that failed or else the first, and films it.
+/// Implements <c>--film FILE</c>: reruns the first failed seed, or else the first seed, and writes an animated replay.
 /// </summary>
 internal static class FilmFile
 {
-    /// <param name="options">With a <see cref="SimulateOptions.FilmFile"/>.</param>
+    /// <param name="options">The options, in which <see cref="SimulateOptions.FilmFile"/> must be set.</param>
     /// <param name="protocol">The protocol of those options.</param>
-    /// <param name="shortened">The first failure as the report has shown it; null when no seed failed.</param>
+    /// <param name="shortened">The first failure after shrinking; null if no seed failed.</param>
     /// <param name="output">Receives a line that names the recorded run.</param>
     /// <param name="error">Receives the error if the file cannot be written.</param>
     /// <returns>Whether the file was written.</returns>

@@ -22,11 +22,9 @@ public static class SimulateCommand
 
     /// <summary>Runs the seeds.</summary>
     /// <param name="options">What to run.</param>
-    /// <param name="find">
-    /// The protocol of that name; throws <see cref="ArgumentException"/> with one line when there is none.
-    /// </param>
-    /// <param name="output">For the verdict.</param>
-    /// <param name="error">For what is wrong with the options, in one line.</param>
+    /// <param name="find">Finds a protocol by name, or throws <see cref="ArgumentException"/>.</param>
+    /// <param name="output">Receives the results.</param>
+    /// <param name="error">Receives a one-line error if the options are invalid.</param>
     /// <param name="progress">Called after each seed, on the thread that ran it.</param>
     /// <param name="cancellation">Stops after the running seeds. The results so far are reported as undecided.</param>
     /// <returns>The exit status.</returns>
@@ -120,7 +118,7 @@ public static class SimulateCommand
             }
         }
 
-        // Threads of our own: a world belongs to one thread from its first to its last step.
+        // Use dedicated threads, because a simulated world must stay on one thread.
         var threads = new Thread[Math.Min(
             count, options.Parallelism > 0 ? options.Parallelism : Environment.ProcessorCount)];
         for (var index = 0; index < threads.Length; index++)

@@ -32,7 +32,7 @@ public sealed record SimulateOptions
 
     public int Clients { get; init; } = 16;
 
-    /// <summary><c>none</c>, <c>swarm</c>, or names of families with commas between.</summary>
+    /// <summary><c>none</c>, <c>swarm</c>, or a comma-separated list of fault families.</summary>
     public string Faults { get; init; } = "swarm";
 
     /// <summary><c>keys</c>, <c>store</c>, <c>scans</c> or <c>locks</c>: a <see cref="WorkloadKind"/>.</summary>
@@ -61,11 +61,11 @@ public sealed record SimulateOptions
     /// <summary>The wall-clock time for shrinking one failure. Only the first few failures are shrunk.</summary>
     public TimeSpan ShrinkTime { get; init; } = TimeSpan.FromSeconds(20);
 
-    /// <summary>The command that the line which repeats a failure begins with.</summary>
+    /// <summary>The program name in the printed command that reproduces a failure.</summary>
     public string Program { get; init; } = "paxi";
 
-    /// <summary>A range as in <c>--seeds 1..100</c>, or one seed.</summary>
-    /// <exception cref="ArgumentException">It is no range; one line.</exception>
+    /// <summary>Parses a range as in <c>--seeds 1..100</c>, or a single seed.</summary>
+    /// <exception cref="ArgumentException">The text is not a valid range.</exception>
     public static (ulong First, ulong Last) ParseSeeds(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -125,7 +125,7 @@ public sealed record SimulateOptions
 
     private string Set => Settings.Length == 0 ? "" : $" --set {Quote(Settings)}";
 
-    /// <summary>In the quotes of a shell.</summary>
+    /// <summary>Quotes the text for a POSIX shell.</summary>
     private static string Quote(string text) => $"'{text.Replace("'", @"'\''", StringComparison.Ordinal)}'";
 }
 

@@ -14,7 +14,7 @@ namespace Paxi.TestKit.Simulation;
 /// <summary>Writes the results of a simulation as text and as JSON.</summary>
 internal sealed class SimulateReport(SimulateOptions options, SimulateTally tally, TimeSpan wall)
 {
-    /// <summary>This many failures are shortened; of the others the seed and the violation are shown.</summary>
+    /// <summary>The most failures to shrink. The others show only their seed and violation.</summary>
     private const int MaxShortened = 3;
 
     private const int MaxListed = 50;
@@ -106,7 +106,7 @@ internal sealed class SimulateReport(SimulateOptions options, SimulateTally tall
         return Encoding.UTF8.GetString(buffer.WrittenSpan);
     }
 
-    /// <summary>What it means to be not linearizable, by the first seed that shows it.</summary>
+    /// <summary>Shows the first non-linearizable history of a protocol that allows them, as an example.</summary>
     private void WriteAnomaly(TextWriter output)
     {
         var limits = new CheckLimits { Configurations = 200_000, Time = TimeSpan.FromSeconds(5), Parallelism = 1 };

@@ -9,10 +9,10 @@ namespace Paxi.TestKit.Simulation;
 /// </summary>
 internal sealed class SimulateTally(ulong first, int count)
 {
-    /// <summary>A fault that was planned in this many runs and never happened is worth a word.</summary>
+    /// <summary>A fault that was planned in this many runs and never occurred is reported.</summary>
     private const int Enough = 20;
 
-    /// <summary>An anomaly is looked for in so many seeds.</summary>
+    /// <summary>The number of seeds that are searched for an example of a non-linearizable history.</summary>
     private const ulong Searched = 20;
 
     private readonly Lock _lock = new();
@@ -46,10 +46,10 @@ internal sealed class SimulateTally(ulong first, int count)
 
     public Coverage Coverage { get; } = new();
 
-    /// <summary>By seed.</summary>
+    /// <summary>The reports of the failed runs, by seed.</summary>
     public IReadOnlyDictionary<ulong, RunReport> Failed => _failed;
 
-    /// <summary>By seed, with the reason.</summary>
+    /// <summary>The reason for each undecided run, by seed.</summary>
     public IReadOnlyDictionary<ulong, string> Undecided => _undecided;
 
     public int Passed => Done - _failed.Count - _undecided.Count;
@@ -103,7 +103,7 @@ internal sealed class SimulateTally(ulong first, int count)
         return hash.ToString();
     }
 
-    /// <summary>Families that many plans had and that never did anything.</summary>
+    /// <summary>The fault families that many runs planned but that never occurred.</summary>
     public IReadOnlyList<string> NeverExercised()
     {
         var missing = new List<string>();

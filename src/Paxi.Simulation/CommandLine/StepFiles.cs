@@ -4,7 +4,7 @@ using Paxi.Actors.Replicas;
 
 namespace Paxi.TestKit.Simulation;
 
-/// <summary>What <c>--steps DIR</c> does: a file <c>ALGORITHM-SEED.jsonl</c> for each run.</summary>
+/// <summary>Implements <c>--steps DIR</c>: writes each run's steps to <c>ALGORITHM-SEED.jsonl</c>.</summary>
 internal static class StepFiles
 {
     /// <summary>Runs a seed; without a directory nothing is written.</summary>
@@ -22,7 +22,7 @@ internal static class StepFiles
                 $"--steps needs a protocol that decides slots, such as paxos; {protocol.Name} has none");
         }
 
-        // Kept until the run is over, as its history is: inside it, a full disk would count as the failure of a role.
+        // Buffer the steps until the run ends. A write error during the run would count as the failure of a role.
         using var steps = new StringWriter(CultureInfo.InvariantCulture) { NewLine = "\n" };
         var report = SimulationRun.Run(protocol, options with { Steps = steps });
         Save(directory, FormattableString.Invariant($"{protocol.Name}-{options.Seed}.jsonl"), steps.GetStringBuilder());

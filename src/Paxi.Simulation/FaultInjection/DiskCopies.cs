@@ -56,7 +56,7 @@ internal sealed class DiskCopies(SimulatedCluster cluster, FaultInjector injecto
         });
     }
 
-    /// <summary>The replica is down afterwards.</summary>
+    /// <summary>Crashes the replica and restores its real disk, without starting it.</summary>
     public void PutRealDiskBack()
     {
         var node = cluster.Node(cluster.OnCopy!.Value);
@@ -66,7 +66,7 @@ internal sealed class DiskCopies(SimulatedCluster cluster, FaultInjector injecto
         cluster.Coverage["old copies stopped"]++;
     }
 
-    /// <summary>The kernel's records, as a replica that starts on the disk would see them.</summary>
+    /// <summary>Opens the journal's own records (table 0) as a replica that starts on the disk would.</summary>
     private static TrackedJournal Open(SimulatedDisk disk)
     {
         var store = new MemoryJournalStore();

@@ -6,7 +6,7 @@ namespace Paxi.TestKit.Simulation;
 /// <summary>Faults with several stages that follow the leader.</summary>
 public sealed partial class FaultInjector
 {
-    /// <summary>How often those restart who hear the leader while a rival tries to be elected.</summary>
+    /// <summary>How often the leader's followers restart while a competing proposer seeks election.</summary>
     private const int Restarts = 3;
 
     /// <summary>How often a leader was deposed by competing proposers that it could not hear.</summary>

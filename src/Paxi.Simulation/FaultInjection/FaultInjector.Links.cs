@@ -4,7 +4,7 @@ using Paxi.TestKit.World;
 
 namespace Paxi.TestKit.Simulation;
 
-/// <summary>Links that are cut or lose messages.</summary>
+/// <summary>Injects the faults that cut links or make them lose messages.</summary>
 public sealed partial class FaultInjector
 {
     private void Cut(
@@ -70,7 +70,7 @@ public sealed partial class FaultInjector
         After(span, () => Lose(link, loss, false));
     }
 
-    /// <summary>Of several faults the link has the greatest loss.</summary>
+    /// <summary>Starts or ends a loss fault. If several overlap, the highest loss rate applies.</summary>
     internal void Lose(SimulatedLink link, double loss, bool begins)
     {
         var losses = HoldOf(link).Losses;

@@ -4,18 +4,18 @@ using Paxi.TestKit.World;
 
 namespace Paxi.TestKit.Simulation;
 
-/// <summary>Crashes, pauses, disks, clocks.</summary>
+/// <summary>Injects the faults of machines: crashes, pauses, disk faults and clock faults.</summary>
 public sealed partial class FaultInjector
 {
     /// <summary>
-    /// For how long a suspended machine does not hear the other replicas, in times of its suspension.
+    /// How long a suspended machine receives nothing from its peers, as a multiple of the suspension.
     /// </summary>
     private const double Silence = 1.5;
 
     /// <summary>Between two attempts to find a record that may be corrupted.</summary>
     private static readonly TimeSpan s_corruptionRetry = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>Whose disk was lost last, and in which epoch.</summary>
+    /// <summary>The replica that most recently lost its disk, and the epoch in which it did.</summary>
     private (ReplicaId Replica, long Epoch)? _lost;
 
     internal void Crash(ReplicaId replica, TimeSpan span, bool tears)
@@ -60,7 +60,7 @@ public sealed partial class FaultInjector
         }
     }
 
-    /// <summary>Of several that overlap the last one's end lets the machine and its clock go on.</summary>
+    /// <summary>Pauses a machine. If pauses overlap, it resumes when the last one ends.</summary>
     private void Pause(ReplicaId replica, TimeSpan span, Action<SimulatedNode> stop)
     {
         var node = _cluster.Node(replica);
@@ -180,8 +180,8 @@ public sealed partial class FaultInjector
     }
 
     /// <summary>
-    /// Whether the others have quorums of both phases, and may be all the voters for a while; also when one more is
-    /// being removed, which may have been agreed on just before and then waits for the lost vote.
+    /// Whether the other voters have quorums for both phases and are a valid configuration. It must stay valid without
+    /// one more voter, because a removal may just have been decided and be waiting for the lost vote.
     /// </summary>
     private bool CanDoWithout(Epoch epoch, ReplicaId replica)
     {
@@ -193,7 +193,7 @@ public sealed partial class FaultInjector
                 _ = _cluster.Protocol.CreateQuorums(others.Remove(other), _cluster.Settings);
             }
 
-            // Where voters are left out it may have the only copy.
+            // In a protocol with an in-sync set, this replica may have the only copy of the data.
             return LastingFault.AreEnough(_cluster.Epochs.InForce, [replica])
                 && (epoch.Lineup is null or { HasSecondCopy: true } || epoch.Lineup.For(others) is not null);
         }
@@ -209,8 +209,8 @@ public sealed partial class FaultInjector
         || (epoch.Number > lost.Epoch && epoch.Voters.Contains(lost.Replica)
             && _cluster.Epochs.Those(epoch.Number).Contains(lost.Replica));
 
-    /// <summary>From its next start on the replica is a new one, if it has lost its disk.</summary>
-    /// <returns>False when it was so before.</returns>
+    /// <summary>If the replica has lost its disk, makes it join as a new member at its next start.</summary>
+    /// <returns>False if it has not lost its disk, or is already set to join.</returns>
     private bool Replace(ReplicaId replica) => _lost?.Replica == replica && _cluster.Joining.Add(replica);
 
     private void Disturb(ClockEvent fault, ReplicaId replica)

@@ -4,12 +4,10 @@ using Paxi.TestKit.World;
 
 namespace Paxi.TestKit.Simulation;
 
-/// <content>Replicas that join and leave, and placement rules that change.</content>
+/// <content>Injects changes of the membership and of the placement rules.</content>
 public sealed partial class FaultInjector
 {
-    /// <summary>
-    /// A change that was refused, or that nobody was there to ask for, is asked for again after this.
-    /// </summary>
+    /// <summary>The delay before retrying a change that was refused, or that found no running voter.</summary>
     private static readonly TimeSpan s_again = TimeSpan.FromMilliseconds(250);
 
     private void ChangeMembers(MembersEvent fault)
@@ -90,8 +88,8 @@ public sealed partial class FaultInjector
     }
 
     /// <summary>
-    /// Asks a voter that runs and stays, or in half of the tries of a swap one that leaves. An answer that never comes,
-    /// because that one dies, is not waited for.
+    /// Requests the change at a running voter that stays or, in half of a swap's attempts, at one that leaves. If that
+    /// voter crashes before it replies, the request is not retried.
     /// </summary>
     private void Ask(ReplicaId[] add, ReplicaId[] remove, TimeSpan until)
     {

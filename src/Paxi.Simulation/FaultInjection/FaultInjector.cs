@@ -12,12 +12,10 @@ namespace Paxi.TestKit.Simulation;
 /// </summary>
 public sealed partial class FaultInjector
 {
-    /// <summary>
-    /// A fault that waits for its moment gives up after this, or after its own span if that is longer.
-    /// </summary>
+    /// <summary>A fault waits for its <see cref="Moment"/> this long, or for its duration if that is longer.</summary>
     private static readonly TimeSpan MomentTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>By then somebody leads, in a protocol that has leaders.</summary>
+    /// <summary>A protocol that has elected no leader by this time is treated as leaderless.</summary>
     private static readonly TimeSpan s_firstElection = TimeSpan.FromSeconds(2);
 
     private readonly SimulatedCluster _cluster;
@@ -31,8 +29,8 @@ public sealed partial class FaultInjector
     private readonly SeededRandom _members;
     private readonly RemovedReplicas _removed;
 
-    /// <param name="cluster">Started.</param>
-    /// <param name="conditions">What disks go back to when a fault of theirs ends.</param>
+    /// <param name="cluster">A cluster that has been started.</param>
+    /// <param name="conditions">The steady state that is restored when a fault ends.</param>
     public FaultInjector(SimulatedCluster cluster, Conditions conditions)
     {
         ArgumentNullException.ThrowIfNull(cluster);
@@ -56,7 +54,7 @@ public sealed partial class FaultInjector
     /// <summary>How many faults began, by family.</summary>
     public SortedDictionary<string, long> Begun { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>How many faults waited for a moment that came.</summary>
+    /// <summary>How many faults were triggered by the protocol step that they waited for.</summary>
     public long MomentsMet { get; private set; }
 
     /// <summary>Called when a fault of the plan begins.</summary>
@@ -249,8 +247,8 @@ public sealed partial class FaultInjector
     private ReplicaId? Resolve(FaultTarget target) => target.Replica ?? AnyLeader();
 
     /// <summary>
-    /// Who leads; where each object has a leader of its own, that of any object. Where nobody has led by now nobody
-    /// will: then any replica.
+    /// Returns the leader, or that of a random object if each object has its own. In a leaderless protocol, returns a
+    /// random voter.
     /// </summary>
     private ReplicaId? AnyLeader() => _cluster.LedLogs.Count > 0 ? _cluster.LeaderOf(AnyLog())
         : IsLeaderless ? _cluster.Epochs.Newest.Voters[_random.Next(_cluster.Epochs.Newest.Voters.Length)] : null;
@@ -273,7 +271,7 @@ public sealed partial class FaultInjector
         var timeout = fault.For > MomentTimeout ? fault.For : MomentTimeout;
         if (moment >= Moment.Held)
         {
-            // These are told of the replica that does the transaction alone: it is the leader that is meant.
+            // Only a transaction's coordinator reports these steps, so it counts as the leader.
             _armed.Add(new Armed(replica => replica == (target.Replica ?? replica), moment, replica =>
             {
                 _cluster.Coverage[$"{fault.Kind} when {moment.ToString().ToLowerInvariant()}"]++;
@@ -282,8 +280,7 @@ public sealed partial class FaultInjector
         }
         else if (moment != Moment.AtOnce)
         {
-            // Of one object, whoever leads it when the moment comes; before any has a leader, of whichever was led
-            // last.
+            // Target the leader of one random log at that step. If no log has a leader yet, target the latest one.
             var log = target.Replica is null && _cluster.LedLogs.Count > 0 ? AnyLog() : null;
             _armed.Add(new Armed(
                 replica => (target.Replica ?? (log is null ? _cluster.Leader : _cluster.LeaderOf(log))) is { } who

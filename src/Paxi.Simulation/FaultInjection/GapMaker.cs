@@ -5,11 +5,11 @@ using Paxi.TestKit.World;
 
 namespace Paxi.TestKit.Simulation;
 
-/// <summary>Carries out a <see cref="GapsEvent"/>, by following the leader and the votes of its acceptor.</summary>
+/// <summary>Injects a <see cref="GapsEvent"/>: drops some of each leader's accepts, then deposes it.</summary>
 internal sealed class GapMaker
 {
     /// <summary>
-    /// A new leader is let be for so long on average, so that it decides something and its clients have more to ask.
+    /// The mean time for which a new leader is undisturbed, so that it decides slots and gets new requests.
     /// </summary>
     private static readonly TimeSpan s_rest = TimeSpan.FromMilliseconds(20);
 
@@ -22,7 +22,7 @@ internal sealed class GapMaker
     private bool _isFlickering;
     private ImmutableArray<SimulatedLink> _silent = [];
 
-    /// <param name="leader">The first.</param>
+    /// <param name="leader">The first leader to target.</param>
     public GapMaker(GapsEvent fault, SimulatedCluster cluster, FaultInjector injector, ReplicaId leader)
     {
         (_fault, _cluster, _injector) = (fault, cluster, injector);
@@ -34,7 +34,7 @@ internal sealed class GapMaker
 
     private SimulatedWorld World => _cluster.World;
 
-    /// <summary>Another leader then says nothing of this one.</summary>
+    /// <summary>Whether there are several logs, so that a new leader need not have deposed this one.</summary>
     private bool IsOneOfMany => _leader is not null && _cluster.LedLogs.Count > 1;
 
     private void Follow(ReplicaId leader)
@@ -66,9 +66,7 @@ internal sealed class GapMaker
         }
     }
 
-    /// <summary>
-    /// Nothing that the leader sends arrives any more, but with those who are spared; or everything does.
-    /// </summary>
+    /// <summary>Starts or stops dropping the leader's messages to all but the spared replicas.</summary>
     private void Silence(bool value)
     {
         if (value == _silent.IsEmpty)

@@ -44,7 +44,7 @@ internal sealed class TransferInjector(SimulatedCluster cluster, FaultInjector i
         }
         else if (fault.Cause == TransferCause.RequestThenClog && target != leader)
         {
-            // The probe has left by then, and often the resignation has not.
+            // By then the leader has sent its probe to the successor, but often not yet its resignation.
             injector.After(
                 TimeSpan.FromMilliseconds(_random.NextDouble() * _random.NextDouble() * 30),
                 () => cluster.Network.Link(leader, target).Clog(fault.Away));

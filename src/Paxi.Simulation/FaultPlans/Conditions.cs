@@ -50,7 +50,7 @@ public sealed record Conditions
         DiskDelay = DelayDistribution.Constant(CalmSync),
     };
 
-    /// <summary>The same delays, and nothing goes wrong.</summary>
+    /// <summary>These conditions without loss, duplication or reordering.</summary>
     public Conditions Reliable => this with { Loss = 0, Duplication = 0, Reordering = 0 };
 
     /// <summary>
@@ -60,7 +60,7 @@ public sealed record Conditions
     /// </summary>
     public Conditions Healed => Near with { Delay = IsFar ? Delay : Calm.Delay, IsFar = IsFar };
 
-    /// <summary>Healed, and with short links.</summary>
+    /// <summary>Conditions without faults, and with local delays even if the links were wide-area.</summary>
     internal Conditions Near => Calm with { ShufflesReadyWork = ShufflesReadyWork, SkipsEmptySyncs = SkipsEmptySyncs };
 
     internal NetworkOptions Network(bool serializes) => new()

@@ -19,7 +19,7 @@ public abstract record FaultEvent(TimeSpan At, TimeSpan For)
         string.Create(
             CultureInfo.InvariantCulture, $"{At.TotalMilliseconds:0} ms for {For.TotalMilliseconds:0} ms: {What}");
 
-    /// <summary>The moment in words; empty for at once.</summary>
+    /// <summary>Describes the step that triggers a fault; empty if it starts immediately.</summary>
     protected static string When(Moment moment) => moment switch
     {
         Moment.AtOnce => "",
@@ -39,7 +39,7 @@ public abstract record FaultEvent(TimeSpan At, TimeSpan For)
 
 /// <summary>The replica's process dies, losing what was not synced, and starts again from its disk.</summary>
 /// <param name="Target">The replica that crashes.</param>
-/// <param name="TearsLastWrite">The disk keeps a part of the write under way; recovery must notice.</param>
+/// <param name="TearsLastWrite">Whether the disk keeps part of the pending write. Recovery must detect it.</param>
 /// <param name="After">The step after which it dies.</param>
 public sealed record CrashEvent(TimeSpan At, TimeSpan For, FaultTarget Target, bool TearsLastWrite, Moment After)
     : FaultEvent(At, For)
@@ -161,7 +161,7 @@ public sealed record RivalEvent(TimeSpan At, TimeSpan For, ImmutableArray<Replic
         + "and when one of them wins, the leader hears nobody";
 }
 
-/// <summary>The links of a replica lose a good part of what they carry.</summary>
+/// <summary>The links to and from a replica lose many of their messages.</summary>
 /// <param name="Loss">The probability that a message is lost.</param>
 public sealed record FlakyEvent(TimeSpan At, TimeSpan For, FaultTarget Target, double Loss) : FaultEvent(At, For)
 {
@@ -243,9 +243,9 @@ public sealed record LostDiskEvent(TimeSpan At, TimeSpan For, FaultTarget Target
 
 /// <summary>
 /// A record on the replica's disk no longer matches its checksum: a part of its snapshot, or a decided entry. The fault
-/// waits until there is such a record that other replicas have too. All such faults of a run meet the same replica.
+/// waits until there is such a record that other replicas have too. All such faults of a run affect the same replica.
 /// </summary>
-/// <param name="Target">Whose disk, if it is the first of these faults.</param>
+/// <param name="Target">The replica to damage, unless an earlier fault has already chosen one.</param>
 /// <param name="InSnapshot">True for a part of the snapshot, false for an entry of the log.</param>
 /// <param name="Restarts">The replica crashes at once, so its memory cannot repair the record.</param>
 public sealed record CorruptionEvent(TimeSpan At, TimeSpan For, FaultTarget Target, bool InSnapshot, bool Restarts)
@@ -286,7 +286,7 @@ public sealed record ClockEvent(TimeSpan At, TimeSpan For, FaultTarget Target, l
 /// <summary>How the members change.</summary>
 public enum MembersChange : byte
 {
-    /// <summary>A zone of replicas that were no voters starts, catches up, and votes.</summary>
+    /// <summary>A zone of spare replicas starts, catches up, and joins the voters.</summary>
     ZoneJoins,
 
     ZoneLeaves,
@@ -296,13 +296,10 @@ public enum MembersChange : byte
     /// <summary>A replica dies, and is removed while it is down.</summary>
     RemoveCrashed,
 
-    /// <summary>
-    /// A replica dies, and nobody asks for its removal: the policy of the voters does it
-    /// (<c>epochs.remove-unreachable</c>).
-    /// </summary>
+    /// <summary>A replica crashes, and the voters remove it automatically (<c>epochs.remove-unreachable</c>).</summary>
     Dies,
 
-    /// <summary>The same for a replica that is running but cut off from all others.</summary>
+    /// <summary>A running replica is cut off from all others, and the voters remove it automatically.</summary>
     IsCutOff,
 
     /// <summary>One change removes a replica and adds a new one.</summary>
@@ -316,9 +313,9 @@ public enum MembersChange : byte
 /// A membership change in which replicas join or leave. A change that is refused, because another is in progress or the
 /// quorums would be invalid, is retried for a while.
 /// </summary>
-/// <param name="For">How long it is asked for; how long a replica that is removed is down or cut off.</param>
-/// <param name="Replica">Who leaves, or whose zone; of no meaning when a zone joins.</param>
-/// <param name="Returns">Whoever left is added again after the same time.</param>
+/// <param name="For">How long the change is retried, and how long a removed replica is down or cut off.</param>
+/// <param name="Replica">The replica that leaves, or whose zone leaves. Ignored when a zone joins.</param>
+/// <param name="Returns">Whether the removed replicas are added again when the duration has passed.</param>
 public sealed record MembersEvent(TimeSpan At, TimeSpan For, MembersChange Change, ReplicaId Replica, bool Returns)
     : FaultEvent(At, For)
 {

@@ -93,7 +93,7 @@ public sealed record FaultPlan(Conditions Conditions, ImmutableArray<FaultEvent>
     /// <summary>Faults start within this time. Then the run heals and must become quiescent.</summary>
     public static readonly TimeSpan Horizon = TimeSpan.FromSeconds(12);
 
-    /// <summary>A run without faults on even links, with the protocol's own settings.</summary>
+    /// <summary>A run without faults, on a local network and with the default settings.</summary>
     public static FaultPlan Calm { get; } = new(Conditions.Calm, [], "");
 
     /// <summary>The permanent fault, or null if everything heals.</summary>
@@ -120,7 +120,7 @@ public sealed record FaultPlan(Conditions Conditions, ImmutableArray<FaultEvent>
     /// <summary>The number of replicas in each zone. Empty if the run's options determine them.</summary>
     public ImmutableArray<int> ZoneSizes { get; init; } = [];
 
-    /// <summary>Whether replicas join that are no voters at first.</summary>
+    /// <summary>Whether the plan adds replicas that are not voters at first.</summary>
     public bool HasSpares =>
         HasSwap || Events.Any(static fault => fault is MembersEvent { Change: MembersChange.ZoneJoins });
 

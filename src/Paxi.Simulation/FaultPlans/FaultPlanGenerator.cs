@@ -39,9 +39,9 @@ internal sealed class FaultPlanGenerator(
     private const double FarthestMilliseconds = 250;
 
     /// <summary>
-    /// Shorter times are for shorter links. A slot takes as long as a round trip, and so does a chunk: there must be
-    /// much in each. And whoever is asked cannot lead where that takes longer than a client waits. All that clients
-    /// have under way for so long must have room.
+    /// The settings for wide-area links. Timeouts are longer. Batches and snapshot chunks are large, because each takes
+    /// a round trip, and the queue has room for all commands in flight. Ephemeral leaders are off, because an election
+    /// on demand could take longer than a client waits.
     /// </summary>
     private static readonly ImmutableArray<KeyValuePair<string, string>> s_farSettings =
     [
@@ -107,7 +107,7 @@ internal sealed class FaultPlanGenerator(
 
         if (plan.Lasting is not null)
         {
-            // Which quorums bear what stays broken is known where the members do not change before.
+            // The membership must not change, or the quorums might not tolerate the permanent fault.
             return plan;
         }
 
@@ -142,8 +142,8 @@ internal sealed class FaultPlanGenerator(
     }
 
     /// <summary>
-    /// In every run that names it, from a generator of its own. The settings make snapshots frequent, and in half of
-    /// the runs they keep few entries in memory, so that entries are read from the disk.
+    /// Adds corruption, using a separate random generator. The settings make snapshots frequent, and in half of the
+    /// runs they keep few entries in memory, so that entries are read from the disk.
     /// </summary>
     private FaultPlan WithCorruption(FaultPlan plan)
     {
@@ -162,8 +162,8 @@ internal sealed class FaultPlanGenerator(
     }
 
     /// <summary>
-    /// One in every run that names it, from a generator of its own. Heartbeats are frequent, so that replicas which
-    /// exchange no other messages learn the state of each other's journals in time.
+    /// Adds one disk copy, using a separate random generator. Heartbeats are frequent, so that replicas which exchange
+    /// no other messages learn the state of each other's journals in time.
     /// </summary>
     private FaultPlan WithDiskCopy(FaultPlan plan, IReadOnlyCollection<string> families)
     {
@@ -196,7 +196,7 @@ internal sealed class FaultPlanGenerator(
             return new LastingFault(kind, order[..(kind == LastingKind.Link ? 2 : 1)]);
         }
 
-        // A zone first, or anybody; all that may go, or some.
+        // In half of the runs, one zone's replicas fail first. Either all replicas are candidates, or only some.
         order = lasting.Next(2) == 0 ? [.. order.OrderBy(replica => replica.Zone != order[0].Zone)] : order;
         var fault = new LastingFault(kind, lasting.Next(2) == 0 ? order : order[..(1 + lasting.Next(order.Length))]);
         return changesMembers && lasting.Next(2) == 0
@@ -224,9 +224,8 @@ internal sealed class FaultPlanGenerator(
     }
 
     /// <summary>
-    /// In a third of the runs that may have it one disk is lost, or two after each other. A change of the members that
-    /// was agreed on just before may need the lost vote: it is taken back in time for a replacement. From a generator
-    /// of its own too.
+    /// Loses one or two disks in a third of the eligible runs, using a separate random generator. A pending membership
+    /// change may need the lost vote, so the timeout is set to roll it back in time for the replacement.
     /// </summary>
     private FaultPlan WithLostDisks(FaultPlan plan, bool swarm)
     {
@@ -293,8 +292,8 @@ internal sealed class FaultPlanGenerator(
     }
 
     /// <summary>
-    /// In half of them the voters remove those that they do not hear. Some are out of reach for long enough. From a
-    /// generator of its own too.
+    /// Enables the automatic removal of unreachable voters in half of the runs, and makes some voters unreachable for
+    /// long enough. It uses a separate random generator.
     /// </summary>
     private FaultPlan WithRemovals(FaultPlan plan)
     {
@@ -424,7 +423,7 @@ internal sealed class FaultPlanGenerator(
     };
 
     /// <summary>
-    /// Half of the clocks are as far off as they may be, and half are so for the whole run, as real ones are.
+    /// Samples a clock fault. Half have the maximum drift, and half last for the whole run, as real drift does.
     /// </summary>
     private ClockEvent SampleClock(TimeSpan at, TimeSpan span)
     {
@@ -440,8 +439,8 @@ internal sealed class FaultPlanGenerator(
     }
 
     /// <summary>
-    /// In half of the runs with clocks that are off, every clock is, for the whole run and as far as it may be: what
-    /// relies on clocks breaks where one is slow and the others fast.
+    /// In half of the runs with clock faults, gives every clock the maximum drift for the whole run. Code that relies
+    /// on clocks is most likely to fail when one is slow and the others are fast.
     /// </summary>
     private IEnumerable<ClockEvent> SampleSkew()
     {
@@ -458,8 +457,7 @@ internal sealed class FaultPlanGenerator(
     }
 
     /// <summary>
-    /// The clock of a leader that is cut off is set back before another is elected: it must not believe for longer that
-    /// it leads.
+    /// Sets back the clock of a partitioned leader before its successor is elected. This must not extend its lease.
     /// </summary>
     private ClockEvent SampleDeposedClock(LeaderPartitionEvent partition) =>
         new(partition.At + (electionTimeout * random.NextDouble()), partition.For, FaultTarget.Leader, -maxDrift,

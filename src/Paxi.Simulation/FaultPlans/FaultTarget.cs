@@ -33,16 +33,16 @@ public enum Moment : byte
     /// <summary>Phase 1 is won and nothing proposed yet.</summary>
     Lead,
 
-    /// <summary>A slot is known as decided and nobody was told.</summary>
+    /// <summary>The replica knows that a slot is decided, and has not announced it yet.</summary>
     Decide,
 
     /// <summary>A slot is executed and not yet answered.</summary>
     Execute,
 
-    /// <summary>A snapshot was taken in.</summary>
+    /// <summary>A snapshot has been restored.</summary>
     Restore,
 
-    /// <summary>An object is held for a transaction, which is not committed yet.</summary>
+    /// <summary>An object is locked for a transaction that is not committed yet.</summary>
     Held,
 
     /// <summary>A transaction is committed, and none of its other objects is released yet.</summary>

@@ -10,13 +10,13 @@ public enum LastingKind : byte
     /// <summary>As many replicas are down as the quorums tolerate, possibly entire zones.</summary>
     Down,
 
-    /// <summary>One replica does not hear the others, and is heard.</summary>
+    /// <summary>One replica receives nothing from the others, but its own messages arrive.</summary>
     Deaf,
 
-    /// <summary>One replica hears the others, and is not heard.</summary>
+    /// <summary>One replica receives messages, but its own are lost.</summary>
     Mute,
 
-    /// <summary>One replica does not hear one other.</summary>
+    /// <summary>The link from one replica to another is cut in one direction.</summary>
     Link,
 
     /// <summary>As many disks fail every write as the quorums tolerate. Their processes keep running.</summary>
@@ -55,7 +55,7 @@ public sealed record LastingFault(LastingKind Kind, ImmutableArray<ReplicaId> Ca
     /// <summary>
     /// The affected replicas. Each candidate is included if the remaining replicas still have quorums for both phases.
     /// </summary>
-    /// <param name="quorums">Every system by which something is decided.</param>
+    /// <param name="quorums">All quorum systems in use.</param>
     public ImmutableArray<ReplicaId> Victims(IReadOnlyCollection<QuorumSystem> quorums)
     {
         ArgumentNullException.ThrowIfNull(quorums);
@@ -66,7 +66,7 @@ public sealed record LastingFault(LastingKind Kind, ImmutableArray<ReplicaId> Ca
 
         if (Kind == LastingKind.Link)
         {
-            // For all others both ends are there.
+            // Other replicas reach both ends, so the quorums need to tolerate only one missing end at a time.
             return Candidates.All(end => AreEnough(quorums, [end])) ? Candidates : [];
         }
 
@@ -90,7 +90,7 @@ public sealed record LastingFault(LastingKind Kind, ImmutableArray<ReplicaId> Ca
     } + (MeetsLeader ? " (a leader in the first one's place)" : "")
         + (Removed is { } removed ? $", and {removed} is to be removed" : "");
 
-    /// <summary>The same with that replica as the first whom it meets.</summary>
+    /// <summary>Returns this fault with the given leader as its first victim.</summary>
     internal LastingFault Against(ReplicaId leader) => this with
     {
         Candidates = Kind == LastingKind.Link

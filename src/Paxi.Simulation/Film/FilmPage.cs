@@ -74,13 +74,10 @@ public sealed class FilmPage
     }
 
     /// <summary>
-    /// Carries out the commands of a transcript, up to the first that breaks a property. Their outputs are not
-    /// compared.
+    /// Runs and films a transcript up to the first command that violates a property. Expected outputs are not compared.
     /// </summary>
     /// <param name="text">The transcript.</param>
-    /// <param name="find">
-    /// The protocol of that name; throws <see cref="ArgumentException"/> with one line when there is none.
-    /// </param>
+    /// <param name="find">Finds a protocol by name, or throws <see cref="ArgumentException"/>.</param>
     /// <exception cref="TranscriptException">A line that is not understood, or there is no <c>start</c>.</exception>
     public static FilmPage OfTranscript(string text, Func<string, IProtocol> find)
     {

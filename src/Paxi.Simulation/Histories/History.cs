@@ -7,7 +7,7 @@ namespace Paxi.TestKit.Histories;
 /// </summary>
 public sealed class History
 {
-    /// <summary>Takes the operations over and validates them.</summary>
+    /// <summary>Copies the operations and validates them.</summary>
     /// <exception cref="HistoryException">An operation or a client's sequence of them is malformed.</exception>
     public History(IEnumerable<Operation> operations)
     {
@@ -28,7 +28,7 @@ public sealed class History
     /// <summary>All operations, in the order of the file or of the recording.</summary>
     public IReadOnlyList<Operation> Operations { get; }
 
-    /// <summary>For readers that have already validated each operation with its line at hand.</summary>
+    /// <summary>Creates a history from operations that a parser has already validated one by one.</summary>
     internal static History FromValidated(List<Operation> operations, bool checkClients)
     {
         if (checkClients)

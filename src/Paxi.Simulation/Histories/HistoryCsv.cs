@@ -12,13 +12,13 @@ namespace Paxi.TestKit.Histories;
 /// </summary>
 internal sealed partial class HistoryCsv
 {
-    /// <summary>Of all operations of a file that names none.</summary>
+    /// <summary>The key given to all operations of a file without a key column.</summary>
     public const string NoKey = "*";
 
     private const string Form = "key,input,output,start,end";
     private const string KeylessForm = "input,output,start,end";
 
-    /// <summary>What Paxi's benchmark reads where there is no value.</summary>
+    /// <summary>The value that Paxi's benchmark records for a read of an absent key.</summary>
     private const string Zero = "0";
 
     private static readonly string[] Names = Form.Split(',');
@@ -47,7 +47,7 @@ internal sealed partial class HistoryCsv
 
         if (_rows.Separator is null && Times().Match(line) is { Success: true } times)
         {
-            // Values may have more of another one.
+            // Use the separator between the two times, because another one may be more frequent in the values.
             _rows.Separator = times.Groups["separator"].Value[0];
         }
 
@@ -99,7 +99,8 @@ internal sealed partial class HistoryCsv
     }
 
     /// <summary>
-    /// A spreadsheet's last row. A key may have such a name too, so the sums must fit, in the 15 digits that it keeps.
+    /// Whether the last row holds a spreadsheet's totals. A key may be named "total" too, so the sums must also match,
+    /// to the 15 digits that a spreadsheet keeps.
     /// </summary>
     private static bool EndsWithTotals(List<Operation> operations)
     {
@@ -116,7 +117,7 @@ internal sealed partial class HistoryCsv
     }
 
     /// <summary>
-    /// It may have the names in any order, and columns without a name, as the index that pandas and R write.
+    /// Parses a header row. Columns may be in any order, or unnamed like the index that pandas and R write.
     /// </summary>
     private bool TryHeading(string[] fields)
     {

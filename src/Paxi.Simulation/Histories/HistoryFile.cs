@@ -40,7 +40,7 @@ public static class HistoryFile
     }));
 
     /// <summary>
-    /// Also a file that names no keys, as Paxi's benchmark writes it; all its operations have the same key then.
+    /// Reads a file that may lack keys, as that of Paxi's benchmark does. All operations then get the same key.
     /// </summary>
     /// <inheritdoc cref="Read(string)"/>
     internal static (History History, bool HasKeys) ReadAny(string path)

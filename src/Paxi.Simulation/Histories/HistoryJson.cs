@@ -4,7 +4,7 @@ using System.Text.Json;
 
 namespace Paxi.TestKit.Histories;
 
-/// <summary>One operation as one JSON object, in both directions. A field left out counts as null.</summary>
+/// <summary>Reads and writes an operation as a JSON object. A missing field counts as null.</summary>
 internal sealed class HistoryJson
 {
     private const int CachedTexts = 1 << 14;
@@ -32,7 +32,7 @@ internal sealed class HistoryJson
         Ops = 1024,
     }
 
-    /// <summary>Compact, and text stays readable.</summary>
+    /// <summary>Writes compact JSON without escaping non-ASCII text.</summary>
     public static JsonWriterOptions WriterOptions { get; } = new()
     {
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
@@ -205,9 +205,7 @@ internal sealed class HistoryJson
         };
     }
 
-    /// <summary>
-    /// What every operation of this kind has; a part of a transaction has no client, outcome and times of its own.
-    /// </summary>
+    /// <summary>Checks the required fields. A part of a transaction has no client, outcome or times.</summary>
     /// <exception cref="HistoryException">A field is missing; the first of them is named.</exception>
     private static void RequireFields(Fields seen, OperationKind kind, bool isPart, int number)
     {
@@ -303,7 +301,7 @@ internal sealed class HistoryJson
         _ => throw Wrong(ref reader, field, number),
     };
 
-    // The same keys and values come back again and again; one string each keeps a million operations small.
+    // Keys and values repeat often, so sharing their strings saves memory in large histories.
     private string Cached(ReadOnlySpan<byte> bytes)
     {
         uint hash = 2166136261;

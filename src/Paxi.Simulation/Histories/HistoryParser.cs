@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Paxi.TestKit.Histories;
 
-/// <summary>Takes the lines of a history file and gives the history.</summary>
+/// <summary>Parses a history file line by line, and detects whether it is JSON Lines or CSV.</summary>
 internal sealed class HistoryParser
 {
     private readonly List<Operation> _operations = [];
@@ -12,13 +12,13 @@ internal sealed class HistoryParser
     private bool _hasEscapes;
     private int _guessed;
 
-    /// <summary>False for what Paxi's benchmark writes.</summary>
+    /// <summary>False for the CSV of the Go Paxi benchmark, which has no key column.</summary>
     public bool HasKeys => _csv?.HasKeys ?? true;
 
-    /// <param name="line">In UTF-8, without its end.</param>
-    /// <param name="end">Its end, as it was in the file.</param>
-    /// <param name="number">From 1.</param>
-    /// <param name="isGuess">Whether it was taken for Windows-1252.</param>
+    /// <param name="line">The line in UTF-8, without its terminator.</param>
+    /// <param name="end">The line terminator, as it was in the file.</param>
+    /// <param name="number">The line number, counted from 1.</param>
+    /// <param name="isGuess">Whether the line's encoding was guessed to be Windows-1252.</param>
     public void Add(ReadOnlySpan<byte> line, string end, int number, bool isGuess)
     {
         if (_csv is null)
@@ -64,8 +64,7 @@ internal sealed class HistoryParser
                 number, "an object over several lines; expected one operation per line, as jq -c writes them");
         }
 
-        // In another code page than the one that is guessed, a byte and an escape would be two letters that read as
-        // one.
+        // If the guessed code page is wrong, a byte and an escape for different characters could compare equal.
         _hasEscapes = _hasEscapes || text.IndexOf("\\u"u8) >= 0;
         _guessed = _guessed == 0 && isGuess ? number : _guessed;
         if (_hasEscapes && _guessed > 0)

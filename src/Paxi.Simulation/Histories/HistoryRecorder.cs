@@ -36,17 +36,17 @@ public sealed class HistoryRecorder
         }
     }
 
-    /// <summary>A client sends a get, set, delete or compare-and-set. Call it before the operation is sent.</summary>
-    /// <returns>The token that ends it.</returns>
+    /// <summary>Records the start of a get, set, delete or compare-and-set. Call it before sending.</summary>
+    /// <returns>The token with which to record the outcome.</returns>
     public int Invoke(long client, OperationKind kind, string key, string? value = null, string? expected = null) =>
         Invoke(new Operation { Client = client, Kind = kind, Key = key, Value = value, Expected = expected });
 
-    /// <summary>A client sends a transaction; the parts carry no client and no times.</summary>
-    /// <returns>The token that ends it.</returns>
+    /// <summary>Records the start of a transaction. Its parts carry no client and no times.</summary>
+    /// <returns>The token with which to record the outcome.</returns>
     public int InvokeTransaction(long client, IReadOnlyList<Operation> parts) =>
         Invoke(new Operation { Client = client, Kind = OperationKind.Transaction, Parts = parts });
 
-    /// <summary>The operation completed. Call it after the answer has come.</summary>
+    /// <summary>Records that the operation completed. Call it after the reply has arrived.</summary>
     /// <param name="token">What the invocation returned.</param>
     /// <param name="result">What a get returned; for the others the value found, or null.</param>
     /// <param name="swapped">For a compare-and-set: whether it wrote.</param>

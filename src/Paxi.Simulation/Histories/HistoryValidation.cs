@@ -3,7 +3,7 @@ namespace Paxi.TestKit.Histories;
 /// <summary>The rules of a well-formed history, for single operations and for the sequence of each client.</summary>
 internal static class HistoryValidation
 {
-    /// <summary>Times are within this of 0, so that differences of them are numbers too.</summary>
+    /// <summary>The largest magnitude of a time, so that the difference of two cannot overflow.</summary>
     public const long LastTime = (1L << 62) - 1;
 
     /// <summary>What is wrong with one operation, in one line; null when nothing is.</summary>

@@ -116,7 +116,7 @@ public sealed record Operation
         }
     }
 
-    /// <summary>A value as people read it: quoted, cut when long, <c>absent</c> for null.</summary>
+    /// <summary>Formats a value for display: quoted, truncated if long, and <c>absent</c> for null.</summary>
     internal static string Quote(string? value)
     {
         const int shown = 40;
@@ -125,9 +125,7 @@ public sealed record Operation
             : $"\"{Visible(value[..shown])}…\"";
     }
 
-    /// <summary>
-    /// The text with what would break or turn a line written as its number: keys and values may hold anything.
-    /// </summary>
+    /// <summary>Escapes control and formatting characters, which keys and values may contain.</summary>
     internal static string Visible(string text)
     {
         if (!text.Any(IsHidden))
@@ -146,7 +144,7 @@ public sealed record Operation
         return visible.ToString();
     }
 
-    /// <summary>Whether a character would break or turn a line, or not be seen.</summary>
+    /// <summary>Whether a character is invisible, breaks a line or changes the text direction.</summary>
     internal static bool IsHidden(char character) => char.GetUnicodeCategory(character)
         is UnicodeCategory.Control or UnicodeCategory.Format or UnicodeCategory.LineSeparator
             or UnicodeCategory.ParagraphSeparator;

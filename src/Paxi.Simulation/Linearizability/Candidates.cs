@@ -3,8 +3,8 @@ using System.Numerics;
 namespace Paxi.TestKit.Linearizability;
 
 /// <summary>
-/// Chooses which open operations are worth linearizing next when a return demands one, and in which order to try
-/// them: first what the demanded operation waits for, then by end.
+/// Chooses the open operations that <see cref="Search"/> tries next when it reaches the return of one that is not
+/// linearized yet (the demanded operation). Writers of a value that it needs come first, then the rest by end time.
 /// </summary>
 internal sealed class Candidates
 {
@@ -16,7 +16,7 @@ internal sealed class Candidates
     private readonly List<int> _classes = [];
     private int _stamp;
 
-    /// <summary>Prepares for a problem.</summary>
+    /// <summary>Groups the problem's operations into classes of interchangeable ones.</summary>
     public Candidates(Problem problem)
     {
         _problem = problem;
@@ -48,7 +48,7 @@ internal sealed class Candidates
     /// <summary>Appends the candidates in the order of trial.</summary>
     /// <param name="demanded">The operation whose return demands that it be linearized.</param>
     /// <param name="search">The search in its present configuration.</param>
-    /// <param name="choices">Where they go.</param>
+    /// <param name="choices">The list that receives the candidates.</param>
     public void Collect(int demanded, Search search, List<int> choices)
     {
         _stamp++;
@@ -115,8 +115,8 @@ internal sealed class Candidates
     }
 
     /// <summary>
-    /// Of operations with the same effect and the same requirement only the one that ends first is tried: in a
-    /// linearization that takes another one here, the two can change places.
+    /// Among operations with the same effect and requirement, keeps only the one that ends first. In a linearization
+    /// that takes another one here, the two can be swapped.
     /// </summary>
     private void Consider(int operation)
     {

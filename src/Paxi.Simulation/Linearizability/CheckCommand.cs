@@ -25,10 +25,10 @@ public static class CheckCommand
     /// <summary>
     /// Checks the file. For a violation, it prints the fragment and writes a picture of it to FILE.html.
     /// </summary>
-    /// <param name="file">The history, JSON Lines or Paxi's form.</param>
+    /// <param name="file">The history, as JSON Lines or in the CSV format of the Go framework Paxi.</param>
     /// <param name="json">Whether the last line of output is one JSON object.</param>
-    /// <param name="output">For the verdict.</param>
-    /// <param name="error">For what is wrong with the file, in one line.</param>
+    /// <param name="output">Receives the verdict.</param>
+    /// <param name="error">Receives a one-line error if the file is invalid.</param>
     /// <param name="limits">The time and memory limits of the check.</param>
     /// <returns>The exit status.</returns>
     public static int Run(string file, bool json, TextWriter output, TextWriter error, CheckLimits? limits = null) =>

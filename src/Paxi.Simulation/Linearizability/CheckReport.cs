@@ -43,7 +43,7 @@ public sealed record CheckLimits
     public TimeSpan ShrinkTime { get; init; } = TimeSpan.FromSeconds(5);
 }
 
-/// <summary>An operation of an impossible fragment.</summary>
+/// <summary>An operation of a fragment: a small part of a history that is not linearizable.</summary>
 /// <param name="Operation">The operation as recorded.</param>
 /// <param name="IsOpen">
 /// True when it was in progress at the moment at which the fragment begins or ends, or is of unknown outcome: the

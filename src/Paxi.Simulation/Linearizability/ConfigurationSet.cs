@@ -3,11 +3,10 @@ using System.Numerics;
 namespace Paxi.TestKit.Linearizability;
 
 /// <summary>
-/// The configurations that the search has proven to be dead ends or is looking into. A configuration is a position in
-/// the events, the state, and the operations called but not yet linearized, as bits: first those that must happen,
-/// then those that may. One that has used up fewer of the optional operations can do whatever another can that agrees
-/// with it in all else, so the set answers for the second as soon as it has the first. Entries are compared in full;
-/// the hash only finds them.
+/// The configurations that <see cref="Search"/> has visited. A configuration is a position in the events, a state, and
+/// a bit for each open operation (called but not yet linearized). The bits of completed ("known") operations come
+/// first, then those with an unknown outcome ("optional"). An entry also covers a configuration that differs only in
+/// having fewer optional operations left, because that has fewer choices. Entries are compared in full, not by hash.
 /// </summary>
 internal sealed class ConfigurationSet(int knownWords, int optionalWords)
 {
@@ -29,7 +28,7 @@ internal sealed class ConfigurationSet(int knownWords, int optionalWords)
     /// <param name="position">The position in the events.</param>
     /// <param name="state">The state's number.</param>
     /// <param name="open">Known words, then optional words: a bit for each operation that is open.</param>
-    /// <returns>False if the set has it already, or one that can do all that it can.</returns>
+    /// <returns>False if the set already has it, or has a configuration that covers it.</returns>
     public bool Add(int position, int state, ReadOnlySpan<ulong> open)
     {
         ulong head = ((ulong)(uint)position << 32) | (uint)state;

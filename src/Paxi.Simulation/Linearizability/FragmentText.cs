@@ -3,7 +3,7 @@ using Paxi.TestKit.Histories;
 
 namespace Paxi.TestKit.Linearizability;
 
-/// <summary>An impossible fragment in words.</summary>
+/// <summary>Formats a fragment: the few operations that prove a history not linearizable.</summary>
 public static class FragmentText
 {
     /// <summary>
@@ -37,7 +37,7 @@ public static class FragmentText
     /// <summary>Why a fragment is impossible, in one line.</summary>
     /// <param name="fragment">The fragment.</param>
     /// <param name="fromAnyState">
-    /// Whether it is so whatever the key held before: then a value may have been written earlier.
+    /// Whether it is impossible for every initial value of the key. A value may then have been written earlier.
     /// </param>
     internal static string Reason(IReadOnlyList<FragmentOperation> fragment, bool fromAnyState)
     {

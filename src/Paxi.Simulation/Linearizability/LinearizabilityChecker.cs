@@ -64,7 +64,7 @@ public static class LinearizabilityChecker
         Math.Clamp(
             limits.Parallelism > 0 ? limits.Parallelism : Environment.ProcessorCount, 1, Math.Max(1, partitions));
 
-    /// <param name="go">Gets how many partitions are left, itself included.</param>
+    /// <param name="go">Checks one partition. It gets the number of partitions left, including this one.</param>
     private static void ForEach(
         int[] order, PartitionCheck[] checks, CheckLimits limits, Action<PartitionCheck, int> go)
     {

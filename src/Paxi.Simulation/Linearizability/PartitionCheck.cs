@@ -15,16 +15,16 @@ internal sealed class PartitionCheck(IReadOnlyList<Operation> operations)
 
     public Verdict Verdict { get; private set; } = Verdict.Unknown;
 
-    /// <summary>For a no: operations that are impossible by themselves, or null.</summary>
+    /// <summary>For a violation, operations that are not linearizable by themselves, if known.</summary>
     public Conflict? Conflict { get; private set; }
 
-    /// <summary>For an unknown: which limit was reached.</summary>
+    /// <summary>For an unknown verdict, the limit that was reached.</summary>
     public string? Exhausted => Budget?.Exhausted;
 
     /// <summary>Its budget, or null before the first pass.</summary>
     private SearchBudget? Budget { get; set; }
 
-    /// <summary>Zones, or the search for a while.</summary>
+    /// <summary>The first pass: the zone check if it applies, and otherwise a bounded search.</summary>
     /// <param name="budget">Its budget for both passes.</param>
     /// <param name="keptBytes">
     /// A search that holds more memory than this is abandoned, and restarts in the second pass.
@@ -52,7 +52,7 @@ internal sealed class PartitionCheck(IReadOnlyList<Operation> operations)
         }
     }
 
-    /// <summary>In short stretches, then by the search to the end.</summary>
+    /// <summary>The second pass: checks short time windows, and then runs the full search.</summary>
     public void Finish(TimeSpan time, long bytes)
     {
         SearchBudget budget = Budget!;
@@ -70,7 +70,7 @@ internal sealed class PartitionCheck(IReadOnlyList<Operation> operations)
         GiveUp();
     }
 
-    /// <summary>Decides at once, without looking at stretches.</summary>
+    /// <summary>Decides in one pass, without checking time windows.</summary>
     public static Verdict DecideDirectly(IReadOnlyList<Operation> operations, SearchBudget budget)
     {
         Problem problem = Problem.Build(operations);
@@ -98,7 +98,7 @@ internal sealed class PartitionCheck(IReadOnlyList<Operation> operations)
     }
 }
 
-/// <summary>Operations that are impossible by themselves.</summary>
-/// <param name="Seen">As they stand in the contradiction: what had not ended in it is of unknown outcome.</param>
-/// <param name="FromAnyState">Whether they are so whatever their key held before them.</param>
+/// <summary>Operations that are not linearizable, regardless of the rest of the history.</summary>
+/// <param name="Seen">The operations. Those that extend beyond their time window have an unknown outcome.</param>
+/// <param name="FromAnyState">Whether that holds for every initial value of their key.</param>
 internal sealed record Conflict(IReadOnlyList<Operation> Seen, bool FromAnyState);

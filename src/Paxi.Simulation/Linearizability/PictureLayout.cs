@@ -9,18 +9,18 @@ internal enum PictureRole
     /// <summary>Not part of the contradiction.</summary>
     Neighbour,
 
-    /// <summary>Part of it.</summary>
+    /// <summary>Part of the contradiction.</summary>
     Fragment,
 
-    /// <summary>Its answer is what no order explains.</summary>
+    /// <summary>The operation whose result no order explains.</summary>
     Impossible,
 }
 
-/// <summary>An operation or a fault at its place.</summary>
+/// <summary>The bar that shows an operation or a fault.</summary>
 /// <param name="Row">Counted from the top.</param>
 /// <param name="Left">In pixels.</param>
 /// <param name="Right">In pixels; where the bar ends or fades.</param>
-/// <param name="Room">Up to where a label may go past the bar.</param>
+/// <param name="Room">The rightmost pixel that a label beside the bar may reach.</param>
 /// <param name="Label">The text on or beside the bar, cut to fit. It may be empty.</param>
 /// <param name="IsOutside">Whether the label is beside the bar.</param>
 internal sealed record PictureBar(
@@ -30,10 +30,10 @@ internal sealed record PictureBar(
 /// <summary>A row with a name: a client's, or the faults'.</summary>
 internal sealed record PictureRow(string Name, int First, int Count);
 
-/// <summary>Chooses what is drawn and where.</summary>
+/// <summary>Lays out the timeline of a linearizability violation: its rows, bars and labels.</summary>
 internal sealed class PictureLayout
 {
-    /// <summary>More operations that are not needed for the contradiction would only hide it.</summary>
+    /// <summary>The most operations to draw outside the contradiction. More would hide it.</summary>
     public const int MaxNeighbours = 120;
 
     private const double MinMargin = 92;
@@ -101,8 +101,8 @@ internal sealed class PictureLayout
     public double Right => Scale.Right + TailPixels;
 
     /// <summary>
-    /// Those that overlap the time of the fragment; when they are many, the nearest to the one that is impossible. Of
-    /// those that never ended only what began in that time: earlier ones are without number in a long history.
+    /// Selects the other operations that overlap the fragment in time, nearest to the impossible one first. An
+    /// operation that never ended counts only if it began in that time, because a long history has many earlier ones.
     /// </summary>
     private Operation[] NeighboursOf(CheckReport report)
     {
@@ -141,7 +141,7 @@ internal sealed class PictureLayout
             Math.Max(item.Operation.Start, Math.Min(item.Operation.End ?? _to, _to)),
             Math.Min(PictureText.Width($"✗ {LabelOf(item.Operation)}") + (4 * LabelGap), MaxLabel)));
 
-    /// <summary>What it did; without the key where there is only one.</summary>
+    /// <summary>Describes the operation, and omits the key if the picture has only one.</summary>
     private string LabelOf(Operation operation)
     {
         string text = operation.Describe();
@@ -213,7 +213,7 @@ internal sealed class PictureLayout
         double left = Scale.At(operation.Start);
         bool endsInside = operation.End <= _to;
 
-        // What is not of the contradiction and never ends would fill the picture with bars that say nothing.
+        // An unfinished operation outside the contradiction gets a short bar, so that it does not fill the picture.
         double right = endsInside ? Scale.At(operation.End!.Value)
             : role == PictureRole.Neighbour && operation.End is null ? Math.Min(left + TailPixels, Right)
             : Right;
@@ -250,7 +250,7 @@ internal sealed class PictureLayout
 
     private string Time(long moment) => FragmentText.Time(moment - Origin);
 
-    /// <summary>Puts what overlaps into rows of its own.</summary>
+    /// <summary>Assigns overlapping bars to separate rows.</summary>
     private sealed class Lanes(int first)
     {
         private readonly List<double> _ends = [];

@@ -1,8 +1,8 @@
 namespace Paxi.TestKit.Linearizability;
 
 /// <summary>
-/// From time to pixels. Between two events that follow each other the scale is linear; a stretch gets a width between
-/// two bounds, so that a microsecond stays visible beside a second. Order is kept, lengths are not.
+/// Maps time to pixels in the picture of a violation. The scale is linear between consecutive events, and each such
+/// interval has a bounded width, so that a microsecond stays visible beside a second. Only the order is preserved.
 /// </summary>
 internal sealed class PictureScale
 {
@@ -14,9 +14,9 @@ internal sealed class PictureScale
     private readonly double[] _pixels;
 
     /// <param name="events">Moments at which something begins or ends, in any order; at least one.</param>
-    /// <param name="rooms">Stretches, from event to event, with the pixels that they need.</param>
-    /// <param name="left">Where the first is drawn.</param>
-    /// <param name="width">The least width of all.</param>
+    /// <param name="rooms">Intervals between events, with the width that their labels need.</param>
+    /// <param name="left">The x coordinate of the first event.</param>
+    /// <param name="width">The minimum total width.</param>
     public PictureScale(
         IEnumerable<long> events, IEnumerable<(long From, long To, double Pixels)> rooms, double left, double width)
     {

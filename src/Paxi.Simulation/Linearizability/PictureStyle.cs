@@ -1,7 +1,8 @@
 namespace Paxi.TestKit.Linearizability;
 
 /// <summary>
-/// The look of a picture. Kinds differ in hue and in what their labels say; what is wrong is also marked with a cross.
+/// The style sheet of <see cref="HtmlPicture"/>. Kinds of operation differ in both colour and label, and the impossible
+/// operation is also marked with a cross.
 /// </summary>
 internal static class PictureStyle
 {

@@ -3,7 +3,7 @@ using Paxi.TestKit.Histories;
 
 namespace Paxi.TestKit.Linearizability;
 
-/// <summary>Writes a layout as SVG. Colours are left to the style sheet.</summary>
+/// <summary>Draws the timeline of a linearizability violation as SVG. The style sheet sets the colours.</summary>
 internal static class PictureSvg
 {
     private const double RowHeight = 26;
@@ -27,7 +27,7 @@ internal static class PictureSvg
             Bar(writer, fault, "fault");
         }
 
-        // The contradiction last, so that nothing lies over it.
+        // Draw the contradiction last, so that nothing covers it.
         foreach (PictureBar bar in layout.Bars.OrderBy(static bar => bar.Role))
         {
             Bar(writer, bar, ClassOf(bar));

@@ -67,9 +67,7 @@ public static class PictureText
         return width;
     }
 
-    /// <summary>
-    /// Letters of the Far East and pictures take two places; punctuation and arrows, which lie between them, one.
-    /// </summary>
+    /// <summary>East Asian characters and emoji are double width. Punctuation and arrows are not.</summary>
     private static double WidthOf(Rune rune) =>
         rune.Value is < 0x1100 or (>= 0x2000 and < 0x2B00) ? NarrowPixels : WidePixels;
 

@@ -4,15 +4,15 @@ using Paxi.TestKit.Histories;
 namespace Paxi.TestKit.Linearizability;
 
 /// <summary>
-/// A partition made ready for the search: the operations that matter as steps, by start, and the sequence of their
-/// calls and returns. At one instant calls come before returns, so operations that merely touch are concurrent;
-/// only those of one client keep their order, as <see cref="Predecessor"/>.
+/// The input of <see cref="Search"/>: one partition's operations, compiled to steps and sorted by start, and the
+/// sequence of their calls and returns. At the same instant, calls precede returns, so operations that merely touch are
+/// concurrent. Only those of one client keep their order, through <see cref="Predecessor"/>.
 /// </summary>
 internal sealed class Problem
 {
     private Problem(List<Operation> sources) => Sources = sources;
 
-    /// <summary>The operations, by start; what had no effect for certain, or cannot matter, is left out.</summary>
+    /// <summary>The operations sorted by start, without those that failed or cannot affect the verdict.</summary>
     public List<Operation> Sources { get; private set; }
 
     /// <summary>All steps, operation after operation.</summary>
@@ -41,7 +41,7 @@ internal sealed class Problem
     /// <summary>Whether some operation may depend on a key not holding a value.</summary>
     public bool HasNegatives { get; private set; }
 
-    /// <summary>One key, and one step an operation.</summary>
+    /// <summary>Whether there is only one key, and each operation has one step.</summary>
     public bool IsSimple { get; private set; }
 
     /// <summary>How many operations there are.</summary>
@@ -102,10 +102,9 @@ internal sealed class Problem
     }
 
     /// <summary>
-    /// Leaves out the optional operations that only write what nobody can observe. Sound and complete: without
-    /// negative steps, a write whose value is never observed can be taken out of any order of the operations
-    /// without changing what the others find; and never having happened is one of the fates of an unknown outcome.
-    /// Repeats, because an unknown compare-and-set left out observes nothing any more.
+    /// Drops the operations of unknown outcome whose writes are never observed. This preserves the verdict: such an
+    /// operation may never have happened, and unless a step depends on a key not holding a value, removing it changes
+    /// no result. The pass repeats, because a dropped compare-and-set no longer observes its expected value.
     /// </summary>
     private void DropUseless()
     {

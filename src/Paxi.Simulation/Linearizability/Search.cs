@@ -4,10 +4,10 @@ namespace Paxi.TestKit.Linearizability;
 
 /// <summary>
 /// Searches for a linearization of a partition. The method is Wing and Gong's depth-first search over the operations
-/// that may come next (J. M. Wing, C. Gong, "Testing and Verifying Concurrent Objects", JPDC 17, 1993), with Lowe's
-/// two improvements: configurations met before are not entered again, and an operation is linearized only when a
-/// return demands it (G. Lowe, "Testing for linearizability", Concurrency and Computation 29(4), 2017, sections 4
-/// and 5). To this come reductions that lose no answer; each states why at its place.
+/// that may come next (J. M. Wing, C. Gong, "Testing and Verifying Concurrent Objects", JPDC 17, 1993), with Lowe's two
+/// improvements: configurations met before are not entered again, and an operation is linearized only when a return
+/// demands it (G. Lowe, "Testing for linearizability", Concurrency and Computation 29(4), 2017, sections 4 and 5). An
+/// operation is open if it was called and is not linearized yet. Each further pruning rule says why it is safe.
 /// </summary>
 internal sealed class Search
 {
@@ -54,9 +54,7 @@ internal sealed class Search
 
     private readonly record struct Frame(int Position, int State, int Linearized, int FirstChoice, int NextChoice);
 
-    /// <summary>
-    /// After a yes: the linearization that was found; optional operations that did not happen are absent.
-    /// </summary>
+    /// <summary>The linearization that was found, without optional operations that did not happen.</summary>
     public IReadOnlyList<int> Order => _order;
 
     /// <summary>Runs the search to its end or to a limit.</summary>
@@ -73,8 +71,8 @@ internal sealed class Search
     }
 
     /// <summary>
-    /// Begins the search, or goes on with it, for so many configurations; unknown when they are used up. In the end
-    /// <see cref="Release"/> it.
+    /// Starts or continues the search, and returns an unknown verdict after visiting this many configurations. Call
+    /// <see cref="Release"/> when the search is no longer needed.
     /// </summary>
     public Verdict Run(long configurations)
     {
@@ -222,7 +220,7 @@ internal sealed class Search
         _savedOpen.CopyTo(_savedOpen.Count - _open.Length, _open, 0, _open.Length);
     }
 
-    /// <summary>Linearizes an enabled operation, and with it all that costs nothing.</summary>
+    /// <summary>Linearizes an enabled operation, and the reads and hidden writes that need no choice.</summary>
     /// <returns>False if the new state is a dead end.</returns>
     private bool Linearize(int operation)
     {
@@ -271,8 +269,8 @@ internal sealed class Search
     }
 
     /// <summary>
-    /// Reads that the state answers are linearized at once: they change nothing, so in any linearization they can be
-    /// moved here from later.
+    /// Linearizes all open reads that match the current state. They change nothing, so any linearization can move them
+    /// here from a later position.
     /// </summary>
     private void LinearizeReads()
     {
@@ -341,15 +339,15 @@ internal sealed class Search
     /// <summary>The operation that has a bit now.</summary>
     internal int Occupant(int slot) => _occupant[slot];
 
-    /// <summary>Whether the operation that must come before has come.</summary>
+    /// <summary>Whether the client's preceding operation, if it matters, has been linearized.</summary>
     internal bool IsReady(int operation) =>
         _problem.Predecessor[operation] < 0 || !IsOpen(_problem.Predecessor[operation]);
 
-    /// <summary>Whether the state lets the operation come next with the answers that it had.</summary>
+    /// <summary>Whether the operation would return its recorded results in the current state.</summary>
     internal bool IsEnabled(int operation) =>
         _states is null ? _problem.StepsOf(operation)[0].Allows(_state) : StateAfter(operation, _state) >= 0;
 
-    /// <summary>Whether somebody can still use the value.</summary>
+    /// <summary>Whether no remaining operation can observe the value.</summary>
     internal bool IsUnused(int value) => _counts.IsUnused(value);
 
     private int StateAfter(int operation, int state)

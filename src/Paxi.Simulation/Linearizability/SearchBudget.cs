@@ -3,12 +3,12 @@ using System.Diagnostics;
 namespace Paxi.TestKit.Linearizability;
 
 /// <summary>
-/// What the check of one partition may still spend: its share, so that a hard partition takes nothing from the others.
-/// For one thread at a time.
+/// One partition's share of the limits of a linearizability check, so that a hard partition cannot starve the others.
+/// Not thread-safe.
 /// </summary>
-/// <param name="time">From now.</param>
-/// <param name="bytes">That a search may remember configurations in.</param>
-/// <param name="configurations">That searches may visit.</param>
+/// <param name="time">The time limit, counted from now.</param>
+/// <param name="bytes">The memory limit for visited configurations (search states).</param>
+/// <param name="configurations">The most configurations that searches may visit.</param>
 internal sealed class SearchBudget(TimeSpan time, long bytes, long configurations)
 {
     private long _started = Stopwatch.GetTimestamp();
@@ -17,9 +17,7 @@ internal sealed class SearchBudget(TimeSpan time, long bytes, long configuration
     private long _bytes;
     private long _configurations;
 
-    /// <summary>
-    /// After how many configurations a search asks again: seldom, yet often enough for a small limit.
-    /// </summary>
+    /// <summary>How many configurations a search visits between two checks of the budget.</summary>
     public int Interval { get; } = (int)Math.Clamp(configurations / 16, 1, 1024);
 
     /// <summary>Which limit was reached, in words; null while there is something left.</summary>
@@ -28,7 +26,7 @@ internal sealed class SearchBudget(TimeSpan time, long bytes, long configuration
     /// <summary>The time that is left.</summary>
     public TimeSpan Left => TimeSpan.FromTicks(Math.Max(0, (_time - Stopwatch.GetElapsedTime(_started)).Ticks));
 
-    /// <summary>Takes what a search used since it last asked.</summary>
+    /// <summary>Charges the resources that a search has used since its last call.</summary>
     /// <returns>False when a limit is reached.</returns>
     public bool Take(long usedBytes, long usedConfigurations)
     {
@@ -55,7 +53,7 @@ internal sealed class SearchBudget(TimeSpan time, long bytes, long configuration
     /// <summary>Gives memory back that a finished search held.</summary>
     public void Return(long usedBytes) => _bytes -= usedBytes;
 
-    /// <summary>Begins anew with other shares of time and memory. Configurations that were visited stay so.</summary>
+    /// <summary>Sets new time and memory limits. The count of visited configurations is kept.</summary>
     public void Renew(TimeSpan time, long bytes)
     {
         (_started, _time, _byteLimit) = (Stopwatch.GetTimestamp(), time, bytes);

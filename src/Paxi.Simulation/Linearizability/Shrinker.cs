@@ -3,16 +3,15 @@ using Paxi.TestKit.Histories;
 namespace Paxi.TestKit.Linearizability;
 
 /// <summary>
-/// Makes an impossible partition short without making it impossible by its own doing. Two reductions are used, both
-/// such that a linearization of the whole would give one of the part. First the history is cut at a moment: what had
-/// not ended by then becomes of unknown outcome. Then operations are taken out together with everything that observes
-/// a value they write (and what observes the values which those write, and so on); while a compare-and-set that did
-/// not swap remains on a key, the writes of that key stay. A linearization of the whole, less what was taken out, is
-/// one of the rest, because each remaining operation still finds the value that it found.
+/// Shrinks a non-linearizable ("impossible") partition to a short counterexample. Its two reductions cannot create a
+/// violation, because a linearization of the whole would give one of the part. First, the history is cut at a point in
+/// time, and unfinished operations get an unknown outcome. Second, operations are removed together with all that
+/// transitively observe their writes, so each remaining operation still finds the same value. The writes of a key stay
+/// as long as a compare-and-set that did not swap remains on it.
 /// </summary>
 internal sealed class Shrinker
 {
-    /// <summary>More than this is first narrowed to a stretch; less is better shown with all that led to it.</summary>
+    /// <summary>A longer fragment is narrowed to a time window. A shorter one keeps its causes.</summary>
     private const int Readable = 64;
 
     private readonly SearchBudget _budget;
@@ -42,7 +41,7 @@ internal sealed class Shrinker
         items = shrinker.TakeOutAllBut(items, culprit);
         if (conflict is { FromAnyState: false })
         {
-            // Every value has one writer: what does not belong to the two clusters goes easily.
+            // Every value has one writer, so operations outside the two conflicting clusters are cheap to remove.
             items = shrinker.TakeOut(items);
         }
 
@@ -63,8 +62,8 @@ internal sealed class Shrinker
     }
 
     /// <summary>
-    /// What stands in a contradiction beside what was recorded. A client and a start tell an operation, but for unknown
-    /// ones; kind and content do the rest.
+    /// Pairs each operation of a conflict with the recorded one. They are matched by client and start, and then by
+    /// content, because those two do not identify an operation of unknown outcome.
     /// </summary>
     private static List<Item> Items(IReadOnlyList<Operation> operations, Conflict conflict)
     {
@@ -82,8 +81,8 @@ internal sealed class Shrinker
     private readonly record struct Item(Operation Whole, Operation Seen);
 
     /// <summary>
-    /// Cuts at the earliest end at which no linearization is left. Impossible at one moment is impossible at all
-    /// later ones, so halving finds it.
+    /// Cuts the history at the earliest return that makes it impossible. It stays impossible at all later times, so a
+    /// binary search finds that return.
     /// </summary>
     private (List<Item> Items, Operation? Culprit) Cut(List<Item> items)
     {
@@ -122,9 +121,8 @@ internal sealed class Shrinker
     }
 
     /// <summary>
-    /// Leaves out what came before the latest moment from which on the rest is impossible by itself, see
-    /// <see cref="Window"/>. Impossible in a stretch is impossible in a longer one with the same end, so doubling and
-    /// halving finds it.
+    /// Keeps the shortest suffix that is impossible by itself; see <see cref="Window"/>. Every longer suffix is
+    /// impossible too, so an exponential search finds it.
     /// </summary>
     private List<Item> Narrow(List<Item> items)
     {
@@ -168,7 +166,7 @@ internal sealed class Shrinker
             .Select(static pair => pair.item with { Seen = pair.Seen! }),
     ];
 
-    /// <summary>A read of what nobody writes is impossible alone.</summary>
+    /// <summary>Tries the culprit alone, which suffices if it read a value that was never written.</summary>
     private List<Item> TakeOutAllBut(List<Item> items, Operation? culprit) => culprit is null
         ? items
         : Try(items, Enumerable.Range(0, items.Count).Where(index => !ReferenceEquals(items[index].Whole, culprit)));
@@ -213,7 +211,7 @@ internal sealed class Shrinker
         return rest.Count < items.Count && IsImpossible(rest) ? rest : items;
     }
 
-    /// <summary>Everything that has to go with some operations; null if something must stay that forbids it.</summary>
+    /// <summary>Marks the operations that must be removed with these. Null if the removal is unsound.</summary>
     private static bool[]? Closure(List<Item> items, IEnumerable<int> removed)
     {
         var compiler = new StepCompiler();

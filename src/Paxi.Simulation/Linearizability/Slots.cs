@@ -1,8 +1,8 @@
 namespace Paxi.TestKit.Linearizability;
 
 /// <summary>
-/// A bit for each operation while it is open. Operations with a return use their bit only until then, so as many bits
-/// suffice as operations overlap; those of unknown outcome keep theirs for ever and come after, in words of their own.
+/// Assigns each operation a bit in the set of open operations of <see cref="Search"/>. A completed operation frees its
+/// bit when it returns, for reuse. Operations of unknown outcome keep theirs, in separate words after the others.
 /// </summary>
 internal sealed class Slots
 {

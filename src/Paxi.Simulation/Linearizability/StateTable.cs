@@ -3,9 +3,9 @@ using System.Runtime.CompilerServices;
 namespace Paxi.TestKit.Linearizability;
 
 /// <summary>
-/// States of several keys as numbers: equal states have equal numbers, and a state that differs from another in one
-/// key shares nearly all memory with it. A state is a tree of fan-out 8 whose leaves hold the values of the keys;
-/// every node is stored once.
+/// Interns the multi-key states of a linearizability search: equal states have equal numbers, and a state that differs
+/// from another in one key shares nearly all memory with it. A state is a tree of fan-out 8 whose leaves hold the
+/// values of the keys; every node is stored once.
 /// </summary>
 internal sealed class StateTable
 {

@@ -1,38 +1,38 @@
 namespace Paxi.TestKit.Linearizability;
 
-/// <summary>What a step asks of the value that it finds.</summary>
+/// <summary>The precondition of a <see cref="Step"/> on the current value of its key.</summary>
 internal enum Requirement : byte
 {
-    /// <summary>Nothing: a blind write.</summary>
+    /// <summary>No precondition: a blind write.</summary>
     None,
 
-    /// <summary>The operand must be there.</summary>
+    /// <summary>The value must equal the operand.</summary>
     Equal,
 
-    /// <summary>Anything but the operand must be there.</summary>
+    /// <summary>The value must differ from the operand.</summary>
     NotEqual,
 
     /// <summary>
-    /// Nothing, but the step writes only if the operand is there: a compare-and-set of unknown outcome.
+    /// No precondition, but the step writes only if the value equals the operand: a compare-and-set of unknown outcome.
     /// </summary>
     WriteIfEqual,
 }
 
 /// <summary>
-/// The smallest effect on one key. Values are numbers that are unique over the keys of a partition; a value's number
-/// therefore tells its key. Every completed operation becomes a sequence of such steps, its answers turned into
-/// requirements, so that the search knows nothing of gets, sets and compare-and-sets.
+/// A precondition and an optional write on one key. The linearizability check compiles each operation to such steps,
+/// with its results as preconditions, so that the search need not know the kinds of operation. Values are numbers that
+/// are unique across a partition's keys, so a value also identifies its key.
 /// </summary>
 /// <param name="Key">The key's number in its partition.</param>
-/// <param name="Requirement">What must be found.</param>
-/// <param name="Operand">The value that the requirement speaks of; -1 for none.</param>
+/// <param name="Requirement">The precondition.</param>
+/// <param name="Operand">The value that the precondition compares with; -1 for none.</param>
 /// <param name="Write">The value written; -1 for none.</param>
 /// <param name="IsOuter">True when no step before it in the same operation writes the key.</param>
 internal readonly record struct Step(int Key, Requirement Requirement, int Operand, int Write, bool IsOuter)
 {
     public const int Nothing = -1;
 
-    /// <summary>Whether the step writes in no state.</summary>
+    /// <summary>Whether the step never writes.</summary>
     public bool IsReadOnly => Write == Nothing;
 
     /// <summary>Whether the step may depend on a value being absent from the key.</summary>

@@ -3,9 +3,9 @@ using Paxi.TestKit.Histories;
 namespace Paxi.TestKit.Linearizability;
 
 /// <summary>
-/// Turns the operations of one partition into steps. A set, delete or compare-and-set with a result found that value.
-/// An operation of unknown outcome has no answers and so requires nothing, except that a lone compare-and-set of
-/// unknown outcome takes effect only where it finds what it expects: not having swapped is the same as never
+/// Compiles a partition's operations to <see cref="Step"/>s for the linearizability search. A returned value becomes a
+/// requirement. An operation of unknown outcome has no results and so requires nothing. The exception is a
+/// compare-and-set outside a transaction, which requires its expected value, because not swapping is the same as never
 /// having happened.
 /// </summary>
 internal sealed class StepCompiler
@@ -15,10 +15,10 @@ internal sealed class StepCompiler
     private readonly List<int> _absent = [];
     private int _count;
 
-    /// <summary>How many keys were met.</summary>
+    /// <summary>The number of distinct keys so far.</summary>
     public int KeyCount => _keys.Count;
 
-    /// <summary>How many values were met, absence of each key included.</summary>
+    /// <summary>The number of distinct values so far, including one for the absence of each key.</summary>
     public int ValueCount => _count;
 
     /// <summary>The value that represents an absent key.</summary>

@@ -1,9 +1,9 @@
 namespace Paxi.TestKit.Linearizability;
 
 /// <summary>
-/// For each value, how many of the operations that are not yet linearized need it, could use it, and could write it.
-/// A state that loses a value which is still needed and which nobody can write again is a dead end, long before the
-/// operation that needs it comes up.
+/// Prunes the linearizability search. For each value, it counts the remaining operations that require it, may observe
+/// it, and may write it. Overwriting a required value that none of them can write again is a dead end, which the search
+/// thus finds long before it reaches the operation that requires the value.
 /// </summary>
 internal sealed class ValueCounts
 {
@@ -12,7 +12,7 @@ internal sealed class ValueCounts
     private readonly int[] _using;
     private readonly int[] _writing;
 
-    /// <summary>Counts for a problem of which nothing is linearized.</summary>
+    /// <summary>Counts all operations of the problem.</summary>
     public ValueCounts(Problem problem)
     {
         _problem = problem;
@@ -25,16 +25,16 @@ internal sealed class ValueCounts
         }
     }
 
-    /// <summary>The operation is linearized now.</summary>
+    /// <summary>Removes an operation from the counts when it is linearized.</summary>
     public void Remove(int operation) => Change(operation, -1);
 
-    /// <summary>The operation is no longer linearized.</summary>
+    /// <summary>Counts an operation again when the search backtracks.</summary>
     public void Restore(int operation) => Change(operation, 1);
 
-    /// <summary>Whether nobody can use the value any more, whatever comes.</summary>
+    /// <summary>Whether no remaining operation can observe the value.</summary>
     public bool IsUnused(int value) => _using[value] == 0;
 
-    /// <summary>Whether the value is needed and, once gone, gone for good.</summary>
+    /// <summary>Whether a remaining operation requires the value, and none can write it.</summary>
     public bool IsIrreplaceable(int value) => _needing[value] > 0 && _writing[value] == 0;
 
     /// <summary>

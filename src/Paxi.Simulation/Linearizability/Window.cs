@@ -12,7 +12,7 @@ namespace Paxi.TestKit.Linearizability;
 /// </summary>
 internal static class Window
 {
-    /// <summary>Values to begin with are tried one by one; with more of them a stretch is left alone.</summary>
+    /// <summary>The most initial values to try. A window with more is not checked.</summary>
     private const int MaxValues = 64;
 
     private const string Absent = "";
@@ -54,9 +54,8 @@ internal static class Window
     }
 
     /// <summary>
-    /// The values that the key may have had: all that somebody observes, and one that nobody does; null when they are
-    /// too many. Only one comes into question when some answer needs a value that nobody here writes, and none when
-    /// there are two such.
+    /// The initial values to try: absent, each observed value, and an unobserved one. Null if there are too many. If a
+    /// result needs a value that the window does not write, only that one is possible. With two such, none is.
     /// </summary>
     private static List<string?>? Beginnings(IReadOnlyList<Operation> seen)
     {
@@ -109,7 +108,7 @@ internal static class Window
         }
     }
 
-    /// <summary>Values with a mark before them, so that absence has a place among them.</summary>
+    /// <summary>Collects required and written values. Each has a prefix, so that "" can mean absent.</summary>
     private static void AddNeeded(Operation operation, HashSet<string> needed, HashSet<string> written)
     {
         bool completed = operation.Ok == true;

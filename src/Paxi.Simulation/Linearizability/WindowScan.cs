@@ -3,20 +3,19 @@ using Paxi.TestKit.Histories;
 namespace Paxi.TestKit.Linearizability;
 
 /// <summary>
-/// Looks for a contradiction in short stretches of a long partition. A wrong answer mostly contradicts what happened
-/// around it, while the search of the whole, which goes from the beginning, may never get there: operations of unknown
-/// outcome from long ago multiply its choices.
+/// Looks for a linearizability violation in short time windows (<see cref="Window"/>) of a long partition. A wrong
+/// result usually contradicts nearby operations. The full search may never reach them, because earlier operations of
+/// unknown outcome multiply its choices.
 /// </summary>
 internal static class WindowScan
 {
-    /// <summary>What one stretch may cost; most cost a hundredth of it.</summary>
+    /// <summary>The search limit for one window. Most need a hundredth of it.</summary>
     private const long ConfigurationsEach = 20_000;
 
     private static readonly int[] s_sizes = [16, 64, 256];
 
     /// <summary>
-    /// Operations that are impossible whatever the key held before them, as they stand in their stretch; null if none
-    /// were found.
+    /// Returns the operations of a window that is not linearizable for any initial value, or null if it finds none.
     /// </summary>
     public static IReadOnlyList<Operation>? Find(IReadOnlyList<Operation> operations, SearchBudget budget)
     {
@@ -50,8 +49,7 @@ internal static class WindowScan
     }
 
     /// <summary>
-    /// From the earliest start of <paramref name="size"/> operations that ended one after another to the end of the
-    /// last.
+    /// The operations of the window that spans <paramref name="size"/> consecutively ending operations.
     /// </summary>
     private static List<Operation> Stretch(IReadOnlyList<Operation> operations, Operation[] byEnd, int last, int size)
     {
