@@ -64,7 +64,7 @@ public sealed class ChainFailureTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task Who_joins_says_that_it_votes_when_it_has_its_place_and_status_tells_for_whom_writes_wait()
+    public async Task A_joiner_announces_its_vote_once_in_sync_and_status_names_who_blocks_writes()
     {
         await using var cluster = new ProcessCluster(2, joining: 1, algorithm: "chain");
         await cluster.StartAllAsync();

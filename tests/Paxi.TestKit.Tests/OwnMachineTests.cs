@@ -24,7 +24,7 @@ public sealed class OwnMachineTests
     [Theory]
     [MemberData(nameof(Ordering))]
     [Trait("Category", "swarm")]
-    public void A_right_one_passes(string algorithm) => AssertPasses(algorithm, () => new Bank());
+    public void A_correct_state_machine_passes(string algorithm) => AssertPasses(algorithm, () => new Bank());
 
     [Theory]
     [InlineData("paxos")]
@@ -32,10 +32,11 @@ public sealed class OwnMachineTests
     [InlineData("epaxos")]
     [InlineData("sdpaxos")]
     [InlineData("raft")]
-    public void A_right_one_without_objects_passes(string algorithm) => AssertPasses(algorithm, () => new Whole());
+    public void A_correct_state_machine_without_objects_passes(string algorithm) =>
+        AssertPasses(algorithm, () => new Whole());
 
     [Fact]
-    public void One_that_comes_to_refuse_everything_passes()
+    public void A_state_machine_that_eventually_refuses_every_command_passes()
     {
         var options = Options(() => new Bank()) with { Commands = _ => "transfer ann shop 10"u8.ToArray() };
         Assert.Null(SimulationRun.Run(ProtocolList.Find("paxos"), options).Violation);
@@ -44,7 +45,8 @@ public sealed class OwnMachineTests
     [Theory]
     [InlineData("wpaxos")]
     [InlineData("epaxos")]
-    public void One_that_is_told_of_an_order_for_each_object_passes(string algorithm) => AssertPasses(algorithm, () => new Told());
+    public void A_state_machine_that_adapts_to_per_object_order_passes(string algorithm) =>
+        AssertPasses(algorithm, () => new Told());
 
     [Fact]
     public void A_broken_invariant_is_named_with_its_command()

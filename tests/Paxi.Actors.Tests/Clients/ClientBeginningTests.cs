@@ -13,7 +13,7 @@ public sealed class ClientBeginningTests : ClientSpec
     private static readonly Put Write = new("k", Bytes("v")) { Timeout = TimeSpan.FromSeconds(3) };
 
     [Fact]
-    public void It_has_failed_when_its_time_ends_before_they_have_begun()
+    public void A_command_fails_if_it_times_out_before_revisions_are_enabled()
     {
         StartOpen();
         Send(Write);
@@ -23,7 +23,7 @@ public sealed class ClientBeginningTests : ClientSpec
     }
 
     [Fact]
-    public void It_has_failed_when_the_beginning_has()
+    public void A_command_fails_if_enabling_revisions_fails()
     {
         StartOpen();
         Send(Write);
@@ -44,7 +44,7 @@ public sealed class ClientBeginningTests : ClientSpec
     }
 
     [Fact]
-    public void It_goes_again_a_few_times_while_it_is_kept_out()
+    public void A_refused_command_is_retried_a_few_times_and_then_fails()
     {
         StartOpen();
         Send(Write);
@@ -58,7 +58,7 @@ public sealed class ClientBeginningTests : ClientSpec
     }
 
     [Fact]
-    public void It_is_unknown_and_stays_when_one_of_two_copies_is_kept_out()
+    public void A_write_is_unknown_and_is_not_retried_if_one_of_two_attempts_is_refused()
     {
         StartOpen();
         Send(Write);

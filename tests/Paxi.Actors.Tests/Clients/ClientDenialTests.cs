@@ -9,7 +9,7 @@ public sealed class ClientDenialTests : ClientSpec
     private const string Reason = "reader lacks the permission write";
 
     [Fact]
-    public void It_has_failed_when_both_deny_it()
+    public void A_write_fails_if_both_attempts_are_denied()
     {
         var (first, second) = SendTwice();
         Deny(second);
@@ -20,7 +20,7 @@ public sealed class ClientDenialTests : ClientSpec
     }
 
     [Fact]
-    public void It_is_done_when_one_takes_it()
+    public void A_write_succeeds_if_one_attempt_is_denied_and_the_other_is_executed()
     {
         var (first, second) = SendTwice();
         Deny(second);
@@ -29,7 +29,7 @@ public sealed class ClientDenialTests : ClientSpec
     }
 
     [Fact]
-    public void It_is_unknown_while_one_is_silent_and_the_right_is_named()
+    public void A_write_is_unknown_if_one_attempt_is_denied_and_the_other_is_unanswered()
     {
         Deny(SendTwice().Second);
         var reply = Ended(TimeSpan.FromSeconds(11));

@@ -23,7 +23,7 @@ public sealed class ClientOutcomeTests : ClientSpec
     }
 
     [Fact]
-    public void So_is_a_read_since_it_returned_nothing()
+    public void An_unanswered_read_is_unknown_at_its_deadline()
     {
         StartOpen();
         Send(new Get("k") { Timeout = TimeSpan.FromSeconds(1) });
@@ -63,7 +63,7 @@ public sealed class ClientOutcomeTests : ClientSpec
     }
 
     [Fact]
-    public void A_number_given_up_does_not_hold_the_lowest_and_its_late_copy_has_no_effect()
+    public void An_abandoned_command_is_skipped_and_its_late_duplicate_has_no_effect()
     {
         StartOpen();
         Send(new Set("k", Bytes("old")) { Timeout = TimeSpan.FromMilliseconds(100) });
@@ -84,7 +84,7 @@ public sealed class ClientOutcomeTests : ClientSpec
     }
 
     [Fact]
-    public void Invalid_is_failed()
+    public void An_invalid_command_fails()
     {
         Start();
         State = new ReplicatedState(new PickyMachine(), new SessionLimits());
@@ -96,7 +96,7 @@ public sealed class ClientOutcomeTests : ClientSpec
     }
 
     [Fact]
-    public void Invalid_is_failed_also_when_every_copy_was_alike()
+    public void An_invalid_command_fails_after_a_retry_if_all_attempts_were_identical()
     {
         Start();
         State = new ReplicatedState(new PickyMachine(), new SessionLimits());
@@ -108,7 +108,7 @@ public sealed class ClientOutcomeTests : ClientSpec
     }
 
     [Fact]
-    public void Invalid_is_unknown_when_another_copy_may_have_passed()
+    public void An_invalid_command_is_unknown_if_another_attempt_may_have_been_accepted()
     {
         // The replicas keep a smaller window than this client was told of.
         StartOpen();
@@ -128,7 +128,7 @@ public sealed class ClientOutcomeTests : ClientSpec
     }
 
     [Fact]
-    public void Already_answered_without_our_having_the_answer_is_unknown()
+    public void An_already_answered_status_without_a_result_makes_the_outcome_unknown()
     {
         StartOpen();
         Send(new Set("k", Bytes("v")));
@@ -182,7 +182,7 @@ public sealed class ClientOutcomeTests : ClientSpec
     }
 
     [Fact]
-    public void Late_and_foreign_answers_find_nobody()
+    public void Replies_for_other_sessions_or_sequence_numbers_are_ignored()
     {
         StartOpen();
         Send(new Get("k"));

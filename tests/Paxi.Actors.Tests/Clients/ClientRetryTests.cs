@@ -248,7 +248,7 @@ public sealed class ClientRetryTests : ClientSpec
     }
 
     [Fact]
-    public void What_a_replica_that_answers_was_sent_last_is_not_sent_again_before_its_time()
+    public void A_recent_command_to_a_responsive_replica_is_not_resent_with_an_overdue_one()
     {
         StartOpen();
         Send(new Get("lost"));

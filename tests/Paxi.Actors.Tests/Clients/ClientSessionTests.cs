@@ -75,7 +75,7 @@ public sealed class ClientSessionTests : ClientSpec
     }
 
     [Fact]
-    public void A_late_word_of_the_expiry_renews_an_idle_client_without_harm()
+    public void A_late_session_expiry_makes_an_idle_client_open_a_new_session()
     {
         StartOpen();
         Send(new Set("a", Bytes("v")));

@@ -110,7 +110,7 @@ public sealed class PaxiClientTests : ClientSpec
     }
 
     [Fact]
-    public void A_typed_method_throws_as_cancelled_only_where_nothing_is_unsure()
+    public void Cancelling_a_sent_write_throws_an_unknown_outcome_instead_of_a_cancellation()
     {
         StartOpen();
         var client = new PaxiClient(Client);

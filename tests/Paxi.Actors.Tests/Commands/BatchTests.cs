@@ -29,7 +29,7 @@ public sealed class BatchTests
         static blocks => Check.Print(blocks.ConvertAll(Show)));
 
     [Fact]
-    public void Joining_one_makes_an_equal_batch_without_what_was_attached()
+    public void Joining_a_single_batch_returns_a_plain_batch_with_the_same_content()
     {
         var one = new Tagged(Block(1, 1, 1, 2, 3));
         var joined = BatchWriter.Join([one]);

@@ -44,7 +44,7 @@ public sealed class WriteDeduplicatorTests
     }
 
     [Fact]
-    public void What_the_protocol_has_refused_may_come_again()
+    public void A_write_that_the_protocol_has_refused_may_be_retried()
     {
         var session = Open(_copies);
         var block = Block(session, 2, (2, Write));

@@ -16,7 +16,7 @@ public sealed class LeaseRenewalTests : IDisposable
     public void Dispose() => _store.Dispose();
 
     [Fact]
-    public async Task It_is_lost_by_when_the_last_done_renewal_was_sent_and_not_by_when_that_was_answered()
+    public async Task A_lease_counts_from_when_its_last_successful_renewal_was_sent()
     {
         var lease = await _store.Client.GrantLeaseAsync(Ten);
         var (lost, answer) = (lease.Lost, new TaskCompletionSource<Reply>());

@@ -249,7 +249,7 @@ public sealed class LockTests : IDisposable
     }
 
     [Fact]
-    public async Task Of_two_waits_with_one_lease_the_later_takes_the_key_out()
+    public async Task Only_the_later_of_two_waits_with_one_lease_deletes_the_key_when_cancelled()
     {
         var lease = Grant();
         await using var holder = await Client.AcquireLockAsync("job");

@@ -144,7 +144,7 @@ public sealed class WatchTests : IDisposable
     }
 
     [Fact]
-    public async Task Listeners_that_do_not_ask_have_one_bound_together()
+    public async Task Stalled_watchers_share_one_buffer_limit()
     {
         var slow = await Task.WhenAll(Enumerable.Range(0, 200).Select(_ => BeginAsync(KeyRange.All)));
         await using var quick = await BeginAsync(KeyRange.All);
@@ -159,7 +159,7 @@ public sealed class WatchTests : IDisposable
     }
 
     [Fact]
-    public async Task Who_got_a_part_of_a_revision_is_told_when_it_is_whole()
+    public async Task A_watcher_that_received_part_of_a_revision_is_notified_when_it_is_complete()
     {
         Array.ForEach(["a", "b", "c", "d"], key => _store.Put(key, new string('x', 900_000)));
         var options = new WatchOptions { WantsPrevious = true };

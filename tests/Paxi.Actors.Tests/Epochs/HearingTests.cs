@@ -74,7 +74,7 @@ public sealed class HearingTests
 
     /// <summary>With beats at each interval the dead were heard a moment ago; what counts is whether they answer now.</summary>
     [Fact]
-    public void Who_died_a_moment_ago_is_not_taken_for_alive()
+    public void A_voter_that_has_just_crashed_does_not_count_as_reachable()
     {
         using var cluster = new EpochsCluster(1, s_nine, Grid0, options: new EpochOptions { RemovesUnreachable = true });
         cluster.Run(10.6);
@@ -102,7 +102,7 @@ public sealed class HearingTests
     [Theory]
     [InlineData(0)]
     [InlineData(10)]
-    public void Who_must_be_heard_is_asked_again_when_new_voters_have_caught_up(double later)
+    public void Required_voters_are_probed_again_when_the_new_voters_have_caught_up(double later)
     {
         using var cluster = new EpochsCluster(1, s_nine, Grid0);
         var zone = Zones(4, 4);

@@ -59,7 +59,7 @@ public sealed class IdentityTests
     }
 
     [Fact]
-    public void An_epoch_with_an_identity_is_read_as_it_was_written_and_one_without_as_ever()
+    public void An_epoch_round_trips_with_and_without_a_cluster_identity()
     {
         var epoch = new Epoch(7, s_three) { Identity = new DeploymentIdentity(ulong.MaxValue, 3, [new(s_three[1], 12)]) };
         Assert.Equal(epoch, Read(epoch));

@@ -82,7 +82,7 @@ public sealed class LineupTests
 
     /// <summary>Two of five agree on nothing, and the others go on without them.</summary>
     [Fact]
-    public void Who_is_cut_off_leaves_out_nobody()
+    public void An_isolated_minority_drops_no_member_from_the_chain()
     {
         using var cluster = Cluster(8);
         cluster.Cut(Id(1), Id(2));
@@ -98,7 +98,7 @@ public sealed class LineupTests
     [Theory]
     [InlineData(1, "1.2 > 1.3 > 1.4 > 1.5")]
     [InlineData(3, "1.1 > 1.2 > 1.4 > 1.5")]
-    public void Who_hears_nobody_is_left_out_until_it_does(int node, string without)
+    public void A_member_that_receives_nothing_is_dropped_until_it_recovers(int node, string without)
     {
         using var cluster = Cluster(12);
         cluster.Deaf.Add(Id(node));
@@ -112,7 +112,7 @@ public sealed class LineupTests
 
     /// <summary>It is heard, and tells of the epoch before: the chain would wait for it for ever.</summary>
     [Fact]
-    public void Who_does_not_hear_of_an_epoch_is_left_out_of_the_next()
+    public void A_member_that_misses_an_epoch_is_dropped_from_the_next_one()
     {
         using var cluster = Cluster(13);
         cluster.Run(5);
@@ -125,7 +125,7 @@ public sealed class LineupTests
 
     /// <summary>What was decided last may be with those alone that took part.</summary>
     [Fact]
-    public void Nobody_takes_over_who_may_lack_something()
+    public void A_replica_that_may_lack_writes_never_takes_over_the_chain()
     {
         using var cluster = WithTwoBehind(9);
         cluster.Crash(Id(3));
@@ -167,7 +167,7 @@ public sealed class LineupTests
 
     /// <summary>While the newcomer catches up, all that have everything but those that are to leave are left out.</summary>
     [Fact]
-    public void The_last_that_has_everything_does_not_leave()
+    public void The_last_in_sync_replicas_cannot_be_removed()
     {
         using var cluster = WithTwoBehind(11);
         cluster.Add(Id(6));
@@ -227,7 +227,7 @@ public sealed class LineupTests
     [Theory]
     [InlineData(false, "02" + "01000100" + "02000100" + "0101")]
     [InlineData(true, "02" + "01000100" + "02000100" + "00")]
-    public void A_second_copy_and_a_gathering_keep_their_bytes(bool gathers, string bytes)
+    public void Both_special_kinds_of_lineup_keep_their_encoding(bool gathers, string bytes)
     {
         var lineup = gathers ? Lineup.Gathering(s_five[..2]) : new Lineup(s_five[..2], 1).WithSecondCopy();
         var writer = new WireWriter();
@@ -248,7 +248,7 @@ public sealed class LineupTests
     }
 
     [Fact]
-    public void Nobody_takes_part_twice_and_somebody_is_whole()
+    public void A_lineup_needs_distinct_members_and_at_least_one_complete_member()
     {
         Assert.Throws<ArgumentException>(() => new Lineup([s_five[0], s_five[0]], 1));
         Assert.Throws<ArgumentException>(() => new Lineup([s_five[0]], 0));

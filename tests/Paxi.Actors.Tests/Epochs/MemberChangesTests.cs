@@ -17,7 +17,7 @@ public sealed class MemberChangesTests
     [InlineData("epochs.changes = on", MemberChangeAccess.On)]
     [InlineData("admin = on", MemberChangeAccess.On)]
     [InlineData("admin = on, epochs.changes = off", MemberChangeAccess.On)]
-    public void The_section_says_who(string paxi, MemberChangeAccess expected) =>
+    public void The_configuration_selects_who_may_change_the_members(string paxi, MemberChangeAccess expected) =>
         Assert.Equal(expected, MemberChanges.Read(Reference.Section(ConfigurationFactory.ParseString(paxi))));
 
     [Fact]
@@ -51,7 +51,8 @@ public sealed class MemberChangesTests
     }
 
     [Fact]
-    public void Who_is_not_known_is_not_local() => Assert.Equal((false, false, true), Ask(static access => access.Allows(asker: null)));
+    public void An_unknown_caller_is_not_local() =>
+        Assert.Equal((false, false, true), Ask(static access => access.Allows(asker: null)));
 
     [Theory]
     [InlineData(null, true)]

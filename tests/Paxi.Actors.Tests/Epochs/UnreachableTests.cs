@@ -88,7 +88,7 @@ public sealed class UnreachableTests
     }
 
     [Fact]
-    public void The_time_is_held_against_the_beats()
+    public void The_unreachable_timeout_must_be_at_least_ten_heartbeat_intervals()
     {
         var section = Reference.Section(ConfigurationFactory.ParseString("epochs { remove-unreachable = on, unreachable-after = 4s }"));
         var fault = Assert.Throws<ArgumentException>(() => EpochOptions.Create(section));

@@ -119,7 +119,7 @@ public sealed class ServicesTests
     }
 
     [Fact]
-    public async Task A_replica_that_is_astray_is_unhealthy_and_passes_commands_on()
+    public async Task A_diverged_replica_is_unhealthy_and_forwards_commands()
     {
         var addresses = FreePorts.Take(3).Select((port, index) =>
             KeyValuePair.Create(new ReplicaId(1, (ushort)(index + 1)), new Address("akka.tcp", "shop", "127.0.0.1", port))).ToArray();

@@ -38,7 +38,7 @@ public sealed class JournalActorCrashTests
 
     [Fact]
     [Trait("Category", "swarm")]
-    public void Ends_that_come_on_another_thread_keep_the_order()
+    public void Commits_that_complete_on_another_thread_are_answered_in_order()
     {
         // The test blocks its thread, so the journal must not depend on the pool that it shares with other tests.
         using var answers = new BlockingCollection<object>();

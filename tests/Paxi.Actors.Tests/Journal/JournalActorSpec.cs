@@ -35,7 +35,7 @@ public sealed class JournalActorSpec : SimulationSpec
     }
 
     [Fact]
-    public void What_waits_goes_together_and_is_answered_in_order_to_whom_it_belongs()
+    public void Waiting_requests_share_a_commit_and_their_senders_are_answered_in_order()
     {
         Persist("a");
         World.Settle();
@@ -133,7 +133,7 @@ public sealed class JournalActorSpec : SimulationSpec
     }
 
     [Fact]
-    public void A_fault_inside_the_call_is_one()
+    public void A_commit_that_fails_synchronously_is_reported_as_a_journal_failure()
     {
         _store.EndsInside = true;
         _store.Fault = new JournalException("failed a write");
@@ -144,7 +144,7 @@ public sealed class JournalActorSpec : SimulationSpec
 
     /// <summary>The end of one commit, told twice, is not the end of the next.</summary>
     [Fact]
-    public void An_end_counts_for_its_own_commit_only()
+    public void A_repeated_completion_does_not_affect_a_later_commit()
     {
         Persist("a");
         World.Settle();

@@ -154,7 +154,7 @@ public sealed class MemoryJournalStoreSpec : JournalStoreContract
     public MemoryJournalStoreSpec() => Store = new MemoryJournalStore();
 
     [Fact]
-    public void It_says_that_it_forgets() => Assert.True(Store.IsVolatile);
+    public void The_store_reports_that_it_is_volatile() => Assert.True(Store.IsVolatile);
 
     [Fact]
     public void What_is_read_is_a_copy()

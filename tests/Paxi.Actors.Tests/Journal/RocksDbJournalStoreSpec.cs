@@ -18,7 +18,7 @@ public sealed class RocksDbJournalStoreSpec : JournalStoreContract
     }
 
     [Fact]
-    public void It_says_that_it_remembers() => Assert.False(Store.IsVolatile);
+    public void The_store_reports_that_it_is_durable() => Assert.False(Store.IsVolatile);
 
     [Fact]
     public void Everything_is_there_after_reopening()
@@ -114,7 +114,7 @@ public sealed class RocksDbJournalStoreSpec : JournalStoreContract
     /// <summary>Objects that are seldom written lie among votes that go soon; they must not keep the votes' room.</summary>
     [Fact]
     [Trait("Category", "processes")]
-    public void What_stays_does_not_keep_the_room_of_what_went()
+    public void Live_values_do_not_keep_the_disk_space_of_deleted_ones()
     {
         const int Rounds = 60;
         const int Votes = 17;

@@ -69,7 +69,7 @@ public sealed class LinksEpochTests() : Akka.TestKit.Xunit2.TestKit(Reference.Wh
 
     /// <summary>A crash takes along what waited, and a replica without roles holds nothing.</summary>
     [Fact]
-    public void What_waits_for_an_epoch_goes_with_the_roles()
+    public void Messages_held_for_the_next_epoch_are_dropped_when_the_roles_detach()
     {
         var next = CreateTestProbe();
         var links = LinksOfNotes(CreateTestProbe());
@@ -83,7 +83,7 @@ public sealed class LinksEpochTests() : Akka.TestKit.Xunit2.TestKit(Reference.Wh
     }
 
     [Fact]
-    public void What_comes_before_the_roles_is_missed_and_what_comes_from_a_stranger_is_refused()
+    public void Early_messages_count_as_missed_and_those_of_unknown_senders_as_refused()
     {
         var registry = new WireRegistry();
         GatewayWire.Register(registry);

@@ -78,7 +78,7 @@ public sealed class QueuedBytesTests() : Akka.TestKit.Xunit2.TestKit(Settings("p
 
     /// <summary>While Akka waits for an answer to its handshake it keeps everything.</summary>
     [Fact]
-    public async Task What_Akka_gives_up_counts_no_longer()
+    public async Task Messages_that_Akka_drops_no_longer_count_as_queued()
     {
         using var listener = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         listener.Bind(new IPEndPoint(IPAddress.Loopback, 0));

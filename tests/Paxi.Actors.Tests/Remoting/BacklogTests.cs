@@ -29,7 +29,7 @@ public sealed class BacklogTests() : Akka.TestKit.Xunit2.TestKit(s_settings)
     /// <summary>The rest waits with who sends it, and comes in time.</summary>
     [Fact]
     [Trait("Category", "processes")]
-    public async Task No_more_is_read_from_sockets_than_the_roles_bear()
+    public async Task Reading_from_sockets_pauses_while_the_backlog_of_the_roles_is_full()
     {
         var backlog = RoleBacklog.Of(Sys);
         backlog.MaxBytes = 20 * Bytes;

@@ -101,7 +101,7 @@ public sealed class SocketTransportTests() : Akka.TestKit.Xunit2.TestKit(Setting
     }
 
     [Fact]
-    public async Task What_a_peer_does_not_read_waits_in_bounds()
+    public async Task The_send_queue_for_a_peer_that_does_not_read_is_bounded()
     {
         using var listener = Listen();
         var transport = new SocketTransport(Sys, Sys.Settings.Config.GetConfig("akka.remote.dot-netty.tcp"));
@@ -126,7 +126,7 @@ public sealed class SocketTransportTests() : Akka.TestKit.Xunit2.TestKit(Setting
     }
 
     [Fact]
-    public async Task Who_asks_for_an_end_has_sent_what_was_written()
+    public async Task Disassociating_sends_the_queued_frames_before_it_closes_the_connection()
     {
         using var listener = Listen();
         var transport = new SocketTransport(Sys, Sys.Settings.Config.GetConfig("akka.remote.dot-netty.tcp"));
@@ -204,7 +204,7 @@ public sealed class SocketTransportTests() : Akka.TestKit.Xunit2.TestKit(Setting
 
     /// <summary>As when packets are lost: a peer whose queue of new connections is full does not answer them.</summary>
     [Fact]
-    public async Task Where_nobody_answers_it_is_tried_until_somebody_does()
+    public async Task An_unanswered_connection_attempt_continues_until_the_peer_accepts_it()
     {
         using var listener = Listen(backlog: 0);
         var place = (IPEndPoint)listener.LocalEndPoint!;
@@ -295,7 +295,7 @@ public sealed class SocketTransportTests() : Akka.TestKit.Xunit2.TestKit(Setting
     [Theory]
     [InlineData("enable-ssl = on", "enable-ssl = on needs Akka's own transport")]
     [InlineData("maximum-frame-size = 1k", "maximum-frame-size must be at least 32000 bytes")]
-    public void A_setting_that_cannot_be_is_refused(string setting, string reason)
+    public void An_invalid_setting_is_refused(string setting, string reason)
     {
         var config = ConfigurationFactory.ParseString(setting).WithFallback(Sys.Settings.Config.GetConfig("akka.remote.dot-netty.tcp"));
         var fault = Assert.Throws<ConfigurationException>(() => new SocketTransport(Sys, config));

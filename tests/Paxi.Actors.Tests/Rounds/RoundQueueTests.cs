@@ -10,7 +10,7 @@ public sealed class RoundQueueTests
     private readonly RoundQueue<int> _queue = new(pipeline: 2, s_pace, maxCount: 3, maxBytes: 100);
 
     [Fact]
-    public void A_lone_request_never_waits_and_the_next_ones_wait_for_company()
+    public void The_first_request_is_sent_at_once_and_later_ones_are_batched()
     {
         Assert.Null(_queue.Wait(default));
         _queue.Add(1, 10, default);

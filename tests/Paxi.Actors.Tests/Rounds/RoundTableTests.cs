@@ -90,7 +90,7 @@ public sealed class RoundTableTests
     }
 
     [Fact]
-    public void Who_has_answered_before_is_not_asked()
+    public void Members_that_have_already_answered_are_not_asked()
     {
         var number = _rounds.Next();
         _rounds.Begin(new Question(number) { Answered = VoteSet.Empty.With(0).With(2) });

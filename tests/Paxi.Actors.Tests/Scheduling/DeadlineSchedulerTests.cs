@@ -54,7 +54,7 @@ public sealed class DeadlineSchedulerTests : IDisposable
 
     /// <summary>So a beat wakes one thread, and what several timers of a moment send leaves together.</summary>
     [Fact]
-    public void What_timers_cause_is_done_by_their_thread_behind_all_that_are_due()
+    public void Work_caused_by_timers_runs_on_the_timer_thread_after_all_due_timers()
     {
         using var gate = new ManualResetEventSlim();
         Actions.ScheduleOnce(TimeSpan.Zero, gate.Wait);
@@ -83,7 +83,7 @@ public sealed class DeadlineSchedulerTests : IDisposable
 
     /// <summary>The machine is suspended for an hour while the scheduler sleeps: its waits stand still, its clock does not.</summary>
     [Fact]
-    public void What_fell_due_while_the_machine_was_suspended_fires_when_it_goes_on_and_what_was_missed_is_not_made_up_for()
+    public void Timers_that_became_due_during_a_suspend_fire_without_repeating_missed_periods()
     {
         var suspended = 0L;
         using var scheduler = new DeadlineScheduler(Config.Empty, NoLogger.Instance, () => MachineClock.Ticks + Volatile.Read(ref suspended));

@@ -47,7 +47,7 @@ public sealed class DispatcherTests : Akka.TestKit.Xunit2.TestKit
     [InlineData(Roles)]
     [InlineData(Remoting)]
     [InlineData(Client)]
-    public void What_a_socket_brings_to_an_idle_actor_is_done_on_its_thread(string dispatcher)
+    public void An_idle_actor_handles_a_message_inline_on_the_socket_thread(string dispatcher)
     {
         var actor = Sys.ActorOf(Props.Create(static () => new Witness()).WithDispatcher(dispatcher));
         // Its creation may still be under way, elsewhere.
@@ -59,7 +59,7 @@ public sealed class DispatcherTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
-    public void What_a_caller_brings_to_a_client_begins_a_turn_on_the_pool()
+    public void A_client_handles_a_message_from_a_caller_on_the_thread_pool()
     {
         var actor = Sys.ActorOf(Props.Create(static () => new TurnWitness()).WithDispatcher(Client));
         SocketThread.Run(() => actor.Tell(Where.Instance, TestActor));
@@ -67,7 +67,7 @@ public sealed class DispatcherTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
-    public void A_lone_caller_sends_itself_but_lends_neither_its_context_nor_its_call_to_roles()
+    public void A_single_caller_sends_inline_but_roles_get_neither_its_context_nor_its_thread()
     {
         var role = Sys.ActorOf(Props.Create(static () => new CallWitness(null, false)).WithDispatcher(Roles));
         var intake = IntakeOf(role, isLone: true);
@@ -110,7 +110,7 @@ public sealed class DispatcherTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
-    public void Roles_that_a_caller_has_left_to_the_pool_do_not_wait_for_it_when_more_comes()
+    public void A_socket_thread_takes_over_role_work_that_is_queued_on_the_thread_pool()
     {
         var first = Sys.ActorOf(Props.Create(static () => new Witness()).WithDispatcher(Roles));
         var second = Sys.ActorOf(Props.Create(static () => new Witness()).WithDispatcher(Roles));
@@ -151,7 +151,7 @@ public sealed class DispatcherTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
-    public void What_others_bring_to_roles_is_done_by_a_thread_of_their_own()
+    public void Roles_handle_messages_from_other_threads_on_a_dedicated_thread()
     {
         var actor = Sys.ActorOf(Props.Create(static () => new Witness()).WithDispatcher(Roles));
         for (var count = 0; count < 100; count++)
@@ -187,7 +187,7 @@ public sealed class DispatcherTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
-    public void What_others_bring_to_the_remoting_is_done_by_the_pool()
+    public void Remoting_handles_messages_from_other_threads_on_the_thread_pool()
     {
         var actor = Sys.ActorOf(Props.Create(static () => new Witness()).WithDispatcher(Remoting));
         actor.Tell(Where.Instance, TestActor);

@@ -10,7 +10,7 @@ public sealed class InlineExecutionTests
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     [Fact]
-    public void A_turn_is_one_threads_and_ends_with_its_work()
+    public void Inline_execution_is_local_to_a_thread_and_ends_with_its_work()
     {
         Assert.False(InlineExecution.IsRunning);
         SocketThread.Turn(static () =>
@@ -34,7 +34,7 @@ public sealed class InlineExecutionTests
     }
 
     [Fact]
-    public void What_work_brings_forth_follows_in_order_and_never_nests()
+    public void Work_queued_by_inline_work_runs_in_order_and_never_nests()
     {
         var order = new List<int>();
         SocketThread.Run(() => SocketThread.Turn(() =>

@@ -205,7 +205,7 @@ public sealed class RightsTests(RuledReplica replica) : IClassFixture<RuledRepli
     [InlineData("the protocol's session")]
     [InlineData("another's actor")]
     [InlineData("wildcard")]
-    public async Task Who_sends_what_no_client_sends_is_cut_off(string what)
+    public async Task A_client_that_sends_a_forbidden_message_is_disconnected(string what)
     {
         using var peer = await DialAsync("of-writer");
         var (links, root, before) = ($"{Node.Address}/user/links", $"{Node.Address}/", Node.Refusals);
@@ -298,7 +298,7 @@ public sealed class RightsTests(RuledReplica replica) : IClassFixture<RuledRepli
     }
 
     [Fact]
-    public async Task Who_is_dialled_and_is_no_replica_gets_no_token_and_has_its_own_rights()
+    public async Task A_dialled_peer_that_is_not_a_replica_gets_no_token_and_only_its_own_permissions()
     {
         using var listener = Listen(out var port);
         Node.System.ActorSelection($"akka.ssl.tcp://somebody@127.0.0.1:{port}/user/client").Tell("hello");

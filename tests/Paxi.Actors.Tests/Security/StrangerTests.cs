@@ -13,7 +13,7 @@ public sealed class StrangerTests
     [InlineData(false, new byte[0])]
     [InlineData(false, new byte[] { 100, 0, 0, 0, 1 })]
     [InlineData(true, new byte[] { 0x16, 3, 1, 1, 0, 1 })]
-    public async Task Who_does_not_finish_its_handshake_has_a_time(bool hasTls, byte[] beginning)
+    public async Task An_unfinished_handshake_times_out(bool hasTls, byte[] beginning)
     {
         using var authority = new TestAuthority();
         await using var node = new SecureNode(hasTls ? authority.Issue("a") : null, "akka.remote.dot-netty.tcp.connection-timeout = 200ms");
@@ -24,7 +24,7 @@ public sealed class StrangerTests
     }
 
     [Fact]
-    public async Task Who_holds_connections_open_loses_the_oldest_and_locks_out_nobody()
+    public async Task Idle_unauthenticated_connections_are_evicted_oldest_first_and_block_no_peer()
     {
         await using var node = new SecureNode(null, "akka.remote.dot-netty.tcp.connection-timeout = 10m");
         var strangers = new List<RawPeer>();
@@ -41,7 +41,7 @@ public sealed class StrangerTests
     }
 
     [Fact]
-    public void Where_all_places_are_taken_the_address_with_most_gives_way()
+    public void At_the_limit_the_source_with_the_most_connections_loses_one()
     {
         var (places, ended) = (new ConnectionLimit(maxTotal: 4, maxPerSource: 3), new List<string>());
         foreach (var from in (string[])["10.0.0.1", "fd00::1", "fd00::2", "fd00::3", "fd00::4", "10.0.0.2", "10.0.0.3", "10.0.0.4"])
@@ -88,7 +88,7 @@ public sealed class StrangerTests
     }
 
     [Fact]
-    public async Task A_caller_without_a_right_is_told_and_stays_a_stranger()
+    public async Task A_caller_with_a_wrong_token_gets_the_reason_and_stays_unauthenticated()
     {
         await using var node = new SecureNode(null, Rules + "\nakka.remote.dot-netty.tcp.connection-timeout = 10m");
         using var stranger = await RawPeer.DialAsync(node.Ports[0]);

@@ -208,7 +208,7 @@ public sealed class TlsTests : IDisposable
     [InlineData(true, "paxi.tls { certificate = \"\", key = \"\" }", "paxi.tls.certificate is not set")]
     [InlineData(true, "paxi.tls.key = /nowhere/key", "paxi.tls.key = /nowhere/key: no such file")]
     [InlineData(true, SecureNode.Akkas + "\npaxi.access.users.a { token = t, may = [read] }", "paxi.access.users cannot be enforced on Akka's own")]
-    public void What_does_not_go_together_is_one_line(bool hasTls, string hocon, string part)
+    public void Conflicting_settings_are_reported_in_one_line(bool hasTls, string hocon, string part)
     {
         var fault = Assert.Throws<ConfigurationException>(
             () => SystemConfiguration.CheckNode(SecureNode.SettingsOf([1], hasTls ? _authority.Issue("a") : null, hocon)));

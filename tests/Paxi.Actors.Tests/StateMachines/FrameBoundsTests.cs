@@ -28,7 +28,7 @@ public sealed class FrameBoundsTests
     }
 
     [Fact]
-    public void A_result_that_is_too_long_is_told_as_what_it_is()
+    public void An_oversized_result_is_dropped_for_a_write_and_invalid_for_a_read()
     {
         var state = new ReplicatedState(new Blower(), new SessionLimits());
         var ended = state.Run(Open(1), Block(1, 1,

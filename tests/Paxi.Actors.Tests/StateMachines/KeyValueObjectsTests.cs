@@ -73,7 +73,7 @@ public sealed class KeyValueObjectsTests
     [InlineData(new byte[] { 1, 1, 65, 0 })]
     [InlineData(new byte[] { 2, 1, 65 })]
     [InlineData(new byte[] { 0xFF, 0xFF, 0xFF, 0xFF, 0x0F })]
-    public void What_is_no_object_is_refused(byte[] state)
+    public void An_invalid_object_state_is_refused_without_effect(byte[] state)
     {
         _store.Apply(new Set("key", "v".Bytes()));
         var before = _store.Snapshot();

@@ -53,7 +53,7 @@ public sealed class SnapshotDamageTests
     /// <summary>Under a checksum that fits again, what comes is refused or is a state of its own, as good as any.</summary>
     [Fact]
     [Trait("Category", "swarm")]
-    public void Forged_ones_are_refused_or_whole()
+    public void A_forged_snapshot_is_refused_or_restores_a_consistent_state()
     {
         var (taken, refused) = (0, 0);
         var change = ByteEdit.Of(EditKind.Replace, EditKind.FlipBit, EditKind.Saturate);

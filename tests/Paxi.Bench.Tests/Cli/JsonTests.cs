@@ -38,7 +38,7 @@ public sealed class JsonTests
     [InlineData("--help --json", 0, "verbs")]
     [InlineData("nothing --json", 2, "error")]
     [InlineData("--json", 2, "error")]
-    public async Task So_has_a_line_without_a_verb(string line, int status, string member)
+    public async Task A_command_line_without_a_subcommand_prints_JSON_too(string line, int status, string member)
     {
         Assert.NotEmpty((await RunAsync(Store, line, status)).GetProperty(member).ToString());
         Assert.NotEmpty((await RunAsync(Load, line, status)).GetProperty(member).ToString());

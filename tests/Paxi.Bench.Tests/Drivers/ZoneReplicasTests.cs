@@ -29,7 +29,7 @@ public sealed class ZoneReplicasTests : IDisposable
     }
 
     [Fact]
-    public void Who_belongs_to_no_zone_has_no_own_replicas()
+    public void A_client_without_a_zone_has_no_preferred_replicas()
     {
         var settings = Settings("wpaxos", 2, 1);
         Assert.Null(ZoneReplicas.Own(settings, ZoneReplicas.Of(settings, isSpread: false)[0]));

@@ -31,7 +31,7 @@ public sealed class LoadLoopTests
     }
 
     [Fact]
-    public async Task Who_ends_the_run_does_not_wait_for_a_key_that_nobody_writes()
+    public async Task Cancelling_the_run_interrupts_a_stalled_preload()
     {
         using var interrupt = new CancellationTokenSource(TimeSpan.FromMilliseconds(100));
         var settings = new WorkloadSettings { K = 1, Preload = true };

@@ -54,7 +54,7 @@ public sealed class BottleneckTests
     }
 
     [Fact]
-    public void Candidates_are_told_by_their_middle()
+    public void A_spread_has_the_median_the_minimum_and_the_maximum()
     {
         Assert.Equal(new Spread(2, 1, 9), Spread.Of([9, 1, 2]));
         Assert.Equal(new Spread(2.5, 1, 9), Spread.Of([9, 1, 2, 3]));

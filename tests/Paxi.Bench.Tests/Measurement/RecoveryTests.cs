@@ -19,14 +19,14 @@ public sealed class RecoveryTests
     }
 
     [Fact]
-    public void What_does_no_harm_is_back_at_once()
+    public void A_harmless_fault_has_a_recovery_time_of_zero()
     {
         var found = Recovery.Of(Ticks(80, 100), Tick, 3, 8);
         Assert.Equal((0.0, 1.0, 0.0), (found.Seconds, found.Lowest, found.Silence));
     }
 
     [Fact]
-    public void What_is_not_back_by_the_next_fault_is_not_back()
+    public void There_is_no_recovery_time_if_the_next_fault_comes_first()
     {
         long[] ticks = [.. Ticks(30, 100), .. Ticks(30, 0), .. Ticks(30, 100)];
         Assert.Null(Recovery.Of(ticks, Tick, 3, 6).Seconds);
@@ -42,14 +42,14 @@ public sealed class RecoveryTests
     }
 
     [Fact]
-    public void A_single_good_tick_is_not_back()
+    public void A_single_good_interval_does_not_count_as_recovery()
     {
         long[] ticks = [.. Ticks(30, 100), .. Ticks(5, 0), 100, .. Ticks(10, 10), .. Ticks(20, 100)];
         Assert.Equal(1.6, Recovery.Of(ticks, Tick, 3, 6.6).Seconds!.Value, 6);
     }
 
     [Fact]
-    public void Without_a_time_before_nothing_is_said_of_the_way_back()
+    public void Without_a_baseline_there_is_no_recovery_time()
     {
         var found = Recovery.Of(Ticks(30, 100), Tick, 0, 3);
         Assert.Null(found.Seconds);

@@ -16,7 +16,7 @@ public sealed class ReplicaCountersTests
     }
 
     [Fact]
-    public void Who_was_restarted_counts_from_nothing_and_who_is_silent_not_at_all()
+    public void A_restarted_replica_counts_from_zero_and_a_silent_one_is_omitted()
     {
         var before = (ReplicaCount[])[Count(1, ("links.sent", 10)), Count(2, ("links.sent", 100))];
         var after = (ReplicaCount[])[Count(1, ("links.sent", 3)), Count(3, ("links.sent", 7))];

@@ -74,7 +74,7 @@ public sealed class LoadAndLatencyTests
     }
 
     [Fact]
-    public void The_curve_rises_to_a_wall()
+    public void Latency_rises_with_the_rate_and_is_infinite_above_the_capacity()
     {
         var cost = RoundCosts.MultiPaxos(9, Machine.M5Large);
         var curve = LatencyCurve.Of("Multi-Paxos", cost, QuorumDelay.LanMean, QuorumDelay.Lan(9, 5));
@@ -100,7 +100,7 @@ public sealed class LoadAndLatencyTests
     }
 
     [Fact]
-    public void A_matrix_must_be_one()
+    public void An_empty_ragged_or_negative_matrix_is_refused()
     {
         Assert.Throws<ArgumentException>(static () => new WanLatency([]));
         Assert.Throws<ArgumentException>(static () => new WanLatency([[0, 1], [1]]));

@@ -89,7 +89,7 @@ public sealed class QueueingTests
     }
 
     [Fact]
-    public void Nothing_comes_and_too_much_comes()
+    public void The_wait_is_zero_without_load_and_infinite_at_saturation()
     {
         Assert.Equal(0, Queueing.MD1(0, 0.1));
         Assert.Equal(double.PositiveInfinity, Queueing.MD1(10_000, 0.1));

@@ -68,7 +68,7 @@ public sealed class QuorumDelayTests
     public void Fast_quorums_of_EPaxos(int replicas, int quorum) => Assert.Equal(quorum, QuorumDelay.EPaxosFastQuorum(replicas));
 
     [Fact]
-    public void What_cannot_be_is_refused()
+    public void Arguments_out_of_range_are_refused()
     {
         Assert.Throws<ArgumentOutOfRangeException>(static () => QuorumDelay.Lan(3, 4));
         Assert.Throws<ArgumentOutOfRangeException>(static () => QuorumDelay.Wan(Regions[0], 5, 2));

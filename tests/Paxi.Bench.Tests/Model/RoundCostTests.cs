@@ -83,7 +83,7 @@ public sealed class RoundCostTests
     }
 
     [Fact]
-    public void What_cannot_be_is_refused()
+    public void Arguments_out_of_range_are_refused()
     {
         Assert.Throws<ArgumentOutOfRangeException>(static () => RoundCosts.MultiPaxos(0, Machine.M5Large));
         Assert.Throws<ArgumentOutOfRangeException>(static () => RoundCosts.FPaxos(3, 4, Machine.M5Large));

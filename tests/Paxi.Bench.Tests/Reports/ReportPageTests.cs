@@ -61,7 +61,7 @@ public sealed class ReportPageTests
     }
 
     [Fact]
-    public void What_comes_from_outside_is_shown_and_does_nothing()
+    public void Untrusted_text_is_escaped()
     {
         using var folder = new PageFolder("names");
         var text = File.ReadAllText(ReportPage.Write(folder.Path, Of("names")));

@@ -9,7 +9,7 @@ namespace Paxi.Bench.Tests.Runs;
 public sealed class ClusterRunTests
 {
     [Fact]
-    public async Task Who_ends_the_run_does_not_wait_for_replicas_that_are_not_there()
+    public async Task Cancelling_the_run_does_not_wait_for_unreachable_replicas()
     {
         using var directory = new TemporaryDirectory(null);
         var settings = ClusterFile.Load(ClusterFile.Write(directory.Path, 1, 1, servesRest: true), SettingsOverrides.None);

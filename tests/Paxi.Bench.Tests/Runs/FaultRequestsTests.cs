@@ -52,7 +52,7 @@ public sealed class FaultRequestsTests : IDisposable
     }
 
     [Fact]
-    public async Task Who_is_not_there_in_time_ends_the_run_in_one_line()
+    public async Task A_replica_that_is_not_reachable_in_time_ends_the_run_with_a_one_line_error()
     {
         using var requests = new FaultRequests(TimeSpan.Zero);
         var fault = await Assert.ThrowsAsync<BenchException>(() => requests.WaitAsync(_settings.Replicas, CancellationToken.None));

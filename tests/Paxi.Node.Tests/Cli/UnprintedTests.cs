@@ -20,7 +20,7 @@ public sealed class UnprintedTests : CommandLineSpec
     [InlineData("--help")]
     [InlineData("--version")]
     [InlineData("")]
-    public async Task What_was_done_is_told_on_standard_error_and_has_a_status_of_its_own(string line)
+    public async Task Success_with_unwritable_output_is_reported_on_standard_error_with_status_4(string line)
     {
         Cluster.Client = static _ => new Reply { Outcome = Outcome.Done, Value = "x"u8.ToArray() };
         Cluster.Replica = static (_, _) => (System.Net.HttpStatusCode.OK, "epoch 1: 1.1, 1.2, 1.3\n");
@@ -71,7 +71,7 @@ public sealed class UnprintedTests : CommandLineSpec
     }
 
     [Fact]
-    public async Task A_reader_that_went_away_has_what_it_wanted() =>
+    public async Task A_broken_pipe_is_not_an_error() =>
         Assert.Equal((0, ""), await RunAsync(new Broken(new IOException("Broken pipe")), "--help"));
 
     [Fact]

@@ -17,7 +17,7 @@ public sealed class AddressTests : ConfigurationFiles
     private static readonly Set AnyWrite = new("k", "v"u8.ToArray());
 
     [Fact]
-    public async Task Who_calls_a_replica_by_another_name_is_told_both()
+    public async Task The_error_for_a_wrong_host_name_shows_both_addresses()
     {
         await using var cluster = new TestCluster(1, "journal = memory");
         await cluster.StartAsync(1);
@@ -64,7 +64,7 @@ public sealed class AddressTests : ConfigurationFiles
     [Theory]
     [InlineData("5", "akka.remote.dot-netty.tcp.port = 5 works only in a process with one replica, and paxi.address.\"1.1\" = ")]
     [InlineData("http", "akka.remote.dot-netty.tcp.port = http: it must be 1 to 65535")]
-    public void A_port_inside_that_cannot_be_is_named(string port, string message)
+    public void An_invalid_bind_port_is_reported(string port, string message)
     {
         var settings = Load($"paxi {{ {Three} }}\nakka.remote.dot-netty.tcp.port = {port}");
 

@@ -53,7 +53,7 @@ public sealed class ClusterInfoTests : ConfigurationFiles
         Plan(Told("leader.preferred-zones = \"2, 1\"")).Deployment.Settings.Section.GetString("leader.preferred-zones"));
 
     [Fact]
-    public void Every_key_is_the_deployments_or_known_to_be_a_machines() => Assert.Equal(
+    public void Every_setting_is_either_shared_by_the_cluster_or_listed_as_local() => Assert.Equal(
         [
             "access", "address", "bootstrap", "data", "dispatcher", "etcd-address", "http-address", "journal",
             "placement", "state-machine", "tls",
@@ -61,7 +61,7 @@ public sealed class ClusterInfoTests : ConfigurationFiles
         Reference.Section().Root.GetObject().Items.Keys.Where(static key => !SharedSettings.IsShared(key)).Order());
 
     [Fact]
-    public void What_is_a_machines_is_not_handed_out() => Assert.Equal(
+    public void Local_settings_are_not_sent_to_other_nodes() => Assert.Equal(
         ["thrifty"],
         Told("""
             thrifty = on, data = here, journal = memory, dispatcher.throughput = 7, client.dispatcher.throughput = 7
@@ -73,7 +73,7 @@ public sealed class ClusterInfoTests : ConfigurationFiles
     [InlineData("journal")]
     [InlineData("dispatcher.type")]
     [InlineData("client.dispatcher.type")]
-    public void What_is_a_machines_is_not_taken(string key) => Assert.Equal(
+    public void Local_settings_from_another_node_are_ignored(string key) => Assert.Equal(
         Reference.Section().GetString(key), Plan(With(key, "memory")).Deployment.Settings.Section.GetString(key));
 
     [Theory]
@@ -93,7 +93,7 @@ public sealed class ClusterInfoTests : ConfigurationFiles
         Assert.Equal(text, With("partition", text).ForClient("there").Section.GetString("partition"));
 
     [Fact]
-    public void A_damaged_answer_is_none_or_one_line_or_works()
+    public void A_damaged_answer_is_ignored_or_refused_or_still_usable()
     {
         const string marks = "\"{}[]:,.-0 19\\ax";
         var good = Told("algorithm = chain, protocol.chain.craq = on, batch.pace = 3ms").ToJson();
@@ -145,7 +145,7 @@ public sealed class ClusterInfoTests : ConfigurationFiles
     }
 
     [Fact]
-    public void Who_could_never_get_a_vote_is_told_before_it_starts()
+    public void A_replica_that_could_never_become_a_voter_is_refused_before_it_starts()
     {
         var grid = Told("algorithm = wpaxos, grid.fn = 1");
         AssertRefused("--with", () => Plan(grid));

@@ -59,7 +59,7 @@ public sealed class ContactTests
     [InlineData("http://user@host:1")]
     [InlineData("http://host:1/key")]
     [InlineData("akka.tcp://other@host:1")]
-    public void What_is_none_is_told_the_forms(string text) => Assert.EndsWith(
+    public void The_error_for_an_invalid_address_lists_the_valid_forms(string text) => Assert.EndsWith(
         Contact.Forms, Assert.Throws<ConfigurationException>(() => Contact.ParseList("--at", text)).Message, StringComparison.Ordinal);
 
     [Fact]

@@ -130,7 +130,7 @@ public sealed class SettingsTests : ConfigurationFiles
     [InlineData("address = null", "paxi.address is empty: it must list every replica, such as ")]
     [InlineData("address.\"1.1\" = null\n http-address.\"1.1\" = \"http://a\"", "paxi.http-address.\"1.1\" = http://a: no such replica in paxi.address; it must be one of: 1.2, 1.3 ")]
     [InlineData("batch = null", "paxi.batch is a section: write batch { … } ")]
-    public void What_null_leaves_must_be_a_configuration(string line, string message) =>
+    public void A_configuration_is_validated_after_null_removes_settings(string line, string message) =>
         Assert.StartsWith(message, RefusedPaxi(line), StringComparison.Ordinal);
 
     [Theory]
@@ -206,7 +206,7 @@ public sealed class SettingsTests : ConfigurationFiles
         Assert.Equal("null", WPaxosOptions.Create(LoadPaxi($"steal.policy = {none}").Section).Policy);
 
     [Fact]
-    public void What_may_be_nothing_may_be_0()
+    public void Settings_that_can_be_disabled_accept_zero()
     {
         var options = PaxosOptions.Create(LoadPaxi("batch.pace = 0, snapshot { retain-slots = 0, retain-bytes = 0 }, lease.max-drift = 0, grid.fn = -1").Section);
 

@@ -17,7 +17,7 @@ public sealed class BadStartTests
     [InlineData("quorum { q1 = 9, q2 = 1 }", "q1")]
     [InlineData("client.max-outstanding = 1000000", "client.max-outstanding")]
     [InlineData("heartbeat-interval = 2s", "election-timeout")]
-    public async Task An_option_that_cannot_be_is_refused(string paxi, string message)
+    public async Task An_invalid_option_is_refused(string paxi, string message)
     {
         await using var cluster = new TestCluster(3, paxi);
 
@@ -130,7 +130,7 @@ public sealed class BadStartTests
     }
 
     [Fact]
-    public async Task A_section_akka_that_cannot_be_is_one_line()
+    public async Task An_invalid_akka_section_is_reported_in_one_line()
     {
         await using var cluster = new TestCluster(1, "journal = memory", "akka.remote.dot-netty.tcp.connection-timeout = soon");
 

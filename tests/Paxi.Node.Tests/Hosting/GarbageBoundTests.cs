@@ -15,7 +15,7 @@ public sealed class GarbageBoundTests
     [InlineData(260, 1_000, true)]
     [InlineData(900, 4_000, false)]
     [InlineData(1_100, 4_000, true)]
-    public void Garbage_has_a_part_of_what_lives(long garbage, long live, bool isTooMuch) =>
+    public void The_garbage_limit_is_proportional_to_the_live_heap(long garbage, long live, bool isTooMuch) =>
         Assert.Equal(isTooMuch, GarbageBound.IsTooMuch(garbage * Mega, live * Mega));
 
     /// <summary>It must not outlive the server that runs it.</summary>

@@ -10,7 +10,7 @@ public sealed class UnheardNodeTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Nobody_need_hear_a_replica(bool standsStill)
+    public async Task A_replica_serves_although_its_console_fails_or_blocks(bool standsStill)
     {
         await using var cluster = new TestCluster(3, "journal = memory");
         using var console = new DeafConsole(standsStill);

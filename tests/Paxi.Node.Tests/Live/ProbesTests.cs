@@ -11,7 +11,7 @@ public sealed class ProbesTests
     private readonly LinkTraffic[] _links = [.. new ushort[] { 1, 3, 4 }.Select(static node => new LinkTraffic(new(1, node), 0, 0, TimeSpan.Zero, 0))];
 
     [Fact]
-    public void All_at_first_then_one_a_turn_and_those_whose_fault_has_changed()
+    public void All_links_are_probed_at_first_and_then_in_rotation_or_when_their_fault_changes()
     {
         Assert.Equal(["1.1 1.3 1.4", "1.4", "1.1", "1.3"], [Turn(0), Turn(1), Turn(2), Turn(3)]);
 

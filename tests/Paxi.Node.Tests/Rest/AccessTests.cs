@@ -95,7 +95,7 @@ public sealed class AccessTests(RestFixture server) : IClassFixture<RestFixture>
     }
 
     [Fact]
-    public async Task Who_may_only_write_learns_no_value_and_who_may_only_read_changes_none()
+    public async Task A_write_only_user_sees_no_value_and_a_read_only_user_changes_none()
     {
         await SendAsync("replicate", "PUT", "/hidden", "one");
 
@@ -163,7 +163,7 @@ public sealed class AccessTests(RestFixture server) : IClassFixture<RestFixture>
     }
 
     [Fact]
-    public async Task A_path_that_is_none_ends_a_strangers_connection_too()
+    public async Task A_malformed_path_closes_an_unauthenticated_connection()
     {
         var answer = await server.ExchangeAsync(
             "GET /%zz HTTP/1.1\r\nHost: here\r\n\r\nGET /health HTTP/1.1\r\nHost: here\r\n\r\n", _port);
@@ -182,7 +182,7 @@ public sealed class AccessTests(RestFixture server) : IClassFixture<RestFixture>
     }
 
     [Fact]
-    public async Task Strangers_make_room_for_the_next_and_have_their_time_and_users_stay()
+    public async Task Only_unauthenticated_connections_are_evicted_and_time_out()
     {
         var port = await server.ServeAsync(_security with { Limits = new RestLimits(2, TimeSpan.FromSeconds(10), _alarms) });
         using var user = await ConnectAsync(port);

@@ -11,7 +11,7 @@ namespace Paxi.Protocols.Tests.Abd;
 public sealed class BeginTests() : RoleSpec(AbdProtocol.Registers, protocol: new AbdProtocol(), adjust: static context => context with { Epoch = new Epoch(2, [First, Second, Third]) })
 {
     [Fact]
-    public void A_generation_is_told_when_it_is_on_the_disk()
+    public void A_generation_is_reported_only_when_it_is_on_disk()
     {
         Tell(new Admit(7));
         Receive(new Ask(Second, 1, 7, [new Register(new ObjectKey("k"), default, null)]));

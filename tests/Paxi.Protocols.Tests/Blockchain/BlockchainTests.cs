@@ -50,7 +50,7 @@ public sealed class BlockchainTests
     [Theory]
     [InlineData("majority")]
     [InlineData("depth")]
-    public void Who_was_away_catches_up_and_then_nothing_grows(string finality)
+    public void A_restarted_miner_catches_up_and_the_idle_chain_stops_growing(string finality)
     {
         using var cluster = Start($"finality = {finality}");
         Assert.Equal(1, Write(cluster, via: 0));

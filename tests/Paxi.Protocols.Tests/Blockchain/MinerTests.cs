@@ -99,7 +99,7 @@ public sealed class MinerTests() : RoleSpec(BlockchainProtocol.Role,
     }
 
     [Fact]
-    public void What_may_be_final_elsewhere_is_not_left_for_any_weight_nor_after_a_restart()
+    public void A_possibly_final_branch_is_kept_despite_a_heavier_fork_and_a_restart()
     {
         var chain = Chain(default, "a", "b");
         Give(chain);

@@ -99,7 +99,7 @@ public sealed class GatheringTests() : RoleSpec(ChainProtocol.Role, "", protocol
     };
 
     [Fact]
-    public void It_begins_when_all_have_told_all_with_the_entries_of_the_highest_ballots()
+    public void The_head_waits_for_all_logs_and_continues_with_the_entries_of_the_highest_ballots()
     {
         Batch older = Batch("older"), newer = Batch("newer"), alone = Batch("alone"), waiting = Batch("waiting");
         Tell(new Propose(waiting));

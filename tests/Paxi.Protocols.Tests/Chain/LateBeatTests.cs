@@ -11,7 +11,7 @@ public sealed class LateBeatTests
     private static readonly TimeSpan s_silence = TimeSpan.FromMilliseconds(600);
 
     [Fact]
-    public void Who_is_dead_is_left_out_though_its_beats_still_come()
+    public void A_crashed_member_is_dropped_although_its_delayed_heartbeats_still_arrive()
     {
         using var cluster = new SimulatedCluster(new ChainProtocol(), new ClusterOptions { Settings = "protocol.chain.leave-out-after = 600ms" });
         var world = cluster.World;

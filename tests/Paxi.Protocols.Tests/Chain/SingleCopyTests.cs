@@ -52,7 +52,7 @@ public sealed class SingleCopyTests
     [Theory]
     [InlineData("1.1")]
     [InlineData("1.2")]
-    public void Who_was_left_out_replaces_one_that_died_before_its_epoch_began(string second)
+    public void A_dropped_member_replaces_one_that_crashed_before_its_epoch_began(string second)
     {
         using var cluster = new SimulatedCluster(new ChainProtocol());
         var world = cluster.World;

@@ -15,7 +15,7 @@ public sealed class SlowerLinksTests
     [InlineData("1s", 1, 300, false)]
     [InlineData("1s", 300, 300, false)]
     [InlineData("2s", 1, 250, false)]
-    public void Who_is_dead_or_cut_off_from_the_one_before_is_left_out(string silence, int before, int after, bool dies)
+    public void A_crashed_or_disconnected_tail_is_dropped(string silence, int before, int after, bool dies)
     {
         using var cluster = new SimulatedCluster(new ChainProtocol(), new ClusterOptions { Settings = $"protocol.chain.leave-out-after = {silence}", Network = Links(before) });
         cluster.Start();

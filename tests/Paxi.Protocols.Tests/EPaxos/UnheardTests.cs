@@ -18,7 +18,7 @@ public sealed class UnheardTests
     [InlineData("1.2", 63)]
     [InlineData("1.5", 80)]
     [InlineData("1.2 1.3", 80)]
-    public void It_takes_no_more_than_its_bound_unless_the_sender_or_a_majority_hears_it(string heardBy, int taken)
+    public void The_backlog_is_bounded_unless_the_sender_or_a_majority_hears_the_replica(string heardBy, int taken)
     {
         var replica = new Lone(Members);
         foreach (var peer in Members[1..])

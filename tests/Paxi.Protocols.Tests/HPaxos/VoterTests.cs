@@ -89,7 +89,7 @@ public sealed class VoterTests : RoleSpec
     }
 
     [Fact]
-    public void Who_is_synced_for_a_change_of_members_knows_after_a_restart_what_is_decided()
+    public void Decisions_reported_as_durable_for_a_membership_change_survive_a_restart()
     {
         Receive(new Offer(Second, s_open, 1, s_x));
         Receive(new Voted(Second, s_open, 1, BatchDigest.Of(s_x)));

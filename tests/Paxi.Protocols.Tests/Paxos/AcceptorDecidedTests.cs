@@ -115,7 +115,7 @@ public sealed class AcceptorDecidedTests() : RoleSpec(PaxosRoles.Acceptor, "leas
     /// the one that was decided.
     /// </summary>
     [Fact]
-    public void What_was_learned_gives_way_to_no_vote_of_a_lower_ballot()
+    public void A_learned_decision_is_not_replaced_by_a_vote_of_a_lower_ballot()
     {
         Receive(new Prepare(Second, Ballot(7, Second), 1));
         Tell(new Learned([new LogEntry(1, Ballot(8, Third), Batch("decided"))]));

@@ -9,7 +9,7 @@ namespace Paxi.Protocols.Tests.Paxos;
 public sealed class FormerLearnerTests() : RoleSpec(PaxosRoles.Learner)
 {
     [Fact]
-    public void What_waited_at_the_learner_of_a_former_epoch_is_garbage()
+    public void Reads_that_waited_at_the_learner_of_an_earlier_epoch_are_garbage_collected()
     {
         var read = Wait();
         for (var epoch = 0; epoch < 5; epoch++)

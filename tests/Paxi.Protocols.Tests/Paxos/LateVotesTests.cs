@@ -16,7 +16,7 @@ public sealed class LateVotesTests
 
     /// <summary>The rival dies, and the old leader leads again: it must not leave the others behind.</summary>
     [Fact]
-    public void What_only_a_learner_knows_reaches_the_others()
+    public void A_decision_that_only_one_learner_knows_reaches_the_other_replicas()
     {
         var ahead = 0;
         for (var seed = 1UL; seed <= Seeds; seed++)

@@ -129,7 +129,7 @@ public sealed class FlexibleQuorumTests() : LeaderSpec("quorum.q1 = 4, quorum.q2
 public sealed class EphemeralLeaderTests() : LeaderSpec("ephemeral-leader = on")
 {
     [Fact]
-    public void A_request_makes_it_stand()
+    public void A_request_starts_an_election()
     {
         Tell(new AcceptorReady(default, IsNew: true));
         Assert.Equal(First, Told<LeaderChanged>()[^1].Leader);
@@ -142,7 +142,7 @@ public sealed class EphemeralLeaderTests() : LeaderSpec("ephemeral-leader = on")
     }
 
     [Fact]
-    public void One_that_is_pushed_aside_comes_back_after_a_pause_with_what_it_had_under_way()
+    public void A_deposed_leader_campaigns_again_after_a_pause_and_proposes_its_pending_requests()
     {
         Tell(new AcceptorReady(default, IsNew: true));
         Propose("a");
@@ -168,7 +168,7 @@ public sealed class GatheredBlockTests() : LeaderSpec("batch.pace = 20ms")
     [Theory]
     [InlineData(15, 0)]
     [InlineData(16, 1)]
-    public void With_a_disk_what_a_client_has_gathered_waits_for_no_company(int commands, int slots)
+    public void With_a_disk_a_large_client_batch_is_proposed_without_a_batching_delay(int commands, int slots)
     {
         Win();
         Propose("a", 1);

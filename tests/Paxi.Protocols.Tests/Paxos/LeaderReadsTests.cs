@@ -85,7 +85,7 @@ public sealed class LeaderReadsTests() : LeaderSpec("batch.pipeline = 2, batch.p
     }
 
     [Fact]
-    public void Who_has_not_answered_is_asked_again()
+    public void Only_acceptors_that_have_not_confirmed_are_asked_again()
     {
         Win();
         Read(1);

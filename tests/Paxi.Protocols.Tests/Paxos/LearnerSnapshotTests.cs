@@ -20,7 +20,7 @@ public sealed class LearnerSnapshotTests()
 
     /// <summary>A candidate may need what its log lacks while a snapshot is on its way to the disk anyway.</summary>
     [Fact]
-    public void What_the_log_lacks_takes_the_place_of_a_snapshot_that_is_being_written()
+    public void A_snapshot_that_covers_a_gap_in_the_log_replaces_one_that_is_being_written()
     {
         Node.Disk.Stall(TimeSpan.FromMilliseconds(50));
         Execute(5);
@@ -33,7 +33,7 @@ public sealed class LearnerSnapshotTests()
 
     /// <summary>The log reaches back to an older snapshot then, so the newest one did not make up for what it lacks.</summary>
     [Fact]
-    public void What_the_log_lacks_is_put_into_a_snapshot_also_while_an_older_one_stays_for_others()
+    public void A_gap_in_the_log_causes_a_snapshot_even_while_a_peer_downloads_an_older_one()
     {
         Execute(4);
         Advance(200);

@@ -40,7 +40,7 @@ public sealed class LearnerTests()
     }
 
     [Fact]
-    public void It_asks_who_told_it_for_what_it_lacks()
+    public void Missing_entries_are_requested_from_the_replica_that_announced_the_commit()
     {
         Tell(new CommitSeen(3, Third));
         Assert.Equal(1, Assert.Single(Sent<CatchUp>(Third)).FirstSlot);
@@ -121,7 +121,7 @@ public sealed class LearnerTests()
 
     /// <summary>And one that had a part late has the rest, too.</summary>
     [Fact]
-    public void Who_has_had_something_is_asked_for_more()
+    public void A_peer_that_has_sent_some_entries_is_asked_for_the_rest()
     {
         Tell(new CommitSeen(3, Second));
         Advance(150);
@@ -249,7 +249,7 @@ public sealed class LearnerTests()
 
     /// <summary>A snapshot brings no results with it; sessions have them.</summary>
     [Fact]
-    public void What_a_snapshot_covers_is_counted_where_somebody_waits()
+    public void An_awaited_slot_that_a_snapshot_covers_is_counted_as_unanswered()
     {
         Learn(3, isOwn: true);
         Install(Second);
@@ -337,7 +337,7 @@ public sealed class LearnerTests()
 
     /// <summary>The next one, which was asked meanwhile, may be down, and has another snapshot if not.</summary>
     [Fact]
-    public void Who_has_sent_the_first_part_late_is_asked_for_the_rest()
+    public void A_peer_that_sends_the_first_chunk_late_is_asked_for_the_rest()
     {
         var (slot, snapshot) = SnapshotOfAnother();
         Tell(new CommitSeen(slot, Second));

@@ -50,7 +50,7 @@ public sealed class LostAgainTests
 
     /// <summary>Right: who loses its journal twice is replaced twice, also when the second loss comes before it votes again.</summary>
     [Fact]
-    public void Who_loses_its_journal_again_before_it_has_its_vote_back_gets_it_all_the_same()
+    public void A_replica_that_loses_its_journal_again_during_its_replacement_regains_its_vote()
     {
         using var cluster = new SimulatedCluster(new PaxosProtocol(), new ClusterOptions { Nodes = 3, Seed = 5 });
         cluster.Start();
@@ -69,7 +69,7 @@ public sealed class LostAgainTests
 
     /// <summary>The same with journals in memory, where each restart is such a loss and nobody is asked to do anything.</summary>
     [Fact]
-    public void Who_has_its_journal_in_memory_and_restarts_twice_votes_again()
+    public void A_replica_with_an_in_memory_journal_votes_again_after_two_restarts()
     {
         using var cluster = new MemoryCluster(3);
         cluster.Nodes.ForEach(static node => node.Start());
@@ -89,7 +89,7 @@ public sealed class LostAgainTests
 
     /// <summary>Right: roles act in an epoch that is on disk. Else a crash takes it, and the replica helps a quorum of the one before.</summary>
     [Fact]
-    public void Who_holds_back_begins_in_no_epoch_that_a_crash_would_take()
+    public void A_waiting_replica_does_not_start_in_an_epoch_that_is_not_yet_durable()
     {
         using var cluster = new SimulatedCluster(new PaxosProtocol(), new ClusterOptions { Nodes = 4, Seed = 5 });
         ReplicaId fourth = new(1, 4);
@@ -113,7 +113,7 @@ public sealed class LostAgainTests
 
     /// <summary>Right: a past that is known stays known, or a restart in which the one that has the data is the last to be there makes an empty deployment that it gives way to.</summary>
     [Fact]
-    public void Who_knows_of_a_past_founds_nothing_after_a_restart()
+    public void A_replica_that_has_heard_of_an_existing_cluster_does_not_bootstrap_after_a_restart()
     {
         using var cluster = new SimulatedCluster(new PaxosProtocol(), new ClusterOptions { Nodes = 3, Seed = 5 });
         cluster.Start();
@@ -211,7 +211,7 @@ public sealed class LostAgainTests
 
     /// <summary>Right: who starts for the first time helps to found nothing before it has waited for whoever has a past. One disk is lost here, and one connection is cut.</summary>
     [Fact]
-    public void Who_has_just_started_founds_nothing_beside_a_past_that_is_a_little_farther_away()
+    public void A_new_replica_does_not_bootstrap_while_a_more_distant_peer_has_data()
     {
         using var cluster = new SimulatedCluster(new PaxosProtocol(), new ClusterOptions { Nodes = 3, Seed = 5, IsNew = true });
         cluster.Node(s_first).Start();
@@ -266,7 +266,7 @@ public sealed class LostAgainTests
 
     /// <summary>Right: the step that the line names helps, also where the data directory is not empty but that of the replica before it was replaced.</summary>
     [Fact]
-    public void Who_comes_back_with_the_journal_from_before_its_replacement_can_be_replaced_again()
+    public void A_replica_that_returns_with_its_replaced_journal_is_told_how_to_join_again()
     {
         using var cluster = new SimulatedCluster(new PaxosProtocol(), new ClusterOptions { Nodes = 3, Seed = 5 });
         cluster.Start();

@@ -47,7 +47,7 @@ public sealed class PastFaultTests : IDisposable
 
     /// <summary>Whoever finishes the founding of others has no vote by that: its journal is not in what they had agreed on.</summary>
     [Fact]
-    public void Who_finishes_the_founding_of_others_waits_until_its_journal_is_listed()
+    public void A_replica_that_completes_the_bootstrap_of_others_waits_until_its_journal_is_listed()
     {
         Start(s_second, s_third);
         Run(20, () => VoteOf(s_third) is not null);
@@ -77,7 +77,7 @@ public sealed class PastFaultTests : IDisposable
 
     /// <summary>The one that has a past is away; one of the others has heard of it, and says so.</summary>
     [Fact]
-    public void Who_has_heard_of_a_past_tells_those_that_would_found_another_deployment()
+    public void A_replica_that_knows_of_an_existing_cluster_keeps_others_from_bootstrapping()
     {
         _cluster.Start();
         Put("k", "v");
@@ -150,7 +150,7 @@ public sealed class PastFaultTests : IDisposable
     /// the two that were added to the file, which have founded a deployment without it.
     /// </summary>
     [Fact]
-    public void Who_comes_back_alone_to_others_of_another_deployment_answers_nothing()
+    public void A_replica_that_returns_to_peers_of_another_cluster_does_not_serve()
     {
         // The checks know of one deployment, so nobody asks them.
         using var cluster = new SimulatedCluster(new PaxosProtocol(), new ClusterOptions { Nodes = 3, Seed = 3, IsNew = true });
@@ -170,7 +170,7 @@ public sealed class PastFaultTests : IDisposable
 
     /// <summary>Right: a replacement goes on after a crash, also between the old vote that is taken away and the new one.</summary>
     [Fact]
-    public void Who_crashes_while_it_is_replaced_asks_again()
+    public void A_replica_that_crashes_during_its_replacement_requests_its_vote_again()
     {
         _cluster.Start();
         Put("k", "v");
@@ -203,7 +203,7 @@ public sealed class PastFaultTests : IDisposable
 
     /// <summary>Its configuration lists the first members alone, as it may for one that joined later.</summary>
     [Fact]
-    public void Who_joined_later_and_lost_its_disk_is_replaced_too()
+    public void A_replica_that_joined_later_is_replaced_when_it_loses_its_disk()
     {
         using var cluster = new SimulatedCluster(new PaxosProtocol(), new ClusterOptions { Nodes = 1, SpareZones = 2, Seed = 3 });
         cluster.Start();

@@ -24,7 +24,7 @@ public sealed class RivalTests : IDisposable
 
     /// <summary>It had grown to three, and its old file lists it alone.</summary>
     [Fact]
-    public void Who_founds_another_deployment_with_an_old_file_gives_way_when_it_hears_the_others()
+    public void A_replica_that_bootstraps_from_an_old_configuration_stops_when_it_hears_the_cluster()
     {
         var cluster = Make(nodes: 3);
         cluster.Start();
@@ -108,7 +108,7 @@ public sealed class RivalTests : IDisposable
 
     /// <summary>The others have removed it meanwhile, but their file still lists it.</summary>
     [Fact]
-    public void Who_had_a_vote_gives_way_as_well()
+    public void A_removed_voter_that_bootstraps_its_own_cluster_stops_too()
     {
         var cluster = Make(nodes: 3);
         cluster.Start();
@@ -149,7 +149,7 @@ public sealed class RivalTests : IDisposable
     }
 
     [Fact]
-    public void Who_comes_back_to_a_wider_file_asks_the_others_before_it_serves()
+    public void A_replica_that_restarts_with_more_configured_peers_asks_them_before_it_serves()
     {
         var cluster = Make(nodes: 3, isNew: true);
         Store(s_first, number: 1, [s_first]);
@@ -181,7 +181,7 @@ public sealed class RivalTests : IDisposable
     }
 
     [Fact]
-    public void Who_comes_back_to_a_wider_file_and_hears_nobody_serves()
+    public void A_replica_that_restarts_with_more_configured_peers_serves_if_none_answers()
     {
         var cluster = Make(nodes: 3, isNew: true);
         Store(s_first, number: 1, [s_first]);
@@ -194,7 +194,7 @@ public sealed class RivalTests : IDisposable
     [Theory]
     [InlineData(3, 9)]
     [InlineData(9, 3)]
-    public void Of_two_that_are_alike_one_gives_way(ulong first, ulong second)
+    public void The_cluster_with_the_lower_ID_stops_if_two_have_the_same_size(ulong first, ulong second)
     {
         var cluster = Make(nodes: 2, isNew: true);
         Store(s_first, number: 1, [s_first], first);
@@ -241,7 +241,7 @@ public sealed class RivalTests : IDisposable
     [InlineData(3, "epochs.changes = off", "paxi.epochs.changes")]
     [InlineData(2, "", "too few to give it a vote")]
     [InlineData(2, "", "Save it with `paxi backup FILE --read any --id ")]
-    public void Who_asks_for_a_vote_in_vain_hears_why(int nodes, string settings, string reason)
+    public void A_replica_that_cannot_get_a_vote_reports_the_reason(int nodes, string settings, string reason)
     {
         var cluster = Make(nodes, settings: settings);
         cluster.Start();

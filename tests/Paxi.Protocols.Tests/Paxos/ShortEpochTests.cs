@@ -10,7 +10,7 @@ public sealed class ShortEpochTests() : RoleSpec(PaxosRoles.Learner)
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public void What_was_executed_and_is_not_in_the_log_gets_there(int epochs)
+    public void An_executed_entry_that_the_log_lacks_is_stored_in_a_later_epoch(int epochs)
     {
         Receive(new CatchUpEntries(Second, 0, 1, [new LogEntry(1, Ballot(1, Second), Batch("a"))]));
         for (var epoch = 0; epoch < epochs; epoch++)

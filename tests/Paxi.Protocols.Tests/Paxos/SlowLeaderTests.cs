@@ -13,7 +13,7 @@ public sealed class SlowLeaderTests : PaxosClusterSpec
 
     [Fact]
     [Trait("Category", "swarm")]
-    public void Once_it_is_well_again_it_and_one_other_decide()
+    public void A_leader_whose_disk_has_recovered_commits_with_one_follower()
     {
         Start("snapshot.every-bytes = 1g, store.max-versions = 1");
         var (slow, other) = (Leader, Followers[0]);

@@ -23,7 +23,7 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
     [Theory]
     [MemberData(nameof(Names))]
     [Trait("Category", "swarm")]
-    public void The_swarm_finds(string bug)
+    public void The_swarm_finds_the_planted_bug(string bug)
     {
         var planted = PlantedBugs.Find(bug.Replace('_', ' '));
         if (s_range is { } range)
@@ -46,7 +46,7 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
 
     [TableFact]
     [Trait("Category", "swarm")]
-    public void The_table_is_what_is_found()
+    public void The_table_of_planted_bugs_matches_the_findings()
     {
         // A world on each core.
         Parallel.ForEach(PlantedBugs.All, bug => FindingOf(bug));

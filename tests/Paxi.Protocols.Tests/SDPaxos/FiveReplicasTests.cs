@@ -32,7 +32,7 @@ public sealed class FiveReplicasTests : IDisposable
     [InlineData("the witnesses restart")]
     [InlineData("the next sequencer dies before it serves")]
     [InlineData("the members change")]
-    public void What_was_answered_outlives_both(string then)
+    public void Acknowledged_writes_survive_the_loss_of_the_sequencer_and_the_owner(string then)
     {
         _cluster.Network.CutOneWay(["1.1"], s_witnesses);
         Assert.True(IsAnswered(_owner, "1") && IsAnswered(_owner, "2"));

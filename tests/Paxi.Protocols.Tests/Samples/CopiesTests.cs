@@ -57,7 +57,7 @@ public sealed class CopiesTests : IDisposable
     }
 
     [Fact]
-    public void A_copy_that_the_network_makes_is_none_to_the_protocol()
+    public void A_write_that_the_network_duplicates_reaches_the_protocol_once()
     {
         _cluster.Network.Options = _cluster.Network.Options with { Duplication = 1, DuplicationDelay = Paxi.TestKit.World.DelayDistribution.Constant(TimeSpan.FromMilliseconds(30)) };
         Assert.Equal(Outcome.Done, Write("next").Outcome);

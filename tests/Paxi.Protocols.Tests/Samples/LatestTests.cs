@@ -44,7 +44,7 @@ public sealed class LatestTests
 
     /// <summary>The copy is later than what overwrote the first, so clients that had read that go back.</summary>
     [Fact]
-    public void Who_says_that_it_takes_copies_and_does_not_is_caught() =>
+    public void A_protocol_that_falsely_claims_to_tolerate_duplicates_is_caught() =>
         Assert.Contains(Enumerable.Range(1, 40), static seed => Run((ulong)seed, new LatestProtocol(takesCopies: true), 1, 3, "swarm").Violation is not null);
 
     private static RunReport Run(ulong seed, LatestProtocol protocol, int zones, int nodes, string faults) => SimulationRun.Run(protocol, new RunOptions

@@ -150,7 +150,7 @@ public sealed class StoreGateTests
     }
 
     [Fact]
-    public void A_request_that_no_gate_has_seen_is_to_the_store_what_it_is_to_an_earlier_version()
+    public void The_store_rejects_a_request_that_bypassed_admission_as_earlier_releases_do()
     {
         byte[] scan = [.. StoreRequest.Mark, .. Body(new Scan(KeyRange.All))];
         var store = new KeyValueStore();

@@ -45,7 +45,7 @@ public sealed class AcceptorRoomTests() : RoleSpec("acceptor", "snapshot.every-b
 
     /// <summary>Of votes that nobody says the end of no checkpoint can get rid of one.</summary>
     [Fact]
-    public void Votes_of_unknown_end_are_no_reason_for_a_checkpoint()
+    public void Undecided_votes_do_not_trigger_a_checkpoint()
     {
         for (var slot = 1; slot <= 8; slot++)
         {
@@ -96,7 +96,7 @@ public sealed class AcceptorRoomTests() : RoleSpec("acceptor", "snapshot.every-b
 
     /// <summary>No checkpoint makes room for them: three acceptors, each full of the votes of another object, would decide nothing any more.</summary>
     [Fact]
-    public void Votes_of_unknown_end_have_64_MiB_however_soon_a_checkpoint_is_due()
+    public void Undecided_votes_may_take_64_MiB_whatever_the_checkpoint_interval_is()
     {
         for (var slot = 1; slot <= 64; slot++)
         {

@@ -38,7 +38,7 @@ public sealed class LostZoneTests
     }
 
     [Fact]
-    public void With_fz_0_its_objects_can_be_read_as_they_were_told_and_come_back_with_most_of_its_disks()
+    public void With_fz_0_a_lost_zone_allows_only_stale_reads_until_most_of_its_disks_return()
     {
         using var cluster = Lose("wpaxos", "");
         var client = cluster.AddClient(Zone(cluster, 1), static settings => settings with { Timeout = TimeSpan.FromSeconds(2) });

@@ -15,7 +15,7 @@ public sealed class StateFetchTests() : RoleSpec("learner", protocol: WPaxosProt
 
     /// <summary>A new voter reads several tables at once, and the later one may be ahead.</summary>
     [Fact]
-    public void A_later_slot_that_is_wanted_since_the_question_is_asked_for_with_the_answer()
+    public void A_later_slot_that_is_needed_during_a_fetch_is_requested_after_the_answer()
     {
         Tell(new Cover(1, Second, [At("x", 5)]));
         Assert.Equal(0, Assert.Single(Assert.Single(Sent<StateRequest>(Second)).Places).Slot);

@@ -18,7 +18,7 @@ public sealed class VotesOverRestartsTests
     [InlineData("kpaxos", 1_000, 20)]
     [InlineData("wpaxos", 1, 80)]
     [Trait("Category", "swarm")]
-    public void Restarts_with_little_work_between_do_not_add_up(string algorithm, int valueBytes, int writes)
+    public void Votes_do_not_accumulate_over_frequent_restarts(string algorithm, int valueBytes, int writes)
     {
         using var cluster = new SimulatedCluster(ProtocolList.Find(algorithm), new ClusterOptions
         {

@@ -25,7 +25,7 @@ public sealed class AnswerCheckTests : CheckSpec
     }
 
     [Fact]
-    public void Acknowledged_writes_have_the_answer_of_their_place()
+    public void An_acknowledged_write_must_have_the_result_of_its_position_in_the_order()
     {
         var model = new StoreModel();
         var suite = Suite(new AcknowledgedWriteCheck(model));
@@ -82,7 +82,7 @@ public sealed class AnswerCheckTests : CheckSpec
     }
 
     [Fact]
-    public void Phantom_values_come_from_nobody()
+    public void Reading_a_value_that_nobody_wrote_is_a_violation()
     {
         var model = new StoreModel();
         var suite = Suite(new PhantomValueCheck(model));

@@ -86,7 +86,7 @@ public sealed class InstanceCheckTests : CheckSpec
     }
 
     [Fact]
-    public void Writes_that_conflict_have_one_order_also_for_who_starts_again()
+    public void Conflicting_writes_must_keep_their_order_after_a_restart()
     {
         var suite = Committed();
         Execute(suite, A, P, Q, R);
@@ -109,7 +109,7 @@ public sealed class InstanceCheckTests : CheckSpec
     }
 
     [Fact]
-    public void A_snapshot_has_what_comes_before_that_which_it_has()
+    public void A_snapshot_must_include_the_predecessors_of_its_instances()
     {
         var suite = Committed();
         Execute(suite, A, P, Q);

@@ -28,7 +28,7 @@ public sealed class RegisterCheckTests : CheckSpec
     }
 
     [Fact]
-    public void Who_has_lost_its_disk_may_begin_anew()
+    public void A_replica_that_has_lost_its_disk_may_hold_an_older_version()
     {
         var suite = Suite(new RegisterCheck(_book, isLinearizable: true));
         suite.Holds(A, "x", s_later);
@@ -46,7 +46,7 @@ public sealed class RegisterCheckTests : CheckSpec
     }
 
     [Fact]
-    public void What_was_told_in_an_epoch_counts_for_those_who_are_in_it_still()
+    public void A_version_stored_in_an_epoch_counts_for_replicas_that_are_still_in_that_epoch()
     {
         var suite = Suite(new RegisterCheck(_book, isLinearizable: true));
         suite.Holds(A, "x", s_first);

@@ -15,7 +15,7 @@ public sealed class ShareCheckTests : CheckSpec
     [InlineData(null, 1, "no-op")]
     [InlineData(SlotShareKind.Abandon, 1, "abandon #")]
     [InlineData(SlotShareKind.Hold, 2, "hold #")]
-    public void A_hold_agrees_with_itself_alone(SlotShareKind? kind, int attempt, string shown)
+    public void A_hold_conflicts_with_any_other_decision(SlotShareKind? kind, int attempt, string shown)
     {
         var suite = Suite(new AgreementCheck());
         suite.Decided(A, "k", 1, Batch.NoOp, s_hold);
@@ -26,7 +26,7 @@ public sealed class ShareCheckTests : CheckSpec
     }
 
     [Fact]
-    public void A_vote_for_a_no_op_is_none_for_a_hold()
+    public void A_vote_for_a_no_op_does_not_count_for_a_hold()
     {
         var suite = Suite(new DecidedByQuorumCheck(new EpochBook(QuorumSystem.Majority([A, B, C]))));
         suite.Accepted(A, "k", 1, One, Batch.NoOp, s_hold);

@@ -17,7 +17,7 @@ public sealed class WeakerCheckTests : CheckSpec
     private readonly VersionOrder _order = new();
 
     [Fact]
-    public void A_client_does_not_read_what_another_one_saw_before_it()
+    public void Monotonic_reads_use_the_order_of_values_that_other_clients_observed()
     {
         var suite = Suite(new SessionCheck(SessionGuarantees.MonotonicReads, _order, _model));
         Read(suite, 1, "a");
@@ -45,7 +45,7 @@ public sealed class WeakerCheckTests : CheckSpec
     }
 
     [Fact]
-    public void What_nobody_has_deleted_is_not_absent_after_a_write()
+    public void A_written_key_must_not_be_absent_unless_it_was_deleted()
     {
         var suite = Suite(new SessionCheck(SessionGuarantees.ReadYourWrites, _order, _model));
         Write(suite, 1, "a");
@@ -59,7 +59,7 @@ public sealed class WeakerCheckTests : CheckSpec
     }
 
     [Fact]
-    public void What_a_client_was_told_has_failed_nobody_reads()
+    public void Reading_the_value_of_a_failed_write_is_a_violation()
     {
         var suite = Suite(new FailedCommandCheck(_model));
         suite.Answered(new ClientAnswer(new Operation { Client = 1, Kind = OperationKind.Set, Key = "k", Value = "a", Ok = false }, ReadMode.Log, 1));

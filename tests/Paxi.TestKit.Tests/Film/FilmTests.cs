@@ -26,7 +26,7 @@ public sealed class FilmTests
     }
 
     [Fact]
-    public void Faults_and_what_they_lose_are_on_the_reel()
+    public void The_film_records_faults_and_lost_messages()
     {
         var reel = new FilmReel();
         SimulationRun.Film(ProtocolList.Find("paxos"), s_small with { Operations = 200, Faults = FaultChoice.Parse("crash,partition") }, reel);

@@ -87,7 +87,7 @@ public class HistoryFileTests
     }
 
     [Fact]
-    public void What_one_client_did_may_touch_and_go_on_after_an_unknown_outcome()
+    public void Operations_of_one_client_may_be_adjacent_and_may_follow_an_unknown_outcome()
     {
         History history = Read("""
             {"client":1,"op":"set","key":"k","value":"a","ok":null,"start":0,"end":null}

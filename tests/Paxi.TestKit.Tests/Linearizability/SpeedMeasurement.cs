@@ -14,7 +14,7 @@ namespace Paxi.TestKit.Tests.Linearizability;
 public class SpeedMeasurement(ITestOutputHelper output)
 {
     [MeasurementFact]
-    public void Of_a_million_operations_on_a_thousand_keys()
+    public void Time_to_check_a_million_operations_on_a_thousand_keys()
     {
         foreach ((string name, int values, double cas, double unknown) in new (string, int, double, double)[]
         {
@@ -45,7 +45,7 @@ public class SpeedMeasurement(ITestOutputHelper output)
     [InlineData("cas, unknown 5 %", 5, 0.33, 0.05)]
     [InlineData("unique, cas, unknown 5 %", 0, 0.33, 0.05)]
     [InlineData("many values, cas, unknown 5 %", 1000, 0.33, 0.05)]
-    public void Of_ten_thousand_operations_on_one_key(string name, int values, double cas, double unknown)
+    public void Time_to_check_ten_thousand_operations_on_one_key(string name, int values, double cas, double unknown)
     {
         var shape = new RandomShape
         {

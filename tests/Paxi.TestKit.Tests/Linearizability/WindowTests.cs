@@ -24,7 +24,7 @@ public class WindowTests
 
     [Theory]
     [MemberData(nameof(Shapes))]
-    public void A_stretch_is_impossible_exactly_if_it_is_so_from_every_beginning(int shape)
+    public void A_window_is_impossible_exactly_if_no_initial_state_explains_it(int shape)
     {
         int impossible = 0;
         for (int seed = 0; seed < Cases; seed++)

@@ -19,7 +19,7 @@ public sealed class BoundTests
     [InlineData("epaxos", "refused")]
     [InlineData("wpaxos", "refused")]
     [Trait("Category", "swarm")]
-    public void Beyond_it_only_what_grows_is_refused(string algorithm, string how)
+    public void At_the_size_limit_only_commands_that_grow_the_state_are_refused(string algorithm, string how)
     {
         using var files = new MachineCluster(algorithm, () => new NewFiles(most: 100));
         Assert.Equal("100", files.Do("put a 100"));

@@ -23,7 +23,7 @@ public sealed class HashTests
 
     [Theory]
     [MemberData(nameof(Sharing))]
-    public void One_write_that_went_otherwise_is_found(string algorithm)
+    public void A_single_diverging_write_is_detected(string algorithm)
     {
         using var files = new MachineCluster(algorithm, () => new PartedFiles(), third: () => new PartedFiles(padding: 1));
         files.Do("put a 5");
@@ -36,7 +36,7 @@ public sealed class HashTests
     [Theory]
     [InlineData("vpaxos")]
     [InlineData("wankeeper")]
-    public void So_it_is_within_a_zone(string algorithm)
+    public void A_diverging_write_is_detected_within_a_zone(string algorithm)
     {
         using var cluster = new SimulatedCluster(
             ProtocolList.Find(algorithm), new ClusterOptions { Zones = 2, Nodes = 3, StateMachine = () => new PartedFiles() });
@@ -71,7 +71,7 @@ public sealed class HashTests
     }
 
     [Fact]
-    public void A_state_machine_that_draws_chance_fails_a_run_by_its_hashes()
+    public void A_nondeterministic_state_machine_fails_the_hash_check()
     {
         var made = 0;
         var report = SimulationRun.Run(ProtocolList.Find("paxos"), new RunOptions

@@ -90,7 +90,7 @@ public sealed class RepairTests
     [Theory]
     [InlineData(1, "Unknown: one replica refused it, and another may have executed it: no such command")]
     [InlineData(3, "150")]
-    public void The_only_one_that_executed_it_keeps_its_state_and_nobody_says_failed(int leader, string expected)
+    public void The_only_replica_that_executed_a_command_keeps_its_state(int leader, string expected)
     {
         using var tally = new TallyCluster("paxos", [1, 2]);
         tally.Elect(leader);
@@ -107,7 +107,7 @@ public sealed class RepairTests
     }
 
     [Fact]
-    public void One_against_one_the_refuser_takes_the_state_of_the_third_that_has_forgotten_the_slot()
+    public void In_a_tie_the_refusing_replica_copies_the_state_of_a_voter_that_has_compacted_the_slot()
     {
         using var tally = new TallyCluster("paxos", [3], new ClusterOptions { Settings = "snapshot.every-slots = 4" });
         tally.Do("add 100");
@@ -207,7 +207,7 @@ public sealed class RepairTests
     [Theory]
     [InlineData("")]
     [InlineData("snapshot { every-slots = 2, retain-slots = 0 }")]
-    public void One_against_one_the_refuser_stands_aside_until_the_third_has_told(string settings)
+    public void In_a_tie_the_refusing_replica_stops_serving_until_the_third_voter_reports(string settings)
     {
         using var tally = new TallyCluster("paxos", [3], new ClusterOptions { Settings = settings });
         tally.Elect(3);
@@ -290,7 +290,7 @@ public sealed class RepairTests
     }
 
     [Fact]
-    public void The_book_and_its_reports_are_bounded_and_say_what_they_lack()
+    public void The_refusal_history_and_its_reports_are_bounded_and_state_their_range()
     {
         var book = new RefusalHistory(1, 0, Id(2));
         for (var slot = 1; slot <= 10_000; slot++)

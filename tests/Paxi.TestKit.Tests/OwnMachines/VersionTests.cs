@@ -233,7 +233,7 @@ public sealed class VersionTests
     [InlineData("sdpaxos")]
     [InlineData("raft")]
     [InlineData("wpaxos")]
-    public void What_comes_through_a_replica_without_versions_takes_effect_nowhere_nor_later(string algorithm)
+    public void A_new_command_sent_through_an_unversioned_replica_never_takes_effect(string algorithm)
     {
         using var files = new MachineCluster(algorithm, () => new NewFiles(), third: () => new PartedFiles());
         Assert.Equal("5", files.Do("put a 5"));

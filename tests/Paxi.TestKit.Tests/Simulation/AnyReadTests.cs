@@ -49,7 +49,7 @@ public sealed class AnyReadTests : IDisposable
     }
 
     [Fact]
-    public void Nor_is_it_when_any_is_the_mode_of_the_settings()
+    public void A_stale_read_is_not_checked_if_the_default_read_mode_is_any()
     {
         var recorded = _cluster.History.ToHistory().Operations.Count;
         var reader = _cluster.AddClient([Behind], settings => settings with { ReadMode = ReadMode.Any });

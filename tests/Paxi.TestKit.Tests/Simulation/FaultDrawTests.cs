@@ -130,7 +130,7 @@ public sealed class FaultDrawTests
 
     /// <summary>In about half of the runs in which the members change: some are out of reach for longer than the voters' patience.</summary>
     [Fact]
-    public void Some_runs_remove_whom_the_voters_do_not_hear()
+    public void Some_runs_remove_unreachable_voters()
     {
         var plans = Enumerable.Range(1, 400)
             .Select(seed => Generate((ulong)seed, FaultChoice.Swarm.Families, swarm: true)).ToArray();

@@ -193,7 +193,7 @@ public sealed class FaultInjectorTests : IDisposable
     }
 
     [Fact]
-    public void A_rival_wins_while_the_leader_hears_nobody_of_it()
+    public void A_rival_is_elected_while_the_old_leader_receives_no_messages()
     {
         using var cluster = new SimulatedCluster(TestProtocols.Find("paxos"), new ClusterOptions { Zones = 1, Nodes = 5, Settings = "quorum { q1 = 1, q2 = 5 }" });
         cluster.Start();
@@ -235,7 +235,7 @@ public sealed class FaultInjectorTests : IDisposable
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Who_leads_after_lost_accepts_finds_gaps(bool crashes)
+    public void The_next_leader_finds_gaps_after_accepts_were_lost(bool crashes)
     {
         using var cluster = new SimulatedCluster(TestProtocols.Find("paxos"), new ClusterOptions
         {

@@ -90,7 +90,7 @@ public sealed class ForwardBatchTests : IDisposable
     }
 
     [Fact]
-    public void What_is_no_batch_of_blocks_is_dropped_and_counted()
+    public void A_malformed_batch_is_dropped_and_counted()
     {
         var good = BatchWriter.Join([BatchWriter.Block(1, 1, [(1, "0"u8.ToArray())]), BatchWriter.Block(2, 1, [(1, "0"u8.ToArray()), (2, "0"u8.ToArray())])]);
         Deliver(new ForwardBatch(B, 1, good));

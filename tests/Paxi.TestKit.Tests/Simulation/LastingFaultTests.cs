@@ -14,14 +14,14 @@ public sealed class LastingFaultTests
     [Theory]
     [InlineData("1.1 1.2 1.3 2.1 2.2", 0, "1.1 2.1")]
     [InlineData("1.1 1.2 1.3 2.1 2.2", 1, "1.1 1.2 1.3 2.1")]
-    public void Of_the_candidates_as_many_are_down_as_the_quorums_bear(string candidates, int zones, string victims)
+    public void As_many_replicas_stay_down_as_the_quorums_tolerate(string candidates, int zones, string victims)
     {
         var fault = new LastingFault(LastingKind.Down, Parse(candidates));
         Assert.Equal(Parse(victims).AsEnumerable(), fault.Victims([QuorumSystem.FlexibleGrid(Nine, zones)]));
     }
 
     [Fact]
-    public void Where_all_are_needed_nothing_stays_broken()
+    public void A_lasting_fault_spares_replicas_that_every_quorum_needs()
     {
         QuorumSystem[] all = [QuorumSystem.Majority(Nine), QuorumSystem.All(Nine[..3])];
         Assert.Empty(new LastingFault(LastingKind.Deaf, Parse("1.1")).Victims(all));
@@ -34,7 +34,8 @@ public sealed class LastingFaultTests
     [InlineData(LastingKind.Deaf, "1.2", "1.2", "1.1 -> 1.2, 1.3 -> 1.2")]
     [InlineData(LastingKind.Mute, "1.2", "1.2", "1.2 -> 1.1, 1.2 -> 1.3")]
     [InlineData(LastingKind.Link, "1.2 1.1", "1.2 1.1", "1.2 -> 1.1")]
-    public void It_is_there_when_all_else_has_healed(LastingKind kind, string candidates, string victims, string cut)
+    public void A_lasting_fault_remains_after_all_others_heal(
+        LastingKind kind, string candidates, string victims, string cut)
     {
         using var cluster = new SimulatedCluster(new PrimaryCopy());
         cluster.Start();

@@ -102,7 +102,7 @@ public sealed class SimulateCommandTests
     [InlineData("1..2..3")]
     [InlineData("1...3")]
     [InlineData("1..99999999999")]
-    public void What_is_no_range_is_named(string text)
+    public void An_invalid_seed_range_is_reported(string text)
     {
         var fault = Assert.Throws<ArgumentException>(() => SimulateOptions.ParseSeeds(text));
         Assert.StartsWith($"--seeds {text} is not a valid range", fault.Message, StringComparison.Ordinal);

@@ -19,7 +19,7 @@ public sealed class SimulationRunTests
     }
 
     [Fact]
-    public void Chance_from_outside_is_noticed()
+    public void Unseeded_randomness_changes_the_trace_hash()
     {
         var hashes = Enumerable.Range(0, 4).Select(_ =>
             SimulationRun.Run(new PrimaryCopy(Bug.IsNotRepeatable), PrimaryCopyTests.Options(1, "loss")).TraceHash);

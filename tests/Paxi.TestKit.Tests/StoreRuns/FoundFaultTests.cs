@@ -46,7 +46,7 @@ public sealed class FoundFaultTests
     }
 
     [Fact]
-    public void A_replica_that_is_alone_tells_its_stale_status_only_to_who_asks_for_any()
+    public void An_isolated_replica_returns_its_stale_status_only_in_the_read_mode_any()
     {
         using var cluster = new SimulatedCluster(ProtocolList.Find("paxos"));
         cluster.Start();

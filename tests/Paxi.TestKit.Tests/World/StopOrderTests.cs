@@ -26,7 +26,7 @@ public sealed class StopOrderTests : IDisposable
     }
 
     [Fact]
-    public void Whom_an_actor_stops_by_itself_stops_in_the_order_it_says()
+    public void Explicitly_stopped_children_stop_in_the_order_of_the_calls()
     {
         var system = _world.CreateSystem("s").ActorSystem;
         var parent = system.ActorOf(Props.Create(() => new Parent(_stopped)), "parent");
