@@ -11,7 +11,7 @@ namespace Paxi.Actors.Replicas;
 /// <see cref="OwnMachines.CommandAdmission"/>. If there is a quota, <see cref="Quotas.QuotaAdmission"/> runs first.
 /// </summary>
 /// <param name="pass">Receives the admitted commands.</param>
-/// <param name="answer">Receives the refusals of a block.</param>
+/// <param name="answer">Receives the refusals of a block (the commands of one request).</param>
 /// <param name="time">The gateway's clock.</param>
 internal abstract class AdmissionFilter(
     Action<IncomingBatch> pass, Action<IncomingBatch, ResultBlock> answer, ITimeProvider time)
@@ -25,10 +25,10 @@ internal abstract class AdmissionFilter(
     {
         Pass,
 
-        /// <summary>To this replica's reader, as <see cref="ReadMode.Any"/>.</summary>
+        /// <summary>Passes the command to this replica's reader, as <see cref="ReadMode.Any"/>.</summary>
         ReadHere,
 
-        /// <summary>To <see cref="Scan"/>.</summary>
+        /// <summary>Passes the command to the callback <see cref="AdmissionFilter.Scan"/>.</summary>
         Scan,
         Wait,
         Refuse,
@@ -53,7 +53,7 @@ internal abstract class AdmissionFilter(
 
     public abstract void Take(IAdmissionMessage message);
 
-    /// <summary>Handles a reply to a command that the gate proposed itself.</summary>
+    /// <summary>Handles a reply to a command that the gateway proposed itself.</summary>
     public virtual void Take(IClientReply reply)
     {
     }

@@ -20,7 +20,7 @@ internal sealed class ClusterQuota
 
     private const byte KernelTable = 0;
 
-    /// <summary>Intervals between two notes that only repeat a change.</summary>
+    /// <summary>An unchanged quota is announced again after this many intervals.</summary>
     private const int RepeatEvery = 8;
 
     /// <summary>Limits how far one change advances the version, so that there is always a higher one.</summary>
@@ -36,7 +36,7 @@ internal sealed class ClusterQuota
     private readonly bool _isInvolved;
     private readonly UsageReports _reports;
 
-    /// <summary>The other voters, and non-voters that pass requests on. The links bound their number.</summary>
+    /// <summary>The receivers of notes: other voters, and forwarding non-voters (bounded by the links).</summary>
     private readonly SortedSet<ReplicaId> _listeners;
     private ChangeQuota _change;
     private long _durableVersion;
@@ -59,7 +59,7 @@ internal sealed class ClusterQuota
     /// <summary>The replica with the least room among those that take part in the protocol.</summary>
     public ReplicaFill Fullest => _reports.Fullest(Counted);
 
-    /// <summary>The most that locks take at one of those replicas.</summary>
+    /// <summary>The largest number of bytes that locks use at any participating replica.</summary>
     public long LockBytes => Math.Max(_isInvolved ? _context.Usage.LockBytes : 0, _reports.LockBytes);
 
     /// <inheritdoc cref="StoreUsage.RoomBelowLimit"/>
@@ -89,7 +89,7 @@ internal sealed class ClusterQuota
     /// <summary>Without a cluster ID, a voter may run release 0.1.0, or a peer may belong to another cluster.</summary>
     private bool HasClusterId => _context.Epoch.Identity is not null;
 
-    /// <summary>That replica admits writes, so it needs the notes.</summary>
+    /// <summary>Adds a replica that admits writes and therefore needs the notes.</summary>
     public void AddListener(ReplicaId replica)
     {
         if (replica != _context.Self)
@@ -170,7 +170,7 @@ internal sealed class ClusterQuota
         return new ChangeQuota(0, 0);
     }
 
-    /// <summary>Of two changes with the same version, every replica keeps the larger quota.</summary>
+    /// <summary>Stores a newer change. For equal versions, every replica keeps the larger quota.</summary>
     private bool Adopt(ChangeQuota change)
     {
         if ((change.Version, change.Bytes).CompareTo((_change.Version, _change.Bytes)) <= 0)

@@ -196,7 +196,7 @@ internal sealed class CommandAdmission(
         {
             if (monitor.VersionOf(peer) is not { } version)
             {
-                // A voter below the version of the bootstrap stops when it meets the command.
+                // A voter below the cluster's initial version stops when it receives the command.
                 silent ??= needed <= context.Bootstrapped.Version ? null : Lacks(
                     needed, peer, "has not told its version: it is down, out of reach, or runs an earlier Paxi");
             }

@@ -7,7 +7,7 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.StoreGates;
 
-// Between gateways: whether the commands of a FeatureLevel may go into the log. Nothing is sent until one of them is
+// Gateways negotiate whether the commands of a FeatureLevel may enter the log. Nothing is sent until one of them is
 // needed, and never for a level that the cluster was bootstrapped with (BootstrapFeatures.cs).
 //
 //   Gateway that is asked          Voter
@@ -26,16 +26,16 @@ namespace Paxi.Actors.StoreGates;
 // The levels above revisions need every voter. A replica of a lower level that joins or returns afterwards
 // takes no part, because the links add the agreed level to the fingerprint of their envelopes.
 
-/// <summary>A replica's position on the commands of a <see cref="FeatureLevel"/>.</summary>
+/// <summary>Whether a replica agrees to the commands of a <see cref="FeatureLevel"/>.</summary>
 internal enum Consent : byte
 {
-    /// <summary>It has <c>store.revisions = off</c>.</summary>
+    /// <summary>The replica objects, for example because it has <c>store.revisions = off</c>.</summary>
     Withheld,
 
-    /// <summary>It executes them.</summary>
+    /// <summary>The replica can execute the commands.</summary>
     Given,
 
-    /// <summary>All voters of some epoch have said so, or all that had to.</summary>
+    /// <summary>All required voters of some epoch have agreed.</summary>
     GivenByAll,
 }
 
@@ -45,7 +45,6 @@ internal record ConsentNote(ReplicaId From, Consent Consent, bool Asks) : IWireM
     private const byte Tag = 7;
     private const byte LevelTag = 31;
 
-    /// <summary>What the note is about.</summary>
     public FeatureLevel Level => this is LevelNote note ? note.Higher : FeatureLevel.Revisions;
 
     public static ConsentNote Of(FeatureLevel level, ReplicaId from, Consent consent, bool asks) =>
@@ -97,7 +96,7 @@ internal sealed class FeatureNegotiation(ReplicaContext context, IActorRef gatew
     private readonly ImmutableArray<ReplicaId> _peers = context.Epoch.Members.Remove(context.Self);
     private readonly Dictionary<(FeatureLevel, ReplicaId), Consent> _heard = [];
 
-    /// <summary>Null until the journal has been read.</summary>
+    /// <summary>The agreed level that is stored in the journal; null until it has been read.</summary>
     private FeatureLevel? _kept;
     private int _roundsWithMajority;
 
@@ -116,7 +115,7 @@ internal sealed class FeatureNegotiation(ReplicaContext context, IActorRef gatew
     }
 
     /// <summary>
-    /// The value of the journal's row is the level. Release 0.2.0 writes 1, and reads only whether it is there.
+    /// Reads the agreed level from the journal. Release 0.2.0 writes 1, and checks only whether the row exists.
     /// </summary>
     /// <exception cref="JournalException">The journal is damaged.</exception>
     public static FeatureLevel InJournal(ReplicaContext context) => context.Store.ReadDurable(KernelTable, Key).Take(1)
@@ -224,7 +223,7 @@ internal sealed class FeatureNegotiation(ReplicaContext context, IActorRef gatew
         }
     }
 
-    /// <summary>The links learn of a level before any command of it is let in.</summary>
+    /// <summary>Reports the level to the links, which must know it before its first command is admitted.</summary>
     private FeatureLevel Announced(FeatureLevel level)
     {
         context.StoreMonitor?.Raise(level);

@@ -13,7 +13,10 @@ using Paxi.Shared;
 
 namespace Paxi.Actors.Replicas;
 
-/// <summary>Receives the clients' requests, passes them to the protocol, and returns the replies.</summary>
+/// <summary>
+/// The replica's entry point for clients. It passes requests to the protocol and returns the replies. Each request is a
+/// block: the commands that one client session sent together (see <see cref="Batch"/>).
+/// </summary>
 /// <remarks>
 /// A block of commands passes through these stages. Each stage owns its queues and timers.
 /// <code>
@@ -274,7 +277,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
         }
     }
 
-    /// <summary>A non-voter forwards the whole block, to a voter whose release may refuse the mode.</summary>
+    /// <summary>Falls back to log reads at a non-voter, because an older voter may refuse leader reads.</summary>
     private IncomingBatch WithoutLease(IncomingBatch batch)
     {
         if (!_hasWarnedOfLeases)

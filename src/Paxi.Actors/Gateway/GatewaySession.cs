@@ -16,7 +16,7 @@ namespace Paxi.Actors.StoreGates;
 /// <param name="pass">Receives a block on its way to the log.</param>
 internal sealed class GatewaySession(IActorRef gateway, ITimeProvider clock, Random random, Action<IncomingBatch> pass)
 {
-    /// <summary>With a high turnover of sessions, the floor may rise again before the new session is opened.</summary>
+    /// <summary>Evictions may raise the lowest allowed session ID again before a new session is open.</summary>
     private const int MaxRetries = 3;
 
     private byte[] _command = [];

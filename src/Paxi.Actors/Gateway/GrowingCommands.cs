@@ -7,15 +7,15 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Quotas;
 
-/// <summary>What a command may add to the store. A full store refuses the later ones first.</summary>
+/// <summary>The kind of data that a command may add. A full store refuses the later kinds first.</summary>
 internal enum Growth
 {
-    /// <summary>It only reads, deletes or renews.</summary>
+    /// <summary>The command only reads, deletes or renews.</summary>
     None,
 
     /// <summary>
     /// A write of a lock that expires or replaces a record, or any write of an Akka.NET lease, because a split-brain
-    /// resolver first acquires its lease during a failure. It may use the whole reserve.
+    /// resolver first acquires its lease during a failure. It may use the whole <see cref="LockReserve"/>.
     /// </summary>
     Lock,
 
@@ -35,10 +35,10 @@ internal enum Growth
 /// <summary>Finds the <see cref="Growth"/> of a client's command.</summary>
 internal static class GrowingCommands
 {
-    /// <summary>A client whose put is refused may leave its lease behind, which then takes room for so long.</summary>
+    /// <summary>Limits how long a lease takes up room if its client abandons it after a refused put.</summary>
     private static readonly TimeSpan MaxUnknownLease = TimeSpan.FromMinutes(10);
 
-    /// <param name="hasTotalOrder">Without one, no lock uses a lease.</param>
+    /// <param name="hasTotalOrder">Without a total order, no lock uses a lease.</param>
     /// <returns><see cref="Growth.None"/> for malformed bytes.</returns>
     public static Growth Classify(ReadOnlyMemory<byte> body, bool hasTotalOrder)
     {
@@ -52,7 +52,7 @@ internal static class GrowingCommands
         }
         catch (Exception malformed) when (malformed is InvalidCommandException or WireFormatException)
         {
-            // Whoever executes it gives the better error.
+            // The command passes, because its execution reports a more precise error.
             return Growth.None;
         }
     }
@@ -84,7 +84,7 @@ internal static class GrowingCommands
             _ => Growth.None,
         };
 
-    /// <summary>A lock writes one key at a time.</summary>
+    /// <summary>A branch with several writes counts as data, because a lock writes one key at a time.</summary>
     private static Growth OfBranch(IEnumerable<StoreCommand> branch, IReadOnlyList<Condition> when, bool hasTotalOrder)
     {
         var writes = branch.Select(part => Of(part, when, hasTotalOrder))

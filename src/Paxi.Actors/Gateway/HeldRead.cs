@@ -4,11 +4,11 @@ using Paxi.Core.Commands;
 
 namespace Paxi.Actors.StoreGates;
 
-/// <summary>A read of changes that waits at the gateway.</summary>
+/// <summary>A watch's long poll, which waits in <see cref="HeldWatches"/> until one of its keys changes.</summary>
 /// <param name="batch">A block with this command alone.</param>
 internal sealed class HeldRead(IncomingBatch batch, long sequence, int channel, ReadChanges read)
 {
-    /// <summary>What a range takes in <see cref="Ranges"/> and in the <see cref="HeldReadIndex"/>.</summary>
+    /// <summary>The bytes per range in <see cref="Ranges"/> and in the <see cref="HeldReadIndex"/>.</summary>
     private const int RangeBytes = 256;
 
     public IncomingBatch Batch => batch;
@@ -21,7 +21,7 @@ internal sealed class HeldRead(IncomingBatch batch, long sequence, int channel, 
 
     public RangeSet Ranges { get; } = new(read.Ranges);
 
-    /// <summary>Approximately the memory that it takes.</summary>
+    /// <summary>The approximate memory use.</summary>
     public long Bytes => (2L * batch.Payload.Length) + ((long)read.Ranges.Count * RangeBytes);
 
     /// <summary>When it arrived, by the gateway's monotonic clock.</summary>

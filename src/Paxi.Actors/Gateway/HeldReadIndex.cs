@@ -5,8 +5,9 @@ using Paxi.Actors.Store;
 namespace Paxi.Actors.StoreGates;
 
 /// <summary>
-/// The held reads, by channel, by age, and by key. Each range is filed under the prefix that all its keys share, so a
-/// changed key costs one lookup for each length of prefix in use, however many reads are held.
+/// Indexes the waiting reads of watches by channel (<c>WatchHold</c>), age and key. Each range is stored under
+/// the common prefix of its keys, so a changed key costs one lookup for each prefix length in use, however many reads
+/// are waiting.
 /// </summary>
 internal sealed class HeldReadIndex
 {
@@ -15,7 +16,7 @@ internal sealed class HeldReadIndex
     private readonly Dictionary<(ulong Session, int Channel), HeldRead> _byChannel = [];
     private readonly LinkedList<HeldRead> _byAge = [];
 
-    /// <summary>By the hash of the prefix. A collision only costs a comparison.</summary>
+    /// <summary>The reads, keyed by the hash of the prefix. A collision only costs a comparison.</summary>
     private readonly Dictionary<int, HashSet<HeldRead>> _byPrefix = [];
 
     /// <summary>How many ranges have a prefix of each length.</summary>
@@ -28,7 +29,7 @@ internal sealed class HeldReadIndex
 
     public HeldRead? Find((ulong Session, int Channel) id) => _byChannel.GetValueOrDefault(id);
 
-    /// <summary>Its channel must be free. False if there is no room.</summary>
+    /// <summary>Adds a read, or returns false if there is no room. Its channel must not be in use.</summary>
     public bool TryAdd(HeldRead held)
     {
         if (_bytes + held.Bytes > MaxBytes)

@@ -13,10 +13,11 @@ using Paxi.Shared;
 namespace Paxi.Actors.StoreGates;
 
 /// <summary>
-/// Pushes changes to watchers. It holds each read that has a <see cref="WatchHold"/> until the replica executes a
-/// change in one of its ranges, and then passes it on as an ordinary local read. A read for which there is no room
-/// is passed on at once. Where each key has its own log, <see cref="KeyChangePages"/> answers instead.
-/// While the feed is closed, this has no timer and sends nothing.
+/// Serves watches by long polling. It holds each read that has a <see cref="WatchHold"/> until the replica executes a
+/// change in one of its ranges, and then passes it on as an ordinary local read. A read for which there is no room is
+/// passed on at once. Where each key has its own log, <see cref="KeyChangePages"/> answers instead. The feed, which is
+/// the store's stream of changed keys, opens with the first watch and closes when idle. While it is closed, this class
+/// has no timer and sends nothing.
 /// </summary>
 /// <param name="actor">The actor context of the gateway.</param>
 /// <param name="pass">Takes a read that is to be executed now.</param>
@@ -27,7 +28,7 @@ internal sealed class HeldWatches(
 {
     private const int TicksPerPeerRound = 10;
 
-    /// <summary>The feed is closed after so many ticks without a read.</summary>
+    /// <summary>The feed is closed after this many ticks without a read.</summary>
     private const int IdleTicks = 50;
 
     /// <summary>
@@ -42,7 +43,7 @@ internal sealed class HeldWatches(
     private readonly ITimeProvider _time = actor.System.Scheduler;
     private readonly HeldReadIndex _held = new();
 
-    /// <summary>The reads that were answered within <see cref="Compact.Grace"/>, and have no successor yet.</summary>
+    /// <summary>The reads answered within <see cref="Compact.Grace"/> whose watch has not polled again.</summary>
     private readonly Dictionary<(ulong, int), (long From, TimeSpan At)> _answered = [];
 
     /// <summary>Null while the feed is closed. No read is held then.</summary>
@@ -95,7 +96,7 @@ internal sealed class HeldWatches(
         return reads.Count == batch.Count ? null : Without(reads, batch);
     }
 
-    /// <summary>A watch may be scanning its range, after which it continues from its position in the feed.</summary>
+    /// <summary>Keeps the feed open while a watch scans its range, so that it can resume afterwards.</summary>
     public void KeepOpen() => _lastReadAt = _ticks;
 
     /// <inheritdoc cref="PeerProgress.TryTake"/>
@@ -335,8 +336,8 @@ internal sealed class HeldWatches(
     }
 
     /// <param name="position">
-    /// None of its keys has changed before that. The read begins there, so a compaction during the wait does not end
-    /// it.
+    /// The read's keys have not changed before this position. The read begins there, so a compaction during the wait
+    /// does not make it fail.
     /// </param>
     private void Answer(OpenFeed feed, HeldRead held, long position)
     {

@@ -10,14 +10,14 @@ using Paxi.Core.Commands;
 namespace Paxi.Actors.StoreGates;
 
 /// <summary>
-/// Answers reads of changes where each key has its own log. The store has no history then, so the pages come from the
-/// <see cref="RecentChanges"/>. In the place of a revision, a read names a position in that feed, and in the place of
-/// an index, the feed's ID. Both mean nothing at another replica, or after the feed was closed.
+/// Answers the reads of watches where each key has its own log. The store has no history then, so the pages come from
+/// this replica's feed of <see cref="RecentChanges"/>. A read carries a position in the feed instead of a revision, and
+/// the feed's ID instead of an index. Both are invalid at another replica, or after the feed closes.
 /// </summary>
 /// <param name="start">The first position of the feed, which no other feed has.</param>
 internal sealed class KeyChangePages(ReplicaId self, long start, QuorumContact contact)
 {
-    /// <summary>A page ends before the change that would take it past this size, unless that is its first.</summary>
+    /// <summary>The size limit of a page. Only a page with a single change may exceed it.</summary>
     private const int PageBytes = 1 << 20;
 
     private readonly int _id = 1 + (int)(start % int.MaxValue);
@@ -26,7 +26,7 @@ internal sealed class KeyChangePages(ReplicaId self, long start, QuorumContact c
     public bool Continues(ReadChanges read, RecentChanges recent) =>
         read.FromIndex == _id && read.FromRevision <= recent.End;
 
-    /// <param name="position">None of the read's keys has changed before that.</param>
+    /// <param name="position">The read's keys have not changed before this position.</param>
     public ClientReplies Answer(HeldRead held, long position, RecentChanges recent)
     {
         var results = new ResultBlocks(1);

@@ -30,7 +30,7 @@ internal sealed class KeyExpirer(
 
     private const int MaxKeysPerBlock = 128;
 
-    /// <summary>The next block is sent after this time, and what is unanswered is due again.</summary>
+    /// <summary>After this time, the next block is sent and unanswered keys become due again.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
 
     private readonly int _blockSize = Math.Min(MaxKeysPerBlock, context.Settings.GetInt("sessions.max-outstanding"));

@@ -4,8 +4,8 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Quotas;
 
 /// <summary>
-/// The room for locks in a full store. It is measured against what the locks themselves take, so other data cannot use
-/// it up, however far that exceeds the quota.
+/// Space above the quota that keeps locks working in a full store. Only the size of locks counts against it, so other
+/// data cannot use it up, however far that data exceeds the quota.
 /// </summary>
 internal static class LockReserve
 {
@@ -16,7 +16,7 @@ internal static class LockReserve
     private const int Percent = 10;
 
     /// <summary>The bytes that remain for a write of that kind.</summary>
-    /// <param name="lockBytes">What locks take. Those that fit into the quota do not count.</param>
+    /// <param name="lockBytes">The size of all locks. The part that fits into the quota does not count.</param>
     public static long RoomFor(Growth growth, ReplicaFill fill, long lockBytes)
     {
         var size = Math.Max(MinBytes, Math.Max(fill.QuotaBytes, fill.UsedBytes) / 100 * Percent);

@@ -14,11 +14,11 @@ namespace Paxi.Actors.StoreGates;
 /// number of watches, and no watch waits for an answer.
 /// </summary>
 /// <param name="hasTotalOrder">
-/// Otherwise there is no revision to compare, and a zone that is cut off as a whole keeps its watchers.
+/// If false, there is no revision to compare, and a zone that is cut off as a whole keeps its watchers.
 /// </param>
 internal sealed class PeerProgress(ReplicaContext context, ulong session, bool hasTotalOrder)
 {
-    /// <summary>A peer counts as reachable for so many rounds after its last answer.</summary>
+    /// <summary>A peer counts as reachable for this many rounds after its last answer.</summary>
     private const int ReachableRounds = 2;
 
     private readonly long[] _answeredIn = new long[context.Members.Length];
@@ -32,7 +32,7 @@ internal sealed class PeerProgress(ReplicaContext context, ulong session, bool h
     public bool IsStale { get; private set; }
 
     /// <summary>Evaluates the answers so far, and asks again.</summary>
-    /// <param name="revision">This replica's.</param>
+    /// <param name="revision">This replica's current revision.</param>
     public void Ask(long revision)
     {
         var hasQuorum = ReachesMajority(static _ => true)
@@ -57,7 +57,7 @@ internal sealed class PeerProgress(ReplicaContext context, ulong session, bool h
         }
     }
 
-    /// <summary>False if it is no answer to <see cref="Ask"/>.</summary>
+    /// <summary>Records a peer's answer to <see cref="Ask"/>. Returns false for any other reply.</summary>
     public bool TryTake(ClientReplies replies)
     {
         if (replies.Session != session)
@@ -85,9 +85,7 @@ internal sealed class PeerProgress(ReplicaContext context, ulong session, bool h
         return true;
     }
 
-    /// <summary>
-    /// Whether it reaches a majority of those voters. Alone it is a majority only if there is no other.
-    /// </summary>
+    /// <summary>Whether a majority of the selected voters is reachable, with a peer unless it has none.</summary>
     private bool ReachesMajority(Func<ReplicaId, bool> counts)
     {
         var reachable = context.Members

@@ -20,7 +20,7 @@ namespace Paxi.Actors.Quotas;
 /// </summary>
 internal sealed class QuotaAdmission : AdmissionFilter
 {
-    /// <summary>What a command may add beyond its own bytes: the rows of a new key.</summary>
+    /// <summary>The estimated bytes that a new key needs in addition to the command itself.</summary>
     private const int CommandOverheadBytes = 256;
 
     private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(1);
@@ -30,12 +30,12 @@ internal sealed class QuotaAdmission : AdmissionFilter
     private readonly ILoggingAdapter _log;
     private readonly WritesInFlight _inFlight;
 
-    /// <summary>The part that was admitted from the reserve, which other traffic must not use up.</summary>
+    /// <summary>The writes admitted from the reserve, counted apart so that others cannot use it up.</summary>
     private readonly WritesInFlight _locksInFlight;
 
     /// <summary>
-    /// Such a protocol first answers a write with <see cref="CommandStatus.Continue"/>. A client would take a late
-    /// refusal of that first step for a refusal of the second one, which may have had an effect.
+    /// True if the protocol writes in two steps (<see cref="CommandStatus.Continue"/>). The first step is never
+    /// refused, because a client would mistake a late refusal for one of the second, which may have had an effect.
     /// </summary>
     private readonly bool _refusesOnlyContinued;
     private readonly bool _hasTotalOrder;
@@ -109,7 +109,7 @@ internal sealed class QuotaAdmission : AdmissionFilter
         }
     }
 
-    /// <summary>An answer on its way to a client of this replica.</summary>
+    /// <summary>Stops counting the writes that a reply answers as in flight.</summary>
     public override void Take(IClientReply reply)
     {
         if (!_isRefusing)

@@ -6,8 +6,8 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Quotas;
 
 /// <summary>
-/// From gateway to gateway: how full the sender is, and the newest change of the quota that it knows. A replica sends
-/// none until it or a peer is half full or an operator has set a quota. Release 0.2.0 skips the message.
+/// Tells other gateways how full the sender is, and the newest change of the quota that it knows. A replica sends none
+/// until it or a peer is half full or an operator has set a quota. Release 0.2.0 skips the message.
 /// </summary>
 internal sealed record QuotaNote(ReplicaFill Fill, ChangeQuota Change) : IWireMessage, IAdmissionMessage
 {

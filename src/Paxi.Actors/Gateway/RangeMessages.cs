@@ -4,7 +4,7 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Replicas;
 
-// Between gateways: one page of a complete scan, where the protocol has no total order.
+// The messages with which gateways read one page of a scan from a quorum, where the protocol has no total order.
 //
 //   Client         Gateway that is asked       Voter
 //     | ScanKeys -----> | RangeQuestion ------> |     a KeysQuery passes its roles; an earlier release stays silent
@@ -20,11 +20,11 @@ namespace Paxi.Actors.Replicas;
 //   key's at some instant since the question, so it is a linearizable read. No owner takes part, and no key moves.
 // - The client reads every other key by itself.
 
-/// <param name="Id">Differs from that of every other page of the asking replica, also after a restart.</param>
+/// <param name="Id">Identifies the page. The asking replica never reuses it, even after a restart.</param>
 internal sealed record RangeQuestion(ReplicaId From, ulong Id, ScanKeys Scan) : IWireMessage;
 
 /// <param name="Epoch">Only answers of the same epoch count together.</param>
-/// <param name="Claims">Ascending by key and log. They have states only for logs that the asker is not in.</param>
+/// <param name="Claims">Sorted by key and log. States are included only for logs that the asker is not in.</param>
 /// <param name="Next">The first key that the answer does not cover; null if it reaches the end of the range.</param>
 internal sealed record RangeAnswer(
     ReplicaId From, ulong Id, long Epoch, IReadOnlyList<KeyClaim> Claims, ObjectKey? Next) : IWireMessage
@@ -54,7 +54,7 @@ internal static class RangeWire
         registry.Register<RangeAnswer>(FreeTag(registry), KernelRoles.Gateway, Write, ReadAnswer);
     }
 
-    /// <summary>The highest one below that of the stamp.</summary>
+    /// <summary>The highest unused message tag below that of the stamp.</summary>
     public static byte FreeTag(WireRegistry registry)
     {
         var tag = (byte)(registry.StampTag - 1);

@@ -4,10 +4,10 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Replicas;
 
-/// <summary>Makes the result of a scan from what replicas report, in the form that the client reads.</summary>
+/// <summary>Merges the replicas' reports into one encoded page of a scan (see RangeMessages.cs).</summary>
 internal static class RangePages
 {
-    /// <summary>The page of this replica alone; null if it lacks the state of a key.</summary>
+    /// <summary>Builds a page from this replica's report alone; null if it lacks the state of a key.</summary>
     public static WireWriter? Local(RangeReport report)
     {
         var (page, claims) = (Begin(), report.Claims);
@@ -33,8 +33,8 @@ internal static class RangePages
         return End(page, report.Next);
     }
 
-    /// <summary>The page by the rules that <see cref="RangeQuestion"/>'s file gives.</summary>
-    /// <param name="answers">Of a phase-1 quorum of every log.</param>
+    /// <summary>Builds a page from the answers of a quorum, by the rules in RangeMessages.cs.</summary>
+    /// <param name="answers">The answers of a phase-1 quorum of every log.</param>
     public static WireWriter Complete(IReadOnlyList<RangeAnswer> answers, IReadOnlyList<QuorumSystem> logs, int limit)
     {
         var (page, room, next) = (Begin(), new PageRoom(limit), answers.Min(static answer => answer.Next));
@@ -55,7 +55,7 @@ internal static class RangePages
         return End(page, next);
     }
 
-    /// <summary>Fills the list with all claims about the least key that is left.</summary>
+    /// <summary>Takes the smallest remaining key, and fills the list with all reports of it.</summary>
     private static ObjectKey? TakeLeast(
         IReadOnlyList<RangeAnswer> answers, int[] cursors, List<(ReplicaId, KeyClaim)> claims)
     {
@@ -127,7 +127,7 @@ internal static class RangePages
 
     private static WireWriter Begin()
     {
-        // The store's revision: there is none.
+        // A result begins with the store's revision, which is 0 without a total order.
         var page = new WireWriter();
         page.VarUInt(0);
         return page;

@@ -10,17 +10,17 @@ using Paxi.Core.Commands;
 namespace Paxi.Actors.Replicas;
 
 /// <summary>
-/// Answers <see cref="ScanKeys"/> from this replica or from a quorum, and the questions of other gateways.
-/// <see cref="RangeQuestion"/>'s file has the protocol. It keeps nothing between two pages.
+/// Serves range scans (<see cref="ScanKeys"/>) in protocols without a total order, from this replica or a quorum, and
+/// answers the queries of other gateways. RangeMessages.cs has the protocol. No state is kept between pages.
 /// </summary>
-/// <param name="actor">The gateway's. Its parent is the replica, which starts a query on its way.</param>
+/// <param name="actor">The gateway's context. Its parent, the replica, passes a query to the roles.</param>
 internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IWithTimers gateway, IActorContext actor)
 {
-    /// <summary>Of each strength, so that complete scans that lack a quorum do not hold up the local ones.</summary>
+    /// <summary>Applies to local and quorum scans separately, so a lost quorum blocks no local scan.</summary>
     private const int MaxRunning = 16;
     private const int MaxWaiting = 1024;
 
-    /// <summary>Questions of peers that the roles have not answered yet. Further ones are dropped.</summary>
+    /// <summary>The limit for peers' queries that wait for the roles. Further ones are dropped.</summary>
     private const int MaxQuestions = 64;
 
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);
@@ -33,7 +33,7 @@ internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IW
     private readonly Dictionary<KeysQuery, RangeQuestion> _questions = [];
     private ulong _lastId = (ulong)context.Random("range scans").NextInt64();
 
-    /// <summary>Starts or queues a client's scan. The command no longer has the mark of its request.</summary>
+    /// <summary>Starts or queues a client's scan, given without its <c>StoreRequest</c> prefix.</summary>
     public void Start(IncomingBatch batch, long sequence, ReadOnlyMemory<byte> command)
     {
         var caller = new Caller(batch.Origin, batch.Session, sequence);
@@ -94,7 +94,7 @@ internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IW
         }
     }
 
-    /// <summary>Asks again, and refuses what has taken too long.</summary>
+    /// <summary>Repeats unanswered queries, and refuses the scans that have timed out.</summary>
     public void OnTimer()
     {
         var now = _clock.MonotonicClock;
@@ -141,7 +141,7 @@ internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IW
         }
     }
 
-    /// <summary>Asks those who have not answered.</summary>
+    /// <summary>Queries the replicas that have not answered.</summary>
     private void Ask(Page page)
     {
         page.AskedAt = _clock.MonotonicClock;
@@ -240,7 +240,7 @@ internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IW
             caller.Origin, new ClientReplies(caller.Session, context.Self, 0, Ballot.Zero, 0, 1, block.Results));
     }
 
-    /// <summary>It is time for <see cref="OnTimer"/>.</summary>
+    /// <summary>The timer message for <see cref="OnTimer"/>.</summary>
     public sealed record Due : INoSerializationVerificationNeeded
     {
         public static readonly Due Instance = new();
@@ -260,7 +260,7 @@ internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IW
 
         public TimeSpan AskedAt { get; set; }
 
-        /// <summary>This replica's own. It must not be read until it is back from the roles.</summary>
+        /// <summary>The query to the local roles. It must not be read until they return it.</summary>
         public KeysQuery? Query { get; set; }
 
         /// <summary>Why the roles did not fill the last query.</summary>

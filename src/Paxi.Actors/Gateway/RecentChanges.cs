@@ -19,7 +19,7 @@ internal sealed class RecentChanges(long next)
     /// <summary>The position of the next change.</summary>
     public long End { get; private set; } = next;
 
-    /// <param name="end">The position after them.</param>
+    /// <param name="end">The position after the last of these changes.</param>
     public void Add(List<ChangedKey> keys, long end)
     {
         _keys.AddRange(keys);
@@ -40,7 +40,7 @@ internal sealed class RecentChanges(long next)
         _keys.RemoveRange(0, dropped);
     }
 
-    /// <summary>The changes of those keys from a position on, which is at least <see cref="Start"/>.</summary>
+    /// <summary>The changes in the ranges since a position, which must be at least <see cref="Start"/>.</summary>
     public IEnumerable<ChangedKey> From(long position, RangeSet ranges)
     {
         var (low, high) = (0, _keys.Count);

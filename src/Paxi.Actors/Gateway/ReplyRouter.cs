@@ -40,7 +40,7 @@ internal sealed class ReplyRouter(
             ? asked
             : Origin.Of(forward.From);
 
-    /// <summary>Samples a well-formed block.</summary>
+    /// <summary>Samples a validated block for the traffic report, while one is requested.</summary>
     public void Sample(IncomingBatch batch)
     {
         if (_sampler is not null && batch.Origin.Client is not null && !_sampler.TrySample(batch))

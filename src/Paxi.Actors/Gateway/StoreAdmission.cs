@@ -15,7 +15,7 @@ namespace Paxi.Actors.StoreGates;
 
 /// <summary>
 /// Admits a <see cref="StoreCommand"/> only if the protocol supports it and the voters have agreed on its feature level
-/// (<see cref="FeatureNegotiation"/>). It passes what concerns the gateway's own commands on to
+/// (<see cref="FeatureNegotiation"/>). Timers and replies for the gateway's own commands go to
 /// <see cref="StoreMaintenance"/>.
 /// </summary>
 /// <param name="actor">The gateway's actor context.</param>
@@ -169,8 +169,8 @@ internal sealed class StoreAdmission(
 
     private void Sort(IncomingBatch batch, bool mayWait)
     {
-        // Only a block far larger than a client makes has no room. Its writes still count for keys that have a
-        // revision. The length of a command may take one byte more, too.
+        // Plain writes are wrapped to give their keys revisions, which may also add a byte to each length prefix. Only
+        // an unusually large block has no room for that. Its writes still advance existing revisions.
         var added = batch.Count * (StoreBodies.KeyedBytes(_features.Floor) + 1L);
         var wraps = _features.CountsKeys && batch.Payload.Length + added <= BatchReader.MaxBlockBytes;
         if (Sort(batch, body => wraps && IsPlainWrite(body.Span)
@@ -220,8 +220,8 @@ internal sealed class StoreAdmission(
             return new(Route.ReadHere, Admitted(body));
         }
 
-        // Neither must a large read. It cannot be answered as for an absent key, because this replica may only have
-        // missed that the level has begun. Without the request wrapper, another gateway has already admitted it.
+        // A large read must not prevent it either. It cannot report the key as absent, because this replica may only
+        // have missed the agreement on the level. Without the request wrapper, another gateway has already admitted it.
         if (StoreBodies.IsLarge(command) && StoreRequest.IsOne(body.Span) && StoreBodies.IsReadOnly(command))
         {
             return new(Route.Refuse, StoreRefusals.Body(StoreFault.TooLarge,

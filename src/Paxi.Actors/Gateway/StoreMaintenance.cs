@@ -30,7 +30,8 @@ internal sealed class StoreMaintenance(
     public bool IsTicking => _clock is { IsTicking: true };
 
     /// <summary>
-    /// An upgraded cluster may lack this level. It needs every voter, so a zone that is cut off could not enable it.
+    /// Whether to enable per-key revisions now. An upgraded cluster may lack that level, and a zone that is later cut
+    /// off could not enable it, because it needs every voter.
     /// </summary>
     private bool NeedsKeyRevisions => context.Epoch is { HasPlacement: true, IsJoint: false, Number: > 1 }
         && context.StoreMonitor?.Level < FeatureLevel.PerKey && !features.AreOff;
@@ -116,7 +117,7 @@ internal sealed class StoreMaintenance(
 
     public void ResumeTrimming() => Trimmer?.Resume(_quotaBytes);
 
-    /// <summary>A store that has no old versions may not have been made yet, and the consent needs it.</summary>
+    /// <summary>Trims old versions if there are any. Otherwise the store may not even exist yet.</summary>
     public void CheckVersions()
     {
         if (context.StoreMonitor is { OldVersionBytes: > 0 } or { IsTrimming: true })

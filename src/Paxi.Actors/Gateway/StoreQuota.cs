@@ -13,17 +13,17 @@ namespace Paxi.Actors.Quotas;
 /// </remarks>
 internal static class StoreQuota
 {
-    /// <summary>The start of every refusal, which tells it from other errors.</summary>
+    /// <summary>The start of every refusal, which distinguishes it from other errors.</summary>
     public const string Refusal = FailureMarkers.StoreFull;
 
-    /// <summary>For the runtime, the newest part of the log, results and network buffers.</summary>
+    /// <summary>The memory reserved for the runtime, the log's tail, results and network buffers.</summary>
     private const long ReservedBytes = 64 << 20;
 
     /// <summary>Reads a size such as <c>512m</c> or <c>20GiB</c>.</summary>
     /// <returns>False if the text is not a size from 1 byte to 1 PiB.</returns>
     public static bool TryParse(string text, out long bytes) => SettingKind.TryQuota(text, out bytes);
 
-    /// <summary>A size as in <c>1.5 GiB</c>.</summary>
+    /// <summary>Formats a size, for example as <c>1.5 GiB</c>.</summary>
     public static string Format(long bytes) => bytes switch
     {
         >= 1L << 30 => string.Create(CultureInfo.InvariantCulture, $"{bytes / (double)(1L << 30):0.##} GiB"),

@@ -1,6 +1,6 @@
 namespace Paxi.Actors.Quotas;
 
-/// <summary>The recent usage of the replicas that take part in the protocol, including this one.</summary>
+/// <summary>Tracks how much of its quota each participating replica has recently reported using.</summary>
 /// <param name="haveSameData">Whether every replica stores every key once.</param>
 internal sealed class UsageReports(bool haveSameData)
 {
@@ -12,7 +12,7 @@ internal sealed class UsageReports(bool haveSameData)
     private long _medianBytes = long.MaxValue;
     private long _tick;
 
-    /// <summary>The most that locks take at a peer.</summary>
+    /// <summary>The largest number of bytes that locks use at any peer.</summary>
     public long LockBytes => _locks.Count == 0 ? 0 : _locks.Values.Max(static report => report.Bytes);
 
     /// <summary>Whether all replicas should report, so that the median shows if a full one lags.</summary>

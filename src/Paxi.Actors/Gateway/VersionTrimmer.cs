@@ -11,11 +11,11 @@ namespace Paxi.Actors.StoreGates;
 /// that share as their limit. It also proposes the steps in which the store drops the versions that are over a lowered
 /// limit. Until one of those is needed, it has no timer and sends nothing.
 /// </summary>
-/// <param name="open">Makes a session that nobody else uses.</param>
+/// <param name="open">Creates a dedicated session for the trim commands.</param>
 internal sealed class VersionTrimmer(
     StoreMonitor monitor, FeatureNegotiation consent, ITimerScheduler timers, Func<GatewaySession> open)
 {
-    /// <summary>Old versions may take one part in so many.</summary>
+    /// <summary>Old versions may use at most 1/Share of the quota.</summary>
     private const int Share = 4;
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);
@@ -26,7 +26,7 @@ internal sealed class VersionTrimmer(
     /// <summary>
     /// Takes the next step if one is needed and due. It is cheap enough to be called for every request.
     /// </summary>
-    /// <param name="quotaBytes">At which this replica refuses writes, apart from the store's own bound.</param>
+    /// <param name="quotaBytes">This replica's quota. The store's own size limit applies as well.</param>
     public void Check(long quotaBytes)
     {
         var budget = Math.Min(Math.Min(quotaBytes, monitor.MaxContentBytes) / Share, StoreLimits.MaxOldVersionBytes);
@@ -48,7 +48,7 @@ internal sealed class VersionTrimmer(
         timers.StartSingleTimer(StoreSignal.TrimDue, StoreSignal.TrimDue, Interval);
     }
 
-    /// <summary>The pause is over, or the voters have just agreed.</summary>
+    /// <summary>Called when the pause is over, or when the voters have agreed on the feature level.</summary>
     public void Resume(long quotaBytes)
     {
         _isPausing = false;

@@ -5,8 +5,8 @@ using Paxi.Actors.Clients;
 namespace Paxi.Actors.Quotas;
 
 /// <summary>
-/// The bytes that a gateway has admitted and not answered yet, which the store does not show. It is an estimate that
-/// costs nothing for each command: an answer releases the average size of its session's commands.
+/// Estimates the bytes of admitted but unanswered writes, which the quota must count before the store does. To avoid
+/// tracking each command, an answer releases the average size of its session's commands.
 /// </summary>
 internal sealed class WritesInFlight(ITimeProvider time)
 {
@@ -20,7 +20,7 @@ internal sealed class WritesInFlight(ITimeProvider time)
 
     public long Bytes { get; private set; }
 
-    /// <summary>Forgets what has been unanswered for too long. Called before <see cref="Bytes"/> is used.</summary>
+    /// <summary>Resets the whole count when that is due. Call it before reading <see cref="Bytes"/>.</summary>
     public void Expire()
     {
         if (_sessions.Count == 0 || _sessions.Count >= MaxSessions || time.MonotonicClock >= _resetAt)

@@ -46,7 +46,7 @@ internal sealed class CommandRunner(IStateMachine machine, int maxOutstanding, M
         }
     }
 
-    /// <summary>In place of <see cref="Write"/>: <see cref="Result"/> has the reason.</summary>
+    /// <summary>Rejects a write without executing it, and puts the reason into <see cref="Result"/>.</summary>
     public CommandStatus Refuse(ReadOnlySpan<byte> reason)
     {
         _result.ResetWrittenCount();

@@ -11,7 +11,7 @@ internal sealed class FrozenSessions : ISnapshotParts
     private Action? _thaw;
     private readonly ulong _floor;
 
-    /// <summary>Each a <see cref="Session"/>, its bytes, or null once it was written.</summary>
+    /// <summary>Each item is a <see cref="Session"/>, a saved copy of its bytes, or null once written.</summary>
     private object?[] _order;
 
     /// <summary>The index of the next session to write; -1 before the header.</summary>

@@ -83,7 +83,7 @@ public sealed class KeysQuery(bool wantsKeys) : INoSerializationVerificationNeed
     /// <summary>The quorums of each log that the query has passed.</summary>
     internal IReadOnlyList<QuorumSystem> Logs => _quorums;
 
-    /// <summary>From the learner of a log to its keeper: up to which slot the keys are there.</summary>
+    /// <summary>The last slot whose keys the learner has added. The log keeper adds the later ones.</summary>
     internal long Executed { get; set; }
 
     /// <summary>Whether the answers of these replicas name all keys together.</summary>
@@ -101,7 +101,7 @@ public sealed class KeysQuery(bool wantsKeys) : INoSerializationVerificationNeed
 
     public void Refuse(string reason) => Refusal ??= reason;
 
-    /// <summary>Keeps those that belong to this page. A scan does not use this log's states of them.</summary>
+    /// <summary>Adds the keys that belong to this page. A scan then ignores their states in this log.</summary>
     public void Add(IEnumerable<ObjectKey> keys)
     {
         foreach (var key in wantsKeys ? keys : [])
@@ -121,7 +121,7 @@ public sealed class KeysQuery(bool wantsKeys) : INoSerializationVerificationNeed
         }
     }
 
-    /// <summary>Whether it lies from <see cref="From"/> on, and before <see cref="Next"/>.</summary>
+    /// <summary>Whether the key is at or after <see cref="From"/>, and before <see cref="Next"/>.</summary>
     public bool IsOfPage(ObjectKey key) => Report?.Covers(key) ?? (key >= From && (Next is not { } next || key < next));
 
     /// <summary>For a scan: adds the next key of a log, in ascending order from the start of the range.</summary>
@@ -223,7 +223,7 @@ public sealed class KeysQuery(bool wantsKeys) : INoSerializationVerificationNeed
         }
         catch (InvalidCommandException)
         {
-            // It has no effect.
+            // An invalid command writes no key.
         }
     }
 }

@@ -3,7 +3,7 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.StateMachines;
 
-/// <summary>Measures and drops the results in sessions that have the form of <see cref="ObjectSessions"/>.</summary>
+/// <summary>Measures and expires the results that encoded <see cref="ObjectSessions"/> cache for retries.</summary>
 internal static class ObjectResults
 {
     /// <summary>

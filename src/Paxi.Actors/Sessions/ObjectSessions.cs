@@ -34,7 +34,7 @@ internal sealed class ObjectSessions(int maxSessions)
     /// <summary>The bytes of all results.</summary>
     public int ResultBytes => _heldBytes;
 
-    /// <summary>About as many bytes as <see cref="Write"/> writes.</summary>
+    /// <summary>The approximate number of bytes that <see cref="Write"/> writes.</summary>
     public int Bytes =>
         _heldBytes + (_entries * SessionCodec.MinEntryBytes) + (_sessions.Count * SessionCodec.MinSessionBytes);
 

@@ -42,8 +42,8 @@ public abstract class ObjectStates
     /// <param name="objects">
     /// The objects of the proposal, ascending: one, or those of a transaction; the sessions of the first are used.
     /// </param>
-    /// <param name="batch">Decided; a no-op does nothing.</param>
-    /// <param name="results">Takes the results, in the order of the commands; null where nobody waits.</param>
+    /// <param name="batch">The decided batch. A no-op does nothing.</param>
+    /// <param name="results">Receives the results in command order; null if no client waits.</param>
     public abstract void Execute(ReadOnlySpan<ObjectKey> objects, Batch batch, ResultBlocks? results);
 
     /// <summary>
@@ -58,7 +58,7 @@ public abstract class ObjectStates
     /// outcome. The default implementation answers nothing.
     /// </summary>
     /// <param name="key">The first object of the commands.</param>
-    /// <param name="batch">Decided.</param>
+    /// <param name="batch">The decided batch.</param>
     /// <param name="reason">For the client, in UTF-8; not empty.</param>
     /// <param name="results">As for <see cref="Execute"/>.</param>
     public virtual void Refuse(ObjectKey key, Batch batch, ReadOnlySpan<byte> reason, ResultBlocks? results)
@@ -134,10 +134,10 @@ public abstract class ObjectStates
 
     internal Action<Func<ObjectKey, bool>>? Loaded { get; set; }
 
-    /// <summary>Gets what <see cref="ReportDecided"/> is told of locks, and of keys that have a revision.</summary>
+    /// <summary>Called by <see cref="ReportDecided"/> for locks, and for keys that have a revision.</summary>
     internal Action<ObjectKey, KeyRecord, LockRecord?, ReplicaId, TimeSpan>? Decided { get; set; }
 
-    /// <summary>Gets each key that <see cref="Erase"/> removes.</summary>
+    /// <summary>Called for each key that <see cref="Erase"/> removes.</summary>
     internal Action<ObjectKey>? Erased { get; set; }
 
     /// <summary>Null unless the object is a key of the key-value store that holds the record of a lock.</summary>
@@ -153,8 +153,8 @@ public abstract class ObjectStates
     public virtual bool LoadsEagerly(ObjectKey key) => false;
 
     /// <summary>
-    /// About what an absent key or a released lock counts towards the quota, without its results. Null for every other
-    /// object, which must not be erased.
+    /// The approximate bytes that an absent key or a released lock counts towards the quota, without its results. Null
+    /// for every other object, which must not be erased.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public virtual int? ErasableBytes(ObjectKey key) => null;
@@ -168,7 +168,7 @@ public abstract class ObjectStates
     {
     }
 
-    /// <summary>What must outlast an object that has <see cref="ErasableBytes"/>.</summary>
+    /// <summary>The counters to preserve when an object with <see cref="ErasableBytes"/> is erased.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public virtual ObjectRemains RemainsOf(ObjectKey key) => throw new NotSupportedException("no object can be erased");
 
@@ -176,7 +176,7 @@ public abstract class ObjectStates
     [EditorBrowsable(EditorBrowsableState.Never)]
     public virtual void Erase(ObjectKey key) => throw new NotSupportedException("no object can be erased");
 
-    /// <summary>Adds what the protocol itself holds of objects to <see cref="KeyValueStore.HeldBytes"/>.</summary>
+    /// <summary>Adds the protocol's own copies of objects to <see cref="KeyValueStore.HeldBytes"/>.</summary>
     /// <param name="change">In bytes; negative when they are released.</param>
     public virtual void CountBytes(long change)
     {

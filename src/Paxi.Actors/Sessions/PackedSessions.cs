@@ -12,7 +12,7 @@ internal static class PackedSessions
     /// <summary>Above this size, the object uses <see cref="ObjectSessions"/>.</summary>
     public const int MaxBytes = 1024;
 
-    /// <summary>No sessions, floor 0.</summary>
+    /// <summary>The encoding of an object without sessions.</summary>
     public static readonly byte[] None = [0, 0];
 
     /// <summary>Finds the position of the session, or the position at which to insert it.</summary>
@@ -77,15 +77,14 @@ internal static class PackedSessions
         return packed;
     }
 
-    /// <param name="Floor">The object's floor.</param>
+    /// <param name="Floor">The lowest ID that a new session of this object may have.</param>
     /// <param name="Count">How many sessions there are.</param>
-    /// <param name="Head">Where the first one begins.</param>
-    /// <param name="Start">Where this one begins.</param>
-    /// <param name="End">Where it ends; the start when it is not there.</param>
-    /// <param name="IsFound">Whether it is there.</param>
+    /// <param name="Head">The offset of the first session.</param>
+    /// <param name="Start">The offset of the requested session.</param>
+    /// <param name="End">The offset after that session; equal to the start if it is absent.</param>
+    /// <param name="IsFound">Whether the session exists.</param>
     public readonly record struct Place(ulong Floor, int Count, int Head, int Start, int End, bool IsFound)
     {
-        /// <summary>How many bytes it takes.</summary>
         public int Length => End - Start;
     }
 }

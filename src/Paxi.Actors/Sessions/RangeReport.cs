@@ -7,7 +7,7 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Replicas;
 
-/// <summary>What one replica says about one key in one of its logs.</summary>
+/// <summary>One replica's report of one key in one of its logs, for a scan (see RangeMessages.cs).</summary>
 /// <param name="Log">The number of the log among those that a <see cref="KeysQuery"/> passes.</param>
 /// <param name="State">
 /// The key's state as in a scan's result, or empty if the key is absent. Null if the replica has only the name, or has
@@ -15,7 +15,7 @@ namespace Paxi.Actors.Replicas;
 /// </param>
 internal readonly record struct KeyClaim(ObjectKey Key, int Log, byte[]? State)
 {
-    /// <summary>Equal for equal states; null if the replica does not vouch for a state.</summary>
+    /// <summary>The hash of the state; null if the replica cannot confirm that its state is current.</summary>
     public UInt128? Digest { get; init; }
 
     public KeyClaim WithDigest()
@@ -47,7 +47,7 @@ internal struct PageRoom(int limit)
 }
 
 /// <summary>One replica's page of a scan. The roles fill it while its <see cref="KeysQuery"/> passes them.</summary>
-/// <param name="isLocal">Whether stale states will do, so that votes do not matter.</param>
+/// <param name="isLocal">Whether stale states are acceptable, so that unexecuted votes are ignored.</param>
 internal sealed class RangeReport(ScanKeys scan, bool isLocal)
 {
     private readonly WireWriter _state = new();
@@ -57,7 +57,7 @@ internal sealed class RangeReport(ScanKeys scan, bool isLocal)
 
     public bool IsLocal => isLocal;
 
-    /// <summary>After <see cref="EndLog"/>: ascending by key and log, and one for each pair of them.</summary>
+    /// <summary>After <see cref="EndLog"/>, these are sorted by key and log, without duplicates.</summary>
     public List<KeyClaim> Claims { get; private set; } = [];
 
     /// <summary>The first key that the page does not cover; null if it reaches the end of the range.</summary>
@@ -100,7 +100,7 @@ internal sealed class RangeReport(ScanKeys scan, bool isLocal)
         return true;
     }
 
-    /// <summary>A log has added its keys. Sorts the claims, and cuts them to one page.</summary>
+    /// <summary>Sorts the claims and limits them to one page, after a log has added its keys.</summary>
     public void EndLog()
     {
         Claims.RemoveAll(claim => claim.Key >= Next);

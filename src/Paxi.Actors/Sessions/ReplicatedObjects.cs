@@ -30,7 +30,7 @@ public sealed class ReplicatedObjects : ObjectStates
 {
     private const int ChecksumBytes = sizeof(uint);
 
-    /// <summary>How far one sweep can raise a fence floor that is already ahead of the clock.</summary>
+    /// <summary>How far one sweep (erasure of deleted keys) can raise a fence floor ahead of the clock.</summary>
     private const long MaxFenceStep = 1 << 16;
 
     private readonly IObjectStateMachine _machine;
@@ -40,11 +40,11 @@ public sealed class ReplicatedObjects : ObjectStates
     private readonly ObjectHasher? _hasher;
     private readonly int _maxSessions;
 
-    /// <summary>Packed (<see cref="PackedSessions"/>) or <see cref="ObjectSessions"/>.</summary>
+    /// <summary>Each object's sessions, as <see cref="PackedSessions"/> or <see cref="ObjectSessions"/>.</summary>
     private readonly Dictionary<ObjectKey, object> _objects = [];
     private readonly WireWriter _writer = new();
 
-    // The session whose commands are being executed: one of the large form, or a packed one loaded into the spare.
+    // The session whose commands are being executed belongs to _large, or was unpacked into _spare.
     private readonly Session _spare = new(0, 0);
     private ObjectSessions? _large;
     private byte[] _packed = PackedSessions.None;
@@ -55,7 +55,7 @@ public sealed class ReplicatedObjects : ObjectStates
 
     private (long Floor, ITimeProvider Clock)? _fenceLimit;
 
-    /// <param name="machine">Holds the objects; empty.</param>
+    /// <param name="machine">An empty state machine, which will hold the objects.</param>
     /// <param name="limits">The same on every replica.</param>
     /// <exception cref="ArgumentOutOfRangeException">A limit below 1.</exception>
     public ReplicatedObjects(IObjectStateMachine machine, SessionLimits limits)

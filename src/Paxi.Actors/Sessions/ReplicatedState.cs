@@ -14,8 +14,8 @@ namespace Paxi.Actors.StateMachines;
 /// A command with an empty body opens its session and does nothing else; it ends as <see cref="CommandStatus.Done"/>
 /// with an empty result, however often it is executed. A read-only command needs no session, is executed every time,
 /// and leaves no trace: batches with and without their reads (<see cref="ReadFilter"/>) come to the same state. Every
-/// other command needs an open session, and its end is kept until the session's lowest outstanding number passes it. A
-/// block that has one counts as a use of its session.
+/// other command needs an open session, and its outcome is kept until the session's lowest outstanding number passes
+/// it. A block with such a command counts as a use of its session.
 /// </para>
 /// <para>
 /// A sequence number is checked against the <c>lowest</c> of its own block, not that of the table, so that all
@@ -48,7 +48,7 @@ public class ReplicatedState
     private SessionTable _sessions;
     private int _frozen;
 
-    /// <param name="machine">Empty.</param>
+    /// <param name="machine">An empty state machine.</param>
     /// <param name="limits">The same on every replica.</param>
     /// <exception cref="ArgumentOutOfRangeException">A limit below 1.</exception>
     public ReplicatedState(IStateMachine machine, SessionLimits limits)
@@ -90,8 +90,8 @@ public class ReplicatedState
     private byte[] Header => SnapshotPrefix.Of(_guard?.Version ?? 1);
 
     /// <summary>Executes the commands of all blocks, each at most once.</summary>
-    /// <param name="batch">Decided; a no-op gives no blocks.</param>
-    /// <param name="wantsResults">False where nobody waits: nothing is encoded and the list is empty.</param>
+    /// <param name="batch">The decided batch. A no-op has no results.</param>
+    /// <param name="wantsResults">False if no client waits. The returned list is then empty.</param>
     /// <returns>
     /// The results, in the order of the commands. Consecutive blocks of one session are merged, and long results are
     /// split. Results beyond <see cref="ResultBlocks.MaxBytes"/> in one batch are omitted; their clients retry and get
@@ -174,10 +174,10 @@ public class ReplicatedState
     public virtual IReadOnlyList<ResultBlock> Read(Batch batch) => _runner.ReadAll(batch);
 
     /// <summary>
-    /// Sessions and state machine, in one piece of memory, which has at most 2 GiB; equal states give equal bytes.
-    /// <see cref="BeginSnapshot"/> gives the same in parts.
+    /// Writes the sessions and the state machine into one buffer of at most 2 GiB. Equal states give equal bytes.
+    /// <see cref="BeginSnapshot"/> returns the same bytes in parts.
     /// </summary>
-    /// <exception cref="SnapshotTooLargeException">It has more bytes.</exception>
+    /// <exception cref="SnapshotTooLargeException">The snapshot exceeds 2 GiB.</exception>
     public virtual ReadOnlyMemory<byte> Snapshot()
     {
         var writer = new SegmentWriter(Name, Array.MaxLength);
@@ -199,8 +199,8 @@ public class ReplicatedState
         return snapshot.WrittenMemory;
     }
 
-    /// <summary>Replaces everything by what <see cref="Snapshot"/> gave.</summary>
-    /// <exception cref="WireFormatException">The bytes are no snapshot; nothing was changed.</exception>
+    /// <summary>Replaces the entire state with a result of <see cref="Snapshot"/>.</summary>
+    /// <exception cref="WireFormatException">The snapshot is invalid. The state is unchanged.</exception>
     public virtual void Restore(ReadOnlyMemory<byte> snapshot)
     {
         using var target = NewTarget();
@@ -215,7 +215,8 @@ public class ReplicatedState
     /// method provides the whole snapshot.
     /// </summary>
     /// <exception cref="SnapshotTooLargeException">
-    /// The state machine is no <see cref="IPartedStateMachine"/> and has more than <see cref="MaxWholeSnapshotBytes"/>.
+    /// The state machine is not an <see cref="IPartedStateMachine"/> and has more than
+    /// <see cref="MaxWholeSnapshotBytes"/>.
     /// </exception>
     public virtual ISnapshotParts BeginSnapshot()
     {

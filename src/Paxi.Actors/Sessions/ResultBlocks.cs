@@ -10,7 +10,7 @@ namespace Paxi.Actors.StateMachines;
 /// </summary>
 public sealed class ResultBlocks(int commands)
 {
-    /// <summary>A block is cut before it grows past this; a lone result may be longer.</summary>
+    /// <summary>The size limit of a block of results. Only a block with a single result may exceed it.</summary>
     public const int MaxBlockBytes = 1 << 20;
 
     /// <summary>The most bytes of one result: it must fit a frame of the network.</summary>
@@ -35,7 +35,7 @@ public sealed class ResultBlocks(int commands)
     private int _start;
     private int _earlierBytes;
 
-    /// <summary>Some result was left out; all further ones will be.</summary>
+    /// <summary>Whether a result was omitted for lack of room. All later ones are omitted too.</summary>
     public bool IsFull { get; private set; }
 
     /// <summary>

@@ -4,7 +4,7 @@ using Paxi.Actors.Journal;
 
 namespace Paxi.Actors.StateMachines;
 
-/// <summary>The CRC-32C of bytes that come in parts; the same as that of all at once.</summary>
+/// <summary>Computes the CRC-32C of a snapshot incrementally.</summary>
 internal sealed class RunningChecksum
 {
     public const int Length = sizeof(uint);
@@ -19,7 +19,7 @@ internal sealed class RunningChecksum
         writer.Advance(Length);
     }
 
-    /// <summary>Whether that is what <see cref="Write"/> would write.</summary>
+    /// <summary>Whether the given checksum is that of the bytes added so far.</summary>
     public bool Matches(ReadOnlySpan<byte> written) =>
         written.Length == Length && BinaryPrimitives.ReadUInt32LittleEndian(written) == ~_state;
 }

@@ -33,7 +33,7 @@ internal sealed class Session
     /// <summary>The ID that the client chose.</summary>
     public ulong Id { get; private set; }
 
-    /// <summary>Everything below was answered and is forgotten.</summary>
+    /// <summary>The lowest outstanding sequence number. Lower ones are acknowledged and discarded.</summary>
     public long Lowest { get; private set; }
 
     /// <summary>How many entries there are.</summary>
@@ -42,10 +42,10 @@ internal sealed class Session
     /// <summary>Bytes of the results held.</summary>
     public int HeldBytes { get; private set; }
 
-    /// <summary>Its place among all sessions, by their last use.</summary>
+    /// <summary>The node in the table's LRU list of all sessions.</summary>
     public LinkedListNode<Session> Use { get; }
 
-    /// <summary>Its place among the sessions that hold results, by their last use.</summary>
+    /// <summary>The node in the table's LRU list of the sessions that hold results.</summary>
     public LinkedListNode<Session> Holding { get; }
 
     /// <summary>Reuses the instance for another, empty session. It must not be in a table.</summary>

@@ -14,7 +14,7 @@ namespace Paxi.Actors.StateMachines;
 /// </summary>
 internal static class SessionCodec
 {
-    /// <summary>A session without entries takes at least this.</summary>
+    /// <summary>The minimum encoded size of a session without entries.</summary>
     public const int MinSessionBytes = 10;
     public const int MinEntryBytes = 3;
     private const int MaxHeadBytes = sizeof(ulong) + (2 * BufferWriting.MaxVarUIntBytes);
@@ -48,7 +48,7 @@ internal static class SessionCodec
     public static int ReadCount(ref WireReader reader) => reader.Count(MinEntryBytes);
 
     /// <param name="last">The previous sequence number; they must ascend.</param>
-    /// <exception cref="WireFormatException">The bytes are no entry.</exception>
+    /// <exception cref="WireFormatException">The entry is malformed.</exception>
     public static (long Sequence, CommandStatus Status, ReadOnlyMemory<byte> Result) ReadEntry(
         ref WireReader reader, long last)
     {
@@ -71,7 +71,7 @@ internal static class SessionCodec
 
     /// <summary>Reads everything after the ID into an empty session.</summary>
     /// <param name="lowest">Entries below this number have since been acknowledged, and are skipped.</param>
-    /// <exception cref="WireFormatException">The bytes are no session.</exception>
+    /// <exception cref="WireFormatException">The session is malformed.</exception>
     public static void ReadInto(Session session, ulong id, ref WireReader reader, long lowest = 0)
     {
         var last = reader.VarInt() - 1;

@@ -113,10 +113,9 @@ internal sealed class SessionTable(SessionLimits limits)
     }
 
     /// <summary>
-    /// Freezes the table as it is now, until that is disposed of; the parts, joined, are what <see cref="Write"/>
-    /// writes now.
+    /// Opens a point-in-time view of the table. Its concatenated parts equal what <see cref="Write"/> would write now.
     /// </summary>
-    /// <exception cref="InvalidOperationException">Another one was not disposed of yet.</exception>
+    /// <exception cref="InvalidOperationException">The previous view has not been disposed of.</exception>
     public FrozenSessions Freeze() => _frozen = _frozen is null
         ? new FrozenSessions(_byUse, Floor, () => _frozen = null)
         : throw new InvalidOperationException(
@@ -143,7 +142,7 @@ internal sealed class SessionTable(SessionLimits limits)
         return Insert(new Session(id, lowest));
     }
 
-    /// <summary>Ids below it are not opened any more.</summary>
+    /// <summary>Prevents sessions with a lower ID from being opened.</summary>
     public void RaiseFloor(ulong floor) => Floor = Math.Max(Floor, floor);
 
     private Session Insert(Session session)
@@ -182,13 +181,13 @@ internal sealed class SessionTable(SessionLimits limits)
         RaiseFloor(session.Id + 1);
     }
 
-    /// <summary>After a change of the results that a session holds.</summary>
+    /// <summary>Updates the byte count and the LRU list after a session's results have changed.</summary>
     private void Account(Session session, int before)
     {
         _heldBytes += session.HeldBytes - before;
         if (session.HeldBytes > 0 && session.Holding.List is null)
         {
-            // It is the one used last, for only then does a session gain a result.
+            // Only the most recently used session gains a result, so it belongs at the end.
             _holding.AddLast(session.Holding);
         }
         else if (session.HeldBytes == 0 && session.Holding.List is not null)

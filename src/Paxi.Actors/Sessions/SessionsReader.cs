@@ -7,7 +7,7 @@ namespace Paxi.Actors.StateMachines;
 /// </summary>
 internal sealed class SessionsReader(SessionLimits limits)
 {
-    /// <summary>Not known before the head was read.</summary>
+    /// <summary>Null until the header has been read.</summary>
     private long? _sessionsLeft;
     private long _entriesLeft;
     private ulong _floor;
@@ -20,7 +20,7 @@ internal sealed class SessionsReader(SessionLimits limits)
     /// <summary>
     /// Reads the available bytes, and returns true when the table is complete. Any following bytes stay in the reader.
     /// </summary>
-    /// <exception cref="Wire.WireFormatException">The bytes are no table.</exception>
+    /// <exception cref="Wire.WireFormatException">The table is malformed.</exception>
     public bool TryRead(PartReader reader)
     {
         while (_sessionsLeft != 0 || _entriesLeft > 0)

@@ -4,15 +4,15 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// What a snapshot of <see cref="ReplicatedState"/> begins with: its format, and the version that it needs. Read in
-/// parts.
+/// The header of a snapshot of <see cref="ReplicatedState"/>: its format, and the version of the state machine that it
+/// needs. The header may arrive in several parts.
 /// </summary>
 internal sealed class SnapshotPrefix
 {
     private readonly byte[] _bytes = new byte[8];
     private int _read;
 
-    /// <summary>Null until all of it was read.</summary>
+    /// <summary>Null until the whole header has been read.</summary>
     public int? Version { get; private set; }
 
     private static ReadOnlySpan<byte> Plain => "PXS1"u8;
@@ -32,7 +32,7 @@ internal sealed class SnapshotPrefix
     }
 
     /// <returns>What follows the prefix.</returns>
-    /// <exception cref="WireFormatException">The bytes begin no snapshot.</exception>
+    /// <exception cref="WireFormatException">The header is invalid.</exception>
     public ReadOnlyMemory<byte> Read(ReadOnlyMemory<byte> content)
     {
         for (; Version is null && !content.IsEmpty; content = content[1..])

@@ -3,7 +3,10 @@ using System.Collections.Immutable;
 
 namespace Paxi.Actors.Stamps;
 
-/// <summary>What the learner of one log shares with the divergence guard. Thread-safe.</summary>
+/// <summary>
+/// The running hash of one log. Its learner updates it, and <c>DivergenceGuard</c> compares it with the peers' hashes
+/// to detect replicas that have executed different entries. Thread-safe.
+/// </summary>
 internal sealed class HashedLog(string name)
 {
     private volatile ReplicaId[] _voters = [];
@@ -49,7 +52,7 @@ internal sealed class HashedLogs
     private readonly HashSet<string> _ambiguous = new(StringComparer.Ordinal);
     private ImmutableArray<HashedLog> _all = [];
 
-    /// <summary>Those that are compared.</summary>
+    /// <summary>The logs whose hashes are compared.</summary>
     public ImmutableArray<HashedLog> All => _all;
 
     /// <summary>The earlier roles have stopped, so each name may be opened again.</summary>

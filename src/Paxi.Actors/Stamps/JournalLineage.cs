@@ -27,7 +27,7 @@ internal readonly record struct JournalPosition(ulong Journal, long Run, ulong N
 /// <summary>One start of a replica on a journal, and the number of commits that the journal had before it.</summary>
 internal readonly record struct JournalRun(ulong Nonce, long CommitsBefore);
 
-/// <summary>The states that a journal has gone through. Everything in it is durable.</summary>
+/// <summary>The durable history of a journal. Peers use it to detect a replica that runs on an old copy.</summary>
 /// <param name="Journal">The journal's ID; 0 while it has none.</param>
 /// <param name="Run">The number of the last of <paramref name="Runs"/>.</param>
 /// <param name="Runs">The most recent runs, oldest first.</param>
@@ -43,8 +43,8 @@ internal sealed record JournalLineage(ulong Journal, long Run, ImmutableArray<Jo
         this with { Run = Run + 1, Runs = [.. Runs.TakeLast(MaxRuns - 1), new JournalRun(nonce, Commits)] };
 
     /// <summary>
-    /// Whether the same journal was in a state that this copy has never been in. False if that cannot be told, because
-    /// the run is no longer listed.
+    /// Whether the same journal was in a state that this copy has never been in. False if that cannot be determined,
+    /// because the run is no longer listed.
     /// </summary>
     public bool Lacks(JournalPosition seen)
     {

@@ -10,7 +10,7 @@ namespace Paxi.Actors.Stamps;
 /// <param name="Origin">0, unless the state came from a snapshot without a hash: then that snapshot's slot.</param>
 internal readonly record struct LogHash(long Origin, long Slot, ulong Value)
 {
-    /// <summary>For a state whose earlier entries are not known.</summary>
+    /// <summary>The initial hash of a state whose earlier entries are unknown.</summary>
     public static LogHash StartingAt(long slot) => new(slot, slot, 0);
 }
 
@@ -41,7 +41,7 @@ internal sealed class RunningHash
         }
     }
 
-    /// <summary>The state was replaced.</summary>
+    /// <summary>Restarts from the given hash, after the state was replaced.</summary>
     public void Reset(LogHash hash)
     {
         lock (_gate)
@@ -51,7 +51,7 @@ internal sealed class RunningHash
         }
     }
 
-    /// <summary>The next slot was executed.</summary>
+    /// <summary>Adds the batch of the next executed slot.</summary>
     public void Append(Batch batch)
     {
         var checksum = JournalRecord.Crc32C(uint.MaxValue, batch.Payload.Span);

@@ -11,16 +11,16 @@ internal enum StampFlags : byte
     /// <summary>The sender wants a stamp in return, at once.</summary>
     Asks = 1,
 
-    /// <summary>The sender has moved, and waits for <see cref="HasStored"/>.</summary>
+    /// <summary>The sender has a new address, and waits for <see cref="HasStored"/>.</summary>
     IsMoving = 2,
 
     /// <summary>The run of <see cref="Stamp.Seen"/> is on the sender's disk.</summary>
     HasStored = 4,
 
-    /// <summary>The receiver knows a state of the sender's journal that this copy lacks.</summary>
+    /// <summary>The sender admits to being an old copy: it lacks a state that the receiver has seen.</summary>
     Admits = 8,
 
-    /// <summary>The receiver has admitted that, and must stop.</summary>
+    /// <summary>The receiver has admitted to being an old copy, and must stop.</summary>
     Rejects = 16,
 
     /// <summary>The sender's journal is stopped or its disk has stalled, so it can neither vote nor record.</summary>
@@ -33,16 +33,16 @@ internal enum StampFlags : byte
     Hears = 128,
 }
 
-/// <summary>Which slot a hash in a <see cref="Stamp"/> is of.</summary>
+/// <summary>The slot that a hash in a <see cref="Stamp"/> refers to.</summary>
 internal enum HashKind : byte
 {
-    /// <summary>The last that the sender has executed.</summary>
+    /// <summary>The last slot that the sender has executed.</summary>
     Latest,
 
-    /// <summary>The last that the receiver has reported.</summary>
+    /// <summary>The last slot that the receiver has reported.</summary>
     Answer,
 
-    /// <summary>That of the snapshot which the receiver downloads.</summary>
+    /// <summary>The slot of the snapshot that the receiver is downloading.</summary>
     Snapshot,
 }
 

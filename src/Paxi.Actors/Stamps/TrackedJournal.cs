@@ -42,7 +42,7 @@ internal sealed class TrackedJournal(IJournalStore store) : IJournalStore
     /// <summary>The replica's previous address, while a move is not complete; otherwise null.</summary>
     public string? MovedFrom { get; private set; }
 
-    /// <summary>Those of the previous run, until they are replaced. The first commit of a run stores them.</summary>
+    /// <summary>The previous run's lease settings, until replaced. A run's first commit stores them.</summary>
     public LeaseSettings? Leases { get; set; }
 
     /// <summary>Valid once the commit that follows <see cref="Start"/> is durable.</summary>
@@ -89,7 +89,7 @@ internal sealed class TrackedJournal(IJournalStore store) : IJournalStore
         _lineage = (_lineage with { Commits = _commits }).Start(nonce);
     }
 
-    /// <summary>The journal's ID is durable.</summary>
+    /// <summary>Sets the journal's ID, once that is durable.</summary>
     public void Identify(ulong journal)
     {
         lock (_gate)
@@ -106,7 +106,7 @@ internal sealed class TrackedJournal(IJournalStore store) : IJournalStore
         }
     }
 
-    /// <summary>The next commit stores it.</summary>
+    /// <summary>Marks the journal as unusable. The next commit stores the reason.</summary>
     public void Stop(string reason)
     {
         lock (_gate)

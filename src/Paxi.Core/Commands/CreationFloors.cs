@@ -17,7 +17,7 @@ internal readonly record struct CreationFloors(long Revision, long Fence)
     /// <summary>The length of the encoding, which is empty if both floors are 0.</summary>
     public int Bytes => this == default ? 0 : EncodedBytes;
 
-    /// <summary>Both floors are 0 unless the bytes begin with valid ones.</summary>
+    /// <summary>Reads the floors at the start of the bytes. Both are 0 if they are missing or invalid.</summary>
     public static CreationFloors Read(ReadOnlySpan<byte> bytes) =>
         bytes is [(byte)StoreCode.CreationFloors, ..] && bytes.Length >= EncodedBytes
         && BinaryPrimitives.ReadInt64LittleEndian(bytes[1..]) is >= 0 and var revision

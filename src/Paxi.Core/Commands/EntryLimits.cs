@@ -8,7 +8,7 @@ using static System.FormattableString;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// What a command may contain. Replicas of all releases must reject the same commands, also when they replay an old
+/// The size limits of a command. Replicas of all releases must reject the same commands, also when they replay an old
 /// log, so the limits of a command never change. A command that exceeds <see cref="Base"/> is sent in a wrapper
 /// instead, which selects other limits and needs a <see cref="FeatureLevel"/>.
 /// </summary>

@@ -35,20 +35,20 @@ internal sealed record LockRecord(
     long Fence, bool IsHeld, long Holder, long Write, TimeSpan TimeToLive, long WrittenAt, long Version,
     ReadOnlyMemory<byte> Value)
 {
-    /// <summary>More than the fields before the value take.</summary>
+    /// <summary>An upper bound for the size of the fields before the value.</summary>
     public const int MaxHeaderBytes = 256;
 
     private const string Format = "paxi-lock/1";
     private const int Fields = 8;
 
-    /// <summary>The beginning of all records of this holder until it releases the lock.</summary>
+    /// <summary>The prefix that all records of this holder share until it releases the lock.</summary>
     public string TenurePrefix => FormattableString.Invariant($"{Format} {Fence:D19} held {Holder:x16}");
 
-    /// <summary>The beginning of this record and of no other.</summary>
+    /// <summary>The prefix that identifies exactly this record.</summary>
     public string Identity =>
         FormattableString.Invariant($"{Format} {Fence:D19} {(IsHeld ? "held" : "released")} {Holder:x16} {Write:D19}");
 
-    /// <summary>Whether <see cref="AtFloor"/> made it. The values of a holder count from 1.</summary>
+    /// <summary>Whether <see cref="AtFloor"/> created this record. A real holder's versions start at 1.</summary>
     public bool IsFloor => !IsHeld && Version == 0;
 
     /// <summary>A released record that replaces all records that the cluster may have erased or lost.</summary>
@@ -59,7 +59,7 @@ internal sealed record LockRecord(
     public static LockRecord? Parse(ReadOnlyMemory<byte> bytes) =>
         ParseHeader(bytes.Span, out var length) is { } record ? record with { Value = bytes[length..] } : null;
 
-    /// <summary>The same, without the value.</summary>
+    /// <summary>Like <see cref="Parse"/>, but omits the value.</summary>
     public static LockRecord? ParseHeader(ReadOnlySpan<byte> bytes, out int length)
     {
         length = 0;
@@ -94,7 +94,7 @@ internal sealed record LockRecord(
     public LockRecord Above(long floor) =>
         this with { Fence = Math.Min(Math.Max(Fence, floor) + 1, long.MaxValue - 1), Holder = 0 };
 
-    /// <summary>What the release of this holder writes.</summary>
+    /// <summary>The record that releases this holder's lock.</summary>
     public LockRecord Released() => this with { IsHeld = false, Write = 0, Value = default };
 
     /// <summary>
@@ -118,7 +118,7 @@ internal sealed record LockRecord(
     public bool SeemsOlder(TimeSpan age, long wallTime) =>
         Math.Abs((double)wallTime - WrittenAt) > age.TotalMicroseconds;
 
-    /// <summary>Text that is no number gives 0, which is written differently, so the record is refused.</summary>
+    /// <summary>Returns 0 for invalid text. The header then fails to round-trip and is rejected.</summary>
     private static long Number(string text, NumberStyles style = NumberStyles.None) =>
         long.TryParse(text, style, CultureInfo.InvariantCulture, out var number) ? number : 0;
 

@@ -2,7 +2,7 @@ using Paxi.Actors.Store;
 
 namespace Paxi.Core.Commands;
 
-/// <summary>The keys of several ranges, each found by a binary search.</summary>
+/// <summary>A union of key ranges, which finds the range of a key by binary search.</summary>
 internal sealed class RangeSet
 {
     /// <summary>

@@ -3,8 +3,9 @@ using Paxi.Actors.Store;
 namespace Paxi.Actors.Revisions;
 
 /// <summary>
-/// Reads one page of a range where the protocol has no total order: a <see cref="KeyPage"/>. The gateway answers it, so
-/// it never enters a log. In the mode <c>Any</c> the page is local and may be stale; otherwise it is complete.
+/// Reads one page of a range where the protocol has no total order. The result is a <see cref="KeyPage"/>. The gateway
+/// answers it, so it never enters a log. In the mode <c>Any</c> the page is local and may be stale; otherwise it is
+/// complete.
 /// </summary>
 internal sealed record ScanKeys(KeyRange Range) : StoreCommand
 {
@@ -17,7 +18,7 @@ internal sealed record ScanKeys(KeyRange Range) : StoreCommand
     /// <summary>The most keys of this page, from 1 to <see cref="MaxKeys"/>.</summary>
     public int Limit { get; init; } = MaxKeys;
 
-    /// <summary>Entries without their values.</summary>
+    /// <summary>Whether to return the entries without their values.</summary>
     public bool KeysOnly { get; init; }
 
     /// <summary>For watches: a deleted key is listed with version 0 and the revision of its delete.</summary>
@@ -25,7 +26,7 @@ internal sealed record ScanKeys(KeyRange Range) : StoreCommand
 }
 
 /// <summary>A key of a <see cref="KeyPage"/>.</summary>
-/// <param name="Entry">Null if the key may be present or absent, so that the client must read it by itself.</param>
+/// <param name="Entry">Null if the key's state is uncertain, so the client must read it separately.</param>
 internal readonly record struct PageKey(string Key, StoreEntry? Entry);
 
 /// <summary>The result of <see cref="ScanKeys"/>. A page may be empty although more follow.</summary>

@@ -48,7 +48,7 @@ internal static class SingleKeys
         return keys;
     }
 
-    /// <summary>Whether it is a <see cref="StoreCommand"/> on single keys as a gateway has let it in.</summary>
+    /// <summary>Whether the bytes are a <see cref="StoreCommand"/> on single keys that a gateway admitted.</summary>
     public static bool IsAdmitted(ReadOnlySpan<byte> command) =>
         StoreBodies.CodeOf(command) == StoreCode.MarkedConditional || IsKeyedStoreCommand(command);
 

@@ -11,7 +11,7 @@ namespace Paxi.Actors.Revisions;
 /// </summary>
 internal enum StoreCode : byte
 {
-    /// <summary>No such command.</summary>
+    /// <summary>The bytes are a plain command (get, set and so on), or invalid.</summary>
     None = 0,
     Begin = 7,
     MarkedBegin = 8,
@@ -40,7 +40,7 @@ internal enum StoreCode : byte
     Keyed = 27,
     ExpireKey = 28,
 
-    /// <summary>No command: it follows the signature of <see cref="Keyed"/> if that has a revision floor.</summary>
+    /// <summary>Not a command. It introduces the revision floor in a <see cref="Keyed"/> wrapper.</summary>
     RevisionFloor = 29,
     RestoreEntries = 30,
 
@@ -50,7 +50,7 @@ internal enum StoreCode : byte
     /// </summary>
     Large = 31,
 
-    /// <summary>No command: it ends the wrapper <see cref="Keyed"/> if that has floors for new keys.</summary>
+    /// <summary>Not a command. It introduces the floors for new keys in a <see cref="Keyed"/> wrapper.</summary>
     CreationFloors = 32,
 
     /// <summary>

@@ -5,7 +5,7 @@ using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Revisions;
 
-/// <summary>Reads what <see cref="StoreCommandWriter"/> wrote, with a gateway's mark or without.</summary>
+/// <summary>Decodes and validates a command in the format of <see cref="StoreCommandWriter"/>.</summary>
 internal ref struct StoreCommandReader
 {
     private WireReader _reader;

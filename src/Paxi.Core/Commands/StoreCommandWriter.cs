@@ -9,7 +9,7 @@ namespace Paxi.Actors.Revisions;
 /// their 64 bits, times are in units of 100 ns, flags are the bits of one byte from the lowest, and a list follows its
 /// count.
 /// <code>
-/// begin       := history-bytes
+/// begin       := history-bytes, lease-seed
 /// conditional := only-reads (0 | 1), branches
 /// branches    := condition*, operation*, operation*
 /// operation   := code, put | delete | scan | branches

@@ -11,7 +11,7 @@ internal static class StoreLimits
     public const long DefaultHistoryBytes = 64 << 20;
     public const long MaxHistoryBytes = 1L << 40;
 
-    /// <summary>The most that <c>SetRetention</c> accepts.</summary>
+    /// <summary>The highest number of versions per key that <c>SetRetention</c> accepts.</summary>
     public const int MaxVersions = 10_000;
     public const long MaxOldVersionBytes = 1L << 40;
 
@@ -32,8 +32,8 @@ internal static class StoreLimits
     public const int Depth = 16;
 
     /// <summary>
-    /// The same with <c>EntryLimits.Extended</c>. Only <see cref="Parts"/> of them may name a range of keys, because
-    /// the time to count a range grows with the store.
+    /// The maximum number of conditions and operations with <c>EntryLimits.Extended</c>. Only <see cref="Parts"/> of
+    /// them may name a range of keys, because the time to count a range grows with the store.
     /// </summary>
     public const int ExtendedParts = 32_768;
 

@@ -21,10 +21,10 @@ internal static class StoreRequest
     /// <summary>Arbitrary bytes that no other command starts with by accident.</summary>
     public static ReadOnlySpan<byte> Mark => [First, 0x52, 0xB7, 0x0E, 0x84, 0xF1, 0x3D, 0x6A, 0xD0, 0x29, 0x95, 0x4C];
 
-    /// <summary>The error of the key-value store for a request whose prefix no gate has removed.</summary>
+    /// <summary>The error of the key-value store for a request whose prefix no gateway has removed.</summary>
     public static ReadOnlySpan<byte> Unknown => s_unknown;
 
-    /// <summary>The error of a gate whose replica runs a custom state machine.</summary>
+    /// <summary>The error of a gateway whose replica runs a custom state machine.</summary>
     public static ReadOnlySpan<byte> NoStore =>
         "the replicas run a state machine of their own, and this is a command of the key-value store"u8;
 

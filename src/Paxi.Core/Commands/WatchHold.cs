@@ -25,7 +25,7 @@ internal static class WatchHold
 
     private static ReadOnlySpan<byte> Prefix => [0xFF, (byte)'h', (byte)'o', (byte)'l', (byte)'d'];
 
-    /// <summary>The same read, to be held.</summary>
+    /// <summary>Returns a copy of the read that asks the replica to hold it (a long poll).</summary>
     /// <param name="channel">
     /// A replica holds one read for each channel of a client, and answers it when the next one arrives.
     /// </param>

@@ -74,7 +74,7 @@ public sealed record Epoch
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool HasPlacement => Placement is not null && (!IsJoint || PlacementBefore is not null);
 
-    /// <summary>How often the logs of keys were discarded, and what remains of them.</summary>
+    /// <summary>Records the erasures of keys, and the revisions and tokens that must not be reused.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public KeyGeneration Generation { get; init; } = KeyGeneration.First;
 
@@ -94,8 +94,8 @@ public sealed record Epoch
     public ImmutableArray<ReplicaId> Members => IsJoint ? [.. Voters.Union(Before).Order()] : Voters;
 
     /// <summary>
-    /// The number without the sweeps. Two epochs of a cluster that have the same one have the same quorums, and so
-    /// have all epochs between them. It is negative in a joint epoch, whose successor may begin a generation too.
+    /// The epoch number without the sweeps, which only erase deleted keys. Epochs with equal values, and all between
+    /// them, have the same quorums. It is negative in a joint epoch, whose successor may begin a generation too.
     /// </summary>
     internal long QuorumsNumber => IsJoint ? -Number : Number - Generation.Number;
 

@@ -5,8 +5,9 @@ using Paxi.Core.Epochs;
 namespace Paxi.Actors.Epochs;
 
 /// <summary>
-/// Counts the epochs in which the logs of some keys were discarded, and keeps the numbers that must not repeat after
-/// that. Only an epoch with a <see cref="Placement"/> or a level has another generation than the first.
+/// Counts the epochs that discarded the logs of some keys, by a sweep (the erasure of deleted keys) or a
+/// <see cref="ZoneLoss"/>. It keeps floors, so that the revisions and fencing tokens of those keys are not reused. Only
+/// an epoch with a <see cref="Placement"/> or a level can be past the first generation.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record KeyGeneration
@@ -14,7 +15,7 @@ public sealed record KeyGeneration
     /// <summary>The generation of a new cluster.</summary>
     public static KeyGeneration First { get; } = new();
 
-    /// <summary>From 0, without gaps.</summary>
+    /// <summary>The generation number, counted from 0 without gaps.</summary>
     public long Number { get; init; }
 
     /// <summary>The last epoch that erased deleted keys; 0 if there was none.</summary>
@@ -42,7 +43,7 @@ public sealed record KeyGeneration
     internal LostJournals LostJournals { get; init; } = LostJournals.None;
 
     /// <summary>The generation after a joint epoch that completes its change.</summary>
-    /// <param name="identity">That of the joint epoch.</param>
+    /// <param name="identity">The cluster identity in the joint epoch.</param>
     internal KeyGeneration Completed(DeploymentIdentity? identity)
     {
         if (PendingLoss is not { } loss)

@@ -10,7 +10,7 @@ namespace Paxi.Core.Epochs;
 /// </remarks>
 internal sealed record LostJournals(ImmutableArray<ulong> Ids)
 {
-    /// <summary>An older journal is treated like that of any other replica without a vote, and starts empty.</summary>
+    /// <summary>Older IDs are dropped. Such a journal is treated like any non-voter's, and starts empty.</summary>
     private const int MaxIds = 1024;
 
     /// <summary>"ZONE" in ASCII. The low 16 bits are for the zone's number.</summary>

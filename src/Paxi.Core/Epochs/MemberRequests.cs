@@ -71,7 +71,7 @@ public sealed record EpochRequest : IColdMessage
 public sealed record EpochView(long Number, IReadOnlyList<ReplicaId> Voters, IReadOnlyList<ReplicaId> Before)
     : IColdMessage
 {
-    /// <summary>The epoch in a form that Hyperion writes.</summary>
+    /// <summary>Converts an epoch to plain data that the Hyperion serializer can write.</summary>
     public static EpochView Of(Epoch epoch)
     {
         ArgumentNullException.ThrowIfNull(epoch);

@@ -29,7 +29,7 @@ public sealed record Placement
     /// <summary>The rule of the keys that match no prefix. All zones vote on them.</summary>
     public PlacementRule Default { get; }
 
-    /// <summary>The fz of the default rule.</summary>
+    /// <summary>How many zones may fail under the default rule (fz).</summary>
     public int ZoneFaults => Default.ZoneFaults;
 
     /// <summary>fn: how many replicas of each zone may fail, under every rule. Null means a minority.</summary>

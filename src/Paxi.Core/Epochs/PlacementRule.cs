@@ -24,10 +24,10 @@ public sealed record PlacementRule
         }
     }
 
-    /// <summary>Empty for the default rule, which applies to the keys without another one.</summary>
+    /// <summary>The key prefix. It is empty for the default rule, which covers all remaining keys.</summary>
     public string Prefix { get; }
 
-    /// <summary>Ascending. Empty means all zones, including those that join later.</summary>
+    /// <summary>The voting zones, sorted. Empty means all zones, including those that join later.</summary>
     public ImmutableArray<ushort> Zones { get; }
 
     /// <summary>fz: how many of the zones may fail (WPaxos, TPDS 2020, section 2).</summary>

@@ -29,13 +29,13 @@ public sealed record ZoneLoss
     /// <summary>The number of the epoch in which the surviving voters copy each other's state.</summary>
     public long JointEpoch { get; }
 
-    /// <summary>How long that epoch lasts at least, so that locks whose acquisition is lost have ended.</summary>
+    /// <summary>The minimum duration of that epoch, so that locks whose acquisition was lost expire.</summary>
     public TimeSpan ClosedFor { get; internal init; }
 
-    /// <summary>Above every revision that the zone may have made; 0 if the store has no revisions.</summary>
+    /// <summary>A bound above every revision that the zone may have issued; 0 without revisions.</summary>
     internal long RevisionFloor { get; init; }
 
-    /// <summary>Above every fencing token that the zone may have granted.</summary>
+    /// <summary>A bound above every fencing token that the zone may have granted.</summary>
     internal long FenceFloor { get; init; }
 
     /// <summary>

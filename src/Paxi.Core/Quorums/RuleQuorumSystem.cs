@@ -49,7 +49,7 @@ internal sealed class RuleQuorumSystem : QuorumSystem
         return quorums;
     }
 
-    /// <summary>Self, then the rest of its zone, then the zones that follow it.</summary>
+    /// <summary>Selects this member, then the rest of its zone, and then the following zones.</summary>
     private ulong SmallestOverall(Threshold rule, int self)
     {
         var home = _grid.ZoneOf(self);
@@ -63,7 +63,7 @@ internal sealed class RuleQuorumSystem : QuorumSystem
         return quorum;
     }
 
-    /// <summary>The own zone, then the zones that need the fewest votes, among equals those that follow it.</summary>
+    /// <summary>Selects this member's zone, then those that need the fewest votes, ties in ring order.</summary>
     private ulong SmallestZones(Threshold rule, int self)
     {
         var home = _grid.ZoneOf(self);

@@ -4,13 +4,13 @@ using Paxi.Actors.Quorums;
 
 namespace Paxi.Core.Quorums;
 
-/// <summary>A quorum system among more members than its own. The votes of the others do not count.</summary>
+/// <summary>Embeds a quorum system in a larger list of members, whose additional votes do not count.</summary>
 internal sealed class SubsetQuorumSystem : QuorumSystem
 {
     private readonly QuorumSystem _inner;
     private readonly int[] _innerIndex;
 
-    /// <param name="members">They include those of <paramref name="inner"/>.</param>
+    /// <param name="members">All members, including those of <paramref name="inner"/>.</param>
     public SubsetQuorumSystem(IEnumerable<ReplicaId> members, QuorumSystem inner)
         : base(members) => (_inner, _innerIndex) = (inner, [.. Members.Select(inner.IndexOf)]);
 

@@ -14,7 +14,7 @@ public static class SessionIds
     /// <summary>How far above the floor an id is chosen when the hour's ids are below it.</summary>
     private const long FloorSpread = 1L << 40;
 
-    /// <summary>An id for a new session, at least the floor.</summary>
+    /// <summary>Chooses an ID for a new session, at or above the floor.</summary>
     /// <param name="now">The client's current time. A wrong clock does no harm.</param>
     /// <param name="random">The source of the low bits.</param>
     /// <param name="floor">

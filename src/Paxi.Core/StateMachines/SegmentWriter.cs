@@ -40,7 +40,7 @@ internal sealed class SegmentWriter(string machine, long maxBytes) : IBufferWrit
 
     public Span<byte> GetSpan(int sizeHint = 0) => GetMemory(sizeHint).Span;
 
-    /// <summary>What was written; nothing may be written any more.</summary>
+    /// <summary>Returns the written segments. The writer must not be used afterwards.</summary>
     public Queue<ReadOnlyMemory<byte>> ToSegments()
     {
         Close();

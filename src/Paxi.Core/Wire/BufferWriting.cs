@@ -24,7 +24,7 @@ internal static class BufferWriting
     public static void WriteVarUInt(this IBufferWriter<byte> writer, ulong value) =>
         writer.Advance(PutVarUInt(writer.GetSpan(MaxVarUIntBytes), value));
 
-    /// <summary>A byte string after its length.</summary>
+    /// <summary>Writes a length-prefixed byte string.</summary>
     public static void WriteBytes(this IBufferWriter<byte> writer, ReadOnlySpan<byte> bytes)
     {
         var span = writer.GetSpan(MaxVarUIntBytes + bytes.Length);
@@ -45,7 +45,7 @@ internal static class BufferWriting
         return size;
     }
 
-    /// <summary>How many bytes of <paramref name="span"/> the number took.</summary>
+    /// <summary>Encodes the number into <paramref name="span"/> and returns the number of bytes written.</summary>
     public static int PutVarUInt(Span<byte> span, ulong value)
     {
         var length = 0;

@@ -86,7 +86,7 @@ public ref struct WireReader(ReadOnlyMemory<byte> input)
     /// <summary>A ballot in eight bytes.</summary>
     public Ballot Ballot() => Actors.Ballot.FromPacked(UInt64());
 
-    /// <summary>A byte string after its length; a slice of the input.</summary>
+    /// <summary>A length-prefixed byte string, as a slice of the input.</summary>
     public ReadOnlyMemory<byte> Bytes() => Raw(Count());
 
     /// <summary>The next <paramref name="length"/> bytes; a slice of the input.</summary>
@@ -96,10 +96,10 @@ public ref struct WireReader(ReadOnlyMemory<byte> input)
         return _input.Slice(_position - length, length);
     }
 
-    /// <summary>What was read since that <see cref="Position"/>; a slice of the input.</summary>
+    /// <summary>The bytes read since the given <see cref="Position"/>, as a slice of the input.</summary>
     public readonly ReadOnlyMemory<byte> Since(int start) => _input[start.._position];
 
-    /// <summary>UTF-8 text after its length in bytes. Invalid sequences become U+FFFD.</summary>
+    /// <summary>Length-prefixed UTF-8 text. Invalid sequences become U+FFFD.</summary>
     public string Text() => Encoding.UTF8.GetString(Bytes().Span);
 
     private ReadOnlySpan<byte> Take(int length)

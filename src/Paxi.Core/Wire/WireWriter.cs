@@ -5,8 +5,8 @@ using System.Text;
 namespace Paxi.Actors.Wire;
 
 /// <summary>
-/// Writes the compact binary form: little-endian fixed-width numbers, LEB128 variable-width ones, byte strings after
-/// their length.
+/// Writes the compact binary form: little-endian fixed-width numbers, LEB128 variable-width ones, and length-prefixed
+/// byte strings.
 /// </summary>
 public sealed class WireWriter(int capacity = 256) : IBufferWriter<byte>
 {
@@ -75,7 +75,7 @@ public sealed class WireWriter(int capacity = 256) : IBufferWriter<byte>
     /// <summary>A ballot in eight bytes.</summary>
     public void Ballot(Ballot ballot) => UInt64(ballot.Packed);
 
-    /// <summary>A byte string after its length.</summary>
+    /// <summary>A length-prefixed byte string.</summary>
     public void Bytes(ReadOnlySpan<byte> bytes)
     {
         VarUInt((ulong)bytes.Length);
@@ -85,7 +85,7 @@ public sealed class WireWriter(int capacity = 256) : IBufferWriter<byte>
     /// <summary>Bytes without a length.</summary>
     public void Raw(ReadOnlySpan<byte> bytes) => bytes.CopyTo(Take(bytes.Length));
 
-    /// <summary>UTF-8 text after its length in bytes.</summary>
+    /// <summary>UTF-8 text, prefixed with its length in bytes.</summary>
     public void Text(string text)
     {
         var length = Encoding.UTF8.GetByteCount(text);
@@ -93,7 +93,7 @@ public sealed class WireWriter(int capacity = 256) : IBufferWriter<byte>
         Encoding.UTF8.GetBytes(text, Take(length));
     }
 
-    /// <summary>Leaves room for a length (u32) that <see cref="EndLength"/> fills in; returns where.</summary>
+    /// <summary>Reserves a length prefix (u32) and returns the offset to pass to <see cref="EndLength"/>.</summary>
     internal int BeginLength()
     {
         Take(sizeof(uint));

@@ -3,10 +3,10 @@ using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Revisions;
 
-/// <summary>Executes <see cref="ReadChanges"/>.</summary>
+/// <summary>Executes <see cref="ReadChanges"/>, which reads one page of the history for a watch.</summary>
 internal static class ChangeReader
 {
-    /// <param name="reset">The revision to which the store was last bumped, or 0.</param>
+    /// <param name="reset">The revision at which the store continued after its last bump or restore, or 0.</param>
     public static void Execute(ReadChanges read, MvccStore store, WorkBudget budget, long reset)
     {
         var (from, oldest) = (read.FromRevision == 0 ? store.Revision + 1 : read.FromRevision, store.History.Oldest);

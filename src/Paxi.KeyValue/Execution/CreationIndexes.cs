@@ -14,7 +14,7 @@ internal sealed class CreationIndexes(MvccStore store)
 
     private const int MaxIndexes = 1024;
 
-    /// <summary>Of all indexes together. An entry takes about 80 bytes.</summary>
+    /// <summary>The limit for all indexes together. An entry takes about 80 bytes.</summary>
     private const int MaxEntries = 2 * StoreLimits.VisitedKeys;
 
     private readonly Dictionary<KeyRange, Index> _indexes = [];

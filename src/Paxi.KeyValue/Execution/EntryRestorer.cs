@@ -3,7 +3,7 @@ using Paxi.Actors.Store;
 
 namespace Paxi.Actors.Revisions;
 
-/// <summary>Executes <see cref="RestoreEntries"/>.</summary>
+/// <summary>Executes <see cref="RestoreEntries"/>, which imports keys with their original revisions.</summary>
 internal static class EntryRestorer
 {
     /// <exception cref="InvalidCommandException">The command is rejected and had no effect.</exception>

@@ -10,10 +10,10 @@ namespace Paxi.KeyValue.Execution;
 /// </summary>
 internal static class FenceFloor
 {
-    /// <summary>The record that the command's only key needs first if it is absent; null if it needs none.</summary>
+    /// <summary>The released record to insert before the command if its key is absent; null for none.</summary>
     /// <remarks>
-    /// One condition expects an absent key. Two expect a record, so that command fails anyway, and its answer should
-    /// already show the floor. A release and an expiry have no other branch, and never create the key.
+    /// A lock write with one condition expects an absent key. One with two expects a record and fails anyway, but its
+    /// answer should show the floor. A release or an expiry has no else branch, and never creates the key.
     /// </remarks>
     public static byte[]? RecordBefore(StoreCommand command, long floor) =>
         floor > 0 && command is Conditional { When: var conditions, Then: [Put put], Else: [_] }

@@ -8,9 +8,9 @@ using Paxi.KeyValue.Execution;
 
 namespace Paxi.Actors.StateMachines;
 
-// The objects of the store are its keys. The state of one:
+// The part of the store for protocols with one log per object. Each key is an object, with this state:
 //
-//   object := the header of KeyRevisions if the key is counted; versions, as in the snapshot, if it has a value
+//   object := the header of KeyRevisions if the key has revisions; versions, as in the snapshot, if it has a value
 public sealed partial class KeyValueStore : IObjectStateMachine
 {
     private KeyRevisions _keyRevisions = new();
@@ -93,17 +93,17 @@ public sealed partial class KeyValueStore : IObjectStateMachine
         }
     }
 
-    /// <summary>The numbers of a key where each key has its own log; see <see cref="KeyRevisions.Of"/>.</summary>
+    /// <summary>The metadata of a key where each key has its own log; see <see cref="KeyRevisions.Of"/>.</summary>
     internal KeyFacts RevisionOf(ObjectKey key) => _keyRevisions.Of(key.Span, _keys.Find(key.Span, out _) >= 0);
 
-    /// <summary>Gives a key whose last writes may be lost a revision above theirs, and a lock a fence.</summary>
+    /// <summary>Raises a key's revision and a lock's fencing token above those of writes lost in a zone.</summary>
     internal void RaiseToFloors(ObjectKey key, ZoneLoss loss)
     {
         var (record, number) = (RecordOf(key), _keys.Find(key.Span, out var versions));
         if (number >= 0 && LockWrites.IsStateKey(key.Span)
             && LockRecord.Parse(versions.Newest.ToArray()) is { } last)
         {
-            // Nobody could renew the lock while the key was closed.
+            // Nobody could renew the lock while the zone was being removed.
             var left = Math.Ceiling((last.TimeToLive - loss.ClosedFor).TotalMilliseconds);
             var next = loss.KeepsHeldLocks && last.IsHeld && left > 0
                 ? last.Above(loss.FenceFloor) with { TimeToLive = TimeSpan.FromMilliseconds((long)left) }
@@ -118,7 +118,7 @@ public sealed partial class KeyValueStore : IObjectStateMachine
         }
     }
 
-    /// <summary>Valid until the next command.</summary>
+    /// <summary>The key's versions, which are valid until the next command.</summary>
     internal Versions VersionsOf(ObjectKey key) => _keys.Find(key.Span, out var versions) >= 0 ? versions : default;
 
     /// <inheritdoc cref="KeyRevisions.LastFloor"/>
@@ -127,10 +127,10 @@ public sealed partial class KeyValueStore : IObjectStateMachine
     /// <inheritdoc cref="KeyRevisions.RecordOf"/>
     internal KeyRecord RecordOf(ObjectKey key) => _keyRevisions.RecordOf(key.Span);
 
-    /// <summary>Copies of all keys; to be read before the next command.</summary>
+    /// <summary>Copies of all keys. Enumerate them before the next command.</summary>
     internal IEnumerable<ObjectKey> Keys() => Keys(KeyRange.All);
 
-    /// <summary>Copies of the keys of a range with an end, ascending; to be read before the next command.</summary>
+    /// <summary>Sorted copies of the keys of a multi-key range. Enumerate them before the next command.</summary>
     internal IEnumerable<ObjectKey> Keys(KeyRange range)
     {
         var walk = _keys.Between(range.Start.Span, range.End.Span, range.IsEndless);
@@ -162,7 +162,7 @@ public sealed partial class KeyValueStore : IObjectStateMachine
         }
     }
 
-    /// <summary>Writes a key's numbers and value as a scan's result has them, or nothing if it is left out.</summary>
+    /// <summary>Encodes a key's metadata and value for a scan, or nothing if the scan omits the key.</summary>
     internal void WriteEntry(ObjectKey key, ScanKeys scan, WireWriter writer)
     {
         if (_keys.Find(key.Span, out var versions) >= 0)
@@ -241,7 +241,7 @@ public sealed partial class KeyValueStore : IObjectStateMachine
         var keys = SingleKeys.WithRevisions(command)?.Keys
             ?? throw StoreRefusals.Of(StoreFault.NoOrder, SingleKeys.RuleWithRevisions);
 
-        // Before the conditions, or one on revision 0, which means absent, would hold for a key that has a value.
+        // Existing keys get a revision first. Otherwise a condition on revision 0 (absent) would hold for them.
         foreach (var key in StoreBodies.IsReadOnly(command) ? Enumerable.Empty<ObjectKey>() : keys)
         {
             if (_keys.Find(key.Span, out _) >= 0)

@@ -5,7 +5,7 @@ namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// The multi-version key-value store. Each write creates a version. A delete removes the key with all its versions, so
-/// a deleted key takes no memory and its history restarts with the next write. The store keeps the newest
+/// its history restarts with the next write (only revisions outlive a delete). The store keeps the newest
 /// <see cref="MaxVersions"/> versions of each key, up to <see cref="MaxHistoryBytes"/> in total. The newest version is
 /// always kept.
 /// <para>

@@ -3,7 +3,7 @@ using Paxi.Actors.Store;
 
 namespace Paxi.Actors.Revisions;
 
-/// <summary>Executes the commands of <see cref="FeatureLevel.Retention"/>.</summary>
+/// <summary>Executes the commands that limit the history and old versions, or bump the revision.</summary>
 internal sealed class MaintenanceExecutor(KeyValueStore owner, MvccStore store, LeaseExecutor leases, WorkBudget budget)
 {
     private Retention Retention => owner.Retention;
@@ -25,7 +25,7 @@ internal sealed class MaintenanceExecutor(KeyValueStore owner, MvccStore store, 
             store.History.Resize(historyBytes);
         }
 
-        // A pass that is under way has visited its first keys under the former limits, so it begins again.
+        // A running trim has used the old limits for its first keys, so lower limits restart it.
         var keepsLess = set.MaxVersions < owner.MaxVersions || set.MaxOldVersionBytes < store.Keys.OldVersionBytes;
         Retention.MaxVersions = set.MaxVersions ?? Retention.MaxVersions;
         Retention.MaxOldVersionBytes = set.MaxOldVersionBytes ?? Retention.MaxOldVersionBytes;

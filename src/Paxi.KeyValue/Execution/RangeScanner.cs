@@ -88,7 +88,7 @@ internal sealed class RangeScanner(MvccStore store, WorkBudget budget)
         return count;
     }
 
-    /// <summary>Whether entries were left out.</summary>
+    /// <summary>Writes a page in key order, and returns whether more entries remain.</summary>
     private bool WriteByKey(Scan scan, long revision, long count)
     {
         var (written, passed, last) = (0L, 0L, default(Found));
@@ -115,7 +115,7 @@ internal sealed class RangeScanner(MvccStore store, WorkBudget budget)
         return false;
     }
 
-    /// <summary>Whether entries were left out.</summary>
+    /// <summary>Writes a page sorted by another field, and returns whether more entries remain.</summary>
     private bool WriteSorted(Scan scan, long revision, long count)
     {
         budget.Visit(scan.SortBy == EntryField.Value ? StoreLimits.HeavyVisit * count : count);

@@ -68,7 +68,7 @@ internal readonly ref struct KeyState(KeyFacts facts, ReadOnlySpan<byte> value)
     public void Write(IBufferWriter<byte> writer) => writer.Advance(Put(writer.GetSpan(Size)));
 }
 
-/// <summary>What a store with revisions keeps beside each key.</summary>
+/// <summary>The per-key metadata of a store with revisions. It is unrelated to a log slot.</summary>
 internal struct KeySlot
 {
     /// <summary>The default value if the key was not written since revisions were enabled.</summary>

@@ -45,7 +45,7 @@ internal sealed class KeyOrder(KeyTable table)
         return new Cursor(_blocks.AsSpan(0, _count).ToArray(), _count);
     }
 
-    /// <summary>The frozen order is not read any more.</summary>
+    /// <summary>Stops copying blocks on write, once the frozen order is no longer read.</summary>
     public void Unfreeze() => _frozenAge = 0;
 
     /// <summary>Adds a key that the table has already.</summary>
@@ -247,7 +247,7 @@ internal sealed class KeyOrder(KeyTable table)
         private (int Block, int Index) _start = start;
         private (int Block, int Index) _end = end;
 
-        /// <summary>How many are left; counted by blocks.</summary>
+        /// <summary>The number of remaining keys. It takes time proportional to the number of blocks.</summary>
         public readonly int Count
         {
             get

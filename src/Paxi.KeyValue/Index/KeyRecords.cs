@@ -21,7 +21,7 @@ internal sealed class KeyRecords
 
     public Versions VersionsOf(uint record) => VersionsIn(_slabs[record]);
 
-    /// <summary>The versions, if the record is that key's.</summary>
+    /// <summary>Reads the versions, or returns false if the record belongs to another key.</summary>
     public bool TryRead(uint record, ReadOnlySpan<byte> key, out Versions versions)
     {
         var bytes = _slabs[record];
@@ -30,8 +30,8 @@ internal sealed class KeyRecords
         return isKey;
     }
 
-    /// <param name="key">Copied.</param>
-    /// <param name="versions">Copied, except a ring, which is kept.</param>
+    /// <param name="key">The key, which is copied.</param>
+    /// <param name="versions">Packed versions are copied. A <see cref="KeyVersions"/> ring is referenced.</param>
     public uint Add(ReadOnlySpan<byte> key, Versions versions)
     {
         if (versions.Ring is null && versions.Size <= PackedVersions.MaxBytes)
@@ -55,7 +55,7 @@ internal sealed class KeyRecords
     /// <summary>Adds a version to a key.</summary>
     /// <param name="record">The key's record. It is replaced if the key needs another block.</param>
     /// <param name="value">The version.</param>
-    /// <param name="versionLimit">How many are kept.</param>
+    /// <param name="versionLimit">The maximum number of versions to keep.</param>
     /// <param name="array">If not null, it holds exactly the value, never changes, and may be kept.</param>
     /// <returns>By how many bytes the versions have grown.</returns>
     public int Add(ref uint record, ReadOnlySpan<byte> value, int versionLimit, byte[]? array = null)

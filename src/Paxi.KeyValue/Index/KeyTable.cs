@@ -11,7 +11,7 @@ internal sealed class KeyTable
     private const int BucketBits = 13;
     private const int FirstLength = 8;
 
-    /// <summary>The first one begins small and grows.</summary>
+    /// <summary>The entries by key number. The first segment starts small and grows.</summary>
     private Entry[][] _segments = [new Entry[FirstLength]];
 
     /// <summary>
@@ -24,10 +24,8 @@ internal sealed class KeyTable
     private int _mask = FirstLength - 1;
     private int _free;
 
-    /// <summary>Where the keys and versions are.</summary>
     public KeyRecords Records { get; } = new();
 
-    /// <summary>How many keys.</summary>
     public int Count { get; private set; }
 
     /// <summary>An exclusive upper bound of the key numbers.</summary>
@@ -151,7 +149,7 @@ internal sealed class KeyTable
 
         if (segment > 0)
         {
-            // Pinned ones are never copied by the garbage collector.
+            // Pinned arrays are never copied by the garbage collector.
             segments[segment] ??= GC.AllocateArray<T>(1 << bits, pinned: true);
         }
         else if (index == segments[0].Length)

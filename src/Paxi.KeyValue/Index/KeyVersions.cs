@@ -1,7 +1,8 @@
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// The versions of one key that are too long for <see cref="PackedVersions"/>, in a ring that grows up to the limit.
+/// The versions of one key that are too long for <see cref="PackedVersions"/>, in a ring buffer that grows up to the
+/// limit.
 /// </summary>
 internal sealed class KeyVersions
 {
@@ -24,7 +25,7 @@ internal sealed class KeyVersions
         PackedBytes = packed.Length;
     }
 
-    /// <param name="value">The only version; kept.</param>
+    /// <param name="value">The only version. The array is not copied.</param>
     public KeyVersions(byte[] value)
     {
         _ring = [value];
@@ -40,7 +41,6 @@ internal sealed class KeyVersions
         Count = other.Count;
     }
 
-    /// <summary>How many versions.</summary>
     public int Count { get; private set; }
 
     /// <summary>How many bytes they would take as <see cref="PackedVersions"/>.</summary>
@@ -49,7 +49,7 @@ internal sealed class KeyVersions
     /// <summary>The newest version; there must be one.</summary>
     public byte[] Newest => this[Count - 1];
 
-    /// <summary>From the oldest, 0.</summary>
+    /// <summary>The version at an index, where 0 is the oldest.</summary>
     public byte[] this[int index] => _ring[(_first + index) % _ring.Length];
 
     /// <summary>

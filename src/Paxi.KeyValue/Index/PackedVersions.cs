@@ -17,7 +17,6 @@ internal static class PackedVersions
         return Next(versions, ref position);
     }
 
-    /// <summary>How many versions.</summary>
     public static int Count(ReadOnlySpan<byte> versions)
     {
         var count = 0;

@@ -20,7 +20,7 @@ internal sealed class Segments<T>
                 Array.Resize(ref _segments, (segment + 1) * 2);
             }
 
-            // Pinned ones are never copied by the garbage collector.
+            // Pinned arrays are never copied by the garbage collector.
             return ref (_segments[segment] ??= GC.AllocateArray<T>(1 << Bits, pinned: segment > 0))[index & Mask];
         }
     }

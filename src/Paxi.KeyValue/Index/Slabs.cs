@@ -25,7 +25,7 @@ internal sealed class Slabs
     private int _end;
     private int _free = None;
 
-    /// <summary>All bytes of the block: as many as were asked for, or some more.</summary>
+    /// <summary>The bytes of a block, which may be more than were requested.</summary>
     public Span<byte> this[uint block]
     {
         get
@@ -73,7 +73,6 @@ internal sealed class Slabs
         return block;
     }
 
-    /// <summary>The block is not in use any more.</summary>
     public void Free(uint block)
     {
         var index = (int)(block >> SlabBits);

@@ -9,7 +9,7 @@ namespace Paxi.Actors.StateMachines;
 /// </summary>
 internal sealed class StoredKeys
 {
-    /// <summary>An estimate of what a key takes in the indexes and tables of any protocol, with its lease.</summary>
+    /// <summary>The estimated memory of a lock's key and lease in any protocol's indexes and tables.</summary>
     private const int LockOverheadBytes = 768;
 
     private readonly HashSet<int> _locks = [];
@@ -20,7 +20,6 @@ internal sealed class StoredKeys
 
     public StoredKeys() => _order = new KeyOrder(_table);
 
-    /// <summary>How many keys.</summary>
     public int Count => _table.Count;
 
     /// <summary>
@@ -114,7 +113,7 @@ internal sealed class StoredKeys
         OldVersionBytes += growth + replaced - BufferWriting.SizeOfBytes(value.Length);
     }
 
-    /// <summary>The key of that number keeps at most that many of its newest versions.</summary>
+    /// <summary>Drops the oldest versions of the key with that number, down to the limit.</summary>
     public void Trim(int number, int versionLimit)
     {
         var before = _table.VersionsOf(number);

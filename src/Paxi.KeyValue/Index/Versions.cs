@@ -14,20 +14,20 @@ internal readonly ref struct Versions
 
     public Versions(KeyVersions ring) => Ring = ring;
 
-    /// <summary>Null when they are packed.</summary>
+    /// <summary>The ring buffer of large versions; null if the versions are packed.</summary>
     public KeyVersions? Ring { get; }
 
     public ReadOnlySpan<byte> Packed => _packed;
 
     public bool IsAbsent => _packed.IsEmpty && Ring is null;
 
-    /// <summary>There must be one.</summary>
+    /// <summary>The current value. The key must not be absent.</summary>
     public ReadOnlySpan<byte> Newest => Ring is null ? PackedVersions.Newest(_packed) : Ring.Newest;
 
-    /// <summary>How many bytes <see cref="Write"/> writes behind the count.</summary>
+    /// <summary>How many bytes <see cref="Write"/> writes after the count.</summary>
     public int Size => Ring is null ? _packed.Length : Ring.PackedBytes;
 
-    /// <summary>The part of <see cref="Size"/> that is not the newest version; there must be one.</summary>
+    /// <summary>The size of all versions except the newest. The key must not be absent.</summary>
     public int OldSize => Size - BufferWriting.SizeOfBytes(Newest.Length);
 
     /// <summary>At most that many of the newest versions. A ring that has more is copied.</summary>

@@ -10,7 +10,7 @@ internal sealed class VersionsReader(int maxVersions)
     private int _keptCount;
     private int _keptBytes;
 
-    /// <summary>What was read; good until the next read.</summary>
+    /// <summary>The versions that were read, valid until the next read.</summary>
     public Versions Versions => new(_kept.WrittenSpan);
 
     /// <summary>

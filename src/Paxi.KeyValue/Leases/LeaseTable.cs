@@ -50,14 +50,14 @@ internal sealed class LeaseTable(Segments<KeySlot> slots)
 
     public Lease this[int number] => Read(ById.KeyOf(number), ById.VersionsOf(number).Newest);
 
-    /// <summary>What a key and its value in <see cref="ById"/> stand for.</summary>
+    /// <summary>Decodes a lease from its key and value in <see cref="ById"/>.</summary>
     public static Lease Read(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
         new(IdOf(key), BinaryPrimitives.ReadInt64BigEndian(value), BinaryPrimitives.ReadInt64BigEndian(value[Width..]));
 
-    /// <summary>Its number; -1 when there is none.</summary>
+    /// <summary>The lease's number (its index in this table), or -1 if it does not exist.</summary>
     public int Find(long id) => ById.Find(KeyOf(id, stackalloc byte[Width]), out _);
 
-    /// <summary>Whether its time is up, though no tick has ended it yet.</summary>
+    /// <summary>Whether the lease's deadline has passed, although no tick has removed it yet.</summary>
     public bool IsDue(in Lease lease) => lease.Deadline != 0 && lease.Deadline <= Clock;
 
     /// <summary>The numbers of the leases from that id on.</summary>
@@ -68,7 +68,7 @@ internal sealed class LeaseTable(Segments<KeySlot> slots)
     {
         while (true)
         {
-            // Each step maps the numbers of 63 bits onto themselves, one to one.
+            // Each step is a bijection on 63-bit numbers, so different counters give different IDs.
             var id = (++IdCounter * 0x2545F4914F6CDD1D) & long.MaxValue;
             id = ((id ^ (id >> 31)) * 0x5851F42D4C957F2D) & long.MaxValue;
             id ^= id >> 29;
@@ -79,7 +79,7 @@ internal sealed class LeaseTable(Segments<KeySlot> slots)
         }
     }
 
-    /// <summary>Adds a lease that is not there.</summary>
+    /// <summary>Adds a lease whose ID is not in use.</summary>
     public void Add(in Lease lease) =>
         QueueOf(lease)
             .Add(ById.Add(KeyOf(lease.Id, stackalloc byte[Width]), ValueOf(lease, stackalloc byte[2 * Width])), lease);

@@ -11,13 +11,13 @@ namespace Paxi.Actors.Revisions;
 /// </summary>
 internal readonly ref struct Change
 {
-    /// <summary>A key, two values and their numbers.</summary>
+    /// <summary>The maximum encoded size: a key, two values and their metadata.</summary>
     public const int MaxBytes = KeyValueLimits.MaxLargeKeyBytes + (2 * KeyValueLimits.MaxLargeValueBytes) + 128;
 
     private readonly int _after;
     private readonly LargeValues _large;
 
-    /// <param name="bytes">The encoded change. Of a value in <paramref name="large"/>, it has only the length.</param>
+    /// <param name="bytes">The encoded change, with only the lengths of the values in <paramref name="large"/>.</param>
     /// <param name="large">The values that are held separately.</param>
     /// <exception cref="WireFormatException">
     /// The change is malformed. The other members throw it for the same reason.
@@ -140,7 +140,7 @@ internal readonly ref struct Change
     }
 }
 
-/// <summary>The values of a change that are held in arrays of their own. Null stands for any other value.</summary>
+/// <summary>The large values of a change, in separate arrays. Null means a small or absent value.</summary>
 internal readonly record struct LargeValues(byte[]? After, byte[]? Before)
 {
     public int Length => (After?.Length ?? 0) + (Before?.Length ?? 0);

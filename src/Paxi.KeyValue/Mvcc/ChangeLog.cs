@@ -25,7 +25,7 @@ internal sealed class ChangeLog
     private readonly List<Place[]> _pages = [];
     private readonly List<Chunk> _chunks = [];
 
-    /// <summary>By the number of the change. Changes without a large value have no entry.</summary>
+    /// <summary>The large values by change number. Changes without one have no entry.</summary>
     private readonly Dictionary<long, LargeValues> _large = [];
     private long _firstPage;
     private long _position;
@@ -37,10 +37,10 @@ internal sealed class ChangeLog
     private Place[]? _sparePage;
     private byte[]? _spareChunk;
 
-    /// <summary>The first change that is not dropped.</summary>
+    /// <summary>The first change that is still in memory, although it may be compacted.</summary>
     public long Kept { get; private set; } = 1;
 
-    /// <summary>The first change that is not forgotten.</summary>
+    /// <summary>The first change that is not compacted.</summary>
     public long First { get; private set; } = 1;
 
     /// <summary>The number of the next change.</summary>
@@ -76,10 +76,10 @@ internal sealed class ChangeLog
 
     public long RevisionOf(long number) => At(number).Revision;
 
-    /// <summary>The change of the same key before it; below <see cref="First"/> when the history has none.</summary>
+    /// <summary>The previous change of the same key; below <see cref="First"/> if the history has none.</summary>
     public long EarlierThan(long number) => At(number).Earlier;
 
-    /// <summary>By how much it changed the number of keys.</summary>
+    /// <summary>1 if the change created its key, -1 if it deleted it, and otherwise 0.</summary>
     public int GrowthBy(long number) => At(number).Growth;
 
     /// <summary>The first change of that revision or a later one.</summary>
@@ -140,7 +140,7 @@ internal sealed class ChangeLog
         }
     }
 
-    /// <summary>Forgets the changes before that one.</summary>
+    /// <summary>Marks the changes before the given one as compacted.</summary>
     public void Forget(long number) => First = number;
 
     /// <summary>Releases the memory of the compacted changes before the given one.</summary>
@@ -165,7 +165,7 @@ internal sealed class ChangeLog
         }
     }
 
-    /// <summary>All changes that are not forgotten, each after its length, in pieces.</summary>
+    /// <summary>The uncompacted changes with length prefixes, as consecutive slices of memory.</summary>
     public List<ReadOnlyMemory<byte>> Read()
     {
         var pieces = new List<ReadOnlyMemory<byte>>();

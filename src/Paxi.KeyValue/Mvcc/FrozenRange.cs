@@ -13,9 +13,9 @@ internal readonly record struct FrozenEntry(string Key, ReadOnlyMemory<byte> Val
 internal sealed record FrozenPage(long Revision, IReadOnlyList<FrozenEntry> Entries, bool IsInOrder);
 
 /// <summary>
-/// The keys of a range at one revision, read once while commands go on. It does not use the history: before an unread
-/// key changes for the first time, its value is copied. It is no part of the replicated state, and does not delay the
-/// replica's snapshots. Use it only on the thread that executes commands.
+/// A point-in-time view of a key range, which a backup reads once while commands execute. It does not use the history:
+/// before an unread key changes for the first time, its value is copied. It is not part of the replicated state, and
+/// does not delay the replica's snapshots. Use it only on the thread that executes commands.
 /// </summary>
 internal sealed class FrozenRange : IDisposable
 {
@@ -48,7 +48,7 @@ internal sealed class FrozenRange : IDisposable
 
     internal long CopiedBytes { get; private set; }
 
-    /// <summary>While the copies take more, they are read first to free their memory.</summary>
+    /// <summary>Above this size, the copies are returned first and out of order, to free their memory.</summary>
     internal long MaxOrderedBytes { get; set; }
 
     /// <summary>Reads the next page.</summary>

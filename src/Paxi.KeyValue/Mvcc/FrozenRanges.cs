@@ -2,7 +2,7 @@ using Paxi.Actors.Store;
 
 namespace Paxi.Actors.Revisions;
 
-/// <summary>The open <see cref="FrozenRange"/>s of a store, which share one memory limit.</summary>
+/// <summary>A store's open point-in-time views (<see cref="FrozenRange"/>), which share one memory limit.</summary>
 internal sealed class FrozenRanges(MvccStore store)
 {
     private const long MaxOrderedBytes = 32 << 20;
@@ -21,7 +21,7 @@ internal sealed class FrozenRanges(MvccStore store)
 
     public void FailAll(string reason) => _open.ToList().ForEach(range => range.Fail(reason));
 
-    /// <param name="number">Of the key that is written or deleted next; -1 if it is absent.</param>
+    /// <param name="number">The number of the key that is about to change, or -1 if it is absent.</param>
     public void BeforeChange(int number, ReadOnlySpan<byte> key)
     {
         if (_open.Count == 0 || number < 0)

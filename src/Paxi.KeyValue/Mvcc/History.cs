@@ -44,7 +44,7 @@ internal sealed class History(long maxBytes, long oldest)
     public long LastChangeOf(ReadOnlySpan<byte> key) =>
         Deleted.Count > 0 && Deleted.Find(key, out _) is >= 0 and var number ? LastChangeOf(number) : 0;
 
-    /// <summary>A key that was there is deleted by that change.</summary>
+    /// <summary>Records the change that has deleted a key.</summary>
     public void AddDeleted(ReadOnlySpan<byte> key, long change)
     {
         Span<byte> value = stackalloc byte[sizeof(long)];
@@ -61,7 +61,7 @@ internal sealed class History(long maxBytes, long oldest)
         Deleted.Replace(key, change == 0 ? default : new Versions(packed));
     }
 
-    /// <summary>A key's first change after that revision, from its last one; 0 when it has none.</summary>
+    /// <summary>Follows a key's changes back from its last to the first after the revision; 0 if none.</summary>
     public long FirstAfter(long revision, long last)
     {
         var first = 0L;
@@ -95,7 +95,7 @@ internal sealed class History(long maxBytes, long oldest)
         Oldest = revision;
     }
 
-    /// <summary>Changes the bound. It searches for what must go, because that may be millions of revisions.</summary>
+    /// <summary>Changes the size limit. It uses binary search, as it may compact millions of revisions.</summary>
     public void Resize(long bytes)
     {
         MaxBytes = bytes;

@@ -5,7 +5,7 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Revisions;
 
-/// <summary>What the store keeps of a counted key besides its versions.</summary>
+/// <summary>The metadata of a key that has its own revisions (<see cref="KeyRevisions"/>).</summary>
 /// <param name="Renewals">How often its lease was renewed since its last write.</param>
 internal readonly record struct KeyRecord(KeyFacts Facts, long Renewals = 0);
 
@@ -21,7 +21,7 @@ internal sealed class KeyRevisions
 {
     private const byte Form = 1;
 
-    /// <summary>About what a record takes in memory, in addition to its key.</summary>
+    /// <summary>The approximate memory of a record, in addition to its key.</summary>
     public const int RecordBytes = 96;
 
     private readonly Dictionary<byte[], KeyRecord> _records = new(ByteComparer.Instance);
@@ -30,10 +30,10 @@ internal sealed class KeyRevisions
     /// <summary>The deleted keys in order. The first watch builds it, so other stores do not pay.</summary>
     private SortedSet<byte[]>? _deleted;
 
-    /// <summary>The numbers of a key that has a value and is not counted yet.</summary>
+    /// <summary>The metadata of a key that has a value but no revisions yet.</summary>
     public static KeyFacts Uncounted => new(0, 0, 1, 0);
 
-    /// <summary>Whether the command that is being executed starts the count of the keys that it writes.</summary>
+    /// <summary>Whether the current command enables revisions for the keys that it writes.</summary>
     public bool StartsCounting { get; set; }
 
     /// <summary>The writes of the command that is being executed get revisions above this.</summary>
@@ -47,13 +47,13 @@ internal sealed class KeyRevisions
 
     public bool IsEmpty => _records.Count == 0;
 
-    /// <summary>About what the records take in memory.</summary>
+    /// <summary>The approximate memory of all records.</summary>
     public long Bytes { get; private set; }
 
     private Dictionary<byte[], KeyRecord>.AlternateLookup<ReadOnlySpan<byte>> BySpan =>
         _records.GetAlternateLookup<ReadOnlySpan<byte>>();
 
-    /// <summary>Splits the state of a key into its numbers, all 0 if it is not counted, and its versions.</summary>
+    /// <summary>Splits a key's state into its record (all 0 if it has no revisions) and its versions.</summary>
     /// <exception cref="WireFormatException">The header is damaged, or a later version wrote it.</exception>
     public static KeyRecord ReadHeader(ReadOnlyMemory<byte> state, out ReadOnlyMemory<byte> versions)
     {
@@ -87,7 +87,7 @@ internal sealed class KeyRevisions
     public KeyRecord RecordOf(ReadOnlySpan<byte> key) =>
         !IsEmpty && BySpan.TryGetValue(key, out var record) ? record : default;
 
-    /// <summary>The deleted keys from this one on, ascending; to be read before the next command.</summary>
+    /// <summary>The sorted deleted keys from the given one on. Enumerate them before the next command.</summary>
     public IEnumerable<byte[]> DeletedFrom(byte[] first)
     {
         _deleted ??= new SortedSet<byte[]>(
@@ -118,7 +118,7 @@ internal sealed class KeyRevisions
         }
     }
 
-    /// <summary>The key had a value.</summary>
+    /// <summary>Records the deletion of an existing key.</summary>
     public void Delete(ReadOnlySpan<byte> key)
     {
         if (Counts(key, out var before))
@@ -137,7 +137,7 @@ internal sealed class KeyRevisions
         }
     }
 
-    /// <summary>Ends a command. If it was refused, its changes are taken back.</summary>
+    /// <summary>Ends a command. If it was refused, its changes are rolled back.</summary>
     public void EndCommand(bool isDone)
     {
         for (var index = _undo.Count - 1; !isDone && index >= 0; index--)
@@ -164,7 +164,7 @@ internal sealed class KeyRevisions
         }
     }
 
-    /// <param name="key">Is kept, so it must not change.</param>
+    /// <param name="key">The array is not copied, so it must not change.</param>
     /// <param name="record">All 0 for a key that is not counted.</param>
     public void Replace(byte[] key, in KeyRecord record)
     {
@@ -189,7 +189,7 @@ internal sealed class KeyRevisions
         }
     }
 
-    /// <summary>Revision 1, or the floor, is the state in which the count found the key.</summary>
+    /// <summary>A key without a record is treated as last changed at revision 1, or at the floor.</summary>
     private KeyFacts Counted(in KeyFacts facts, bool isPresent)
     {
         var first = Math.Max(Floor, 1);

@@ -34,7 +34,7 @@ internal sealed class MvccStore
     /// <summary>Used only at revision 0.</summary>
     public KeyRevisions PerKey { get; init; } = new();
 
-    /// <summary>By the numbers of the keys.</summary>
+    /// <summary>The metadata of the keys, indexed by their numbers (see <c>KeyTable</c>).</summary>
     public Segments<KeySlot> Slots { get; } = new();
 
     public History History { get; }
@@ -52,7 +52,7 @@ internal sealed class MvccStore
     /// <summary>The bytes that count towards the store's size limit.</summary>
     public long Bytes => Keys.Bytes + ((long)Leases.Count * StoreLimits.LeaseBytes);
 
-    /// <summary>The key of that number; absent for -1.</summary>
+    /// <summary>The state of the key with that number, where -1 stands for an absent key.</summary>
     public KeyState StateOf(int number)
     {
         if (number < 0)
@@ -118,7 +118,7 @@ internal sealed class MvccStore
         Note(number, default, 0);
     }
 
-    /// <summary>Deletes the keys of those numbers, in that order; cheapest when it is that of the keys.</summary>
+    /// <summary>Deletes the keys with these numbers in the given order. Key order is the fastest.</summary>
     public void Delete(ReadOnlySpan<int> numbers)
     {
         foreach (var number in numbers)
@@ -128,7 +128,7 @@ internal sealed class MvccStore
         }
     }
 
-    /// <exception cref="InvalidCommandException">Too much is kept for <see cref="Undo"/>.</exception>
+    /// <exception cref="InvalidCommandException">The data saved for <see cref="Undo"/> is too large.</exception>
     public void CheckUndoBytes()
     {
         if (_undoBytes > StoreLimits.UndoBytes)

@@ -30,7 +30,7 @@ internal struct RangeWalk
     private KeyOrder.Walk _present;
     private KeyOrder.Walk _deleted;
 
-    /// <summary>The next of each; -1 at the end.</summary>
+    /// <summary>The next key number of each walk, or -1 at its end.</summary>
     private int _nextPresent;
     private int _nextDeleted = -1;
 

@@ -3,7 +3,8 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Actors.Revisions;
 
 /// <summary>
-/// The part of the replicated state that the commands of <see cref="FeatureLevel.Retention"/> have set.
+/// The replicated limits on old versions of keys, and the progress of trimming to them. The commands of
+/// <see cref="FeatureLevel.Retention"/> set them.
 /// </summary>
 internal sealed class Retention
 {
@@ -23,7 +24,7 @@ internal sealed class Retention
     /// </summary>
     public byte[]? TrimFrom { get; set; }
 
-    /// <summary>The revision to which the store was last bumped; 0 if it never was.</summary>
+    /// <summary>The revision at which the store continued after its last bump or restore, or 0.</summary>
     public long ResetRevision { get; set; }
 
     /// <summary>Whether the current value of a key may be kept as an old version when it is overwritten.</summary>
@@ -32,8 +33,8 @@ internal sealed class Retention
         || keys.OldVersionBytes + BufferWriting.SizeOfBytes(before.Newest.Length) <= limit;
 
     /// <summary>
-    /// Drops what is over the limits from the next keys. No write takes the old versions further over their limit, so
-    /// one pass over all keys is enough.
+    /// Drops the excess versions of the next batch of keys. No write takes the old versions further over their limit,
+    /// so one pass over all keys is enough.
     /// </summary>
     public void Trim(StoredKeys keys, int maxVersions)
     {

@@ -28,9 +28,7 @@ internal sealed class KeysTarget(int maxVersions, Action<StoredKeys, MvccStore?,
 
     protected override bool IsComplete => _mvcc?.IsComplete ?? _left == 0;
 
-    /// <summary>
-    /// Once the number can change, the keys that are not trimmed yet have more versions, and must keep them.
-    /// </summary>
+    /// <summary>With a retention record all versions are kept, because a trim may still be in progress.</summary>
     private int KeptVersions => _retention is null ? maxVersions : int.MaxValue;
 
     private EntryLimits Limits => _retention?.Level >= FeatureLevel.Extended ? EntryLimits.Extended : EntryLimits.Large;

@@ -6,7 +6,7 @@ namespace Paxi.Actors.Revisions;
 /// <summary>Reads the items of an <see cref="MvccSnapshot"/> that follow its mark.</summary>
 internal sealed class MvccSnapshotReader(int maxVersions, EntryLimits limits)
 {
-    /// <summary>No revision or count comes near it, and sums of them cannot overflow.</summary>
+    /// <summary>A limit far above any real revision or count, and low enough that sums cannot overflow.</summary>
     private const long MaxNumber = 1L << 59;
     private const long MaxClock = 1L << 62;
 
@@ -28,7 +28,6 @@ internal sealed class MvccSnapshotReader(int maxVersions, EntryLimits limits)
 
     public bool IsComplete => _keys == 0 && _changes == 0;
 
-    /// <summary>What was read.</summary>
     public MvccStore Store => _store!;
 
     /// <summary>Reads the next item. Returns false if it has not arrived completely.</summary>

@@ -3,7 +3,7 @@ using Akka.Configuration;
 
 namespace Paxi.Actors.Configuration;
 
-/// <summary>The setting <c>paxi.client.cluster-id</c>.</summary>
+/// <summary>Parses <c>paxi.client.cluster-id</c>, which selects the cluster that a client accepts.</summary>
 internal static class ClusterIdSetting
 {
     /// <summary>The key, relative to <c>paxi</c>.</summary>

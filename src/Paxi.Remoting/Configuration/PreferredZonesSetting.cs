@@ -5,7 +5,7 @@ using Akka.Configuration.Hocon;
 
 namespace Paxi.Actors.Configuration;
 
-/// <summary>The setting <c>paxi.leader.preferred-zones</c>.</summary>
+/// <summary>Parses <c>paxi.leader.preferred-zones</c>, the zones in which the leader should run.</summary>
 internal static class PreferredZonesSetting
 {
     /// <summary>The key, relative to <c>paxi</c>.</summary>
@@ -24,7 +24,7 @@ internal static class PreferredZonesSetting
         return Parse(text) ?? throw new ArgumentException($"paxi.{Key} = {text}; it must be {MayBe}");
     }
 
-    /// <summary>The list as one string, in which form it is shared with other nodes. Null if it is no list.</summary>
+    /// <summary>Joins a list into the string that is shared with other nodes. Null for any other value.</summary>
     public static string? TextOfList(HoconValue value) => !value.Values.Exists(static part => part.IsArray()) ? null
         : value.GetArray() is { Count: > 0 } zones ? string.Join(", ", zones.Select(static zone => zone.GetString()))
         : "none";

@@ -22,7 +22,7 @@ internal static class ReplicaAddresses
 
     private const string Form = $"{Plain}://{PaxiSettings.SystemName}@HOST:PORT";
 
-    /// <summary>In the order of <c>address</c>.</summary>
+    /// <summary>Reads the replicas in the order of the section <c>address</c>.</summary>
     /// <param name="anySystem">Whether the actor systems may have another name than a node's.</param>
     /// <exception cref="ConfigurationException">
     /// An ID or address is invalid, two replicas share an address, or a REST address belongs to no replica.
@@ -94,8 +94,8 @@ internal static class ReplicaAddresses
     }
 
     /// <summary>
-    /// Zones of replicas on this machine: remoting at 4111, 4112, …, 4121, … (zone and node in the port), REST from
-    /// 8080 in order.
+    /// Creates the addresses of a local cluster: remoting at 4111, 4112, …, 4121, … (zone and node in the port), REST
+    /// from 8080 in order.
     /// </summary>
     public static ImmutableArray<ReplicaAddress> Local(int zones, int nodes)
     {
@@ -136,7 +136,7 @@ internal static class ReplicaAddresses
     public static bool HasAkkasTls(Config config) =>
         !config.IsEmpty && config.GetBoolean("akka.remote.dot-netty.tcp.enable-ssl");
 
-    /// <summary>An address of a node's actor system, as in the configuration or behind <c>--join</c>.</summary>
+    /// <summary>Parses the address of a node's actor system, from the configuration or <c>--join</c>.</summary>
     /// <param name="key">Key and value as written, for the message.</param>
     /// <param name="where">The file and line, or null.</param>
     /// <param name="anySystem">Whether the actor system may have another name than a node's.</param>

@@ -27,7 +27,7 @@ internal sealed partial class SettingKind
     public static SettingKind LogLevel { get; } = OneOf(
         ["DEBUG", "INFO", "WARNING", "ERROR", "OFF"], StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>A description of the allowed values, to follow "may be" in a message.</summary>
+    /// <summary>A description of the allowed values, to follow "it must be" in a message.</summary>
     public string MayBe { get; }
 
     public bool Accepts(string text) => _accepts(text);
@@ -159,7 +159,7 @@ internal sealed partial class SettingKind
         ["steal.policy"] = [Null, "immediate", "consecutive", "majority", "ema", "share"],
     };
 
-    /// <summary>Ranges other than "from 1".</summary>
+    /// <summary>The ranges of the integer settings that do not simply accept any positive int.</summary>
     private static readonly Dictionary<string, (long Min, long Max)> Numbers = new(StringComparer.Ordinal)
     {
         ["quorum.q1"] = (0, Quorums.VoteSet.MaxMembers),
@@ -174,13 +174,13 @@ internal sealed partial class SettingKind
         ["snapshot.retain-slots"] = (0, int.MaxValue),
     };
 
-    /// <summary>In milliseconds; null when it is no time.</summary>
+    /// <summary>Parses a duration into milliseconds; null if the text is invalid.</summary>
     public static double? TimeOf(string text) => DurationForm().Match(text) is { Success: true } match
         ? double.Parse(match.Groups[1].ValueSpan, CultureInfo.InvariantCulture)
             * Milliseconds(ShortUnit(match.Groups[2].Value))
         : null;
 
-    /// <summary>In bytes; null when it is no size.</summary>
+    /// <summary>Parses a size into bytes; null if the text is invalid.</summary>
     public static double? SizeOf(string text) =>
         SizeForm().Match(text) is { Success: true, Groups: [_, var number, var unit] }
             ? Math.Round(double.Parse(number.ValueSpan, CultureInfo.InvariantCulture) * Factor(unit.Value))

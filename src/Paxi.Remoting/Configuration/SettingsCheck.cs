@@ -26,7 +26,7 @@ internal static class SettingsCheck
     private static readonly string[] LogLevelKeys = ["loglevel", "stdout-loglevel"];
 
     /// <exception cref="ConfigurationException">
-    /// The first key that is unknown or wrong: its name, what it may be, where.
+    /// A key is unknown or invalid. The message gives its name, the allowed values and its location.
     /// </exception>
     public static void Check(HoconFile file)
     {
@@ -58,7 +58,7 @@ internal static class SettingsCheck
         }
     }
 
-    /// <summary>The section <c>paxi</c> alone, in a configuration that holds other things, too.</summary>
+    /// <summary>Validates only the section <c>paxi</c>, and ignores the rest of the configuration.</summary>
     /// <inheritdoc cref="Check(HoconFile)"/>
     public static void CheckSection(HoconFile file)
     {
@@ -106,7 +106,7 @@ internal static class SettingsCheck
         return null;
     }
 
-    /// <summary>A value from the command line, held to the same rules.</summary>
+    /// <summary>Validates a command-line value by the rules of its setting.</summary>
     /// <param name="path">The key, relative to <c>paxi</c>.</param>
     /// <param name="option">As written on the command line.</param>
     public static void CheckOption(string path, string option, string text)
@@ -125,7 +125,7 @@ internal static class SettingsCheck
         return text is null || !kind.Accepts(text) ? Wrong($"paxi.{path}", key, text, kind) : null;
     }
 
-    /// <param name="text">Null when it is no text.</param>
+    /// <param name="text">Null if the value is a section or a list.</param>
     private static SettingFault Wrong(string path, string key, string? text, SettingKind kind) =>
         new(key, $"{path} {(text is null ? "is a section or list" : $"= {OneLine(text)}")}: it must be {kind.MayBe}");
 

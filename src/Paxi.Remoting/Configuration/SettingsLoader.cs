@@ -85,7 +85,7 @@ internal static class SettingsLoader
     public static PaxiSettings Of(ActorSystem system) =>
         Of($"configuration of the actor system {system.Name}", system.Settings.Config);
 
-    /// <summary>From the section <c>paxi</c> of a configuration that is no file.</summary>
+    /// <summary>Reads the section <c>paxi</c> of a configuration that is already in memory.</summary>
     public static PaxiSettings Of(string source, Config config)
     {
         var file = HoconFile.Of(source, config);

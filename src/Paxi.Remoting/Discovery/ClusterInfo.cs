@@ -10,15 +10,15 @@ using Paxi.Actors.Quorums;
 namespace Paxi.Remoting.Discovery;
 
 /// <summary>
-/// What a replica tells of its deployment to a node or a client that has no file. It is the same JSON by REST, by
-/// Akka.Remote and on disk; fields that a version does not know are passed over.
+/// The description of a cluster that a replica gives to a node or client without a configuration file. The same JSON is
+/// used over REST, over Akka.Remote and on disk. Unknown fields are ignored.
 /// </summary>
-/// <param name="From">Who tells it; one of the replicas.</param>
-/// <param name="Founder">Who founds the Akka.Cluster, for as long as it votes: the first of the founders' file.</param>
-/// <param name="Deployment">Its id; 0 while it has none.</param>
-/// <param name="Epoch">Who votes; null while the replica has not begun, and knows its configuration alone.</param>
+/// <param name="From">The replica that provides the description.</param>
+/// <param name="Founder">The first replica of the initial configuration. It seeds Akka.Cluster while it votes.</param>
+/// <param name="Deployment">The cluster ID, or 0 while there is none.</param>
+/// <param name="Epoch">The membership; null while the replica is starting and knows only its configuration.</param>
 /// <param name="Replicas">The voters whose addresses are known, and those that run without a vote.</param>
-/// <param name="Settings">By <see cref="SharedSettings"/>.</param>
+/// <param name="Settings">The cluster-wide settings (<see cref="SharedSettings"/>).</param>
 internal sealed partial record ClusterInfo(
     ReplicaId From, ReplicaId Founder, ulong Deployment, Epoch? Epoch, ImmutableArray<ReplicaAddress> Replicas,
     ImmutableSortedDictionary<string, string> Settings)
@@ -43,7 +43,7 @@ internal sealed partial record ClusterInfo(
 
     public bool HasVote(ReplicaId id) => Epoch?.Members.Contains(id) ?? true;
 
-    /// <summary>After TLS was turned on or off. The HTTP addresses are learned again, with their schemes.</summary>
+    /// <summary>Changes the scheme after TLS was turned on or off. HTTP addresses are learned again.</summary>
     public ClusterInfo WithProtocol(string protocol) => this with
     {
         Replicas =
@@ -54,8 +54,8 @@ internal sealed partial record ClusterInfo(
         ],
     };
 
-    /// <summary>A client can do without what a later version has added. It expects this cluster's ID.</summary>
-    /// <exception cref="ConfigurationException">A value is none that its key may have.</exception>
+    /// <summary>Builds client settings that expect this cluster's ID. Unknown settings are ignored.</summary>
+    /// <exception cref="ConfigurationException">A setting has an invalid value.</exception>
     public PaxiSettings ForClient(string source, MachineSettings? own = null)
     {
         var settings = Deployment == 0 || Settings.ContainsKey(ClusterIdKey) ? Settings
@@ -111,7 +111,7 @@ internal sealed partial record ClusterInfo(
         return Encoding.UTF8.GetString(bytes.ToArray());
     }
 
-    /// <summary>Null when the text is none, or is beyond a bound. Its texts have no control characters.</summary>
+    /// <summary>Returns null if the JSON is invalid, exceeds a limit or has control characters in a string.</summary>
     public static ClusterInfo? Parse(string text)
     {
         try

@@ -8,11 +8,11 @@ using Paxi.Actors.Quorums;
 
 namespace Paxi.Remoting.Discovery;
 
-/// <summary>A port of a node as people type it: <c>HOST:PORT</c>, alone or behind the scheme of that port.</summary>
+/// <summary>A node's address as a user types it: <c>HOST:PORT</c>, with an optional scheme.</summary>
 /// <param name="Scheme">
 /// <see cref="RemoteScheme"/>, <see cref="HttpScheme"/>, one of these with TLS, or empty when it may be any.
 /// </param>
-/// <param name="Host">An IPv6 address with its brackets.</param>
+/// <param name="Host">The host name or IP address. An IPv6 address includes its brackets.</param>
 internal sealed partial record Contact(string Scheme, string Host, int Port)
 {
     public const string RemoteScheme = $"akka.tcp://{PaxiSettings.SystemName}@";
@@ -31,12 +31,12 @@ internal sealed partial record Contact(string Scheme, string Host, int Port)
 
     public bool IsRest => Scheme is HttpScheme or HttpsScheme;
 
-    /// <summary>With that scheme where none was written.</summary>
+    /// <summary>Applies a default scheme if the user gave none.</summary>
     public Contact Or(string scheme) => Scheme.Length == 0 ? this with { Scheme = scheme } : this;
 
     /// <param name="option">Where the text was given, for the message.</param>
     /// <param name="anySystem">Whether an actor system may have another name than a node's.</param>
-    /// <exception cref="ConfigurationException">One of them is no address, or there is none, or too many.</exception>
+    /// <exception cref="ConfigurationException">An address is invalid, or there are none or too many.</exception>
     public static ImmutableArray<Contact> ParseList(string option, string text, bool anySystem = false)
     {
         var words = text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
@@ -46,8 +46,8 @@ internal sealed partial record Contact(string Scheme, string Host, int Port)
                 (anySystem ? Read(word) : Find(word)) ?? throw Wrong(option, word, Forms)).Distinct()];
     }
 
-    /// <summary>One address of that scheme, which may be left out.</summary>
-    /// <exception cref="ConfigurationException">It is none.</exception>
+    /// <summary>Parses one address, whose scheme must be the given one or be omitted.</summary>
+    /// <exception cref="ConfigurationException">The address is invalid.</exception>
     public static Contact Parse(string option, string text, string scheme) =>
         Find(text, scheme) ?? throw Wrong(option, text, $"HOST:PORT or {scheme}HOST:PORT");
 
@@ -84,7 +84,7 @@ internal sealed partial record Contact(string Scheme, string Host, int Port)
             : null;
     }
 
-    /// <summary>Whether a host stands for all addresses of a machine: one to listen on, and none to go to.</summary>
+    /// <summary>Whether the host is a wildcard address, which can be bound but not connected to.</summary>
     public static bool IsAny(string host) =>
         IPAddress.TryParse(host, out var ip) && (ip.Equals(IPAddress.Any) || ip.Equals(IPAddress.IPv6Any));
 

@@ -37,7 +37,7 @@ internal sealed class LinkBytes : ByteCount
         }
     }
 
-    /// <summary>The link whose envelope this thread has just serialized sends over this connection.</summary>
+    /// <summary>Associates a connection with the link whose envelope this thread has just serialized.</summary>
     public static void Attach(UnsentBytes unsent)
     {
         if (t_serialized is { } link)
@@ -84,7 +84,7 @@ internal sealed class LinkBytes : ByteCount
         t_serialized = this;
         if (mark == 0 || Pass(mark))
         {
-            // Not again when the connection had no room and Akka comes back with the same envelope.
+            // An envelope counts once, even if Akka serializes it again because the connection was full.
             Add(bytes);
         }
     }

@@ -18,7 +18,7 @@ internal sealed class OutgoingMessages(LinkBytes link) : ByteCount, IReadOnlyLis
 
     public int Count { get; private set; }
 
-    /// <summary>By the messages' own estimates.</summary>
+    /// <summary>The sum of the messages' size hints.</summary>
     public int Bytes { get; private set; }
 
     public IWireMessage this[int index] => _messages.AsSpan(0, Count)[index];

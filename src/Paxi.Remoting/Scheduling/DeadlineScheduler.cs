@@ -184,7 +184,7 @@ public sealed class DeadlineScheduler : SchedulerBase, IDateTimeOffsetNowTimePro
         _due.Clear();
     }
 
-    /// <summary>Sleeps until something is due, and takes all of it; false when the scheduler was stopped.</summary>
+    /// <summary>Waits for due entries and collects them. Returns false once the scheduler has stopped.</summary>
     private bool TakeDue()
     {
         lock (_gate)
@@ -234,7 +234,7 @@ public sealed class DeadlineScheduler : SchedulerBase, IDateTimeOffsetNowTimePro
         }
         catch (Exception fault)
         {
-            // As Akka's own scheduler: one bad action must not end the timers of the whole system.
+            // As in Akka's scheduler, one failing action must not stop all other timers.
             Log.Error(fault, "Scheduled work failed.");
         }
 
@@ -257,7 +257,7 @@ public sealed class DeadlineScheduler : SchedulerBase, IDateTimeOffsetNowTimePro
 
         public ICancelable? Cancelable { get; } = cancelable;
 
-        /// <summary>Zero for once.</summary>
+        /// <summary>Zero for a one-shot timer.</summary>
         public long Interval { get; } = interval;
 
         public long Due { get; set; }

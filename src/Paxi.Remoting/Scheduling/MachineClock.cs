@@ -17,11 +17,11 @@ internal static class MachineClock
 
     private static readonly int s_clock = Find();
 
-    /// <summary>Since an arbitrary moment, in ticks of 100 ns.</summary>
+    /// <summary>The time since an arbitrary origin, in ticks of 100 ns.</summary>
     public static long Ticks =>
         s_clock != None && GetTime(s_clock, out var time) == 0 ? time.Ticks : Stopwatch.GetElapsedTime(0).Ticks;
 
-    /// <summary>Whether it is another clock than <see cref="Stopwatch"/>.</summary>
+    /// <summary>Whether a native clock is used instead of <see cref="Stopwatch"/>.</summary>
     internal static bool IsOfSystem => s_clock != None;
 
     private static int Find()

@@ -82,7 +82,7 @@ public sealed class RoleDispatcher : MessageDispatcher, IRunnable
         }
     }
 
-    /// <summary>Called when the last actor has been gone for a while; another one may come.</summary>
+    /// <summary>Ends the thread some time after the last actor has stopped. New work starts it again.</summary>
     protected override void Shutdown()
     {
         lock (_gate)
@@ -159,7 +159,7 @@ public sealed class RoleDispatcher : MessageDispatcher, IRunnable
         }
     }
 
-    /// <summary>Until there is work; false when the thread is to end.</summary>
+    /// <summary>Waits for work. Returns false if the thread should exit.</summary>
     private bool Wait()
     {
         var spin = new SpinWait();

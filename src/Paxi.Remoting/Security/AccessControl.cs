@@ -131,7 +131,7 @@ internal sealed class AccessControl(AccessRules initial, Action<string> inform, 
         }
         catch (Exception fault) when (fault is not OutOfMemoryException)
         {
-            // No file may end a running replica. Only Paxi's own messages are known to contain no secret.
+            // A bad file must not stop the replica. Only Paxi's own messages are known to contain no secret.
             problem = fault is ConfigurationException ? fault.Message : $"reading failed with {fault.GetType().Name}";
         }
 

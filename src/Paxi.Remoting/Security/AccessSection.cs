@@ -262,8 +262,8 @@ internal sealed partial class AccessSection(Config section, string source, Func<
             ? text
             : throw new ConfigurationException($"{what} does not contain a valid token: {TokenForm}{where}");
 
-    /// <summary>Without those that are null.</summary>
-    /// <param name="known">Null where any key may be.</param>
+    /// <summary>The entries of a section, except those that are null.</summary>
+    /// <param name="known">The allowed keys, or null to allow any.</param>
     private Dictionary<string, HoconValue> Entries(string path, HoconValue? value, string[]? known)
     {
         if (value is null || value.Values.Count == 0 || HoconValues.IsNull(value))
@@ -291,7 +291,7 @@ internal sealed partial class AccessSection(Config section, string source, Func<
         : value.GetString() is { Length: > 0 } text ? text
         : null;
 
-    /// <summary>A text is a list of one.</summary>
+    /// <summary>Reads a list of strings. A single string counts as a list of one.</summary>
     private ImmutableArray<string> List(string path, Dictionary<string, HoconValue> entries, string key)
     {
         if (!entries.TryGetValue(key, out var value))

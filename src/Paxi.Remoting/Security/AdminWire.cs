@@ -5,7 +5,7 @@ using Paxi.Actors.Store;
 
 namespace Paxi.Remoting.Security;
 
-/// <summary>What the <c>paxi</c> command asks of an embedded replica. The numbers are part of the format.</summary>
+/// <summary>A request of the <c>paxi</c> command to an embedded replica. The numbers go on the wire.</summary>
 internal enum AdminOperation : byte
 {
     ReadStatus = 1,

@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Paxi.Remoting.Security;
 
-/// <summary>Keeps a replica without users out of a cluster that has access control. Thread-safe.</summary>
+/// <summary>Keeps an open replica (one without users) out of a cluster with access control. Thread-safe.</summary>
 /// <remarks>
 /// In its handshakes, a replica with users says for how long it has had them. A replica without users may work with it
 /// only if it already worked with another open replica before that. This is the case during the rolling restart that

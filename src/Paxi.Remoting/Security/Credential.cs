@@ -3,7 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Paxi.Remoting.Security;
 
-/// <summary>What a caller has presented. It is kept to identify the caller again when the rules change.</summary>
+/// <summary>A caller's token or certificate names, kept to identify it again when the rules change.</summary>
 /// <param name="Token">Null or empty for none. It takes precedence over the certificate.</param>
 /// <param name="Names">The names in a verified certificate; null for none.</param>
 internal readonly record struct Credential(string? Token, HashSet<string>? Names = null)

@@ -17,9 +17,9 @@ internal sealed class SessionThrottle
     private TimeSpan _creditedAt;
 
     /// <summary>
-    /// The highest session ID for such a user. Evicting a session raises the floor of all later IDs for good, so a
-    /// very high one would leave none. The ceiling is above every ID that a clock gives, and it rises by the spread of
-    /// new IDs in nine minutes, so a floor that was pushed to it only delays other such users.
+    /// The highest session ID for a user who is limited to some keys. An eviction permanently raises the lowest allowed
+    /// ID (the floor), so a very high ID would leave none. The ceiling is above every clock-based ID, and rises by the
+    /// range of new IDs every nine minutes, so a floor that reaches it only delays other limited users.
     /// </summary>
     public static ulong Ceiling(DateTimeOffset now) =>
         (1UL << 63) + ((ulong)Math.Clamp(now.ToUnixTimeSeconds(), 0, 4_000_000_000) << 31);

@@ -40,7 +40,7 @@ internal sealed class TlsPaths
         string? File(string key) => Text(key) is { } path ? Path.GetFullPath(path) : null;
     }
 
-    /// <summary>As <c>paxi.tls { … }</c>.</summary>
+    /// <summary>Builds the configuration section <c>paxi.tls</c>.</summary>
     public static Config ToConfig(string? certificate, string? key, string? password, string? authority) =>
         ConfigurationFactory.ParseString($$"""
         paxi.tls {
@@ -68,7 +68,7 @@ internal sealed class TlsContent(byte[] certificate, byte[] key, byte[] authorit
 
     public byte[] Authority { get; } = authority;
 
-    /// <exception cref="ConfigurationException">One cannot be read.</exception>
+    /// <exception cref="ConfigurationException">A file cannot be read.</exception>
     public static TlsContent Read(TlsPaths paths) =>
         new(Read("certificate", paths.Certificate), Read("key", paths.Key), Read("authority", paths.Authority));
 

@@ -118,7 +118,7 @@ public sealed partial class TlsFiles
         ];
     }
 
-    /// <summary>What the files hold now, or held when they were last usable.</summary>
+    /// <summary>The current certificates, or the last usable ones if the files are invalid.</summary>
     /// <param name="say">Receives the same message as <see cref="Unusable"/>.</param>
     internal TlsCertificates Current(Action<string>? say = null)
     {

@@ -27,8 +27,8 @@ internal sealed class ControlMessageScanner
     private readonly Shape[] _objects;
     private readonly Dictionary<string, Type> _lists;
 
-    /// <param name="objects">By their number.</param>
-    /// <param name="lists">By their name on the wire.</param>
+    /// <param name="objects">The allowed object types, indexed by their number on the wire.</param>
+    /// <param name="lists">The allowed list types, by their name on the wire.</param>
     public ControlMessageScanner(IReadOnlyList<Type> objects, Dictionary<string, Type> lists)
     {
         _objects =
@@ -40,7 +40,7 @@ internal sealed class ControlMessageScanner
     }
 
     /// <returns>The type names in the bytes, in their order.</returns>
-    /// <exception cref="WireFormatException">The bytes are no object of the list.</exception>
+    /// <exception cref="WireFormatException">The bytes are not an object of an allowed type.</exception>
     public List<ListName> Check(ReadOnlyMemory<byte> bytes)
     {
         if (bytes.Length > HyperionCodec.MaxBytes)
@@ -162,7 +162,7 @@ internal sealed class ControlMessageScanner
             return;
         }
 
-        // 0 is null; up to 253 bytes the length and one; 255 before a longer one.
+        // A string's first byte is 0 for null, its length plus 1 (up to 253 bytes), or 255 before a 32-bit length.
         switch (reader.Byte())
         {
             case 0:
@@ -184,9 +184,7 @@ internal sealed class ControlMessageScanner
             : throw new WireFormatException($"type '{Cut(name)}' is not allowed");
     }
 
-    /// <summary>
-    /// A length or count (i32) of things that take at least <paramref name="bytesEach"/> bytes of what is left.
-    /// </summary>
+    /// <summary>Reads a count (i32), and checks that so many items fit into the remaining bytes.</summary>
     private static int Length(ref WireReader reader, int bytesEach = 1)
     {
         var length = reader.UInt32();

@@ -18,11 +18,11 @@ internal sealed class ControlMessageTypes
     /// <summary>The object types, indexed by their number on the wire.</summary>
     public IReadOnlyList<Type> Objects => _objects;
 
-    /// <summary>Arrays and lists of objects; they go by name.</summary>
+    /// <summary>The array and list types, which are identified by name on the wire.</summary>
     public IReadOnlyList<Type> Lists => _lists;
 
     /// <param name="message">The message.</param>
-    /// <param name="parts">What its fields of an abstract type may hold.</param>
+    /// <param name="parts">The concrete types that its abstract fields may hold.</param>
     /// <exception cref="ArgumentException">The type, or one inside it, is not plain data.</exception>
     public void Add(Type message, params ReadOnlySpan<Type> parts)
     {
@@ -34,7 +34,7 @@ internal sealed class ControlMessageTypes
         AddValue(message, message.Name);
     }
 
-    /// <summary>The fields in the order in which Hyperion writes them: those of base types too, by name.</summary>
+    /// <summary>All fields, including inherited ones, sorted by name as Hyperion writes them.</summary>
     public static IEnumerable<FieldInfo> FieldsOf(Type type)
     {
         var fields = new List<FieldInfo>();
@@ -73,7 +73,7 @@ internal sealed class ControlMessageTypes
     }
 
     /// <summary>
-    /// Whatever read-only list a message holds is written as an array; a list that is declared as one stays one.
+    /// Allows both forms: a <c>List</c> is written as a list, and any other read-only list as an array.
     /// </summary>
     private void AddList(Type element, string path)
     {

@@ -67,7 +67,7 @@ internal sealed class HyperionCodec
                 $"a {message.GetType().Name} of {stream.Length} bytes; the limit is {MaxBytes}");
     }
 
-    /// <exception cref="WireFormatException">The bytes are no message of the list.</exception>
+    /// <exception cref="WireFormatException">The bytes are not an allowed message.</exception>
     public object Read(ReadOnlyMemory<byte> bytes)
     {
         bytes = WithNames(bytes, _localNames);

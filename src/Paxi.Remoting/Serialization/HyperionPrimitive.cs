@@ -1,9 +1,9 @@
 namespace Paxi.Actors.Wire;
 
-/// <summary>What Hyperion writes without asking for fields: its manifest byte and how many bytes it takes.</summary>
+/// <summary>The primitive types of the Hyperion serializer, with their manifest bytes and encoded sizes.</summary>
 internal static class HyperionPrimitive
 {
-    /// <summary>The size of what starts with its own length: text.</summary>
+    /// <summary>The size of a string, which is prefixed with its length.</summary>
     public const int Variable = -1;
 
     public const byte StringManifest = 7;

@@ -11,7 +11,7 @@ namespace Paxi.Actors.Wire;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class KernelMessages
 {
-    /// <summary>In this order they are numbered on the wire.</summary>
+    /// <summary>The order of registration determines the type numbers on the wire.</summary>
     internal static ControlMessageTypes Cold { get; } = CreateCold();
 
     private static ControlMessageTypes CreateCold()

@@ -41,7 +41,7 @@ public sealed class PaxiSerializer(ExtendedActorSystem system) : SerializerWithS
 
     private const string NoReplica = "this actor system hosts no replica, so it accepts no envelopes";
 
-    /// <summary>A writer that grew past this by one big message is not kept.</summary>
+    /// <summary>A writer whose buffer has grown beyond this size is not cached.</summary>
     private const int MaxKeptCapacity = 4 << 20;
 
     [ThreadStatic]
@@ -51,7 +51,7 @@ public sealed class PaxiSerializer(ExtendedActorSystem system) : SerializerWithS
 
     public override int Identifier => FixedIdentifier;
 
-    // Not in the constructor: serializers are made before extensions.
+    // This is lazy, because Akka creates serializers before extensions.
     private WireState Wire => _wire ??= WireState.Of(system);
 
     private IEnvelopeCodec Envelopes => Wire.Envelopes ?? throw new WireFormatException(NoReplica);

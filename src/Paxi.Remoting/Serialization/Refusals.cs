@@ -43,7 +43,7 @@ public sealed class Refusals
         _log.Debug("refused {0}: {1}", kind, reason);
     }
 
-    /// <param name="kind">What it was: a manifest, a type's name, a tag.</param>
+    /// <param name="kind">Identifies the message by its manifest, type name or tag.</param>
     /// <param name="reason">Why it was refused.</param>
     internal void Report(string kind, string reason)
     {
@@ -72,7 +72,7 @@ public sealed class Refusals
         Counter.Add(1, _tag);
     }
 
-    /// <summary>What came from outside must not break the lines of the log.</summary>
+    /// <summary>Shortens untrusted text and keeps it on one line of the log.</summary>
     private static string Line(string text)
     {
         var line = text.ReplaceLineEndings(" ");

@@ -4,8 +4,8 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Replicas;
 
 /// <summary>
-/// Tells an actor system of the replica that it will host. Peers send as soon as the system listens, and the services
-/// of a host may ask for their client, both before the replica starts.
+/// Gives an actor system the ID and codec of its replica before that starts. Peers send as soon as the system listens,
+/// and the host's services may ask for their client just as early.
 /// </summary>
 internal sealed class ReplicaSetup(ReplicaId self, IEnvelopeCodec codec) : Setup
 {

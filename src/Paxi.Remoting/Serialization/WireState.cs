@@ -4,7 +4,7 @@ using Envelope = Paxi.Actors.Links.Envelope;
 
 namespace Paxi.Actors.Wire;
 
-/// <summary>What the serializers of one actor system share. Thread-safe.</summary>
+/// <summary>The state that the serializers of one actor system share. Thread-safe.</summary>
 internal sealed class WireState : IExtension
 {
     private volatile IEnvelopeCodec? _envelopes;

@@ -22,7 +22,7 @@ internal sealed class HoconFile
     /// <summary>False if the file or one that it includes is a pipe, which can be read only once.</summary>
     public bool IsRegular { get; private set; } = true;
 
-    /// <summary>What is valid but probably a mistake. Each begins with <c>file:line</c>.</summary>
+    /// <summary>Warnings about valid but suspicious lines. Each begins with <c>file:line</c>.</summary>
     public List<string> Warnings { get; } = [];
 
     private IEnumerable<string> EmptyIncludes =>
@@ -35,7 +35,7 @@ internal sealed class HoconFile
         return file.Take(path, file.Read(path, null));
     }
 
-    /// <summary>As a file of that name with that text.</summary>
+    /// <summary>Parses the text as if it were the content of the file at that path.</summary>
     /// <inheritdoc cref="Load"/>
     public static HoconFile Parse(string path, string text)
     {
@@ -67,8 +67,8 @@ internal sealed class HoconFile
     public static bool MayHoldSecret(string text) =>
         text.Contains("token", StringComparison.Ordinal) || text.Contains("password", StringComparison.Ordinal);
 
-    /// <summary>Content that came from elsewhere.</summary>
-    /// <param name="source">From where, for messages.</param>
+    /// <summary>Wraps a configuration that is already parsed.</summary>
+    /// <param name="source">The origin of the configuration, for messages.</param>
     public static HoconFile Of(string source, Config content)
     {
         var file = new HoconFile(Environment.GetEnvironmentVariable) { Content = content };
@@ -76,7 +76,7 @@ internal sealed class HoconFile
         return file;
     }
 
-    /// <summary>Refuses what would silently remove users or shorten a token.</summary>
+    /// <summary>Rejects a reloaded file that would silently remove users or shorten a token.</summary>
     /// <param name="accepted">The same file at the start, whose warnings and empty includes remain allowed.</param>
     /// <exception cref="ConfigurationException">There is a new warning, or an included file is empty.</exception>
     public HoconFile RequireComplete(HoconFile? accepted = null)
@@ -146,7 +146,7 @@ internal sealed class HoconFile
         return expanded;
     }
 
-    /// <summary>It may be a pipe, as a shell's <c>&lt;(…)</c> is, or a device that never ends.</summary>
+    /// <summary>Reads with limits on time and size, because the path may be a pipe or an endless device.</summary>
     /// <returns>Null when it is too long.</returns>
     /// <exception cref="TimeoutException">Nothing writes to the file, or the writer does not finish.</exception>
     private byte[]? ReadBytes(string path)

@@ -1,6 +1,6 @@
 namespace Paxi.Actors.Configuration;
 
-/// <summary>Variables of the environment.</summary>
+/// <summary>The expansion of environment variables.</summary>
 internal sealed partial class HoconScanner
 {
     private void TakeSubstitution(bool quoted)
@@ -23,7 +23,7 @@ internal sealed partial class HoconScanner
                     $"${{?{name}}} is supported only for environment variables, whose names must be ALL_CAPS");
             }
 
-            // A reference to another key: the parser's business; in quotes it is text.
+            // A reference to another key is left to Akka's parser, which treats it as text inside quotes.
             _output.Append(_text, _index, end + 1 - _index);
             _index = end + 1;
             return;

@@ -28,17 +28,17 @@ internal sealed partial class HoconScanner
     private int _statement;
     private int _assignments;
 
-    /// <summary>The file has braces around all of it, as JSON has; and they are closed again.</summary>
+    /// <summary>Whether the whole file is enclosed in braces, as in JSON, and whether they have closed.</summary>
     private bool _hasRootBraces;
     private bool _isClosed;
 
     private HoconScanner(HoconFile file, string path, string text, HashSet<int> guessed) =>
         (_file, _path, _text, _guessed) = (file, path, text, guessed);
 
-    /// <param name="file">Knows the environment, and the files that are included.</param>
+    /// <param name="file">Provides environment variables and reads included files.</param>
     /// <param name="path">The file's name, for messages.</param>
-    /// <param name="guessed">The lines that are no UTF-8.</param>
-    /// <exception cref="ConfigurationException">One line that begins with <c>file:line</c>.</exception>
+    /// <param name="guessed">The numbers of the lines that are not valid UTF-8.</param>
+    /// <exception cref="ConfigurationException">The text is invalid. The message has the file and line.</exception>
     public static string Expand(HoconFile file, string path, string text, HashSet<int> guessed) =>
         new HoconScanner(file, path, text.Replace("\r\n", "\n", StringComparison.Ordinal).Replace('\r', '\n'), guessed)
             .Expand();
@@ -70,7 +70,7 @@ internal sealed partial class HoconScanner
     }
 
     /// <summary>
-    /// Outside of comments no code page is guessed: a wrong letter in <c>data</c> would be another directory.
+    /// Rejects a guessed encoding outside comments, where a wrong letter could select another data directory.
     /// </summary>
     private void RequireUtf8(ReadOnlySpan<char> part, int line)
     {
@@ -136,8 +136,8 @@ internal sealed partial class HoconScanner
     }
 
     /// <summary>
-    /// A token in Base64 may contain <c>//</c>, and its first letters alone would be easy to guess. It is no error,
-    /// because a comment may be what was meant.
+    /// A token in Base64 may contain <c>//</c>, and its first letters alone would be easy to guess. It is only a
+    /// warning, because a comment may be intended.
     /// </summary>
     private void WarnOfCutSecret(string comment)
     {
@@ -186,7 +186,7 @@ internal sealed partial class HoconScanner
     private void EndLine()
     {
         var statement = Statement;
-        // A value may stand on the line after its =, and a { on the line after its key.
+        // A value may be on the line after its =, and a { on the line after its key.
         if (statement.Length > 0 && !EndsWithSign(statement) && NextMark() != '{')
         {
             EndStatement();
@@ -224,7 +224,7 @@ internal sealed partial class HoconScanner
     /// <summary>The next character that is neither blank nor in a comment, or 0.</summary>
     private char NextMark() => NextPlace() is var place && place < _text.Length ? _text[place] : '\0';
 
-    /// <summary>Where it stands; the end of the text when there is none.</summary>
+    /// <summary>The index of the next significant character, or the length of the text if there is none.</summary>
     private int NextPlace()
     {
         var at = _index;
@@ -270,8 +270,8 @@ internal sealed partial class HoconScanner
     }
 
     /// <summary>
-    /// Whether a value ends just before, on the same line: then a bracket goes on with it, as HOCON's concatenation of
-    /// objects and lists.
+    /// Whether an object or list has just ended on this line. An opening bracket then continues that value, as HOCON's
+    /// concatenation allows.
     /// </summary>
     private bool FollowsValue()
     {
@@ -302,20 +302,19 @@ internal sealed partial class HoconScanner
         }
 
         Copy();
-        // The parser takes a comma behind "key { … }" for an unknown token.
+        // Akka's parser rejects a comma after "key { … }" as an unknown token.
         if (bracket == '}' && NextMark() == ',')
         {
             PassComma();
             _output.Append(InList ? ',' : '\n');
         }
 
-        // What closes is a value, or ends one; a statement may go on behind a list (concatenation), which needs no
-        // check.
+        // The bracket ends a value. A concatenation may continue the statement, which needs no check.
         _statement = _output.Length;
         _assignments = 0;
     }
 
-    /// <summary>Goes on behind the comma that is the next mark.</summary>
+    /// <summary>Skips past the comma that is the next significant character.</summary>
     private void PassComma()
     {
         var comma = NextPlace();
@@ -368,7 +367,7 @@ internal sealed partial class HoconScanner
         Copy();
     }
 
-    /// <summary><c>include "file"</c> where a key could stand; the name is relative to the file that has it.</summary>
+    /// <summary>Expands <c>include "file"</c> at the start of a statement, relative to the current file.</summary>
     private bool TryInclude()
     {
         const string Word = "include";

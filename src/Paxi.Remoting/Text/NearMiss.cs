@@ -16,7 +16,7 @@ public static class NearMiss
         var bestDistance = Math.Max(1, written.Length / 3) + 1;
         foreach (var candidate in candidates)
         {
-            // A camelCase or snake_case spelling is no distance at all.
+            // A camelCase or snake_case spelling counts as an exact match.
             var distance = Plain(written) == Plain(candidate) ? 0 : Distance(written, candidate);
             if (distance < bestDistance)
             {

@@ -28,7 +28,7 @@ public sealed class SeparatedValues(int longestRow)
     /// <summary>The line on which the last row began, counted from 1.</summary>
     public int Line { get; private set; }
 
-    /// <summary>Whether the last line ended within quotes, so that the next one goes on with its row.</summary>
+    /// <summary>Whether the last line ended within quotes, so that the next one continues its row.</summary>
     public bool IsOpen { get; private set; }
 
     /// <summary>Takes the next line.</summary>
@@ -36,7 +36,7 @@ public sealed class SeparatedValues(int longestRow)
     /// <param name="end">The line break, as it was in the file.</param>
     /// <param name="number">The line number, starting at 1.</param>
     /// <returns>The row that this line completes, or null.</returns>
-    /// <exception cref="TextException">Text behind a closing quote, or a row that is too long.</exception>
+    /// <exception cref="TextException">Text follows a closing quote, or the row is too long.</exception>
     public string[]? Add(ReadOnlySpan<char> line, string end, int number)
     {
         if (!IsOpen)
@@ -76,7 +76,7 @@ public sealed class SeparatedValues(int longestRow)
         }
     }
 
-    /// <summary>The most frequent one outside of quotes; false when the line only names it.</summary>
+    /// <summary>Selects the most frequent unquoted separator. Returns false for a line <c>sep=</c>.</summary>
     private bool Choose(ReadOnlySpan<char> line)
     {
         if (line.Length == 5 && line.StartsWith("sep=", StringComparison.OrdinalIgnoreCase))

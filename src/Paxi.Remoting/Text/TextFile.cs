@@ -61,7 +61,7 @@ public static class TextFile
         var (lines, text) = (new TextLines(stream, int.MaxValue), new StringBuilder(bytes.Length));
         while (lines.TryRead(out var read))
         {
-            // Files that were joined have their marks within.
+            // Concatenated files have a byte-order mark at the start of each part.
             var line = Encoding.UTF8.GetString(read).TrimStart('\uFEFF');
             check(lines, line);
             text.Append(line).Append(lines.End.Length > 0 ? "\n" : "");

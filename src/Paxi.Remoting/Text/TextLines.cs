@@ -9,8 +9,8 @@ namespace Paxi.Actors.Configuration;
 /// may be LF, CR LF or CR. A line that is not valid UTF-8 is read as Windows-1252 and marked as a guess. No byte is
 /// replaced or dropped, so different input gives different lines.
 /// </summary>
-/// <param name="stream">Read once, forward; it stays open.</param>
-/// <param name="longestLine">In bytes of UTF-8.</param>
+/// <param name="stream">The input, which is read once and is not closed.</param>
+/// <param name="longestLine">The maximum length of a line, in bytes of UTF-8.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TextLines(Stream stream, int longestLine)
 {
@@ -23,7 +23,7 @@ public sealed class TextLines(Stream stream, int longestLine)
     private bool _hasBegun;
     private bool _isDrained;
 
-    /// <summary>Of UTF-16 or UTF-32, with room for a piece before and after it; null for the others.</summary>
+    /// <summary>The decoder and its buffers for UTF-16 or UTF-32; null for other encodings.</summary>
     private (Decoder Decoder, byte[] Bytes, char[] Letters)? _wide;
 
     private int _firstUtf8;
@@ -35,12 +35,12 @@ public sealed class TextLines(Stream stream, int longestLine)
     /// <summary>The line ending of that line. It is empty at the end of the text.</summary>
     public string End { get; private set; } = "";
 
-    /// <summary>Whether that line is no UTF-8, and was taken for Windows-1252.</summary>
+    /// <summary>Whether the last line was not valid UTF-8, and was read as Windows-1252.</summary>
     public bool IsGuess { get; private set; }
 
     /// <summary>Reads the next line as UTF-8, without its line break. It is valid until the next call.</summary>
     /// <returns>False at the end of the text.</returns>
-    /// <exception cref="TextException">It is no text, is damaged, or has a line that is too long.</exception>
+    /// <exception cref="TextException">The input is binary or damaged, or a line is too long.</exception>
     public bool TryRead(out ReadOnlySpan<byte> line)
     {
         if (!_hasBegun)
@@ -99,7 +99,7 @@ public sealed class TextLines(Stream stream, int longestLine)
         return Encoding.UTF8.GetBytes(CodePagesEncodingProvider.Instance.GetEncoding(1252)!.GetString(line));
     }
 
-    /// <summary>The length of the next line, which is in the buffer then with all of its end.</summary>
+    /// <summary>Buffers the next line with its complete line break, and returns the line's length.</summary>
     private int FindEnd()
     {
         for (var length = 0; ; Fill())
@@ -112,7 +112,7 @@ public sealed class TextLines(Stream stream, int longestLine)
                 throw new TextException(Number + 1, $"longer than {longestLine} bytes");
             }
 
-            // Behind a CR may come an LF.
+            // A CR at the end of the buffer may still be followed by an LF.
             if (_isDrained || (found >= 0 && (length + 1 < held || _buffer[_start + length] == '\n')))
             {
                 return length;
@@ -152,7 +152,7 @@ public sealed class TextLines(Stream stream, int longestLine)
 
     private void Fill()
     {
-        // A piece of UTF-16 is at most half as long again in UTF-8.
+        // UTF-16 text grows by at most 50% when it is converted to UTF-8.
         if (_buffer.Length - _end < 2 * Piece)
         {
             var held = _end - _start;

@@ -5,19 +5,19 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Remoting;
 
-// What a frame of Akka.Remote holds, in Protocol Buffers, as far as the transport looks into it:
+// The Protocol Buffers fields of an Akka.Remote frame that the transport reads or writes:
 //
 //   frame       := 1 container | 2 instruction
 //   instruction := 1 command, 2 handshake { 1 origin { 1 system, 2 host, 3 port, 4 protocol }, 2 uid, 3 cookie }
 //   container   := 1 acknowledgement, 2 envelope { 1 recipient { 1 path }, 2 payload, 4 sender { 1 path }, 5 sequence }
 //   payload     := 1 bytes, 2 serializer, 3 manifest
 //
-// Reading throws WireFormatException for bytes that are none of it.
+// Reading throws WireFormatException for malformed bytes.
 
 /// <summary>The commands of Akka's protocol.</summary>
 internal enum AkkaCommand
 {
-    /// <summary>The frame is no instruction.</summary>
+    /// <summary>The frame is not an instruction.</summary>
     None = 0,
     Associate = 1,
     Disassociate = 2,
@@ -25,7 +25,7 @@ internal enum AkkaCommand
     ShuttingDown = 4,
 }
 
-/// <summary>Frames that are instructions.</summary>
+/// <summary>Reads and writes Akka's control frames: handshakes, heartbeats and disconnects.</summary>
 internal static class AkkaInstruction
 {
     public static ByteString Heartbeat { get; } = ToFrame(AkkaCommand.Heartbeat);
@@ -68,7 +68,7 @@ internal static class AkkaInstruction
 /// </param>
 internal readonly record struct AkkaHandshake(Address Origin, ulong Uid, string Cookie)
 {
-    /// <summary>Null when the frame is none.</summary>
+    /// <summary>Returns null if the frame is not a valid handshake.</summary>
     public static AkkaHandshake? Find(ReadOnlyMemory<byte> frame)
     {
         try
@@ -100,7 +100,7 @@ internal readonly record struct AkkaHandshake(Address Origin, ulong Uid, string 
         return AkkaInstruction.ToFrame(AkkaCommand.Associate, handshake.WrittenSpan);
     }
 
-    /// <summary>Without the cookie.</summary>
+    /// <summary>Omits the cookie, which may be a token.</summary>
     public override string ToString() => Origin.ToString();
 
     private static AkkaHandshake Read(ReadOnlyMemory<byte> handshake)
@@ -162,7 +162,7 @@ internal readonly record struct AkkaPayload(ReadOnlyMemory<byte> Bytes, int Seri
 /// <param name="Payload">The message.</param>
 /// <param name="Sender">A path with its address; empty for none.</param>
 /// <param name="Sequence">
-/// <see cref="NoSequence"/>, but for the messages by which Akka watches, deploys and stops actors.
+/// <see cref="NoSequence"/>, except in system messages, which watch, deploy and stop actors.
 /// </param>
 internal readonly record struct AkkaMessage(
     string Recipient, AkkaPayload Payload, string Sender, ulong Sequence = AkkaMessage.NoSequence)
@@ -172,7 +172,7 @@ internal readonly record struct AkkaMessage(
     /// <summary>Whether a frame that Akka wrote is a container and not an instruction, by its first byte.</summary>
     public static bool IsOne(ReadOnlySpan<byte> frame) => frame is [0x0A, ..];
 
-    /// <summary>Null when the frame holds none. An acknowledgement that goes with it is left out.</summary>
+    /// <summary>Reads the frame's message without any acknowledgement; null if it has no message.</summary>
     public static AkkaMessage? Find(ReadOnlyMemory<byte> frame)
     {
         var envelope = ProtoFields.Find(ProtoFields.Find(frame, 1), 2);
@@ -192,7 +192,7 @@ internal readonly record struct AkkaMessage(
         return envelope.IsEmpty ? null : read;
     }
 
-    /// <summary>What follows the address; empty when that is no path with one.</summary>
+    /// <summary>Strips the address from a full actor path. Returns an empty string for any other text.</summary>
     public static string PathOf(string whole) =>
         whole.IndexOf('@', StringComparison.Ordinal) is >= 0 and var host
         && whole.IndexOf('/', host) is >= 0 and var path

@@ -207,7 +207,7 @@ public sealed class AkkaTransport : ITransport, IClientTransport
 
         public QuarantineBackoff.Gate Gate { get; } = QuarantineBackoff.GateOf(system, address);
 
-        /// <summary>Of the last envelope that went there; null before the first.</summary>
+        /// <summary>The byte counter of the last envelope sent to this peer; null before the first.</summary>
         public LinkBytes? Link { get; set; }
 
         public IActorRef Links => _finder.Links;

@@ -20,7 +20,7 @@ namespace Paxi.Actors.Security;
 /// The allowlist of client messages, with the permission that each needs. Nothing else is deserialized.
 /// <code>
 /// a command that the replica's state machine calls read-only   read
-/// another command, whose result may tell what was there        read and write
+/// another command, whose result may reveal an old value        read and write
 /// a change of the retention, a bump of the revision            read, write and members
 /// a command of a user who is limited to some keys              see CommandAccess
 /// traces, Identify, the epoch, the shared configuration        any permission
@@ -40,7 +40,7 @@ internal sealed partial class ClientFilter(
 {
     private const string UnknownToken = "the token matches no user in paxi.access.users";
 
-    // Akka's numbers of its serializers.
+    // The IDs of Akka's built-in serializers.
     private const int ByteArrays = 4;
     private const int Selections = 6;
     private const int Miscellaneous = 16;
@@ -48,7 +48,7 @@ internal sealed partial class ClientFilter(
 
     private const int MaxPathLength = 512;
 
-    /// <summary>Read now: the connection disposes of its certificate.</summary>
+    /// <summary>The subject is copied now, because the connection disposes of its certificate.</summary>
     private readonly string? _shown = shown?.Subject;
     private readonly CommandFilter _commands = new(access, caller);
 
@@ -104,7 +104,7 @@ internal sealed partial class ClientFilter(
             + $"which no client sends{(Rights.HasFlag(Rights.Replicate) ? "" : $"; {Refusal(Rights.Replicate)}")}",
         "rights");
 
-    /// <summary>A selection by names is the same as a message to the path of those names.</summary>
+    /// <summary>Converts an actor selection into a direct message to the selected path.</summary>
     private static (string Path, AkkaPayload Payload) Unwrap(AkkaMessage message)
     {
         var path = AkkaMessage.PathOf(message.Recipient);
@@ -143,7 +143,7 @@ internal sealed partial class ClientFilter(
         return identify with { Bytes = writer.WrittenMemory };
     }
 
-    /// <summary>Paxi's actors, and none of an application.</summary>
+    /// <summary>Matches the paths of Paxi's actors, and none of an application's.</summary>
     [GeneratedRegex(@"^/user(/paxi)?/(links|replica|roster)(#-?[0-9]{1,19})?\z", RegexOptions.CultureInvariant)]
     private static partial Regex Recipient();
 

@@ -46,11 +46,11 @@ internal sealed class ClusterGate(
     private bool _hasHandshake;
     private volatile bool _hasCarriedEnvelope;
 
-    /// <summary>What each end said last; null before its handshake, and for a peer that says nothing.</summary>
+    /// <summary>The last info sent and received; null before the handshake, or if the peer sends none.</summary>
     private PeerInfo? _sent;
     private PeerInfo? _received;
 
-    /// <summary>The choice of a client's ID that this connection has started, and the information behind it.</summary>
+    /// <summary>The peer info for which this client is choosing a cluster ID (<see cref="ClusterPin"/>).</summary>
     private PeerInfo? _choosingFor;
     private Requests _choice = Requests.Pass;
 
@@ -300,7 +300,7 @@ internal sealed class ClusterGate(
                 return frame;
             }
 
-            // Also while this replica has no ID: it may have one by the time the message is delivered.
+            // Envelopes are marked even while this replica has no ID, because it may get one before their delivery.
             return message.Payload switch
             {
                 { Serializer: PaxiSerializer.FixedIdentifier, Manifest: PaxiSerializer.EnvelopeManifest } =>
@@ -392,7 +392,7 @@ internal sealed class ClusterGate(
 
         if (IsExclusive)
         {
-            // An orderly end, of which Akka logs nothing on either side.
+            // Akka logs nothing on either side for an orderly shutdown.
             _connection.WriteUnchecked(AkkaInstruction.ShuttingDown);
             _connection.Close(DisassociateInfo.Shutdown);
             return;

@@ -12,7 +12,7 @@ namespace Paxi.Actors.Remoting;
 /// </summary>
 internal sealed class ClusterIds : IExtension
 {
-    /// <summary>In the transport's section, only on a node: the cluster ID that it starts with, or 0.</summary>
+    /// <summary>The transport setting with a node's initial cluster ID, or 0. Other systems lack it.</summary>
     public const string NodeKey = "paxi-node-cluster";
 
     private readonly ConcurrentDictionary<ClusterGate, byte> _gates = new();
@@ -45,7 +45,7 @@ internal sealed class ClusterIds : IExtension
     /// <summary>Returns null in a system with another transport.</summary>
     public static ClusterIds? Find(ActorSystem system) => system.HasExtension<ClusterIds>() ? Of(system) : null;
 
-    /// <summary>The same for the same addresses in any order.</summary>
+    /// <summary>Hashes a set of addresses, regardless of their order.</summary>
     public static ulong HashOf(IEnumerable<Address> addresses)
     {
         var names = string.Join(' ', addresses.Select(PeerInfo.NameOf).Order(StringComparer.Ordinal));
@@ -69,7 +69,7 @@ internal sealed class ClusterIds : IExtension
         }
     }
 
-    /// <param name="addresses">Of all replicas in the configuration of the system's replica.</param>
+    /// <param name="addresses">The addresses of all replicas in the local replica's configuration.</param>
     public void SetOwnAddresses(IEnumerable<Address> addresses)
     {
         Volatile.Write(ref _ownAddresses, HashOf(addresses));

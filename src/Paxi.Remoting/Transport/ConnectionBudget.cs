@@ -13,7 +13,7 @@ internal sealed class ConnectionBudget : Setup
     /// <summary>The runtime keeps each loaded assembly open, and needs a few descriptors to start a thread.</summary>
     private const int RuntimeReserve = 512;
 
-    /// <summary>For the journal, the listeners, and two connections to each of 64 voters.</summary>
+    /// <summary>The descriptors for the journal, the listeners, and two connections to each of 64 voters.</summary>
     private const int ReplicaReserve = 256;
 
     /// <summary>A small cluster uses only part of the reserve, so it still serves under a lower limit.</summary>

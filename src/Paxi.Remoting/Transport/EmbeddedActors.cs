@@ -9,7 +9,7 @@ namespace Paxi.Actors.Hosting;
 /// </summary>
 internal sealed class EmbeddedActors(ActorSystem system)
 {
-    /// <summary>Under <c>/user</c>.</summary>
+    /// <summary>The name of the parent actor under <c>/user</c>.</summary>
     public const string Name = "paxi";
 
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(60);
@@ -26,7 +26,7 @@ internal sealed class EmbeddedActors(ActorSystem system)
         : system.ActorOf(props, topName);
 
     /// <summary>
-    /// For replicas and clients that look at <c>/user/links</c> and <c>/user/replica</c>, where those are free.
+    /// Starts forwarders for peers that use <c>/user/links</c> and <c>/user/replica</c>, if those names are free.
     /// </summary>
     public void Forward(params IActorRef[] targets)
     {
@@ -76,7 +76,7 @@ internal sealed class EmbeddedActors(ActorSystem system)
             }
             catch (AkkaException fault)
             {
-                // Thrown here it would restart this actor, and so stop its children.
+                // Throwing here would restart this actor and stop its children.
                 Sender.Tell(new Status.Failure(fault));
             }
         });

@@ -26,7 +26,7 @@ public static class Exposure
         ArgumentNullException.ThrowIfNull(settings);
         ArgumentNullException.ThrowIfNull(akka);
         var bound = akka.IsEmpty ? null : akka.GetString(BindKey) is "" ? "0.0.0.0" : akka.GetString(BindKey);
-        // Where a container maps it, the port of the address is not the one that is open here.
+        // A container may map the announced port to a different local one.
         int? inner = !akka.IsEmpty && ushort.TryParse(akka.GetString(PortKey), out var number) && number > 0
             ? number
             : null;
@@ -64,7 +64,7 @@ public static class Exposure
         }
     }
 
-    /// <summary>No name is looked up: that would wait for a network.</summary>
+    /// <summary>Does not resolve names, because that could block on the network.</summary>
     private static bool IsLoopback(string host) =>
         host.Equals("localhost", StringComparison.OrdinalIgnoreCase)
         || (IPAddress.TryParse(host.Trim('[', ']'), out var address) && IPAddress.IsLoopback(address));

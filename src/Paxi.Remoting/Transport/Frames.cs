@@ -7,7 +7,7 @@ namespace Paxi.Actors.Remoting;
 /// <summary>Splits a stream of bytes into frames.</summary>
 internal sealed class FrameReader(int maxFrameBytes)
 {
-    /// <summary>Of a frame's length.</summary>
+    /// <summary>The size of a frame's length prefix.</summary>
     public const int HeaderBytes = sizeof(uint);
 
     private const int UsualBytes = 16 << 10;
@@ -17,7 +17,7 @@ internal sealed class FrameReader(int maxFrameBytes)
     private int _from;
     private int _to;
 
-    /// <summary>Whether the next frame is there as a whole.</summary>
+    /// <summary>Whether the next frame has arrived completely.</summary>
     public bool HasFrame => _to - _from >= HeaderBytes && _to - _from - HeaderBytes >= NextLength;
 
     /// <summary>Whether every received byte belonged to a frame that was taken.</summary>
@@ -30,8 +30,8 @@ internal sealed class FrameReader(int maxFrameBytes)
     private uint NextLength => BinaryPrimitives.ReadUInt32LittleEndian(_buffer.AsSpan(_from));
 
     /// <summary>
-    /// Where the next bytes are to be put; never empty. Only while there is no whole frame. The memory is valid until
-    /// the next call.
+    /// Returns a non-empty buffer for the next read, valid until the next call. The caller must first take all complete
+    /// frames.
     /// </summary>
     /// <param name="endsWithFrame">Whether a large buffer takes no bytes of the following frames.</param>
     public Memory<byte> Room(bool endsWithFrame = false)
@@ -43,7 +43,7 @@ internal sealed class FrameReader(int maxFrameBytes)
         var needed = Math.Clamp(held >= HeaderBytes ? HeaderBytes + (int)NextLength : 0, UsualBytes, earned);
         if (_buffer.Length < needed || (_buffer.Length > UsualBytes && needed == UsualBytes && held < UsualBytes))
         {
-            // Large frames are rare, so the room for one is given back.
+            // The buffer also shrinks again, because large frames are rare.
             var other = FrameArrays.Take(needed);
             _buffer.AsSpan(_from, held).CopyTo(other);
             FrameArrays.Release(_buffer);

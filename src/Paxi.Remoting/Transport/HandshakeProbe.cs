@@ -25,8 +25,8 @@ internal sealed class HandshakeProbe(Address origin, Func<string?, string?> choo
         new PeerInfo(cluster, 0, IsClient: true) { IsProbe = true }
             .AppendTo(new AkkaHandshake(origin, 1, token).ToFrame());
 
-    /// <param name="connection">To the replica, with nothing sent yet.</param>
-    /// <param name="token">What the replica is shown; null for none.</param>
+    /// <param name="connection">A new connection to the replica.</param>
+    /// <param name="token">This process's token; null for none.</param>
     public void Use(SocketConnection connection, string? token) =>
         (_connection, _token) = (connection, chooseToken(token));
 

@@ -237,7 +237,7 @@ internal sealed class InboundAuthenticator(ActorSystem system, TrustPolicy trust
     {
         try
         {
-            // Until the peer's time or bytes are used up.
+            // The loop ends with an exception when the peer exceeds its time or byte limit.
             while (true)
             {
                 if (AkkaMessage.Find(await ReadFrameAsync(stream, end).ConfigureAwait(false)) is { } message

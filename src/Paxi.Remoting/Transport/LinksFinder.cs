@@ -87,7 +87,7 @@ internal sealed class LinksFinder(ExtendedActorSystem system, Address address)
         catch (Exception silence)
             when (silence is AskTimeoutException or OperationCanceledException or SchedulerException)
         {
-            // The peer is away, or this system ends.
+            // The peer is unreachable, or this actor system is terminating.
         }
     }
 }

@@ -2,7 +2,7 @@ using Akka.Event;
 
 namespace Paxi.Actors.Remoting;
 
-/// <summary>Logs a wrong peer once, although it is dialled again and again. Thread-safe.</summary>
+/// <summary>Logs each warning about a peer once, however often the connection is retried. Thread-safe.</summary>
 internal sealed class PeerWarnings(ILoggingAdapter log)
 {
     private const int MaxRemembered = 256;

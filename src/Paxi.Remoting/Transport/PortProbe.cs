@@ -39,5 +39,5 @@ internal static class PortProbe
     }
 }
 
-/// <summary>What became of a connection to that address.</summary>
+/// <summary>The result of a <see cref="PortProbe"/>.</summary>
 internal sealed record Probed(Address Address, bool IsRefused) : INoSerializationVerificationNeeded;

@@ -18,10 +18,10 @@ internal ref struct ProtoFields(ReadOnlyMemory<byte> message)
 
     public int Number { get; private set; }
 
-    /// <summary>Of a number; else 0.</summary>
+    /// <summary>The value of a numeric field; otherwise 0.</summary>
     public ulong Value { get; private set; }
 
-    /// <summary>Of a text, bytes or a message, as a slice; else empty.</summary>
+    /// <summary>The content of a length-delimited field, as a slice; otherwise empty.</summary>
     public ReadOnlyMemory<byte> Bytes { get; private set; }
 
     public readonly string Text => Encoding.UTF8.GetString(Bytes.Span);
@@ -41,7 +41,7 @@ internal ref struct ProtoFields(ReadOnlyMemory<byte> message)
         return default;
     }
 
-    /// <summary>Of a field with so many bytes, whose number is below 16.</summary>
+    /// <summary>The encoded size of a length-delimited field whose number is below 16.</summary>
     public static int SizeOf(int bytes) => 1 + Google.Protobuf.CodedOutputStream.ComputeLengthSize(bytes) + bytes;
 
     /// <summary>Writes the tag and the length of a length-delimited field.</summary>
@@ -72,7 +72,7 @@ internal ref struct ProtoFields(ReadOnlyMemory<byte> message)
         writer.UInt64(value);
     }
 
-    /// <exception cref="WireFormatException">The bytes are no message.</exception>
+    /// <exception cref="WireFormatException">The message is malformed.</exception>
     public bool Next()
     {
         if (_reader.End)

@@ -12,10 +12,10 @@ using Paxi.Remoting.Transport;
 
 namespace Paxi.Actors.Security;
 
-/// <summary>What the transport of an actor system shares with the replica and the clients in it. Thread-safe.</summary>
+/// <summary>The access state and connection errors that a transport shares with its users. Thread-safe.</summary>
 internal sealed class RemoteAccess(ActorSystem system) : IExtension
 {
-    /// <summary>The tag of this port among refusals.</summary>
+    /// <summary>The name of this port in the log and the metric of refusals.</summary>
     public const string Port = Refused.RemotePort;
 
     private static readonly TimeSpan Recent = TimeSpan.FromSeconds(10);
@@ -94,7 +94,7 @@ internal sealed class RemoteAccess(ActorSystem system) : IExtension
         || ((_assignsSessions || session <= SessionThrottle.Ceiling(system.Scheduler.Now))
             && _sessions.GetOrAdd(caller.Name, static _ => new()).Admits(session, system.Scheduler.MonotonicClock));
 
-    /// <param name="fault">Null when there is a connection.</param>
+    /// <param name="fault">Why the attempt failed, or null if it succeeded.</param>
     public void NoteDialled(Address peer, string? fault) => _unreached = fault is not null
         ? new Failure(
             peer,
@@ -102,7 +102,7 @@ internal sealed class RemoteAccess(ActorSystem system) : IExtension
             FormattableString.Invariant($"{peer.Host}:{peer.Port} cannot be reached: {fault}"))
         : _unreached is { } other && other.Peer != peer ? other : null;
 
-    /// <summary>Only where it <see cref="KnowsCommands"/>.</summary>
+    /// <summary>Whether the command only reads. It requires <see cref="KnowsCommands"/>.</summary>
     public bool IsRead(ReadOnlyMemory<byte> command)
     {
         try
@@ -134,8 +134,8 @@ internal sealed class RemoteAccess(ActorSystem system) : IExtension
 
         lock (_gate)
         {
-            // One protocol takes this wrapper off, and the others give it to the machine; the store does nothing with
-            // it.
+            // Dynamo removes the siblings wrapper, and other protocols pass it to the state machine, so both forms must
+            // be reads. The key-value store rejects the wrapper without effect.
             return SiblingsCodec.TrySplit(command, out var context, out var wrapped)
                 ? context is null && !wrapped.IsEmpty && _machine!.IsReadOnly(wrapped.Span)
                     && (_machine is IBuiltInStore || _machine.IsReadOnly(command.Span))

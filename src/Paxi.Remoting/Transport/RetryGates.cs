@@ -32,7 +32,7 @@ internal sealed class RetryGates(ExtendedActorSystem system) : IExtension
         ?? owner.GetType().GetProperty(name, AnyMember)?.GetValue(owner)
         ?? throw new MissingMemberException(owner.GetType().FullName, name);
 
-    /// <summary>The check runs in the mailbox of the actor that owns the gates. A failed one is the last.</summary>
+    /// <summary>Runs a check in the mailbox of the gates' owner, unless an earlier one runs or has failed.</summary>
     private void StartCheck()
     {
         if (_check.IsCompletedSuccessfully

@@ -7,8 +7,7 @@ using Paxi.Remoting.Transport;
 
 namespace Paxi.Actors.Remoting;
 
-/// <content>Reading and writing through TLS. Both go on on the thread on which the socket's operation ends, as without
-/// it.</content>
+/// Reads and writes through TLS. As without TLS, work continues on the thread that completes the socket operation.
 internal sealed partial class SocketConnection
 {
     /// <summary>Null until this side has begun a TLS connection with its first frame.</summary>

@@ -21,7 +21,7 @@ namespace Paxi.Actors.Remoting;
     + "after that the arguments hold nothing but memory.")]
 internal sealed partial class SocketConnection : AssociationHandle
 {
-    /// <summary>A warning, with the peer's host.</summary>
+    /// <summary>The warning about an invalid frame. Its argument is the peer's host.</summary>
     public const string NoFrame =
         "refused what {0} sent to the port of Akka.Remote, because it is not a valid frame; the connection is closed";
 
@@ -69,9 +69,9 @@ internal sealed partial class SocketConnection : AssociationHandle
     private bool _isClosed;
     private IHandleEventListener? _listener;
 
-    /// <param name="socket">Connected; closed with the connection.</param>
-    /// <param name="closed">Called once, at the end.</param>
-    /// <param name="system">Whose roles get what comes.</param>
+    /// <param name="socket">A connected socket, which this connection owns.</param>
+    /// <param name="closed">Called once, when the connection closes.</param>
+    /// <param name="system">The actor system whose roles receive the messages.</param>
     public SocketConnection(Socket socket, int maxFrameBytes, Address local, Address remote,
         Action<SocketConnection> closed, ActorSystem system, ILoggingAdapter log)
         : base(local, remote)
@@ -88,14 +88,12 @@ internal sealed partial class SocketConnection : AssociationHandle
             TaskScheduler.Default);
     }
 
-    /// <summary>
-    /// Over the socket, with its handshake done; null without TLS. It is disposed of with the connection.
-    /// </summary>
+    /// <summary>The authenticated TLS stream, which this connection owns; null without TLS.</summary>
     public SslStream? Tls { get; init; }
 
     /// <summary>
-    /// Whether a thread of its own reads, so that replies arrive while the application blocks the thread pool. For the
-    /// few connections of a client.
+    /// Whether a dedicated thread reads, so that replies arrive while the application blocks the thread pool. Only
+    /// clients use this, because they have few connections.
     /// </summary>
     public bool ReadsOnOwnThread { get; init; }
 
@@ -136,12 +134,12 @@ internal sealed partial class SocketConnection : AssociationHandle
 
     public bool IsClosed => Volatile.Read(ref _isClosed);
 
-    /// <returns>False when it is closed, or too much waits, or a client is still choosing its cluster.</returns>
+    /// <returns>False if the connection is closed or full, or a client is still choosing its cluster.</returns>
     public override bool Write(ByteString payload) =>
         Cluster is { IsOpen: false } gate ? gate.Write(payload) : WriteUnchecked(payload);
 
     /// <summary>Writes a frame that <see cref="Cluster"/> has let pass.</summary>
-    /// <returns>False when it is closed, or too much waits.</returns>
+    /// <returns>False if the connection is closed or its send buffer is full.</returns>
     public bool WriteUnchecked(ByteString payload)
     {
         LinkBytes.Attach(_unsent);
@@ -270,7 +268,7 @@ internal sealed partial class SocketConnection : AssociationHandle
         }
         catch (Exception gone) when (gone is SocketException or ObjectDisposedException)
         {
-            // The peer was first.
+            // The connection is already closed.
         }
     }
 
@@ -372,7 +370,7 @@ internal sealed partial class SocketConnection : AssociationHandle
         }
     }
 
-    /// <summary>What the last read brought; false at the end.</summary>
+    /// <summary>Processes a completed read. Returns false if the connection has ended.</summary>
     private bool Take()
     {
         if (_receiving.SocketError != SocketError.Success || _receiving.BytesTransferred == 0)
@@ -424,8 +422,8 @@ internal sealed partial class SocketConnection : AssociationHandle
     // Writing.
 
     /// <summary>
-    /// Sends what waits until nothing does, or the kernel has enough. One thread at a time is here, the one that has
-    /// set <see cref="_isSending"/>.
+    /// Sends queued frames until none is left or a write must wait. Only the thread that has set
+    /// <see cref="_isSending"/> may call it.
     /// </summary>
     private void Send()
     {
@@ -476,7 +474,7 @@ internal sealed partial class SocketConnection : AssociationHandle
         return false;
     }
 
-    /// <summary>Under the lock. What a connection still sends at its end leaves room for the next one.</summary>
+    /// <summary>Requires the lock. A closing connection reports 0, so it does not hold up its successor.</summary>
     private void CountUnsent() => _unsent.Value = _isEnding ? 0 : _waiting.Length + _leaving.Length;
 
     private bool IsSent()

@@ -125,7 +125,7 @@ internal sealed class SocketSettings
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or FormatException)
         {
-            // A container may hide it; what the kernel tunes is right under every cap.
+            // A container may hide the limit. Automatic tuning works with any limit.
             return 0;
         }
     }

@@ -129,7 +129,7 @@ public sealed partial class SocketTransport
         }
     }
 
-    /// <summary>A connection keeps the permissions of its handshake, so the peer must reconnect for others.</summary>
+    /// <summary>Closes the connection if the peer's permissions change, since the handshake fixed them.</summary>
     private void CloseWhenChanged(SocketConnection connection, Credential credential, Caller caller)
     {
         if (_trust.Access.IsOn)
@@ -174,7 +174,7 @@ public sealed partial class SocketTransport
     private Task<HandshakeAnswer?> HandshakeAsync(Address replica, bool sendsToken, CancellationToken cancellation) =>
         HandshakeAsync(replica, token => sendsToken ? token : null, cancellation);
 
-    /// <summary>A connection for one handshake, of which Akka hears nothing on this side.</summary>
+    /// <summary>Opens a connection for one handshake, without involving the local Akka.Remote.</summary>
     private async Task<HandshakeAnswer?> HandshakeAsync(
         Address replica, Func<string?, string?> chooseToken, CancellationToken cancellation)
     {

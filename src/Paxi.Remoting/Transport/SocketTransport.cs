@@ -137,7 +137,7 @@ public sealed partial class SocketTransport : Transport
         return (_address, ready);
     }
 
-    /// <exception cref="InvalidAssociationException">Nobody answers there.</exception>
+    /// <exception cref="InvalidAssociationException">The peer cannot be reached, or is refused.</exception>
     public override async Task<AssociationHandle> Associate(Address remoteAddress)
     {
         if (remoteAddress.System.StartsWith(AliasedConnection.AliasPrefix, StringComparison.Ordinal))

@@ -29,7 +29,7 @@ internal sealed class TrustPolicy
     private readonly string _ownName;
     private readonly HashSet<(string Host, int? Port)> _listed = [];
 
-    /// <summary>Of a client: the certificates of the replicas that it has dialled.</summary>
+    /// <summary>In a client, the certificate fingerprints of the replicas that it has dialled.</summary>
     private readonly ConcurrentDictionary<(string Host, int? Port), string> _dialled = new();
 
     /// <summary>A client reloads no rules, so it reads this file for each connection to follow a rotation.</summary>

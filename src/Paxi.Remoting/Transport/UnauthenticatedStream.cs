@@ -20,13 +20,13 @@ internal sealed class UnauthenticatedStream(Socket socket) : NetworkStream(socke
 
     public void Admit() => _isAdmitted = true;
 
-    /// <exception cref="IOException">Also when the peer has sent too much.</exception>
+    /// <exception cref="IOException">The read failed, or the peer has exceeded its byte limit.</exception>
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
         _isAdmitted ? base.ReadAsync(buffer, cancellationToken) : ReadCountedAsync(buffer, cancellationToken);
 
     /// <summary>
-    /// For a peer that was dialled and authenticated. It waits in the kernel, because a receive that has to wait may
-    /// be woken through the thread pool.
+    /// A blocking read from a peer that was dialled and authenticated. It waits in the kernel, because a receive that
+    /// has to wait may be woken through the thread pool.
     /// </summary>
     public override int Read(Span<byte> buffer)
     {
