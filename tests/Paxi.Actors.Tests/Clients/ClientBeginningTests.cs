@@ -33,7 +33,7 @@ public sealed class ClientBeginningTests : ClientSpec
     }
 
     [Fact]
-    public void It_has_failed_when_the_client_stops_meanwhile()
+    public void A_command_fails_if_the_client_stops_while_revisions_are_being_enabled()
     {
         StartOpen();
         Send(Write);

@@ -34,7 +34,7 @@ public sealed class ClientRetryTests : ClientSpec
     }
 
     [Fact]
-    public void The_replica_that_answers_for_the_leader_names_whom_to_ask_next()
+    public void The_client_follows_the_leader_hint_in_a_reply()
     {
         StartOpen(leader: Third);
         Send(new Get("k"));
@@ -50,7 +50,7 @@ public sealed class ClientRetryTests : ClientSpec
     }
 
     [Fact]
-    public void Whoever_answers_a_read_from_any_replica_does_not_become_the_leader()
+    public void The_client_ignores_the_leader_hint_of_a_stale_read()
     {
         Start();
         Send(new Get("k") { Mode = ReadMode.Any });
@@ -114,7 +114,7 @@ public sealed class ClientRetryTests : ClientSpec
     }
 
     [Fact]
-    public void A_replica_that_answers_others_stays_the_one_to_ask()
+    public void One_lost_command_does_not_move_the_client_from_a_responsive_replica()
     {
         StartOpen();
         Send(new Get("lost"));

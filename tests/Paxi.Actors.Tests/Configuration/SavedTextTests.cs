@@ -68,7 +68,7 @@ public sealed class SavedTextTests
     [InlineData("504B030414", "line 1: it is a workbook or an archive")]
     [InlineData("1F8B0800", "line 1: it is compressed")]
     [InlineData("7F454C460200", "line 1: it contains zero bytes")]
-    public void What_is_in_doubt_is_named(string hex, string message) =>
+    public void An_ambiguous_encoding_is_reported(string hex, string message) =>
         Assert.StartsWith(message, Assert.Throws<TextException>(() => TextFile.Decode(Convert.FromHexString(hex))).Message, StringComparison.Ordinal);
 
     [Fact]

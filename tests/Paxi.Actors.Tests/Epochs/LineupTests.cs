@@ -150,7 +150,7 @@ public sealed class LineupTests
     }
 
     [Fact]
-    public void A_new_voter_takes_part_when_it_votes_and_one_that_leaves_does_not()
+    public void The_chain_gains_an_added_voter_and_loses_a_removed_one()
     {
         using var cluster = Cluster(10, voters: 3);
         cluster.Add(Id(4));
@@ -238,7 +238,7 @@ public sealed class LineupTests
     }
 
     [Fact]
-    public void A_second_copy_lasts_until_a_voter_goes()
+    public void The_second_copy_flag_is_cleared_when_a_voter_is_removed()
     {
         var epoch = new Epoch(7, s_five[..4]) { Lineup = new Lineup(s_five[..2], 1).WithSecondCopy() };
         Assert.True(epoch.ToJoint(s_five).ToFinal().Lineup!.HasSecondCopy);

@@ -82,7 +82,7 @@ public sealed class JournalActorSpec : SimulationSpec
 
     /// <summary>Commits that end inside their call nest nowhere.</summary>
     [Fact]
-    public void A_store_that_ends_inside_the_call_answers_all_in_order()
+    public void Commits_that_complete_synchronously_are_answered_in_order()
     {
         _store.EndsInside = true;
         string[] names = [.. Enumerable.Range(0, 20_000).Select(number => number.ToString(CultureInfo.InvariantCulture))];

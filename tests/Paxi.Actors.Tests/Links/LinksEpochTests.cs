@@ -98,7 +98,7 @@ public sealed class LinksEpochTests() : Akka.TestKit.Xunit2.TestKit(Reference.Wh
 
     /// <summary>Fingerprints are compared only within one epoch, and two clusters may be in different ones.</summary>
     [Fact]
-    public void Of_another_cluster_only_the_identity_is_heard()
+    public void Only_identity_messages_of_another_cluster_are_delivered()
     {
         var (gateway, epochs) = (CreateTestProbe(), CreateTestProbe());
         var registry = new WireRegistry();
@@ -147,7 +147,7 @@ public sealed class LinksEpochTests() : Akka.TestKit.Xunit2.TestKit(Reference.Wh
     }
 
     [Fact]
-    public void What_waited_is_dropped_with_the_roles_and_beyond_the_bound()
+    public void Held_requests_are_dropped_when_the_roles_detach_or_the_buffer_is_full()
     {
         var next = CreateTestProbe();
         var links = Links(new WireRegistry());

@@ -51,7 +51,7 @@ public sealed class InlineExecutionTests
     }
 
     [Fact]
-    public void A_turn_has_an_end_and_the_pool_does_the_rest()
+    public void Work_beyond_the_inline_limit_runs_on_the_thread_pool()
     {
         const int pieces = InlineExecution.MaxItems + 50;
         var threads = new ConcurrentQueue<(int Thread, bool IsPool)>();

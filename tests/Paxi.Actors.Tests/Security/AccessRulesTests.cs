@@ -113,7 +113,7 @@ public sealed class AccessRulesTests : IDisposable
     [InlineData("users { a { token = S, may = [] }\n b { token = S, may = [] } }", "a and b have the same token")]
     [InlineData("token = \"S S\"", "does not contain a valid token")]
     [InlineData("token-file = S", "does not name an existing file")]
-    public void What_is_wrong_is_said_without_the_token(string access, string said)
+    public void An_error_message_never_contains_the_token(string access, string said)
     {
         var message = Assert.Throws<ConfigurationException>(() => Read(access.Replace("S", Secret, StringComparison.Ordinal))).Message;
 

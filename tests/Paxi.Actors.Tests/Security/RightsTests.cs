@@ -178,7 +178,7 @@ public sealed class RightsTests(RuledReplica replica) : IClassFixture<RuledRepli
     [Theory]
     [InlineData(ReadMode.Log)]
     [InlineData(ReadMode.Any)]
-    public async Task A_write_that_calls_itself_a_read_is_a_write(ReadMode mode)
+    public async Task A_write_marked_as_read_only_still_needs_the_write_permission(ReadMode mode)
     {
         await using var client = Node.Connect(Authority.Issue("reader"));
         var (write, read) = (Body(new Set("claimed", new byte[1])), Body(new GetSiblings("k")));

@@ -123,7 +123,7 @@ public sealed class TlsTests : IDisposable
     [Theory]
     [InlineData("")]
     [InlineData(SecureNode.Akkas)]
-    public async Task Who_dials_checks_the_host(string transport)
+    public async Task An_outbound_connection_checks_the_host_name_in_the_certificate(string transport)
     {
         await using var elsewhere = new SecureNode(_authority.Issue("elsewhere", host: "127.0.0.9"));
         await using var node = new SecureNode(_authority.Issue("a"), transport);

@@ -49,7 +49,7 @@ public sealed class LoadLoopTests
     }
 
     [Fact]
-    public async Task What_runs_beside_the_window_is_cancelled_with_it_and_its_fault_ends_the_load()
+    public async Task A_background_task_is_cancelled_with_the_measurement_and_its_failure_ends_the_load()
     {
         var cancelled = false;
         await RunAsync(async stop =>

@@ -30,7 +30,7 @@ public sealed class OpenLoopTests
     }
 
     [Fact]
-    public async Task What_cannot_be_started_is_missed_and_the_rest_counts_from_its_intended_start()
+    public async Task Arrivals_without_a_free_client_are_missed_and_latency_counts_from_the_scheduled_start()
     {
         var driver = new HeldDriver();
         var meter = new LoadMeter();

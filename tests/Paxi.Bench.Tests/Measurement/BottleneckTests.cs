@@ -19,7 +19,7 @@ public sealed class BottleneckTests
     };
 
     [Fact]
-    public void A_generator_that_starts_late_is_told()
+    public void A_late_load_generator_is_reported()
     {
         Assert.Null(Bottleneck.Find(Report with { Lateness = new LatencySummary(0, 0, 0, 0.2, 1, 1) }));
         Assert.Contains("started 0.60 ms late", Bottleneck.Find(Report with { Lateness = new LatencySummary(0, 0, 0, 0.6, 1, 1) }), StringComparison.Ordinal);
@@ -37,7 +37,7 @@ public sealed class BottleneckTests
     }
 
     [Fact]
-    public void Arrivals_that_were_missed_are_told()
+    public void Missed_arrivals_are_reported()
     {
         Assert.Null(Bottleneck.FindMissed(Report));
         Assert.Contains("7 arrivals were missed", ReportWriter.Text(Report with { Missed = 7 }, "title"), StringComparison.Ordinal);

@@ -93,7 +93,7 @@ public sealed class ReportPageTests
 
     /// <summary>A run that is cut short has errors in a last part of a second.</summary>
     [Fact]
-    public void What_was_not_done_in_the_last_moment_is_drawn()
+    public void Errors_in_the_last_partial_second_are_drawn()
     {
         SecondSample[] seconds = [new(0, 100, 0, 0, 1, 2), new(1, 100, 0, 0, 1, 2), new(2, 40, 7, 14, 1, 2)];
         var stretches = Downsampling.Join(seconds, 2.4);

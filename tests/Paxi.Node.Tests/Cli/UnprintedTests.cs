@@ -34,7 +34,8 @@ public sealed class UnprintedTests : CommandLineSpec
     [Theory]
     [InlineData(Outcome.Failed, 1)]
     [InlineData(Outcome.Unknown, 3)]
-    public async Task What_was_not_done_keeps_its_status(Outcome outcome, int expected)
+    public async Task An_unsuccessful_command_keeps_its_exit_status_if_the_output_is_unwritable(
+        Outcome outcome, int expected)
     {
         Cluster.Client = _ => new Reply { Outcome = outcome, Error = "so" };
         var (status, error) = await RunAsync(new Broken(new UnauthorizedAccessException("x", new IOException("Bad file descriptor"))), "put 42 x --json");

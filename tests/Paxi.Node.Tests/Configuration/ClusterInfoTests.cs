@@ -89,7 +89,7 @@ public sealed class ClusterInfoTests : ConfigurationFiles
     [Theory]
     [InlineData("${HOME}")]
     [InlineData("\", include \"test.hocon\", data = \"x")]
-    public void A_value_is_a_text_and_no_HOCON(string text) =>
+    public void A_shared_value_is_never_parsed_as_HOCON(string text) =>
         Assert.Equal(text, With("partition", text).ForClient("there").Section.GetString("partition"));
 
     [Fact]
@@ -116,7 +116,7 @@ public sealed class ClusterInfoTests : ConfigurationFiles
     }
 
     [Fact]
-    public void The_members_are_those_of_now()
+    public void The_cluster_description_lists_the_current_members()
     {
         var roster = RosterOf("");
         roster.See(new MembershipView([Member("2.1", 1, false), Member("2.2", 2, true), Member("2.3", 3, false)]));

@@ -43,7 +43,7 @@ public sealed class SecrecyTests : CommandLineSpec
     }
 
     [Fact]
-    public void Where_remoting_binds_counts_and_not_what_it_is_called()
+    public void The_exposure_warning_uses_the_bind_address_instead_of_the_announced_one()
     {
         var settings = Load("akka.remote.dot-netty.tcp.hostname = \"0.0.0.0\"");
 

@@ -31,7 +31,7 @@ public sealed class NodeLogTests : IDisposable
     }
 
     [Fact]
-    public void A_start_that_somebody_ends_has_not_failed()
+    public void A_cancelled_start_is_not_logged_as_an_error()
     {
         var logger = _log.CreateLogger("Microsoft.Extensions.Hosting.Internal.Host");
         foreach (var fault in new Exception[] { new TaskCanceledException(), new InvalidOperationException("so") })
@@ -50,7 +50,7 @@ public sealed class NodeLogTests : IDisposable
     }
 
     [Fact]
-    public void Several_that_it_misses_are_a_line_each() => Assert.Equal(
+    public void Each_unreachable_peer_gets_its_own_line() => Assert.Equal(
         [Unreachable, "1.1 akka.tcp://paxi@127.0.0.1:4213 cannot be reached; retrying"],
         Errors($"Cluster Node [x] - Marking node(s) as UNREACHABLE [Member(address = {Peer}, Uid=1 status = Up), Member(address = akka.tcp://paxi@127.0.0.1:4213, Uid=2 status = Up)]. Node roles [x]"));
 
@@ -78,7 +78,7 @@ public sealed class NodeLogTests : IDisposable
     [InlineData("Socket read operation aborted. Connection is about to be closed. Channel [[::ffff:127.0.0.1]:4211->[::ffff:127.0.0.1]:50000](Id=3)")]
     [InlineData("Cluster Node [x] - Marking exiting node(s) as UNREACHABLE [Member(address = akka.tcp://paxi@127.0.0.1:4212, Uid=1)]. This is expected and they will be removed.")]
     [InlineData("Coordinated shutdown phase [cluster-exiting] timed out after 00:00:02")]
-    public void What_is_in_order_is_not_told(string line) => Assert.Empty(Errors(line));
+    public void Harmless_warnings_are_not_logged(string line) => Assert.Empty(Errors(line));
 
     [Theory]
     [InlineData("[WARNING][Thread 0010][akka.tcp://paxi@[fd78::1]:4212/system/cluster] something [new]", "warning: something [new]")]
@@ -96,5 +96,6 @@ public sealed class NodeLogTests : IDisposable
     public void Its_own_id_is_said_once() => Assert.Equal(["1.1 warning: has lost it"], Errors($"{Heading}1.1 has lost it"));
 
     [Fact]
-    public void Anything_else_is_told_as_it_is() => Assert.Equal(["1.1 warning: something new"], Errors($"{Heading}something new"));
+    public void Other_warnings_are_logged_unchanged() =>
+        Assert.Equal(["1.1 warning: something new"], Errors($"{Heading}something new"));
 }

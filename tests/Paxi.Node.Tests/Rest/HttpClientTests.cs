@@ -57,7 +57,7 @@ public sealed class HttpClientTests(RestFixture server) : IClassFixture<RestFixt
     }
 
     [Fact]
-    public async Task A_read_without_an_answer_has_no_effect_to_be_unsure_of() =>
+    public async Task An_unanswered_read_is_not_reported_as_an_unknown_outcome() =>
         Assert.Equal("not answered: no answer in 10 s\n", (await server.SendAsync("GET", "/unknown")).Body);
 
     [Fact]

@@ -130,7 +130,8 @@ public sealed class HttpsTests(RestFixture server) : CommandLineSpec, IClassFixt
     [InlineData("", "ca", 1, "anonymous lacks the permission read")]
     [InlineData("https://", "other-ca", 2, "TLS: its certificate CN=server was not issued by a CA in")]
     [InlineData("https://", null, 2, "add --authority")]
-    public async Task At_says_what_is_missing(string scheme, string? authority, int status, string part)
+    public async Task The_at_option_reports_missing_TLS_settings(
+        string scheme, string? authority, int status, string part)
     {
         var ran = await RunAsync(["get", "k", "--at", scheme + _place, .. authority is null ? [] : new[] { "--authority", PathOf(authority) }]);
 

@@ -259,7 +259,7 @@ public sealed class DotnetEtcdTests(EtcdCluster cluster) : IDisposable
     }
 
     [Fact]
-    public async Task A_lock_waits_for_its_holder_and_who_gives_up_leaves_the_queue()
+    public async Task A_lock_waits_for_its_holder_and_a_cancelled_waiter_leaves_the_queue()
     {
         var held = await _client.LockAsync(new LockRequest { Name = Bytes("door"), Lease = await GrantAsync() });
         using var impatience = new CancellationTokenSource();

@@ -35,7 +35,7 @@ public sealed class RegistersTests() : RoleSpec(AbdProtocol.Registers, "retransm
     }
 
     [Fact]
-    public void What_is_of_an_earlier_generation_than_the_last_is_refused_also_after_a_restart()
+    public void A_write_from_an_outdated_generation_is_refused_even_after_a_restart()
     {
         Receive(new Ask(Second, 1, Generation: 5, []));
         Assert.Empty(Sent<Answer>());

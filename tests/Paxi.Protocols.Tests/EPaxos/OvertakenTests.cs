@@ -14,7 +14,8 @@ public sealed class OvertakenTests
     private static readonly Frontier Covered = Frontier.Empty.With(Own);
 
     [Fact]
-    public void Its_place_in_the_pipeline_is_free_again() => Assert.False(Overtaken().Parts.Coordinator.IsAsked(Own));
+    public void An_overtaken_instance_frees_its_place_in_the_pipeline() =>
+        Assert.False(Overtaken().Parts.Coordinator.IsAsked(Own));
 
     [Fact]
     public void A_late_vote_leaves_nothing_in_the_journal_below_the_cut()

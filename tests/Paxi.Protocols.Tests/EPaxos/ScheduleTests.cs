@@ -27,11 +27,12 @@ public sealed class ScheduleTests
     }
 
     [Fact]
-    public void Rivals_must_be_waited_for() =>
+    public void A_recovery_that_ignores_conflicting_instances_is_caught() =>
         Assert.Contains("neither depends", FirstFault(5, 20_000, static message => message is Validated answer ? answer with { Rivals = [] } : message));
 
     [Fact]
-    public void A_cut_must_wait_for_what_the_majority_has_seen() => Assert.Contains("instances agree",
+    public void A_compaction_that_ignores_the_instances_seen_by_the_majority_is_caught() =>
+        Assert.Contains("instances agree",
         FirstFault(3, 20_000, static message => message is Checkpointed answer ? answer with { Seen = Frontier.Empty } : message));
 
     private static string? FirstFault(int replicas, int count, Func<IWireMessage, IWireMessage> onTheWay) => Enumerable.Range(1, count)

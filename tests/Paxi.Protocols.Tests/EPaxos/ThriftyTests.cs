@@ -22,7 +22,7 @@ public sealed class ThriftyTests
     }
 
     [Fact]
-    public void It_asks_those_two_and_the_others_get_the_batch_with_the_commit()
+    public void Only_a_fast_quorum_is_asked_and_the_others_get_the_batch_with_the_commit()
     {
         Assert.Equal("1.3 1.4", Propose());
         Answer(2, 2, 3);

@@ -104,7 +104,7 @@ public sealed class VoterTests : RoleSpec
     }
 
     [Fact]
-    public void What_one_knows_to_be_decided_outweighs_the_votes_of_others()
+    public void A_known_decision_takes_precedence_over_other_votes()
     {
         var votes = Reported([s_y, s_y]);
         votes.Add(PromiseOf(s_x) with { Decided = 1 });

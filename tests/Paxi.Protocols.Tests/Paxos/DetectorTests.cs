@@ -74,7 +74,7 @@ public sealed class DetectorTests() : RoleSpec(KernelRoles.Detector)
 
     /// <summary>Two that answer in turns agree together, unless one of them has heard the leader meanwhile.</summary>
     [Fact]
-    public void What_a_member_said_last_counts()
+    public void The_latest_poll_answer_of_a_member_counts()
     {
         Tell(new Watch(IsNew: true));
         Advance(60);
@@ -153,7 +153,7 @@ public sealed class DetectorTests() : RoleSpec(KernelRoles.Detector)
     }
 
     [Fact]
-    public void A_candidate_agrees_to_nobody_else()
+    public void A_candidate_rejects_the_polls_of_other_replicas()
     {
         Tell(new Watch(IsNew: true));
         Tell(Campaign.Instance);

@@ -10,7 +10,7 @@ namespace Paxi.Protocols.Tests.Paxos;
 public sealed class PaceTests() : LeaderSpec("batch.pipeline = 4, batch.pace = 20ms, batch.max-commands = 3")
 {
     [Fact]
-    public void A_lone_request_goes_at_once_and_the_next_waits_for_company()
+    public void The_first_request_is_proposed_at_once_and_later_ones_are_batched()
     {
         Win();
         Propose("a", 1);

@@ -105,7 +105,7 @@ public sealed class LeaderTests() : LeaderSpec("batch.pipeline = 2, batch.max-co
     }
 
     [Fact]
-    public void What_waits_while_the_pipeline_is_full_goes_together()
+    public void Requests_that_wait_for_a_full_pipeline_are_batched()
     {
         Win();
         foreach (var (content, session) in new[] { ("a", 1UL), ("b", 2UL), ("c", 3UL), ("d", 4UL) })

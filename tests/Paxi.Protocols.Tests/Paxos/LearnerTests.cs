@@ -56,7 +56,7 @@ public sealed class LearnerTests()
     /// decided, it proposes them for ever.
     /// </summary>
     [Fact]
-    public void The_leader_is_told_when_an_acceptor_has_cut_off_what_is_executed_here()
+    public void The_leader_learns_the_executed_slot_when_a_peer_has_compacted_up_to_it()
     {
         Learn(1);
         Learn(2);
@@ -108,7 +108,7 @@ public sealed class LearnerTests()
 
     /// <summary>Over a link that is longer than the wait all answers come when another replica has been asked already.</summary>
     [Fact]
-    public void One_that_says_late_that_it_has_cut_off_the_log_is_asked_for_its_snapshot()
+    public void A_peer_that_reports_a_compacted_log_late_is_asked_for_its_snapshot()
     {
         Tell(new CommitSeen(9, Second));
         Advance(150);
@@ -215,7 +215,7 @@ public sealed class LearnerTests()
 
     /// <summary>Until the snapshot has what the log lacks, nothing is executed that the log could not follow.</summary>
     [Fact]
-    public void What_the_log_lacks_is_put_into_a_snapshot()
+    public void Executed_slots_that_the_log_lacks_are_saved_in_a_snapshot()
     {
         Learn(1);
         Learn(2, isOwn: true);
@@ -259,7 +259,7 @@ public sealed class LearnerTests()
 
     /// <summary>The same slot may be decided by two leaders, and the clients of the second wait for it.</summary>
     [Fact]
-    public void What_is_executed_already_is_answered_by_its_session()
+    public void An_already_executed_command_is_answered_from_its_session()
     {
         Learn(1);
         Assert.Empty(Answers());

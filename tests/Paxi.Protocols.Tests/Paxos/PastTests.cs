@@ -89,7 +89,7 @@ public sealed class PastTests : IDisposable
     }
 
     [Fact]
-    public void Two_new_replicas_found_nothing_beside_one_that_has_a_past()
+    public void Two_empty_replicas_do_not_bootstrap_while_the_third_has_data()
     {
         _cluster.Start();
         Put("k", "v");

@@ -16,7 +16,8 @@ public sealed class SnapshotDueTests
     [InlineData(2000, true, 500)]
     [InlineData(100, false, 64)]
     [InlineData(2000, false, 500)]
-    public void The_log_is_the_longer_the_more_a_snapshot_costs(long snapshotMebibytes, bool isOnDisk, int logMebibytes)
+    public void A_more_expensive_snapshot_is_due_after_a_longer_log(
+        long snapshotMebibytes, bool isOnDisk, int logMebibytes)
     {
         var options = LogOptions.Create(Reference.Whole.GetConfig("paxi"), new LogRoles(Keeper: "keeper"));
         var due = new SnapshotDue(options, 0, 3, isOnDisk);

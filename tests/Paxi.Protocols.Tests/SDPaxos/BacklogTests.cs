@@ -8,7 +8,7 @@ public sealed class BacklogTests
     [Theory]
     [InlineData(1, 4096)]
     [InlineData(1 << 20, 16)]
-    public void A_full_one_makes_room_for_what_is_needed_first(int bytes, int room)
+    public void A_full_backlog_evicts_its_last_item_for_an_earlier_one(int bytes, int room)
     {
         var backlog = new Backlog<string>();
         for (var number = 2; number < 2 * room; number++)

@@ -59,7 +59,7 @@ public sealed class AcceptorRoomTests() : RoleSpec("acceptor", "snapshot.every-b
 
     /// <summary>What is missing in the middle is let in: until it is decided, nothing above it can be.</summary>
     [Fact]
-    public void Without_room_there_are_no_votes_but_where_others_wait_for_them()
+    public void A_full_acceptor_votes_only_in_slots_that_other_votes_wait_for()
     {
         for (var slot = 2; slot <= 32; slot++)
         {

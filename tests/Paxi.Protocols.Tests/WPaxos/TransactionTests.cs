@@ -168,7 +168,7 @@ public sealed class TransactionTests() : OwnersSpec("retransmit-interval = 50ms,
 
     /// <summary>Else a later phase 1 might find what follows and not the end, and fill its slot with nothing: m2paxos, seed 1909.</summary>
     [Fact]
-    public void An_end_that_phase_1_finds_is_decided_before_anything_follows()
+    public void An_abandonment_found_in_phase_1_is_decided_before_the_next_command()
     {
         Execute(Key("y"), 1, Share(ShareKind.Hold));
         Propose("y=1");

@@ -39,13 +39,13 @@ public sealed class ObjectLogDrawTests
     [Theory]
     [InlineData("paxos")]
     [InlineData("vpaxos")]
-    public void Other_protocols_get_none_of_it(string algorithm) => Assert.All(
+    public void Other_protocols_get_no_plans_meant_for_per_object_logs(string algorithm) => Assert.All(
         Plans(algorithm, new RunOptions()),
         static plan => Assert.True(
             plan is { Focus: RunFocus.None or RunFocus.LargeValues, ZoneSizes.IsEmpty: true, Lasting: null }));
 
     [Fact]
-    public void What_is_given_is_not_drawn() => Assert.All(
+    public void Explicit_options_are_not_randomized() => Assert.All(
         Plans("wpaxos", new RunOptions { ZoneSizes = [3, 1, 2], Settings = "grid.fz = 1" }),
         static plan => Assert.Equal((1, false, true), (Settings(plan).GetInt("grid.fz"), Settings(plan).GetBoolean("grid.rows"), plan.ZoneSizes.IsEmpty)));
 

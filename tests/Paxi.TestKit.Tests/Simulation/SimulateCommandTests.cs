@@ -118,7 +118,7 @@ public sealed class SimulateCommandTests
     }
 
     [Fact]
-    public void What_was_stopped_is_undecided()
+    public void A_cancelled_simulation_is_undecided()
     {
         using var stop = new CancellationTokenSource();
         stop.Cancel();
