@@ -1,24 +1,22 @@
 namespace Paxi.TestKit.Linearizability;
 
 /// <summary>
-/// Decides the partitions in which every observed value has exactly one writer, and which only read and write
-/// blindly, in O(n log n) time. A write and the reads of its value form a cluster, and a linearization is an order of
-/// the clusters. With f the earliest end and s the latest start in a cluster, cluster i must come before cluster j if
-/// f(i) &lt; s(j); a linearization exists if and only if no read ends before its write starts and no two clusters must
-/// each come before the other. Source: P. Gibbons, E. Korach, "Testing Shared Memories", SIAM J. Comput. 26(4), 1997,
-/// section 4; the wording as zones is W. Golab, X. Li, M. Shah, "Analyzing Consistency Properties for Fun and
-/// Profit", PODC 2011, section 3. Two pairs suffice since in any longer cycle every cluster ends earliest before the
-/// latest start of all, hence precedes that cluster, which itself precedes its successor in the cycle.
+/// Decides the partitions in which every observed value has exactly one writer, and which only read and write blindly,
+/// in O(n log n) time. A write and the reads of its value form a cluster, and a linearization is an order of the
+/// clusters. With f the earliest end and s the latest start in a cluster, cluster i must come before cluster j if f(i)
+/// &lt; s(j); a linearization exists if and only if no read ends before its write starts and no two clusters must each
+/// come before the other. Source: P. Gibbons, E. Korach, "Testing Shared Memories", SIAM J. Comput. 26(4), 1997,
+/// section 4; the term zone, for the interval between f and s, is from W. Golab, X. Li, M. Shah, "Analyzing Consistency
+/// Properties for Fun and Profit", PODC 2011, section 3. Pairs suffice: in a longer cycle, every cluster precedes the
+/// one with the greatest s, including that one's successor.
 /// </summary>
 internal static class ZoneCheck
 {
     private const int None = -1;
 
-    /// <summary>The answer, if the partition is of the kind.</summary>
+    /// <summary>Decides whether the partition is linearizable, if this method applies to it.</summary>
     /// <param name="problem">The partition.</param>
-    /// <param name="conflict">
-    /// For a no: the operations of the clusters that contradict each other. They are impossible by themselves.
-    /// </param>
+    /// <param name="conflict">For a violation, the operations of the clusters that contradict each other.</param>
     /// <returns>True or false; null if the partition has another shape.</returns>
     public static bool? Decide(Problem problem, out List<int> conflict)
     {
@@ -42,7 +40,7 @@ internal static class ZoneCheck
 
         if (problem.Count > 0)
         {
-            // Absence is written before everything.
+            // Treat the initial absence as a write before all operations.
             zones[0] = new Zone(0, long.MinValue, long.MinValue);
         }
 
@@ -76,8 +74,8 @@ internal static class ZoneCheck
     private readonly record struct Zone(int Cluster, long FirstEnd, long LastStart);
 
     /// <summary>
-    /// Cluster 0 belongs to the value before the history. A read of a value without a writer, or a value with
-    /// two, is for the search.
+    /// Assigns operations to clusters; cluster 0 is that of the initial value. Returns null if the general search is
+    /// needed: a write is conditional, or an observed value has no writer or several.
     /// </summary>
     private static int[]? Clusters(Problem problem, out int clusters)
     {
@@ -160,7 +158,7 @@ internal static class ZoneCheck
                 continue;
             }
 
-            // Forward zones are disjoint here, so only the last that begins before the latest start can hold it.
+            // Forward zones (f < s) are disjoint here, so only the last that begins before this zone can contain it.
             int position = Array.BinarySearch(ends, zone.LastStart);
             int candidate = (position >= 0 ? position : ~position) - 1;
             if (candidate >= 0 && zone.FirstEnd < forward[candidate].LastStart)

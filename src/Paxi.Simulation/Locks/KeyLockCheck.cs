@@ -12,7 +12,7 @@ internal sealed record LockBelief(string Name, int User, long Fence, Func<bool> 
     public override string ToString() => $"user {User} with fence {Fence}";
 }
 
-/// <summary>The guarantees of locks in single keys, in the true time of the world.</summary>
+/// <summary>Checks the locks of protocols without a total order: mutual exclusion, fencing and expiry.</summary>
 internal sealed class KeyLockCheck : Check
 {
     public const string OneHolder = "one holder of a lock";
@@ -35,11 +35,11 @@ internal sealed class KeyLockCheck : Check
     public override string Source =>
         "docs/concepts/per-object-store.md: a holder's Lost is cancelled before a successor begins";
 
-    /// <summary>Who believes now that it holds the lock; null if nobody does.</summary>
+    /// <summary>The user that currently believes it holds the lock, or null.</summary>
     public LockBelief? HolderOf(string name) =>
         _latest.GetValueOrDefault(name) is { } latest && latest.IsValid() ? latest : null;
 
-    /// <summary>The user has acquired or renewed the lock, and relies on it now.</summary>
+    /// <summary>Checks a user that has just acquired or renewed the lock against the previous holder.</summary>
     public void Holds(LockBelief belief)
     {
         if (_latest.GetValueOrDefault(belief.Name) is { } latest && !ReferenceEquals(latest, belief))
@@ -57,7 +57,7 @@ internal sealed class KeyLockCheck : Check
         _latest[belief.Name] = belief;
     }
 
-    /// <summary>A write under the lock has replaced one that was made with that fence.</summary>
+    /// <summary>Checks that a write under the lock did not replace one with a greater fencing token.</summary>
     public void Wrote(LockBelief belief, long replacedFence)
     {
         if (replacedFence > belief.Fence)
@@ -67,7 +67,7 @@ internal sealed class KeyLockCheck : Check
     }
 
     /// <summary>
-    /// The first replica has executed a write of a lock's record. An expiry must not be early even if it has no effect.
+    /// Observes the first execution of a lock command. An expiry must not be early, even if it has no effect.
     /// </summary>
     public void Executed(Conditional command, TimeSpan now)
     {
@@ -83,8 +83,8 @@ internal sealed class KeyLockCheck : Check
         }
     }
 
-    /// <param name="holder">Who held the lock when the read began.</param>
-    /// <param name="fence">What the read found; null for no leader.</param>
+    /// <param name="holder">The holder of the lock when the read began.</param>
+    /// <param name="fence">The fencing token that the read found; null if it found no holder.</param>
     public void Read(LockBelief? holder, long? fence)
     {
         if (holder is not null && holder.IsValid() && fence != holder.Fence)

@@ -44,7 +44,7 @@ internal sealed class LockHolder
             var result = reply.Store as ConditionalResult;
             var isRenewed = result is not null && _tenure.IsRenewed(result);
 
-            // A renewal that succeeds after the loss proves as much, so it is checked too; but the loss is final.
+            // A renewal that succeeds after the lock was reported lost is checked too, but does not undo the loss.
             if (isRenewed && _process.Clock.Now < lostAt)
             {
                 _check.Holds(_belief);
@@ -55,7 +55,7 @@ internal sealed class LockHolder
         });
     }
 
-    /// <summary>Writes its fence under <see cref="LockTenure.IsHeld"/>, whatever it believes.</summary>
+    /// <summary>Attempts a fenced write of its fencing token, even if it knows that the lock is lost.</summary>
     /// <param name="ended">Gets whether it wrote; null if the command was not done.</param>
     public void Write(Action<bool?> ended)
     {

@@ -21,7 +21,7 @@ internal sealed record LockBug
 }
 
 /// <summary>Runs the client's <see cref="LockStep"/>s in virtual time, with clocks of its own.</summary>
-/// <param name="speed">Of its monotonic clock; 1 is exact.</param>
+/// <param name="speed">The rate of its monotonic clock; 1 is exact.</param>
 /// <param name="wallOffset">The error of its wall clock.</param>
 internal sealed class LockProcess(
     SimulatedWorld world, SimulatedClient client, double speed = 1, TimeSpan wallOffset = default, LockBug? bug = null)

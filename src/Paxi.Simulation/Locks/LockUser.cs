@@ -9,8 +9,8 @@ namespace Paxi.TestKit.StoreRuns;
 internal sealed record LockScene(KeyLockCheck Check, Coverage Coverage, TimeSpan TimeToLive, Func<bool> MayBegin);
 
 /// <summary>
-/// Acquires locks with the client's own logic, and reads their leaders. It gives up or dies while it waits, and dies or
-/// stalls beyond the time to live while it holds.
+/// A simulated client that acquires locks and reads their holders with the real client's logic. At random, it gives up
+/// or crashes while waiting, and crashes or stalls beyond the time to live while holding a lock.
 /// </summary>
 internal sealed class LockUser(LockScene scene, LockProcess process, SeededRandom random, int number) : IRunClient
 {
@@ -26,7 +26,7 @@ internal sealed class LockUser(LockScene scene, LockProcess process, SeededRando
 
     private bool Chance(int percent) => random.Next(100) < percent;
 
-    /// <summary>A random time of up to so many times to live.</summary>
+    /// <summary>A random duration of up to this multiple of the time to live.</summary>
     private TimeSpan Part(double most) => scene.TimeToLive * (most * random.NextDouble());
 
     private void Count(string what, bool happened = true) => scene.Coverage[what] += happened ? 1 : 0;
@@ -127,7 +127,7 @@ internal sealed class LockUser(LockScene scene, LockProcess process, SeededRando
         }
     }
 
-    /// <summary>It goes on as a new process, which has seen nothing.</summary>
+    /// <summary>Simulates a crash: the user continues as a new process with an empty cache.</summary>
     private void Die()
     {
         _seen.Clear();

@@ -7,10 +7,10 @@ using Paxi.TestKit.Simulation;
 
 namespace Paxi.TestKit.StoreRuns;
 
-/// <summary>The users of locks in single keys, which a run has beside its ordinary clients.</summary>
+/// <summary>Adds clients that contend for locks to a run of a protocol without a total order.</summary>
 internal sealed class LockWorkload
 {
-    /// <summary>Any two clocks then differ by less than the tenth of a time to live that a holder gives away.</summary>
+    /// <summary>Keeps any two clocks within a holder's safety margin, a tenth of the time to live.</summary>
     private const double MaxDrift = 0.045;
 
     private readonly SimulatedCluster _cluster;

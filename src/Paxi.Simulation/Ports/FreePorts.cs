@@ -11,9 +11,7 @@ public static class FreePorts
     /// </summary>
     private const int First = 12_000, Count = 20_000;
 
-    /// <summary>
-    /// A process goes through them in turn, from a place far from that of the processes started just before.
-    /// </summary>
+    /// <summary>A process tries ports in sequence, starting far from processes with nearby IDs.</summary>
     private static long s_next = Environment.ProcessId * 7_639L;
 
     /// <summary>

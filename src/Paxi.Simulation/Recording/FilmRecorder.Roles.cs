@@ -10,8 +10,9 @@ using Paxi.TestKit.Transcripts;
 
 namespace Paxi.TestKit.Film;
 
-/// <content>What the roles report. The recorder is the last check, so a violation that is there after a step is that
-/// step's.</content>
+/// <content>
+/// Records the protocol steps for the replay. The recorder is the last check, so a new violation is that step's.
+/// </content>
 internal sealed partial class FilmRecorder
 {
     /// <summary>The subject of the last executed slot. <see cref="TookEffect"/> supplies its batch.</summary>

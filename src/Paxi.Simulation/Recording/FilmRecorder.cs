@@ -8,8 +8,8 @@ using Envelope = Paxi.Actors.Links.Envelope;
 namespace Paxi.TestKit.Film;
 
 /// <summary>
-/// Records the events of a cluster on a reel. It only observes: it sends no messages, uses no randomness and sets no
-/// timers.
+/// Records a cluster's events in a <see cref="FilmReel"/>, for the animated replay of a run. It only observes: it sends
+/// no messages, uses no randomness and sets no timers.
 /// </summary>
 internal sealed partial class FilmRecorder : Check
 {
@@ -19,14 +19,12 @@ internal sealed partial class FilmRecorder : Check
     private readonly Dictionary<string, int> _lanes = [];
     private readonly ConditionalWeakTable<NetworkDelivery, FilmStep[]> _underWay = [];
 
-    /// <summary>
-    /// When links were cut or opened that the reel does not know of yet; a partition is many, and one step.
-    /// </summary>
+    /// <summary>The time of the first unrecorded link change. All cuts of a partition become one step.</summary>
     private long? _cutAt;
     private bool _isViolated;
 
-    /// <param name="cluster">Not started yet.</param>
-    /// <param name="reel">Empty.</param>
+    /// <param name="cluster">A cluster that has not been started.</param>
+    /// <param name="reel">An empty reel, which receives the steps.</param>
     public FilmRecorder(SimulatedCluster cluster, FilmReel reel)
     {
         (_cluster, _reel) = (cluster, reel);
@@ -57,7 +55,7 @@ internal sealed partial class FilmRecorder : Check
     public void Command(string command, string prose) =>
         Add(new FilmStep(StepKind.Command) { Name = Subjects.Shorten(command), Text = Subjects.Shorten(prose, 4_000) });
 
-    /// <summary>The run is over.</summary>
+    /// <summary>Completes the recording when the run is over.</summary>
     public void End()
     {
         CatchUp(-1);

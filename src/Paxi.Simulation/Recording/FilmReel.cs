@@ -4,14 +4,14 @@ using System.Text.Json;
 
 namespace Paxi.TestKit.Film;
 
-/// <summary>What a page says above its film.</summary>
-/// <param name="Title">Which run it is.</param>
-/// <param name="Note">How it is repeated, or what it shows.</param>
-/// <param name="Verdict">How it ended.</param>
+/// <summary>The text above a film, which is the animated replay of a run.</summary>
+/// <param name="Title">The name of the run.</param>
+/// <param name="Note">How to reproduce the run, or what it shows.</param>
+/// <param name="Verdict">The result of the run.</param>
 /// <param name="Hidden">Types of messages that are not shown at first.</param>
 internal sealed record FilmHeading(string Title, string Note, string Verdict, IEnumerable<string> Hidden);
 
-/// <summary>The last steps of a run, as many as the bounds allow: a violation is at the end.</summary>
+/// <summary>A bounded buffer of the steps of a film. It keeps the last ones, where a violation is.</summary>
 internal sealed class FilmReel(int mostSteps = FilmReel.MaxSteps, int mostCharacters = FilmReel.MaxCharacters)
 {
     public const int MaxSteps = 500_000;
@@ -22,18 +22,18 @@ internal sealed class FilmReel(int mostSteps = FilmReel.MaxSteps, int mostCharac
     private readonly Queue<FilmStep> _steps = new();
 
     /// <summary>
-    /// Of what was dropped, the last word on each machine and on the links: it still holds where the film begins.
+    /// The last dropped state change of each machine and of the links, which gives the film's initial state.
     /// </summary>
     private readonly Dictionary<int, FilmStep> _lasting = [];
 
-    /// <summary>And the steps by which replicas came to lead the logs that they still lead there.</summary>
+    /// <summary>The dropped elections whose winners still lead where the film begins.</summary>
     private readonly Dictionary<(int Lane, string Log), FilmStep> _leads = [];
     private long _count;
     private long _characters;
 
     public IReadOnlyList<string> Lanes { get; set; } = [];
 
-    /// <summary>The step that the page jumps to, where the violation was found later than it happened.</summary>
+    /// <summary>The step that the page jumps to, if the violation was detected after it happened.</summary>
     public long? Culprit { get; set; }
 
     /// <summary>The log and the slot or instance of the violation, if it has one. The page opens there.</summary>
@@ -56,8 +56,7 @@ internal sealed class FilmReel(int mostSteps = FilmReel.MaxSteps, int mostCharac
     }
 
     /// <summary>
-    /// JSON, a column for each field of the steps, as gzip in base64: nothing that a user stored can be taken for
-    /// markup.
+    /// Encodes the steps as columnar JSON, compressed with gzip and in base64, so that user data cannot become markup.
     /// </summary>
     public string Encode(FilmHeading heading)
     {
@@ -163,7 +162,7 @@ internal sealed class FilmReel(int mostSteps = FilmReel.MaxSteps, int mostCharac
     /// <summary>A text that was cut may end in half a surrogate pair, which the encoding replaces.</summary>
     private static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
 
-    /// <summary>Numbers texts as they first come; the empty one is 0.</summary>
+    /// <summary>Assigns each distinct string an index. The empty string has index 0.</summary>
     private sealed class Table
     {
         private readonly OrderedDictionary<string, int> _indexes = new(StringComparer.Ordinal) { [""] = 0 };

@@ -2,7 +2,7 @@ using Paxi.TestKit.Checks;
 
 namespace Paxi.TestKit.Film;
 
-/// <summary>What a step is; <c>web/film/film.ts</c> has the same, in the same order.</summary>
+/// <summary>The kind of a step. <c>web/film/film.ts</c> must list the same kinds in the same order.</summary>
 internal enum StepKind
 {
     Send,
@@ -25,7 +25,7 @@ internal enum StepKind
     Violation,
 }
 
-/// <summary>What a message or a batch is about.</summary>
+/// <summary>The description of a message or batch, with the keys and slots that it concerns.</summary>
 internal sealed class Subject
 {
     private const int MaxOfEach = 16;
@@ -57,9 +57,9 @@ internal sealed class Subject
     }
 }
 
-/// <summary>One thing that happened.</summary>
-/// <param name="kind">What.</param>
-/// <param name="lane">Where: the index of a replica, behind them the clients; -1 for the whole world.</param>
+/// <summary>One event in a film, which is the animated replay of a run.</summary>
+/// <param name="kind">The kind of the event.</param>
+/// <param name="lane">A replica's index, the next index for all clients, or -1 for a global event.</param>
 internal sealed class FilmStep(StepKind kind, int lane = -1)
 {
     public StepKind Kind { get; } = kind;
@@ -72,7 +72,7 @@ internal sealed class FilmStep(StepKind kind, int lane = -1)
     /// <summary>Its place among all steps of the run, from 0.</summary>
     public long Number { get; set; }
 
-    /// <summary>What it counts against the bound of the film.</summary>
+    /// <summary>The size that counts toward the film's limit.</summary>
     public int Characters { get; set; }
 
     /// <summary>The lane that a message is for.</summary>
@@ -84,7 +84,7 @@ internal sealed class FilmStep(StepKind kind, int lane = -1)
     /// <summary>The <see cref="Number"/> of the step in which a message that arrives or is lost was sent.</summary>
     public long Sent { get; init; }
 
-    /// <summary>The type of a message; of other steps a word or two for the picture.</summary>
+    /// <summary>The type name of a message, or a short label for any other step.</summary>
     public string Name { get; init; } = "";
 
     public string Text { get; init; } = "";

@@ -13,9 +13,9 @@ using Paxi.TestKit.Transcripts;
 namespace Paxi.TestKit.Film;
 
 /// <summary>
-/// Finds the keys and slots that the messages of any protocol are about, by their fields: batches, objects, instances,
-/// and numbers called <c>Slot</c>. A message that names no key is about what the earlier one with its slot, instance or
-/// <c>Round</c> was.
+/// Finds the keys and slots that a message of any protocol concerns, for the replay of a run. It reflects over the
+/// fields: batches, object keys, instances, and numbers named <c>Slot</c>. A message without a key inherits those of
+/// the earlier message with the same slot, instance or <c>Round</c>.
 /// </summary>
 internal sealed class Subjects
 {
@@ -32,7 +32,7 @@ internal sealed class Subjects
     public static string Shorten(string text, int most = LongestText) =>
         text.Length <= most ? text : $"{text[..most]}…";
 
-    /// <summary>Without a text until a batch of that digest is seen.</summary>
+    /// <summary>Returns a batch's subject. Its text is empty until the batch's content has been seen.</summary>
     public Subject Of(BatchView view)
     {
         if (!_batches.TryGetValue(view.Digest, out var subject))
@@ -68,7 +68,7 @@ internal sealed class Subjects
             return subject;
         }
 
-        // A slot is the same for all. A round is between two, and the kernel counts its own apart from the protocol's.
+        // Slot numbers are global. Round numbers belong to a pair of replicas and to the message's namespace.
         var isRound = exchange.ToString().Contains("Round", StringComparison.Ordinal);
         var name = exchange.Append(isRound ? message.GetType().Namespace : "").ToString();
         (from, to) = isRound ? (from, to) : (-1, -1);
@@ -123,7 +123,7 @@ internal sealed class Subjects
     {
         foreach (var (index, field) in FieldsOf(record.GetType()).Index())
         {
-            // Further back, Decided is a watermark that rides along.
+            // Decided names the message's slot only as the first field. Elsewhere it is a piggybacked commit index.
             var (name, value) = (field.Name == "Decided" && index == 0 ? "Slot" : field.Name, field.GetValue(record));
             if (name is "Slot" or "Round" or "Group" && value is long or int or byte)
             {
@@ -201,8 +201,8 @@ internal sealed class Subjects
     }
 
     /// <summary>
-    /// Messages and commands may be anybody's. One that cannot be read is shown by less, and its sender must not
-    /// notice.
+    /// Ignores exceptions. A custom message that cannot be decoded is shown with less detail, and must not fail the
+    /// run.
     /// </summary>
     private static void Leniently(Action read)
     {

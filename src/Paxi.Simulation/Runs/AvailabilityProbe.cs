@@ -73,7 +73,7 @@ internal sealed class AvailabilityProbe(RunContext run, ProbeClients probes)
         });
     }
 
-    /// <summary>Each replica answers reads of every mode: what it lost under way must not hang the next ones.</summary>
+    /// <summary>Checks that each replica serves every read mode, even if earlier reads were lost.</summary>
     public bool ReadEverywhere()
     {
         var missing = new SortedSet<(ReplicaId Replica, ReadMode Mode)>();

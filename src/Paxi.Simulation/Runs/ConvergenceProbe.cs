@@ -15,7 +15,7 @@ internal sealed class ConvergenceProbe(RunContext run, ProbeClients probes)
 
     private bool OnlyConverges => run.Cluster.Protocol.Promises is { Linearizable: false, Converges: true };
 
-    /// <summary>Before anybody reads: that may repair what it finds.</summary>
+    /// <summary>Waits for the states to converge. Call it before any read, which could repair them.</summary>
     public bool StatesAgree()
     {
         if (!OnlyConverges)
@@ -69,7 +69,7 @@ internal sealed class ConvergenceProbe(RunContext run, ProbeClients probes)
     }
 
     /// <summary>
-    /// Reads the key at that replica again and again: what was under way when the clients ended may still arrive.
+    /// Polls the key at that replica, because writes that were in flight when the clients ended may still arrive.
     /// </summary>
     private void KeepReading(SimulatedClient client, ReplicaId replica, string key) =>
         client.Send(new Get(key) { Mode = run.Cluster.Protocol.Promises.ReadModes[0] }, reply =>
@@ -97,7 +97,7 @@ internal sealed class ConvergenceProbe(RunContext run, ProbeClients probes)
                     return $"{replica} has not answered a read of k{number}";
                 }
 
-                // Replicas converge through the owners: where all of those stay away, others answer by what they have.
+                // Replicas converge through the key's owners. If all owners are down, the answers may differ.
                 if (first is { } other && value != other.Value
                     && !run.Cluster.Convergence.OwnersOf($"k{number}").All(run.Broken.Contains))
                 {

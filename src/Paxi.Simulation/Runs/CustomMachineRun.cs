@@ -41,7 +41,7 @@ internal sealed class CustomMachineRun(RunContext run, ProbeClients probes)
     }
 
     /// <summary>
-    /// Each replica gets a write, if there are any. A refusal is an answer too: the state may allow no more.
+    /// Checks that each replica answers a command, a write if possible. A refusal counts, as the state may require it.
     /// </summary>
     public bool InvokeEverywhere(Func<Random, Invoke> generate)
     {

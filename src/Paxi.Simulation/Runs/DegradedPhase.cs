@@ -7,9 +7,9 @@ using Paxi.Actors.Replicas;
 namespace Paxi.TestKit.Simulation;
 
 /// <summary>
-/// Follows the liveness phase. A fault begins while clients work at every replica, and stays. Each operation at a
-/// healthy replica must end within the failover bound. Then the clients of the other replicas leave, and the median
-/// write must be within the steady bound, which has no timeout in it.
+/// Checks the <see cref="LatencyBounds"/> under a lasting fault, which begins while clients work at every replica. Each
+/// operation at a healthy replica must end within the failover bound. Then the clients of the other replicas leave, and
+/// the median write must be within the steady bound, which includes no timeout.
 /// </summary>
 internal sealed class DegradedPhase(RunContext run, Degradation fault)
 {

@@ -5,14 +5,14 @@ using Paxi.TestKit.Simulation;
 namespace Paxi.Simulation.Runs;
 
 /// <summary>
-/// Checks that the other voters end a change whose driver dies. The change moves a prefix to the driver's zone, and
-/// that zone fails in the joint epoch. The zone stays down, so this is the last step of a run.
+/// Checks that the voters finish or roll back a placement change whose coordinator (driver) dies. The change moves a
+/// prefix to the driver's zone, which fails for good in the joint configuration. This is the last step of a run.
 /// </summary>
 internal sealed class InterruptedChangeProbe(RunContext run)
 {
     private Epoch Newest => run.Cluster.Epochs.Newest;
 
-    /// <summary>It applies to runs that change their rules, if the other zones are a majority.</summary>
+    /// <summary>Runs if the plan changes placement rules and the other zones are a majority.</summary>
     public void Run()
     {
         var voters = Newest.Voters;

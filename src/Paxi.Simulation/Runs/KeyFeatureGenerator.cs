@@ -7,8 +7,8 @@ using Paxi.TestKit.Simulation;
 namespace Paxi.Simulation.Runs;
 
 /// <summary>
-/// Adds locks, imports, times to live and a lost zone to some runs of the swarm, if the protocol can erase and lose
-/// keys. The floors that protect such keys matter only to these clients.
+/// Adds locks, imports, times to live and a lost zone to some swarm runs, if the protocol can erase and lose keys. Only
+/// these clients exercise the floors that keep such keys' revisions and fencing tokens from repeating.
 /// </summary>
 /// <param name="random">A generator that nothing else uses, so that the rest of the plan does not change.</param>
 internal sealed class KeyFeatureGenerator(SeededRandom random, RunOptions options, IProtocol protocol)

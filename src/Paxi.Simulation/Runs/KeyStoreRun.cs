@@ -52,7 +52,7 @@ internal sealed class KeyStoreRun(RunContext run, ProbeClients probes)
         return clients;
     }
 
-    /// <summary>Every watcher ends at the newest revisions, and then receives a put and a delete of each key.</summary>
+    /// <summary>Checks that all watchers catch up, and then receive a put and a delete of each key.</summary>
     public bool WatchesCatchUp()
     {
         if (_keyWatches is not { } watches)
@@ -60,7 +60,7 @@ internal sealed class KeyStoreRun(RunContext run, ProbeClients probes)
             return true;
         }
 
-        // Revisions cannot begin while a voter is silent.
+        // Revisions cannot be enabled while a voter is unreachable.
         if (watches.HaveBegun || (run.Broken.IsEmpty
             && run.Reach(() => watches.HaveBegun, static () => "a watch has not begun")))
         {
@@ -72,8 +72,8 @@ internal sealed class KeyStoreRun(RunContext run, ProbeClients probes)
     }
 
     /// <summary>
-    /// Every replica has served, so all keys must be gone within the bound in KeyExpirer.cs.
-    /// The first pass of reads settles writes whose outcome was unknown, which start their time to live only then.
+    /// Checks, once the cluster is healthy, that all leased keys expire within the bound in KeyExpirer.cs. The first
+    /// pass of reads settles writes whose outcome was unknown, which start their time to live only then.
     /// </summary>
     public bool LeasesExpire()
     {

@@ -34,7 +34,7 @@ internal sealed class KeyWatchRun
     private bool _isStopped;
     private int _writes;
 
-    /// <param name="replicas">Those that clients know. A watcher in each zone asks that zone first.</param>
+    /// <param name="replicas">The replicas that clients know. Each watcher tries its own zone first.</param>
     public KeyWatchRun(KeyStoreContext context, IReadOnlyList<ReplicaId> replicas, RunOptions options)
     {
         (_context, _check, _options) = (context, new KeyWatchCheck(_history), options);
@@ -89,7 +89,7 @@ internal sealed class KeyWatchRun
         }
     }
 
-    /// <summary>What a watcher still lacks since <see cref="Ask"/>; null for nothing.</summary>
+    /// <summary>Describes a change that a watcher still lacks after <see cref="Ask"/>, or returns null.</summary>
     public string? Lack()
     {
         if (!IsAnswered)

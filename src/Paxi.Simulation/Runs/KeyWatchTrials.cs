@@ -40,7 +40,7 @@ internal sealed class KeyWatchTrials(RunContext run, ProbeClients probes, KeyWat
         }
     }
 
-    /// <summary>The replica misses writes, while the writes of another key never pause.</summary>
+    /// <summary>Checks that watches catch up after a partition, while another key is written constantly.</summary>
     private bool StayFreshAfterPartition(ReplicaId replica)
     {
         var others = OthersThan(replica);

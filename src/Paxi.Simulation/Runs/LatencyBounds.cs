@@ -46,7 +46,7 @@ internal sealed class LatencyBounds
         // An election, the recovery of open slots, the operations queued ahead, and the operation itself.
         Failover = (ElectionTimeouts * ElectionTimeout) + s_hold + (4 * (retransmit + Steady)) + (2 * RetryInterval);
 
-        // Where silent replicas are left out, that happens to one after another.
+        // A protocol with an in-sync set removes unresponsive replicas one at a time.
         Failover += run.Cluster.Replicas.Length * (run.Cluster.Protocol.LeavesOutAfter(settings) ?? TimeSpan.Zero);
     }
 
@@ -58,13 +58,13 @@ internal sealed class LatencyBounds
     /// <summary>The longest delay of a message, and one sync.</summary>
     public TimeSpan Step { get; }
 
-    /// <summary>For a write that meets no other one and waits for no timeout.</summary>
+    /// <summary>The bound for a write that has no conflict and waits for no timeout.</summary>
     public TimeSpan Steady { get; }
 
     /// <summary>Like <see cref="Steady"/>, for a write that needs only the disks of healthy replicas.</summary>
     public TimeSpan HealthySteady { get; }
 
-    /// <summary>For any operation at a healthy replica, also one that is under way when the fault begins.</summary>
+    /// <summary>The bound for any operation at a healthy replica, even if in flight at the fault.</summary>
     public TimeSpan Failover { get; }
 
     /// <summary>After this time, abandoned requests are dropped and what they left open is recovered.</summary>

@@ -15,7 +15,7 @@ internal sealed class LeaseFaultGenerator(SeededRandom random, RunOptions option
     private const int SwarmShare = 5;
     private const int MaxCuts = 24;
 
-    /// <summary>Rows have no leases, and with another fn, a thief may need the owner that is cut off.</summary>
+    /// <summary>Row quorums have no leases, and with another fn, a steal may need the cut-off owner.</summary>
     private static readonly (string Key, string Value)[] s_settings =
         [("read", "leader"), ("steal.adaptive", "off"), ("grid.rows", "off"), ("grid.fn", "-1")];
 

@@ -18,8 +18,7 @@ internal sealed class LivenessPhase(
     private readonly CustomMachineRun _customMachine = new(run, probes);
 
     /// <summary>
-    /// Over long links an operation may take as long as a client waits for it, and each client has many to do, one
-    /// after another.
+    /// Extra time for wide-area links, where each of a client's sequential operations may take its full timeout.
     /// </summary>
     private TimeSpan LongLinkAllowance => run.Plan.Conditions.IsFar
         ? run.Workload.Timeout * (run.Workload.Operations / run.Workload.Clients)
@@ -98,8 +97,8 @@ internal sealed class LivenessPhase(
     }
 
     /// <summary>
-    /// Where voters leave out who is silent, a single one may be left that has everything. What stays broken must not
-    /// meet it before others have that again.
+    /// Waits until all voters have rejoined the in-sync set, if the protocol has one. Otherwise the permanent fault
+    /// could hit the only replica that has all the data.
     /// </summary>
     private void Rejoin()
     {
@@ -148,7 +147,7 @@ internal sealed class LivenessPhase(
         return !run.IsOver;
     }
 
-    /// <summary>A damaged entry that nobody has read is found by a restart.</summary>
+    /// <summary>Restarts the corrupted replica, so that it finds unread damage, and awaits the repair.</summary>
     private bool RepairDamage()
     {
         if (run.Injector.Corruptor.Victim is not { } victim || !run.Cluster.Epochs.Newest.Voters.Contains(victim)

@@ -9,7 +9,7 @@ namespace Paxi.TestKit.Simulation;
 /// </summary>
 internal sealed class LocalReadProbe(RunContext run, ProbeClients probes)
 {
-    /// <summary>For each key all replicas come to give the same answer to a read of their own copy.</summary>
+    /// <summary>Checks that all replicas eventually return the same value for a local read of each key.</summary>
     public bool CopiesAgree()
     {
         var promises = run.Cluster.Protocol.Promises;

@@ -5,7 +5,7 @@ using Paxi.TestKit.Simulation;
 
 namespace Paxi.Simulation.Runs;
 
-/// <summary>Where objects have owners, checks that the clients which faults have driven away return home.</summary>
+/// <summary>Checks that clients return to their own zone after a failover, if objects have owners.</summary>
 internal sealed class LocalityProbe(RunContext run)
 {
     /// <summary>
@@ -51,7 +51,7 @@ internal sealed class LocalityProbe(RunContext run)
         });
     }
 
-    /// <summary>A key that all zones contend for could take longer than a client waits for a replica at home.</summary>
+    /// <summary>Each zone has its own key, because contention could cause a timeout and a failover.</summary>
     private static Get ReadIn(int zone) => new($"home {zone}") { Mode = ReadMode.Log };
 
     private bool IsHealthy(int zone) => run.Known.Where(replica => replica.Zone == zone)

@@ -12,7 +12,7 @@ internal sealed class LockExpiryProbe(RunContext run, ProbeClients probes)
     private static readonly LockRecord Abandoned =
         new(Fence: 1, IsHeld: true, Holder: 1, Write: 1, TimeSpan.FromSeconds(1), WrittenAt: 0, Version: 1, default);
 
-    /// <summary>The users have ended. One more lock is abandoned, because they may have released theirs.</summary>
+    /// <summary>Abandons a lock, in case the clients released theirs, and waits until all are free.</summary>
     public bool LocksExpire()
     {
         if (!run.HasLocks)

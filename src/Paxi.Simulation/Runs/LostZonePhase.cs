@@ -15,7 +15,7 @@ internal sealed class LostZonePhase(RunContext run, LockWorkload locks, ushort z
 {
     private const int Users = 3;
 
-    /// <summary>The name of a lock whose time to live is longer than the operator says.</summary>
+    /// <summary>A lock whose time to live exceeds the one given in the removal request.</summary>
     private const string LongLock = "long";
 
     private readonly SeededRandom _random = new SeededRandom(run.Options.Seed).Fork("lost zone");
@@ -29,7 +29,7 @@ internal sealed class LostZonePhase(RunContext run, LockWorkload locks, ushort z
 
     public void Run()
     {
-        // The members may have changed since the plan was made. The specifications know no loss.
+        // The members may have changed since planning. The specifications that check --steps do not model data loss.
         if (IsRemoved || 2 * Survivors.Length <= Epoch.Voters.Length || !run.Broken.IsEmpty
             || run.Options.Steps is not null)
         {

@@ -20,16 +20,16 @@ internal sealed class ObjectLogGenerator(SeededRandom random, RunOptions options
 
     private readonly Config _given = ConfigurationFactory.ParseString(options.Settings);
 
-    /// <summary>Whether the protocol is such a one.</summary>
+    /// <summary>Whether each object has its own log and owner in this protocol.</summary>
     public static bool IsFor(ProtocolPromises promises) =>
         promises is { Owners: true, MovesObjects: false, Order: CommandOrder.Slots };
 
-    /// <summary>In one run of six some zones are smaller than asked for; else empty.</summary>
+    /// <summary>Makes some zones smaller in one of six runs. Otherwise the result is empty.</summary>
     public ImmutableArray<int> SampleZoneSizes()
     {
         var own = random.Fork("zones");
 
-        // Given quorums may need every replica that was asked for.
+        // A grid.fn that the user has set may need zones of the full size.
         if (!options.ZoneSizes.IsEmpty || options.Zones == 1 || options.Nodes == 1 || _given.HasPath("grid.fn")
             || own.Next(6) > 0)
         {
@@ -61,7 +61,7 @@ internal sealed class ObjectLogGenerator(SeededRandom random, RunOptions options
     }
 
     /// <summary>
-    /// In a quarter of the runs a few votes make a checkpoint due, and a few more leave an acceptor without room.
+    /// In a quarter of the runs, makes checkpoints due after a few votes, so that acceptors also reach their limit.
     /// </summary>
     private FaultPlan WithCheckpoints(FaultPlan plan)
     {
@@ -69,7 +69,7 @@ internal sealed class ObjectLogGenerator(SeededRandom random, RunOptions options
         return own.Next(4) == 0 ? With(plan, "snapshot.every-bytes", Pick(own, "1k", "4k", "16k")) : plan;
     }
 
-    /// <summary>Any fz and any fn that the zones allow; no rows where one of them is given.</summary>
+    /// <summary>Samples the tolerated zone (fz) and node (fn) failures. Given values turn rows off.</summary>
     private FaultPlan WithGrid(FaultPlan plan, ImmutableArray<int> sizes)
     {
         var own = random.Fork("grid");
@@ -78,7 +78,7 @@ internal sealed class ObjectLogGenerator(SeededRandom random, RunOptions options
         return _given.HasPath("grid.fz") || _given.HasPath("grid.fn") ? With(plan, "grid.rows", "off") : plan;
     }
 
-    /// <summary>In a third of the runs up to four ranges of the workload's keys, each of any zone.</summary>
+    /// <summary>In a third of the runs, assigns up to four key ranges to random zones.</summary>
     private FaultPlan WithPartition(FaultPlan plan, int zones)
     {
         var own = random.Fork("partition");
@@ -93,7 +93,7 @@ internal sealed class ObjectLogGenerator(SeededRandom random, RunOptions options
     }
 
     /// <summary>
-    /// In half of the runs whose members stay, something stays broken; half of the time it meets an owner.
+    /// Adds a permanent fault to half of the runs without membership changes. Half of these faults target an owner.
     /// </summary>
     private FaultPlan WithLasting(FaultPlan plan, ImmutableArray<ReplicaId> replicas)
     {
@@ -143,7 +143,7 @@ internal sealed class ObjectLogGenerator(SeededRandom random, RunOptions options
     }
 
     /// <summary>
-    /// Between two starts of a replica less is executed than makes a checkpoint due, and in all of the run far more.
+    /// Restarts replicas so often that no checkpoint is due within one uptime, although the whole run needs many.
     /// </summary>
     private static FaultPlan WithRestarts(FaultPlan plan, SeededRandom own, int replicas)
     {

@@ -17,8 +17,8 @@ internal sealed class ObjectLogProbe(RunContext run, ProbeClients probes)
             .Select(static key => string.Create(CultureInfo.InvariantCulture, $"k{key}"));
 
     /// <summary>
-    /// Where something stays broken, each key is written: it may be of an owner that is gone. Then there is a
-    /// transaction, of fresh keys, whose states are small enough for one.
+    /// Under a permanent fault, checks that every key can be written, even if its owner is down. Then it runs a
+    /// transaction on fresh keys, whose states are small enough for one.
     /// </summary>
     public bool WriteEverything()
     {
@@ -96,7 +96,7 @@ internal sealed class ObjectLogProbe(RunContext run, ProbeClients probes)
     private long VoteBytes(ReplicaId replica) => run.Cluster.StatusOf(replica)?.Parse().Protocol.VoteBytes ?? 0;
 
     /// <summary>
-    /// A zone dies. Nothing may be able to change hands any more, but owners that have a phase-2 quorum go on.
+    /// Crashes a zone, and checks that owners with a phase-2 quorum still serve, even if ownership can no longer move.
     /// </summary>
     public void SurviveZoneFailure()
     {
@@ -121,7 +121,7 @@ internal sealed class ObjectLogProbe(RunContext run, ProbeClients probes)
         run.Cluster.Network.CutOneWay(
             [.. run.Broken.Select(static dead => $"{dead}")], [.. run.Healthy.Select(static living => $"{living}")]);
 
-        // Until its silence is noticed an object may be handed over, which cannot end.
+        // Until the failure is detected, an owner may start a handover that cannot complete.
         run.Advance(static () => false, 3 * run.Cluster.Settings.GetTimeSpan("election-timeout"));
         var owned = Keys.Where(HasPhase2Quorum).Where(HasLivingOwner).ToArray();
         run.Cluster.Coverage["fault lasting"]++;
@@ -133,7 +133,7 @@ internal sealed class ObjectLogProbe(RunContext run, ProbeClients probes)
         run.Cluster.Epochs.QuorumsOf(run.Cluster.Epochs.Newest.Number, key) is var quorums
         && quorums.IsPhase2Quorum(quorums.SetOf(run.Healthy));
 
-    /// <summary>Whether the replica that last won the object lives, and all that live know it for the owner.</summary>
+    /// <summary>Whether the object's last owner is up, and all healthy replicas know it as the owner.</summary>
     private bool HasLivingOwner(string key) =>
         run.Cluster.LeaderOf(key) is { } owner && !run.Broken.Contains(owner)
         && run.Healthy.Select(replica => run.Cluster.OwnerOf(replica, new ObjectKey(key))).ToArray() is var known

@@ -25,8 +25,7 @@ internal sealed class ProbeClients(RunContext run)
     public int NextNumber() => ++_numbers;
 
     /// <summary>
-    /// Sends what it is given, again after a pause, until it is done; why it was not goes to
-    /// <paramref name="refused"/>.
+    /// Retries a command until it succeeds, and passes the reason for each failure to <paramref name="refused"/>.
     /// </summary>
     /// <param name="suffices">Which other replies count as done.</param>
     public void SendUntilDone(

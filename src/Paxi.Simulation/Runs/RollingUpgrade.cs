@@ -44,7 +44,7 @@ internal sealed class RollingUpgrade(RunContext run)
         }
     }
 
-    /// <summary>Faults may have kept the clients from getting so far.</summary>
+    /// <summary>Upgrades the remaining replicas, in case faults delayed the clients' progress.</summary>
     public void Finish()
     {
         _outdated.Clear();
@@ -52,8 +52,7 @@ internal sealed class RollingUpgrade(RunContext run)
     }
 
     /// <summary>
-    /// While a replica has no vote, the others may begin to use the new version. Then it is right to stop until its
-    /// upgrade.
+    /// Whether an old replica stopped legitimately: the others may enable the new version while it is not a voter.
     /// </summary>
     private bool IsLeftBehind(WorldFailure failure) =>
         failure.Message.Contains(OutdatedMachineException.MessageFragment, StringComparison.Ordinal)

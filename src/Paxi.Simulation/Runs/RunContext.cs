@@ -88,9 +88,7 @@ internal sealed class RunContext(
     }
 
     /// <param name="message">What is missing.</param>
-    /// <param name="mayAsk">
-    /// False while the world runs, or would not come to rest: then no replica can be asked.
-    /// </param>
+    /// <param name="mayAsk">Whether to query the replicas' status. False while the world runs or is livelocked.</param>
     public bool Fail(string message, bool mayAsk = true)
     {
         var states = Cluster.Replicas.Select(id =>

@@ -6,8 +6,10 @@ using Paxi.TestKit.Linearizability;
 namespace Paxi.TestKit.Simulation;
 
 /// <summary>Which faults a run may have.</summary>
-/// <param name="Families">Of <see cref="FaultPlan.Families"/>; none for a calm run.</param>
-/// <param name="IsSwarm">Each is left out of about half of the runs, and links and settings vary.</param>
+/// <param name="Families">Names from <see cref="FaultPlan.Families"/>; empty for a run without faults.</param>
+/// <param name="IsSwarm">
+/// Whether each family is omitted from about half of the runs, and links and settings vary.
+/// </param>
 public sealed record FaultChoice(ImmutableArray<string> Families, bool IsSwarm)
 {
     public static readonly FaultChoice None = new([], false);
@@ -18,7 +20,7 @@ public sealed record FaultChoice(ImmutableArray<string> Families, bool IsSwarm)
         FaultPlan.Degraded, FaultPlan.LargeValues, FaultPlan.Transfers, FaultPlan.Placements, FaultPlan.Leases,
     ];
 
-    /// <summary>Everything but swaps, corrupted records, copies of disks and what stays broken to the end.</summary>
+    /// <summary>The default for swarm testing: every family that needs no <c>swarm,NAME</c> option.</summary>
     public static readonly FaultChoice Swarm = new(FaultPlan.Families.RemoveRange(s_onlyWhenNamed), true);
 
     private static readonly FaultChoice[] s_widerSwarms =
@@ -28,12 +30,12 @@ public sealed record FaultChoice(ImmutableArray<string> Families, bool IsSwarm)
         new([.. Swarm.Families, FaultPlan.Placements, FaultPlan.Leases], true);
 
     /// <summary>
-    /// As <c>--faults</c> says it: <c>none</c>, <c>swarm</c>, <c>swarm,lasting</c>, <c>swarm,swap</c>,
+    /// Parses <c>--faults</c>: <c>none</c>, <c>swarm</c>, <c>swarm,lasting</c>, <c>swarm,swap</c>,
     /// <c>swarm,corrupt</c>, <c>swarm,olddisk</c>, <c>swarm,dupdisk</c>, <c>swarm,degraded</c>, <c>swarm,large</c>,
     /// <c>swarm,transfer</c>, <c>swarm,placement</c>, <c>swarm,leases</c>, <c>swarm,placement,leases</c>, or a
     /// comma-separated list of families.
     /// </summary>
-    /// <exception cref="ArgumentException">A name is unknown; one line that lists those there are.</exception>
+    /// <exception cref="ArgumentException">A name is unknown. The message lists the valid ones.</exception>
     public static FaultChoice Parse(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -193,7 +195,7 @@ public sealed record RunOptions
     /// <summary>A plan to use in place of the seed's own, for example to repeat a run with fewer faults.</summary>
     public FaultPlan? Plan { get; init; }
 
-    /// <summary>Begin no more than this many operations, of those that the seed gives.</summary>
+    /// <summary>Stops the seed's workload after this many operations have begun.</summary>
     public int? StopAfter { get; init; }
 
     /// <inheritdoc cref="ClusterOptions.WrapStore"/>
@@ -209,7 +211,7 @@ public sealed record RunOptions
     /// <summary>Plants a bug in how a client reads the replies to a watch of single keys that has begun.</summary>
     internal Func<Actors.Store.StoreResult, Actors.Store.StoreResult>? MisreadWatch { get; init; }
 
-    /// <summary>Planted into the users of <see cref="WorkloadKind.Locks"/>.</summary>
+    /// <summary>A bug to plant in the clients of <see cref="WorkloadKind.Locks"/>.</summary>
     internal StoreRuns.LockBug? LockBug { get; init; }
 
     /// <summary>Plants a bug in the settings of the workload's clients.</summary>

@@ -15,9 +15,7 @@ internal static class RunPlanner
 
     public static bool Sweeps(FaultPlan plan) => ConfigurationFactory.ParseString(plan.Settings).HasPath(ReclaimBytes);
 
-    /// <exception cref="ArgumentException">
-    /// The protocol has nothing of the workload; the message is one line.
-    /// </exception>
+    /// <exception cref="ArgumentException">The protocol does not support the workload.</exception>
     public static void CheckWorkload(IProtocol protocol, RunOptions options)
     {
         if (options.Workload == WorkloadKind.Store && !protocol.Promises.Transactions)
@@ -95,7 +93,7 @@ internal static class RunPlanner
         return options.Faults.IsSwarm ? LimitBandwidth(plan, replicas.Length, random.Fork("bandwidth")) : plan;
     }
 
-    /// <summary>Lets some runs sweep as soon as any key is dead.</summary>
+    /// <summary>Makes some runs erase deleted keys and released locks as soon as there are any.</summary>
     private static FaultPlan WithSweeps(FaultPlan plan, IProtocol protocol, SeededRandom random) =>
         protocol is { Promises.PlacementRules: true, ChangesMembers: true }
         && plan.Focus == RunFocus.None && random.Next(4) < (plan.UsesLocks ? 2 : 1)

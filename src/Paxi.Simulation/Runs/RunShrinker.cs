@@ -11,10 +11,10 @@ namespace Paxi.TestKit.Simulation;
 /// </summary>
 public static class RunShrinker
 {
-    /// <param name="protocol">The one that failed.</param>
+    /// <param name="protocol">The protocol of the failed run.</param>
     /// <param name="failed">The failed run.</param>
     /// <param name="limit">Wall-clock time to spend.</param>
-    /// <returns>The shortest run found; the given one when nothing can go.</returns>
+    /// <returns>The shortest failing run found, which is the given one if nothing can be removed.</returns>
     public static RunReport Shrink(IProtocol protocol, RunReport failed, TimeSpan limit)
     {
         ArgumentNullException.ThrowIfNull(failed);
@@ -116,7 +116,7 @@ public static class RunShrinker
                 return false;
             }
 
-            // A change that changes nothing is no progress, or the search would not end.
+            // Accept only a simpler run, so that the search terminates.
             var isShorter = run.Operations < Best.Operations || plan.Events.Length < Best.Plan.Events.Length
                 || plan.Conditions != Best.Plan.Conditions
                 || plan.Lasting != Best.Plan.Lasting;

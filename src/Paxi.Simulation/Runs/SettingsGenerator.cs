@@ -12,9 +12,9 @@ namespace Paxi.TestKit.Simulation;
 internal static class SettingsGenerator
 {
     /// <param name="random">The run's generator for plans.</param>
-    /// <param name="zones">How many there are.</param>
-    /// <param name="replicas">In all zones together.</param>
-    /// <param name="protocol">What it offers, and its own settings.</param>
+    /// <param name="zones">The number of zones.</param>
+    /// <param name="replicas">The total number of replicas.</param>
+    /// <param name="protocol">The protocol, whose read modes and own settings are sampled too.</param>
     public static string Generate(SeededRandom random, int zones, int replicas, IProtocol protocol)
     {
         var promises = protocol.Promises;
@@ -43,7 +43,7 @@ internal static class SettingsGenerator
 
         if (random.Next(3) == 0)
         {
-            // Flexible Paxos: any q2, with the smallest q1 that meets it.
+            // Flexible Paxos: any phase-2 quorum size, with the smallest phase-1 size that intersects it.
             var q2 = 1 + random.Next(replicas);
             Add("quorum.q2", q2.ToString(CultureInfo.InvariantCulture));
             Add("quorum.q1", (replicas - q2 + 1).ToString(CultureInfo.InvariantCulture));
@@ -63,9 +63,9 @@ internal static class SettingsGenerator
     }
 
     /// <summary>
-    /// In half of the runs a snapshot is due by the bytes of the log, too, and often before it is by its slots. An
-    /// acceptor of many objects takes no more votes than some times as many bytes: there it must be more than what all
-    /// clients have under way.
+    /// In half of the runs, the log's size also triggers snapshots, often before its slot count does. With a log for
+    /// each object, an acceptor stores at most a small multiple of that size in votes, so the size must exceed all
+    /// commands in flight.
     /// </summary>
     private static void SampleSnapshots(SeededRandom random, bool hasOwners, Action<string, string> add)
     {
@@ -126,7 +126,7 @@ internal static class SettingsGenerator
         add("heartbeat-interval", heartbeat);
         add("election-timeout", election);
 
-        // As long as an election takes at least is the longest that is allowed.
+        // The election timeout is the longest lease duration that is allowed.
         add("lease.duration", random.Next(2) == 0 ? lease : election);
     }
 

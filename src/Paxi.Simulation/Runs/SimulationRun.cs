@@ -16,7 +16,7 @@ namespace Paxi.TestKit.Simulation;
 /// </summary>
 public sealed class SimulationRun : IDisposable
 {
-    /// <summary>The names under which a run reports what no <see cref="Check"/> sees.</summary>
+    /// <summary>The name of a violation that the run itself reports, rather than a <see cref="Check"/>.</summary>
     public const string Liveness = "liveness";
 
     /// <inheritdoc cref="Liveness"/>
@@ -134,7 +134,7 @@ public sealed class SimulationRun : IDisposable
 
     public void Dispose() => _cluster.Dispose();
 
-    /// <summary>As <see cref="Run(IProtocol, RunOptions)"/>, with its steps on the reel.</summary>
+    /// <summary>Runs a seed, and records its steps for an animated replay.</summary>
     internal static RunReport Film(IProtocol protocol, RunOptions options, FilmReel reel)
     {
         using var run = new SimulationRun(protocol, options.Validated());
@@ -155,7 +155,7 @@ public sealed class SimulationRun : IDisposable
         }
         catch (Exception fault) when (fault is not OutOfMemoryException)
         {
-            // Work on another thread, a bound of the world: the run cannot go on, and the seed must not be lost.
+            // Work escaped to another thread, or the simulator reached a limit. Report it with the seed.
             var found = $"{fault.GetType().Name}: {fault.Message.ReplaceLineEndings(" ")}{WorldFailure.Where(fault)}";
             _cluster.Checks.Report(RolesFail, "the simulated world", found);
         }
@@ -192,7 +192,7 @@ public sealed class SimulationRun : IDisposable
         _cluster.Coverage["runs with zones of unequal size"] += _run.ZoneSizes.Distinct().Count() > 1 ? 1 : 0;
         _cluster.Coverage["epochs"] += _cluster.Epochs.Newest.Number - 1;
 
-        // A lone replica has no link to another, and nobody to stand in for it: those are not missed.
+        // These faults cannot occur with a single replica, so they must not be reported as never exercised.
         foreach (var family in _run.Plan.Used.Where(family => _run.ZoneSizes is not [1]
             || family is not ("clog" or FaultPlan.LostDisks or FaultPlan.LastingFaults or FaultPlan.Corruption
                 or FaultPlan.OldDisks or FaultPlan.DuplicateDisks)))

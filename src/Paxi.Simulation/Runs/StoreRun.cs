@@ -29,12 +29,12 @@ internal sealed class StoreRun(RunContext run, ProbeClients probes)
     }
 
     /// <summary>
-    /// Every replica has served, so the world is well. One more lease is abandoned with a key; all must end in time,
-    /// and then each replica shows all keys and all the history.
+    /// Once the cluster is healthy, abandons one more lease with a key and checks that all leases expire in time. Then
+    /// it reads all keys and the whole history at each replica.
     /// </summary>
     public bool LeasesExpire()
     {
-        // Revisions cannot begin while a voter is silent.
+        // Revisions cannot be enabled while a voter is unreachable.
         if (run.Cluster.StoreCheck is not { } check || !(check.State.HasBegun || run.Broken.IsEmpty))
         {
             return true;
@@ -79,7 +79,7 @@ internal sealed class StoreRun(RunContext run, ProbeClients probes)
     }
 
     /// <summary>
-    /// The bound in Tick.cs. Writes are done again, but no replica may have stepped in for one that ticked.
+    /// The expiry bound in Tick.cs, including the time for another replica to take over the lease clock.
     /// </summary>
     private TimeSpan MaxLifetime(TimeSpan timeToLive) =>
         (timeToLive * (1 + (run.Cluster.Settings.GetLong("lease.max-drift") / 1e6))) + TimeSpan.FromSeconds(0.3 + 2)

@@ -3,8 +3,8 @@ using Paxi.TestKit.Checks;
 namespace Paxi.TestKit.StoreRuns;
 
 /// <summary>
-/// Where each key has its own log: a key with a lease lasts its time to live, in true time, from when its last
-/// successful write or renewal was sent. Nobody but its holder writes it.
+/// Checks, where each key has its own log, that a leased key lasts its time to live, counted in true time from when its
+/// last successful write or renewal was sent. Only its holder writes such a key.
 /// </summary>
 internal sealed class KeyExpiryCheck : Check
 {
@@ -19,10 +19,10 @@ internal sealed class KeyExpiryCheck : Check
     /// <summary>Every key that was sent with a lease.</summary>
     public List<string> Keys { get; } = [];
 
-    /// <summary>A write or renewal is done.</summary>
+    /// <summary>Records that a write or renewal succeeded, so the key must exist until that time.</summary>
     public void Promise(string key, TimeSpan until) => _promised[key] = until;
 
-    /// <summary>An answer that arrives now, to a command that was sent after the promise, finds the key gone.</summary>
+    /// <summary>Checks a reply that found the key absent. Its command must follow the last promise.</summary>
     public void Gone(string key, TimeSpan now)
     {
         if (_promised.Remove(key, out var until) && now < until)

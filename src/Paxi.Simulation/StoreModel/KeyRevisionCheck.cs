@@ -3,8 +3,8 @@ using Paxi.TestKit.Checks;
 namespace Paxi.TestKit.StoreRuns;
 
 /// <summary>
-/// Where each key has its own log: the revisions of a key grow with every write and never repeat, as its clients see
-/// them at any replica. No two writes have the same value.
+/// Checks, where each key has its own log, that the revisions which clients see at any replica grow with every write of
+/// a key and never repeat. It relies on each write having a unique value.
 /// </summary>
 internal sealed class KeyRevisionCheck : Check
 {
@@ -22,15 +22,15 @@ internal sealed class KeyRevisionCheck : Check
 
     public override string Source => "docs/concepts/per-object-store.md, Revisions";
 
-    /// <summary>The revision that the key has at least, by the answers so far; 0 while none had a revision.</summary>
+    /// <summary>A lower bound on the key's revision, from the replies so far; 0 if none had one.</summary>
     public long FloorOf(string key) => _floors.GetValueOrDefault(key);
 
-    /// <summary>The key shows revision 0 until it is written again.</summary>
+    /// <summary>Records that the key was erased, so it shows revision 0 until it is written again.</summary>
     public void Erased(string key, long revision) => _erased[key] = Math.Max(revision, _erased.GetValueOrDefault(key));
 
-    /// <summary>An answer showed the key at this revision.</summary>
+    /// <summary>Checks a reply that showed the key at this revision.</summary>
     /// <param name="value">Null if it was absent.</param>
-    /// <param name="least">What the revision must be at least; 0 for a read that may be stale.</param>
+    /// <param name="least">The lowest valid revision; 0 for a read that may be stale.</param>
     public void Saw(string key, long revision, string? value, long least)
     {
         if (revision < least && !(revision == 0 && value is null && least <= _erased.GetValueOrDefault(key)))
@@ -57,11 +57,11 @@ internal sealed class KeyRevisionCheck : Check
         Raise(key, revision);
     }
 
-    /// <summary>A write is done whose answer has no revision.</summary>
+    /// <summary>Records a successful write whose reply has no revision.</summary>
     /// <param name="floor">The <see cref="FloorOf"/> the key when the write was sent.</param>
     public void Wrote(string key, long floor) => Raise(key, floor == 0 ? 0 : floor + 1);
 
-    /// <summary>A write is done whose condition was that the key is at this revision.</summary>
+    /// <summary>Checks a successful write that was conditional on the key being at this revision.</summary>
     public void Replaced(string key, long revision, long floor)
     {
         if (!_replaced.Add((key, revision)) || revision < floor)

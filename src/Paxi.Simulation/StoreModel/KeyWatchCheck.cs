@@ -5,8 +5,8 @@ using Paxi.TestKit.Checks;
 namespace Paxi.TestKit.StoreRuns;
 
 /// <summary>
-/// Where each key has its own log: each event of a watch is a state that the key has really had, later than the start
-/// of the watch and than the previous event. A gap is reported exactly when revisions are left out.
+/// Checks, where each key has its own log, that each watch event is a real state of the key, later than the watch's
+/// start and its previous event. A gap must be reported exactly when revisions are skipped.
 /// </summary>
 /// <param name="history">Null where it cannot be observed, as on real processes.</param>
 internal sealed class KeyWatchCheck(KeyHistory? history) : Check
@@ -19,7 +19,7 @@ internal sealed class KeyWatchCheck(KeyHistory? history) : Check
     /// <summary>The index in the history of the last event, or else of the state at the start.</summary>
     private readonly Dictionary<(int Watcher, string Key), int> _reached = [];
 
-    /// <summary>Keys whose last reported change was a delete, with the last revision that a gap since covers.</summary>
+    /// <summary>The keys last reported as deleted, each with the last revision that a later gap covers.</summary>
     private readonly Dictionary<(int Watcher, string Key), long> _deleted = [];
 
     public override string Name => Title;

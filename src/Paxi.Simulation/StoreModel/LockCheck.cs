@@ -3,7 +3,7 @@ using Paxi.TestKit.Checks;
 namespace Paxi.TestKit.StoreRuns;
 
 /// <summary>
-/// A fence has one holder, and the fences of a lock grow with the revisions. It uses only what contenders saw.
+/// Checks, from what clients saw, that each fencing token has one holder and that tokens grow with the revisions.
 /// </summary>
 internal sealed class LockCheck : Check
 {

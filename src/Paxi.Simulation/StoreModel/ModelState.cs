@@ -4,9 +4,7 @@ using Paxi.Actors.Store;
 
 namespace Paxi.TestKit.StoreRuns;
 
-/// <summary>
-/// The store at one instant, in the simplest form: every revision has all its keys, and nothing is discarded.
-/// </summary>
+/// <summary>An immutable state of the reference model of the store. It keeps all keys of every revision.</summary>
 internal sealed record ModelState
 {
     /// <summary>Orders keys by their UTF-8 bytes, which is the order of their code points.</summary>

@@ -6,8 +6,8 @@ using Paxi.Actors.Store;
 namespace Paxi.TestKit.StoreRuns;
 
 /// <summary>
-/// A second implementation of the commands. It shares the types of commands and results with the store, but no code.
-/// Only their limit ends pages, because no run reaches the size of a page.
+/// Executes one command on the reference model of the store. It shares the command and result types with the store, but
+/// no code. Pages end only at a scan's limit, because no run reaches the byte limit of a page.
 /// </summary>
 internal sealed class ModelStep
 {

@@ -74,7 +74,8 @@ internal sealed partial class StoreCheck
     }
 
     /// <summary>
-    /// Treats each expiry as a revocation. If the history no longer shows their order, the largest ones displaced it.
+    /// Applies each expiry as a revocation, in the order of the store's history. Those that were already compacted come
+    /// first, sorted by size, because the largest displaced the others.
     /// </summary>
     private ModelState ExpireLeases(ModelState state)
     {
@@ -124,7 +125,7 @@ internal sealed partial class StoreCheck
         return state with { Oldest = oldest };
     }
 
-    /// <summary>The reply may arrive after the lease has expired.</summary>
+    /// <summary>Records an acknowledged grant or renewal, which may arrive after the lease has expired.</summary>
     private void Promise(ModelLease lease, TimeSpan sentAt)
     {
         lease.SentAt = lease.SentAt > sentAt ? lease.SentAt : sentAt;

@@ -25,7 +25,7 @@ internal sealed partial class StoreCheck(StoreChoices choices, StoreBounds bound
     private readonly Dictionary<UInt128, Write> _writes = [];
     private readonly List<Call> _calls = [];
 
-    /// <summary>The latest state that a reply has shown.</summary>
+    /// <summary>The index of the latest state that a reply has shown.</summary>
     private int _answered;
 
     /// <summary>The highest revision that a reply has contained.</summary>
@@ -40,7 +40,7 @@ internal sealed partial class StoreCheck(StoreChoices choices, StoreBounds bound
     /// <summary>One line for each command and its reply.</summary>
     public IEnumerable<string> Lines => _calls.Select(static call => call.ToString());
 
-    /// <summary>A client sends the command.</summary>
+    /// <summary>Records that a client sends the command.</summary>
     /// <param name="body">The digest of its bytes.</param>
     /// <returns>The callback for its reply.</returns>
     public Action<Reply> Begin(long client, Command command, UInt128 body, ReadMode mode)
@@ -57,7 +57,7 @@ internal sealed partial class StoreCheck(StoreChoices choices, StoreBounds bound
         return reply => End(call, write, reply);
     }
 
-    /// <summary>A command takes effect for the first time at any replica.</summary>
+    /// <summary>Executes a command on the model when it first takes effect at any replica.</summary>
     public void Apply(UInt128 digest, byte[] body)
     {
         var state = State;
@@ -198,7 +198,7 @@ internal sealed partial class StoreCheck(StoreChoices choices, StoreBounds bound
 
     private static string Text(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);
 
-    /// <param name="Place">The state after it.</param>
+    /// <param name="Place">The index of the state after the write.</param>
     private sealed record Effect(int Place, Reply Reply);
 
     /// <summary>All writes with the same bytes.</summary>

@@ -13,8 +13,7 @@ using Envelope = Paxi.Actors.Links.Envelope;
 namespace Paxi.TestKit.Transcripts;
 
 /// <summary>
-/// Messages as a transcript shows them: the type, then its fields in their order, batches as the commands that they
-/// hold.
+/// Formats messages for transcripts: the type, then the fields in order. A batch is shown as its commands.
 /// </summary>
 internal static class MessageText
 {
@@ -25,8 +24,7 @@ internal static class MessageText
         : $"{message.GetType().Name}{Show(message)}";
 
     /// <summary>
-    /// What a message is called: the type of what it carries, where it merely carries another (as a group's messages in
-    /// one with the group's number).
+    /// The message's type name. For a wrapper, such as one that adds a group number, it is that of the inner message.
     /// </summary>
     public static string NameOf(object message) =>
         FieldsOf(message.GetType()).FirstOrDefault(IsCarried)?.GetValue(message) is { } carried
@@ -36,7 +34,7 @@ internal static class MessageText
     /// <summary>Whether the type is Paxi's or a protocol's, so that it is shown field by field.</summary>
     public static bool HasFields(Type type) => !KnownAssemblies.IsFramework(type.Assembly);
 
-    /// <summary>Every batch inside, however deep.</summary>
+    /// <summary>Finds all batches in a message, recursively.</summary>
     public static IEnumerable<Batch> Batches(object? message) => message switch
     {
         null or string => [],
@@ -47,7 +45,9 @@ internal static class MessageText
         _ => [],
     };
 
-    /// <summary>Its number; one that has something in its upper half as well, such as a generation, in two.</summary>
+    /// <summary>
+    /// Formats a version number, as <c>high:low</c> if its upper 32 bits are used, for example for a generation.
+    /// </summary>
     public static string Describe(RegisterVersion version) =>
         string.Create(System.Globalization.CultureInfo.InvariantCulture,
             $"{(version.Number > uint.MaxValue ? $"{version.Number >> 32}:" : "")}{(uint)version.Number}");

@@ -8,7 +8,7 @@ using Paxi.TestKit.Checks;
 
 namespace Paxi.TestKit.Transcripts;
 
-/// <summary>A check that finds no fault: it notes what the replicas do, for a transcript to show.</summary>
+/// <summary>Describes the replicas' steps for a transcript. It is a check only to observe those steps.</summary>
 internal sealed class Narrator : Check
 {
     private readonly List<Func<string>> _lines = [];
@@ -53,7 +53,7 @@ internal sealed class Narrator : Check
     public override void Executed(ReplicaId replica, string log, long slot, BatchView batch) =>
         Detail(() => $"{replica} executes slot {Number(slot)}{In(log)}: {Show(batch)}");
 
-    /// <summary>What is decided without a message is known by its content from here on.</summary>
+    /// <summary>Learns the batch's text here too, because a slot may be decided without any message.</summary>
     public override void TookEffect(ReplicaId replica, string log, long slot, Batch batch, SlotEffects effects)
     {
         Learn(batch);
@@ -98,7 +98,7 @@ internal sealed class Narrator : Check
 
     public void Note(string line) => _lines.Add(() => line);
 
-    /// <summary>What batches with this content are called from now on.</summary>
+    /// <summary>Remembers the text of each batch in the message, because steps report only digests.</summary>
     public void Learn(object message)
     {
         foreach (var batch in MessageText.Batches(message))
@@ -107,7 +107,7 @@ internal sealed class Narrator : Check
         }
     }
 
-    /// <summary>What was noted since the last time.</summary>
+    /// <summary>Returns the lines noted since the last call.</summary>
     public IReadOnlyList<string> Take()
     {
         var taken = _lines.ConvertAll(line => line());

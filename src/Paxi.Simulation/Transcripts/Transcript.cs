@@ -12,8 +12,8 @@ public static class Transcript
 {
     private const string Variable = "PAXI_TRANSCRIPTS";
 
-    /// <summary>Carries out all commands of the text.</summary>
-    /// <returns>The text with the outputs that came.</returns>
+    /// <summary>Runs all commands of a transcript.</summary>
+    /// <returns>The transcript with the actual outputs.</returns>
     /// <exception cref="TranscriptException">A line that is not understood.</exception>
     public static string Run(string text, Func<string, IProtocol> find)
     {

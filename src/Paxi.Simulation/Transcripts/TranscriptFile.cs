@@ -5,7 +5,7 @@ namespace Paxi.TestKit.Transcripts;
 /// <summary>One command of a transcript and its expected output.</summary>
 /// <param name="Prose">The explanatory lines before the command, unchanged.</param>
 /// <param name="Command">One line.</param>
-/// <param name="Output">The exact output, each line ended by a newline; empty when nothing may come.</param>
+/// <param name="Output">The exact output, each line ended by a newline; empty if none is expected.</param>
 /// <param name="Line">The line number of the command, counted from 1.</param>
 public sealed record TranscriptStep(string Prose, string Command, string Output, int Line);
 
@@ -13,13 +13,13 @@ public sealed record TranscriptStep(string Prose, string Command, string Output,
 /// A scenario as text. Lines that begin with <c>#</c> and blank lines are prose; any other line is a command, followed
 /// by a line <c>----</c> and the exact output up to the next blank line.
 /// </summary>
-/// <param name="Steps">In their order.</param>
+/// <param name="Steps">The commands, in order.</param>
 /// <param name="Rest">Prose after the last command.</param>
 public sealed record TranscriptFile(IReadOnlyList<TranscriptStep> Steps, string Rest)
 {
     private const string Rule = "----";
 
-    /// <exception cref="TranscriptException">A command without its rule; the message names the line.</exception>
+    /// <exception cref="TranscriptException">A command is not followed by <c>----</c>.</exception>
     public static TranscriptFile Parse(string text)
     {
         var lines = Trimmed(text).TrimEnd('\n').Split('\n');
@@ -54,9 +54,7 @@ public sealed record TranscriptFile(IReadOnlyList<TranscriptStep> Steps, string 
         return new TranscriptFile(steps, prose.ToString());
     }
 
-    /// <summary>
-    /// Without what editors add or take away unseen: blanks at the ends of lines, and lines at the end.
-    /// </summary>
+    /// <summary>Normalizes line endings, and removes trailing spaces and trailing blank lines.</summary>
     internal static string Trimmed(string text) =>
         string.Join('\n', text.ReplaceLineEndings("\n").Split('\n').Select(static line => line.TrimEnd(' ', '\t')))
             .TrimEnd('\n')
@@ -76,7 +74,7 @@ public sealed record TranscriptFile(IReadOnlyList<TranscriptStep> Steps, string 
 }
 
 /// <summary>A transcript that cannot be read or carried out.</summary>
-/// <param name="line">In the file, from 1.</param>
+/// <param name="line">The line number, counted from 1.</param>
 public sealed class TranscriptException(int line, string message) : Exception($"line {line}: {message}")
 {
     public int Line { get; } = line;

@@ -12,14 +12,11 @@ using Envelope = Paxi.Actors.Links.Envelope;
 namespace Paxi.TestKit.Transcripts;
 
 /// <summary>
-/// Carries out the commands of one transcript. Messages between replicas wait on their links until the transcript
-/// delivers or drops them; messages to and from clients pass. Time stands still except in <c>advance</c> and
-/// <c>run</c>. What each command prints: what the replicas did, the answers that clients got, the messages that wait
-/// since then.
+/// Runs a transcript, which is a scripted scenario. Messages between replicas wait on their links until the script
+/// delivers or drops them, while client messages pass freely. Time passes only in <c>advance</c> and <c>run</c>. Each
+/// command prints the replicas' steps, the replies to clients, and the newly waiting messages.
 /// </summary>
-/// <param name="find">
-/// The protocol of that name; throws <see cref="ArgumentException"/> with one line for one that does not exist.
-/// </param>
+/// <param name="find">Finds a protocol by name, or throws <see cref="ArgumentException"/>.</param>
 internal sealed class TranscriptInterpreter(Func<string, IProtocol> find) : IDisposable
 {
     private const int LargestRound = 10_000;
@@ -44,9 +41,7 @@ internal sealed class TranscriptInterpreter(Func<string, IProtocol> find) : IDis
 
     /// <summary>Carries out one command.</summary>
     /// <returns>What it prints, lines ended by newlines.</returns>
-    /// <exception cref="ArgumentException">
-    /// The command is not understood, or names what does not exist; one line.
-    /// </exception>
+    /// <exception cref="ArgumentException">The command is malformed, or names something unknown.</exception>
     public string Execute(string command)
     {
         var words = command.Split(' ', StringSplitOptions.RemoveEmptyEntries);
@@ -236,8 +231,8 @@ internal sealed class TranscriptInterpreter(Func<string, IProtocol> find) : IDis
     }
 
     /// <summary>
-    /// <c>deliver</c> for all until none waits; <c>deliver 1.1 -> 1.2</c> for the oldest of that link, with a type for
-    /// the oldest of those, with <c>all</c> for all.
+    /// Delivers or drops messages. <c>deliver</c> alone continues until none waits. <c>deliver 1.1 -> 1.2</c> takes the
+    /// oldest on that link. A further word selects the oldest of a type, or <c>all</c>.
     /// </summary>
     private void Move(string[] words)
     {
@@ -323,9 +318,7 @@ internal sealed class TranscriptInterpreter(Func<string, IProtocol> find) : IDis
         }
     }
 
-    /// <summary>
-    /// <c>state</c>, with ids and roles for those alone: what the roles say of themselves, without what is 0.
-    /// </summary>
+    /// <summary>Prints the nonzero status values of the roles. Arguments select replicas and roles.</summary>
     private void State(string[] words, StringBuilder output)
     {
         var ids = words.Skip(1).Where(word => ReplicaId.TryParse(word, out _)).Select(word => Cluster.Node(word).Id)
@@ -376,7 +369,7 @@ internal sealed class TranscriptInterpreter(Func<string, IProtocol> find) : IDis
         Cluster.ThrowIfFailed();
     }
 
-    /// <summary>Delivers at once what the transcript does not want to see.</summary>
+    /// <summary>Delivers all waiting messages of the types that <c>hide</c> has named.</summary>
     private void PassHidden()
     {
         for (var round = 0; round < LargestRound; round++)

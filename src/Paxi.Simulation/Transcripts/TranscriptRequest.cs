@@ -5,11 +5,10 @@ using Paxi.Actors.Commands;
 namespace Paxi.TestKit.Transcripts;
 
 /// <summary>
-/// A request of a client as a transcript writes it: <c>put k v</c>, <c>get k</c>, <c>delete k</c>,
-/// <c>cas k expected|absent new</c>, or several of these at one instant, <c>transact put x 1 ; get y</c>. With
-/// <c>via=1.2</c> for who is asked, <c>via=1.2,1.3</c> where the second one is asked when the first is silent, and
-/// <c>mode=quorum</c> for how a read is answered. <c>get k context=NAME</c> reads the siblings and calls their context
-/// so; a put or a delete with it replaces them.
+/// A client request in a transcript: <c>put k v</c>, <c>get k</c>, <c>delete k</c>, <c>cas k expected|absent new</c>,
+/// or a transaction such as <c>transact put x 1 ; get y</c>. <c>via=1.2,1.3</c> lists the replicas to try in order, and
+/// <c>mode=quorum</c> sets the read mode. <c>get k context=NAME</c> reads the siblings (concurrent versions) and saves
+/// their context under that name. A put or delete with that context replaces them.
 /// </summary>
 internal sealed record TranscriptRequest(string Text, Command Command, string? Via)
 {
@@ -18,13 +17,13 @@ internal sealed record TranscriptRequest(string Text, Command Command, string? V
     private const string Usage =
         "write 'put KEY VALUE', 'get KEY', 'delete KEY', 'cas KEY EXPECTED|absent NEW' or 'transact ONE ; ANOTHER'";
 
-    /// <summary>What the transcript calls the context that it reads or passes on; null for a plain request.</summary>
+    /// <summary>The name of the context to save or to use; null for a plain request.</summary>
     public string? Context { get; init; }
 
     /// <summary>Whether a command of that name is a request.</summary>
     public static bool IsCommandName(string word) => CommandNames.Split(", ").Contains(word);
 
-    /// <exception cref="ArgumentException">It is malformed; one line.</exception>
+    /// <exception cref="ArgumentException">The request is malformed.</exception>
     public static TranscriptRequest Parse(string[] words)
     {
         var plain = words.Where(word => !word.Contains('=', StringComparison.Ordinal)).ToArray();
@@ -57,9 +56,9 @@ internal sealed record TranscriptRequest(string Text, Command Command, string? V
         return new TranscriptRequest(string.Join(' ', plain), command, via) { Context = context };
     }
 
-    /// <summary>What the client sends.</summary>
-    /// <param name="contexts">Those that were read, by their names.</param>
-    /// <exception cref="ArgumentException">The context is none of them, or the command takes none.</exception>
+    /// <summary>Builds the command to send.</summary>
+    /// <param name="contexts">The contexts that earlier reads have saved, by name.</param>
+    /// <exception cref="ArgumentException">The context is unknown, or the command does not take one.</exception>
     public Command With(IReadOnlyDictionary<string, string> contexts) => Context is null ? Command : Command switch
     {
         Get get => new GetSiblings(get.Key) { Mode = get.Mode },
@@ -69,7 +68,7 @@ internal sealed record TranscriptRequest(string Text, Command Command, string? V
             $"context={Context} must be used by a get first, and then only by a put or a delete"),
     };
 
-    /// <summary>What the client got, in words.</summary>
+    /// <summary>Formats the reply for the transcript.</summary>
     public string Describe(Reply reply) => reply.Outcome switch
     {
         Outcome.Done when Command is Transact transaction =>

@@ -7,8 +7,8 @@ using Paxi.TestKit.Simulation;
 namespace Paxi.TestKit.StoreRuns;
 
 /// <summary>
-/// Takes a lock by etcd's recipe: each contender has the key <c>name/lease</c>, the lowest create revision holds, and
-/// that is its fence. It writes on the condition that it still holds, also after it has stalled past its lease.
+/// A simulated client of etcd's lock recipe. Each contender writes the key <c>name/lease</c>. The lowest create
+/// revision wins, and is the fencing token. The holder attempts fenced writes, even after stalling past its lease.
 /// </summary>
 internal sealed class Contender(StoreContext context, SimulatedClient client, SeededRandom random, long number)
     : StoreClient(context, client, random, number)

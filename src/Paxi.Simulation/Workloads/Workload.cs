@@ -22,7 +22,7 @@ public sealed record Workload
     public required int Clients { get; init; }
 
     /// <summary>
-    /// Client actors; clients that share one share a session of the protocol and travel in one block.
+    /// The number of client actors. Clients that share one also share its session and its requests' batches.
     /// </summary>
     public required int Actors { get; init; }
 

@@ -7,16 +7,16 @@ namespace Paxi.TestKit.World;
 /// </summary>
 public abstract record DelayDistribution
 {
-    /// <summary>Always the same.</summary>
+    /// <summary>A constant delay.</summary>
     public static DelayDistribution Constant(TimeSpan delay) => new ConstantDelay(NotNegative(delay));
 
-    /// <summary>Anything from <paramref name="least"/> to <paramref name="most"/>, equally likely.</summary>
+    /// <summary>A uniform distribution from <paramref name="least"/> to <paramref name="most"/>.</summary>
     public static DelayDistribution Uniform(TimeSpan least, TimeSpan most) =>
         most >= least
             ? new UniformDelay(NotNegative(least), most)
             : throw new ArgumentException($"the maximum, {most}, is below the minimum, {least}", nameof(most));
 
-    /// <summary><paramref name="least"/> and an exponential part of mean <paramref name="mean"/> on top.</summary>
+    /// <summary>A minimum delay plus an exponentially distributed one with the given mean.</summary>
     public static DelayDistribution Exponential(TimeSpan least, TimeSpan mean) =>
         new ExponentialDelay(NotNegative(least), NotNegative(mean));
 
@@ -27,8 +27,8 @@ public abstract record DelayDistribution
     /// <summary>
     /// One-way delays between zones. Zones are numbered from 1; a zone beyond the matrix takes the largest entry.
     /// </summary>
-    /// <param name="milliseconds">Square: row from, column to.</param>
-    /// <param name="jitter">A uniform part, 0 to this fraction of the entry, on top.</param>
+    /// <param name="milliseconds">A square matrix, with a row for each sending zone.</param>
+    /// <param name="jitter">Adds a uniform delay of up to this fraction of the entry.</param>
     public static DelayDistribution Zones(double[,] milliseconds, double jitter = 0.0)
     {
         ArgumentNullException.ThrowIfNull(milliseconds);

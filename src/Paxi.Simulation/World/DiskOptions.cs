@@ -49,7 +49,7 @@ public sealed record DiskCounters
     /// <summary>Commits that failed.</summary>
     public long Failed { get; internal set; }
 
-    /// <summary>Commits that a crash took because they were not synced.</summary>
+    /// <summary>Commits that were lost in a crash because they were not synced.</summary>
     public long Lost { get; internal set; }
 
     /// <summary>The number of commits that survived a crash although they were never synced or acknowledged.</summary>

@@ -3,8 +3,8 @@ using Paxi.Actors.Journal;
 namespace Paxi.TestKit.World;
 
 /// <summary>
-/// One table: pairs in the order of their keys' bytes, in one array. Appending at the end and cutting off a range are
-/// cheap, which is what logs do.
+/// One table of a simulated disk: an array of key-value pairs, sorted by key. Appending and deleting a range, the usual
+/// operations of a log, are cheap.
 /// </summary>
 internal sealed class DiskTable
 {

@@ -5,20 +5,18 @@ namespace Paxi.TestKit.World;
 /// Ailijiang, Charapko and Demirbas (SIGMOD 2019, section 3): a leader's round costs N messages read and two written,
 /// because a message to several peers is written once, and each copy takes time at the network card.
 /// </summary>
-/// <param name="Read">t_i: reading a message, and what it leads to.</param>
-/// <param name="Write">t_o: writing a message, to however many.</param>
-/// <param name="Card">s_m / b: a copy that comes in or goes out.</param>
+/// <param name="Read">The time to read and process a message (t_i in the paper).</param>
+/// <param name="Write">The time to serialize a message once for all its receivers (t_o).</param>
+/// <param name="Card">The time that each incoming or outgoing copy takes at the network card (s_m / b).</param>
 public sealed record MessageCosts(TimeSpan Read, TimeSpan Write, TimeSpan Card);
 
 /// <summary>
-/// The processor of a replica: takes what arrives one after another, each for its time. What is to be written goes
-/// first: what is being read meanwhile takes that much longer.
+/// Models a replica's CPU, which processes incoming messages one at a time. Outgoing messages have priority, and delay
+/// the message that is being read.
 /// </summary>
 internal sealed class MessageProcessor(SimulatedNetwork network, MessageCosts costs) : Akka.Dispatch.IRunnable
 {
-    /// <summary>
-    /// Messages that wait to be read; the sender of a further one would have been stopped by TCP long before.
-    /// </summary>
+    /// <summary>The most messages that may wait to be read. TCP would block a real sender much earlier.</summary>
     private const int LargestQueue = 1 << 20;
 
     private readonly Queue<NetworkDelivery> _waiting = new();
@@ -26,12 +24,12 @@ internal sealed class MessageProcessor(SimulatedNetwork network, MessageCosts co
     private long _writtenAt = -1;
     private long _writesUntil;
 
-    /// <summary>When the message that is being read has been, or everything is written.</summary>
+    /// <summary>When the current read and all pending writes end, in ticks.</summary>
     private long _busyUntil;
     private bool _isReading;
     private bool _isScheduled;
 
-    /// <summary>When the message leaves, in ticks.</summary>
+    /// <summary>Charges the cost of sending a message, and returns when it leaves, in ticks.</summary>
     public long Write(object message)
     {
         var now = network.World.NowTicks;
@@ -89,7 +87,7 @@ internal sealed class MessageProcessor(SimulatedNetwork network, MessageCosts co
             _isReading = false;
             network.Take(_waiting.Dequeue());
 
-            // Behind everything that the message leads to now.
+            // Continue after all the work that this message causes at this instant.
             Continue(0);
         }
         else if (_waiting.TryPeek(out var next))

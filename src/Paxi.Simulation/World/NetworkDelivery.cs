@@ -28,7 +28,7 @@ internal sealed class NetworkDelivery(
     public void Execute() => Run();
 }
 
-/// <summary>A message as bytes, with what names its serializer to the receiver.</summary>
+/// <summary>A serialized message, with the serializer ID and manifest that the receiver needs.</summary>
 internal sealed record WireForm(byte[] Bytes, int Serializer, string Manifest)
 {
     public static WireForm Of(ActorSystem sender, object message)

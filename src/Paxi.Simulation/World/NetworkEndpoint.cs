@@ -3,8 +3,7 @@ using Akka.Actor;
 namespace Paxi.TestKit.World;
 
 /// <summary>
-/// A replica or a client on a <see cref="SimulatedNetwork"/>. It outlives the systems that it runs in, one after
-/// another.
+/// A replica or a client on a <see cref="SimulatedNetwork"/>. It persists across restarts of its actor system.
 /// </summary>
 public sealed class NetworkEndpoint
 {
@@ -31,10 +30,10 @@ public sealed class NetworkEndpoint
     /// </summary>
     public SimulatedSystem System { get; private set; }
 
-    /// <summary>What messages cost it; null when they cost nothing.</summary>
+    /// <summary>Models the CPU time of messages; null if they take none.</summary>
     internal MessageProcessor? Processor { get; set; }
 
-    /// <summary>Null for a client.</summary>
+    /// <summary>Limits a replica's outgoing bandwidth; null for a client.</summary>
     internal Uplink? Uplink { get; set; }
 
     public override string ToString() => Name;
@@ -48,7 +47,7 @@ public sealed class NetworkEndpoint
     internal void SetLinks(IActorRef links) => _links = links;
 
     /// <summary>
-    /// The replica's links actor: the one that was named, else the one at its path; null when there is none yet.
+    /// The actor that receives the replica's messages: the registered one, or else <c>/user/links</c> if it exists.
     /// </summary>
     internal IActorRef? FindLinks()
     {

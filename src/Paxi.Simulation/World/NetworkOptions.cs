@@ -1,6 +1,6 @@
 namespace Paxi.TestKit.World;
 
-/// <summary>How a <see cref="SimulatedNetwork"/> treats messages when a link says nothing else.</summary>
+/// <summary>The default behaviour of the links of a <see cref="SimulatedNetwork"/>.</summary>
 public sealed record NetworkOptions
 {
     /// <summary>The one-way delay.</summary>
@@ -45,7 +45,7 @@ public sealed record NetworkOptions
     /// <summary>The processing costs of replicas that start from now on. With null, processing takes no time.</summary>
     public MessageCosts? ReplicaCosts { get; init; }
 
-    /// <summary>The most that one link holds back while it is held.</summary>
+    /// <summary>The most messages that may wait on a held link.</summary>
     public int LargestHeldQueue { get; init; } = 1 << 16;
 
     /// <exception cref="ArgumentOutOfRangeException">A probability or the bandwidth is out of range.</exception>
@@ -73,7 +73,7 @@ public sealed record NetworkCounters
     /// <summary>Messages (envelopes, requests, replies) that a replica or a client sent.</summary>
     public long Sent { get; internal set; }
 
-    /// <summary>The protocol's messages in them: an envelope holds what was queued for a peer.</summary>
+    /// <summary>The number sent, counting each protocol message inside an envelope separately.</summary>
     public long Messages { get; internal set; }
 
     /// <summary>Copies that reached a living system.</summary>
@@ -98,7 +98,7 @@ public sealed record NetworkCounters
     /// <summary>Refused by the serializer on either side.</summary>
     public long Unserializable { get; internal set; }
 
-    /// <summary>Lost because no frame holds them.</summary>
+    /// <summary>Lost because they exceed the maximum frame size.</summary>
     public long Oversized { get; internal set; }
 
     /// <summary>Bytes that were serialized; 0 with serialization off.</summary>

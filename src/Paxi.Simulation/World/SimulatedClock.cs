@@ -61,9 +61,7 @@ public sealed class SimulatedClock
         DriftPartsPerMillion = partsPerMillion;
     }
 
-    /// <summary>
-    /// For how much true time it has stood still so far. What waits by this clock waits for as much longer.
-    /// </summary>
+    /// <summary>The total true time for which the clock has been suspended. Suspensions delay its timers.</summary>
     internal long StoodStill(long trueTicks) => _stoodStill + (_standsStill ? trueTicks - _trueBase : 0);
 
     internal void StandStill(long trueTicks, bool value)

@@ -57,14 +57,14 @@ public sealed class SimulatedDisk
     /// </summary>
     public bool HasFault => _open?.Fault is not null;
 
-    /// <summary>Whether the disk still holds a record that was damaged by its key.</summary>
+    /// <summary>Whether the disk still holds a record that was corrupted individually.</summary>
     public bool HasCorruptedRecords => _corrupted.Count > 0
         && _tables.Keys.Any(table => Records(table).Any(record => _corrupted.Contains(record.Value)));
 
     /// <summary>The next read of this table fails with an I/O error, although its records are intact.</summary>
     public byte? FailsNextRead { get; set; }
 
-    /// <summary>Whether a record was ever damaged by its key.</summary>
+    /// <summary>Whether any record has been corrupted individually since the last wipe.</summary>
     internal bool WasCorrupted => _corrupted.Count > 0;
 
     /// <summary>The total length of the values that reads have returned.</summary>
@@ -218,7 +218,7 @@ public sealed class SimulatedDisk
         World.ScheduleOnce(TimeSpan.FromTicks(_busyUntil - World.NowTicks), () => Sync(commit));
     }
 
-    /// <summary>What a crash leaves: see the class.</summary>
+    /// <summary>Closes the store as a crash does: each unsynced commit survives, is torn or is lost.</summary>
     internal void Close(SimulatedStore store)
     {
         if (_open != store)
@@ -323,7 +323,7 @@ public sealed class SimulatedDisk
     }
 }
 
-/// <summary>A disk as one incarnation of a replica has it open.</summary>
+/// <summary>The journal store on a simulated disk, from one start of a replica until it stops.</summary>
 internal sealed class SimulatedStore(SimulatedDisk disk, SimulatedSystem host) : IJournalStore
 {
     private bool _isClosed;

@@ -5,7 +5,7 @@ using Akka.Dispatch.SysMsg;
 
 namespace Paxi.TestKit.World;
 
-/// <summary>Names <see cref="SimulatedDispatcher"/> to Akka in HOCON: <c>type = "..."</c> of a dispatcher.</summary>
+/// <summary>Creates the <see cref="SimulatedDispatcher"/> when it is a dispatcher's <c>type</c> in HOCON.</summary>
 public sealed class SimulatedDispatcherConfigurator : MessageDispatcherConfigurator
 {
     private readonly SimulatedDispatcher _dispatcher;

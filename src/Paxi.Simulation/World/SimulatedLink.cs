@@ -24,7 +24,7 @@ public sealed class SimulatedLink
 
     public NetworkEndpoint To { get; }
 
-    /// <summary><c>1.1 -> 1.2</c>.</summary>
+    /// <summary>The link's name, such as <c>1.1 -> 1.2</c>.</summary>
     public string Name { get; }
 
     public DelayDistribution? Delay { get; set; }
@@ -47,7 +47,7 @@ public sealed class SimulatedLink
         set => _reordering = Checked(value);
     }
 
-    /// <summary>Nothing passes, and what is under way is lost when it would arrive.</summary>
+    /// <summary>Whether the link drops all messages, including those in flight when they arrive.</summary>
     public bool IsCut
     {
         get;
@@ -117,7 +117,7 @@ public sealed class SimulatedLink
         _held.Add(delivery);
     }
 
-    /// <summary>Back to the network's options; what waits stays.</summary>
+    /// <summary>Resets the link to the network's options. Held messages stay.</summary>
     internal void Heal()
     {
         Delay = null;

@@ -7,7 +7,7 @@ using Envelope = Paxi.Actors.Links.Envelope;
 
 namespace Paxi.TestKit.World;
 
-/// <content>The way of one message.</content>
+/// <content>Carries a message from sender to receiver: serialization, faults, delay and delivery.</content>
 public sealed partial class SimulatedNetwork
 {
     private const ulong SendKind = 0x73656E64;
@@ -186,9 +186,7 @@ public sealed partial class SimulatedNetwork
         }
     }
 
-    /// <summary>
-    /// A message of our own that the serializers do not take is a defect, so it counts as a failure of the world.
-    /// </summary>
+    /// <summary>Reports a failure, because a message that cannot be serialized or deserialized is a bug.</summary>
     private void Refuse(SimulatedLink link, object message, Exception fault)
     {
         Counters.Unserializable++;
@@ -244,8 +242,8 @@ public sealed partial class SimulatedNetwork
     }
 
     /// <summary>
-    /// Protocols are tried beyond what Akka.Remote does to them, which never delivers a message twice. Clients rely on
-    /// that: what they sent once, and was refused, had no effect.
+    /// Client commands are never duplicated. Akka.Remote delivers at most once, and clients rely on that: a command
+    /// that was sent once and refused had no effect. Other messages are duplicated as an extra test of protocols.
     /// </summary>
     private static bool HasCommands(object message) => message switch
     {

@@ -2,7 +2,7 @@ using Envelope = Paxi.Actors.Links.Envelope;
 
 namespace Paxi.TestKit.World;
 
-/// <content>Faults that a plan or a transcript commands.</content>
+/// <content>Lets fault plans and tests partition the network, and hold, deliver or drop messages.</content>
 public sealed partial class SimulatedNetwork
 {
     /// <summary>All links, in the order of the endpoints.</summary>
@@ -49,7 +49,7 @@ public sealed partial class SimulatedNetwork
     public object Drop(string from, string to) => Unwrap(Link(from, to).Drop());
 
     /// <summary>
-    /// Delivers what waits on all held links, and what that leads to at the same instant, until nothing waits.
+    /// Delivers all held messages, and those that they cause at the same instant, until none is left.
     /// </summary>
     /// <returns>How many messages were delivered.</returns>
     public int DeliverAll(int bound = 100_000)

@@ -7,8 +7,8 @@ using Envelope = Paxi.Actors.Links.Envelope;
 namespace Paxi.TestKit.World;
 
 /// <content>
-/// Akka.Remote discards what is larger than a frame, at every try: a protocol that sends it waits for ever. So it is
-/// lost here too, and counts as a failure of the world.
+/// Enforces the maximum frame size. Akka.Remote discards a larger message on every retry, so a protocol that sends one
+/// waits forever. The simulator drops it too, and reports a failure.
 /// </content>
 public sealed partial class SimulatedNetwork
 {
@@ -18,8 +18,7 @@ public sealed partial class SimulatedNetwork
     public const string FrameCheck = "messages fit into a frame";
 
     /// <summary>
-    /// What Akka writes around a message counts as well: the paths of the receiver and the sender, the serializer and
-    /// its manifest.
+    /// An allowance for Akka's header: the receiver's and sender's paths, the serializer ID and the manifest.
     /// </summary>
     private const int AkkaHeaderBytes = 512;
 
@@ -27,7 +26,7 @@ public sealed partial class SimulatedNetwork
     public const int MaxMessageBytes = SystemConfiguration.MaxFrameBytes - AkkaHeaderBytes;
 
     /// <param name="form">
-    /// Null with serialization off: then only what says of itself that it is large is serialized, to be measured.
+    /// Null if serialization is off. Then only a message with a large size hint is serialized, to measure it.
     /// </param>
     private bool FitsFrame(SimulatedLink link, object message, WireForm? form)
     {
@@ -58,7 +57,7 @@ public sealed partial class SimulatedNetwork
         _ => 0,
     };
 
-    /// <summary>The types in it, the largest first.</summary>
+    /// <summary>Lists the message types in an envelope, largest first.</summary>
     private static string Describe(object message) => message is not Envelope envelope
         ? message.GetType().Name
         : string.Join(", ", envelope.Messages

@@ -68,14 +68,14 @@ public sealed partial class SimulatedNetwork
         return new ReplicaTransport(this, endpoint, system);
     }
 
-    /// <summary>Puts a client on the network, or after a restart its new system.</summary>
+    /// <summary>Attaches a client, or its new actor system after a restart.</summary>
     /// <param name="name">Unique, not the text of a replica id.</param>
     /// <param name="system">Where the client's actor lives; several clients may share one.</param>
-    /// <param name="zone">The zone that a zone matrix sees.</param>
+    /// <param name="zone">The client's zone, which determines its delays.</param>
     public IClientTransport AttachClient(string name, SimulatedSystem system, int zone = 1) =>
         new ClientTransport(this, Register(name, zone, system), system);
 
-    /// <summary>Names the actor that takes what arrives for a replica.</summary>
+    /// <summary>Sets the actor that receives a replica's incoming messages.</summary>
     public void SetLinks(ReplicaId id, IActorRef links) => _byId[id].SetLinks(links);
 
     /// <exception cref="ArgumentException">No endpoint has that name.</exception>

@@ -147,7 +147,7 @@ public sealed class SimulatedSystem
         Clock.Step(by.Ticks);
     }
 
-    /// <summary>Kills without a word, when the world itself ends.</summary>
+    /// <summary>Kills the system without a trace record or an event.</summary>
     internal void Forget()
     {
         IsDead = true;

@@ -3,7 +3,7 @@ using Akka.Actor;
 
 namespace Paxi.TestKit.World;
 
-/// <content>What a run leaves behind: its trace, its failures, and work that escaped.</content>
+/// <content>Records a run's trace and failures, and detects work that arrives from other threads.</content>
 public sealed partial class SimulatedWorld
 {
     private const int LargestEscapeReport = 2_000;
@@ -68,7 +68,7 @@ public sealed partial class SimulatedWorld
     /// <summary>Adds a record to the trace: into the hash, and as a line to the trace writer if there is one.</summary>
     /// <param name="kind">What happened, a word.</param>
     /// <param name="endpoint">Where, for instance the name of a replica.</param>
-    /// <param name="number">A number that belongs to it.</param>
+    /// <param name="number">A number to record with the event.</param>
     public void Record(string kind, string endpoint, long number = 0) =>
         Record(kind, endpoint, string.Empty, [], number);
 
@@ -76,10 +76,10 @@ public sealed partial class SimulatedWorld
     /// <param name="kind">What happened, a word.</param>
     /// <param name="endpoint">Where, for instance <c>1.1 -> 1.2</c>.</param>
     /// <param name="detail">
-    /// What it was about, for instance the type of the message; no address, no hash code, no uid.
+    /// A deterministic detail, such as a message type. It must contain no address, hash code or UID.
     /// </param>
     /// <param name="payload">Hashed in full; the line has its length only.</param>
-    /// <param name="number">A number that belongs to it.</param>
+    /// <param name="number">A number to record with the event.</param>
     public void Record(string kind, string endpoint, string detail, ReadOnlySpan<byte> payload, long number = 0)
     {
         _hash.Add(NowTicks);
@@ -96,8 +96,8 @@ public sealed partial class SimulatedWorld
     }
 
     /// <summary>
-    /// Adds a record of numbers to the hash, the form for hot paths; the caller writes the line, if
-    /// <see cref="WorldOptions.Trace"/> is there, by <see cref="WriteLine"/>.
+    /// Adds a numeric record to the hash only, for hot paths. If <see cref="WorldOptions.Trace"/> is set, the caller
+    /// writes the line with <see cref="WriteLine"/>.
     /// </summary>
     internal void RecordNumbers(ulong kind, ulong first, ulong second, ReadOnlySpan<byte> payload)
     {
@@ -112,8 +112,7 @@ public sealed partial class SimulatedWorld
     }
 
     /// <summary>
-    /// Notes, from now on, the messages that actors get: the first so many, as
-    /// <c>replica-1-1/user/replica/leader Tick</c>.
+    /// Records up to this many of the next messages to actors, in the form <c>replica-1-1/user/replica/leader Tick</c>.
     /// </summary>
     internal void WatchMessages(int most) => _watchLeft = most;
 
@@ -158,8 +157,7 @@ public sealed partial class SimulatedWorld
     }
 
     /// <summary>
-    /// Notices a message from another thread. The message itself goes its way, for Akka has no way to refuse it; the
-    /// run fails.
+    /// Fails the run if a message comes from another thread. It is still enqueued, because Akka cannot refuse it.
     /// </summary>
     internal void CheckThread(ActorCell cell, object message)
     {

@@ -4,7 +4,7 @@ using Akka.Dispatch;
 
 namespace Paxi.TestKit.World;
 
-/// <content>The loop.</content>
+/// <content>The event loop: runs ready mailboxes, and advances virtual time to the next timer.</content>
 public sealed partial class SimulatedWorld
 {
     /// <summary>

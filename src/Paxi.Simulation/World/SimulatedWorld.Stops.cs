@@ -3,9 +3,9 @@ using Akka.Actor;
 namespace Paxi.TestKit.World;
 
 /// <content>
-/// The order in which actors stop. One that stops has its children stopped by Akka in the order of a hash table of
-/// their names, which is another one in each process; where some of them have children of their own and others have
-/// none, the number of steps would differ between two runs of a seed. Here they stop in the order of their paths.
+/// Makes the order in which actors stop deterministic. Akka stops an actor's children in the order of a hash table,
+/// which differs between processes. If only some of them have children, the number of steps would then differ between
+/// runs of one seed. The simulator stops them in the order of their paths.
 /// </content>
 public sealed partial class SimulatedWorld
 {
@@ -13,7 +13,7 @@ public sealed partial class SimulatedWorld
     private readonly List<(SimulatedDispatcher Dispatcher, ActorCell Cell)> _deferredStops = [];
 
     /// <summary>
-    /// Whether the actor stops with its parent, and does so at the end of this turn, when the stops of its siblings are
+    /// Defers an actor's stop if its parent is stopping, until the end of this mailbox run, when all siblings are
     /// known.
     /// </summary>
     internal bool DefersStop(SimulatedDispatcher dispatcher, ActorCell cell)

@@ -68,14 +68,12 @@ public sealed partial class SimulatedWorld : IDisposable
 
     internal static SimulatedSystem? SystemBeingCreated => s_systemBeingCreated;
 
-    /// <summary>
-    /// Makes an actor system that lives in this world. A name may come again once the system that had it is dead.
-    /// </summary>
+    /// <summary>Creates an actor system in this world. The name of a killed system may be reused.</summary>
     /// <param name="name">Unique among the living systems.</param>
     /// <param name="extra">
-    /// Configuration that goes before <see cref="DefaultConfig"/>; parse it once, not per system.
+    /// Configuration that overrides <see cref="DefaultConfig"/>. Parse it once for all systems.
     /// </param>
-    /// <param name="clock">The clock of the machine that it runs on; a new one, exact, when null.</param>
+    /// <param name="clock">The machine's clock. Null creates one without drift.</param>
     public SimulatedSystem CreateSystem(string name, Config? extra = null, SimulatedClock? clock = null)
     {
         CheckDriver();
@@ -108,7 +106,7 @@ public sealed partial class SimulatedWorld : IDisposable
     /// <param name="delay">At least zero; zero comes after everything that is ready now.</param>
     /// <param name="action">Runs on the world's thread.</param>
     /// <param name="owner">
-    /// Held back while this system is paused, dropped when it is dead; null for the world itself.
+    /// The action waits while this system is paused, and is dropped if it is killed. With null, it always runs.
     /// </param>
     public void ScheduleOnce(TimeSpan delay, Action action, SimulatedSystem? owner = null) =>
         ScheduleWork(delay.Ticks, action, owner);

@@ -23,13 +23,12 @@ internal struct TimerWork
     public long StoodStill;
 
     /// <summary>
-    /// When it is due that was to fire at <paramref name="time"/>: later by what the owner's clock stood still since it
-    /// was set.
+    /// The scheduled <paramref name="time"/>, plus the time for which the owner was suspended since the timer was set.
     /// </summary>
     public readonly long Due(long time, long now) =>
         Owner is null ? time : time + Owner.Clock.StoodStill(now) - StoodStill;
 
-    /// <summary>The same work, set now.</summary>
+    /// <summary>A copy that counts suspensions of the owner's clock only from now on.</summary>
     public readonly TimerWork Since(long now) => this with { StoodStill = Owner?.Clock.StoodStill(now) ?? 0 };
 
     public readonly bool IsDone => Cancelable is { IsCancellationRequested: true } || Owner is { IsDead: true };

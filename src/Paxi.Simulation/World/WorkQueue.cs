@@ -3,7 +3,7 @@ using Paxi.Actors.Replicas;
 
 namespace Paxi.TestKit.World;
 
-/// <summary>Something that is ready to run: a mailbox with messages, mostly.</summary>
+/// <summary>A work item of the simulator that is ready to run, usually a mailbox with messages.</summary>
 internal readonly record struct ReadyWork(IRunnable Work, SimulatedSystem? Owner);
 
 /// <summary>The run queue: first in, first out, in a ring that grows by doubling up to a bound.</summary>
@@ -34,7 +34,7 @@ internal sealed class WorkQueue(int bound)
         return work;
     }
 
-    /// <summary>Takes one at random instead of the oldest: an exploration of interleavings.</summary>
+    /// <summary>Takes a random item instead of the oldest, to explore other interleavings.</summary>
     public ReadyWork DequeueAny(SeededRandom random)
     {
         var other = (_head + random.Next(Count)) & (_ring.Length - 1);

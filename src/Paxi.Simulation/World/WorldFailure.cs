@@ -4,8 +4,7 @@ using Akka.Event;
 namespace Paxi.TestKit.World;
 
 /// <summary>
-/// An error that an actor system logged, mostly an exception that an actor did not handle; or what the world itself
-/// found wrong.
+/// An error that an actor system logged, usually an unhandled exception, or that the simulator itself detected.
 /// </summary>
 /// <param name="At">The true virtual time.</param>
 /// <param name="System">The name of the system.</param>
@@ -18,7 +17,7 @@ public sealed record WorldFailure(TimeSpan At, string System, string Source, str
 
     private static readonly string[] s_frameworkFrames = ["at System.", "at Akka.", "at InvokeStub_"];
 
-    /// <summary>The property that is broken, where it is another than that roles do not fail.</summary>
+    /// <summary>The name of the violated property; null for an ordinary failure of an actor.</summary>
     public string? Check { get; init; }
 
     public override string ToString()
@@ -28,7 +27,7 @@ public sealed record WorldFailure(TimeSpan At, string System, string Source, str
             return $"{At} {System} {Source}: {Message}";
         }
 
-        // What Akka throws when an actor cannot be made says nothing of why.
+        // Use the root cause, because Akka's exception for a failed actor creation does not give the reason.
         var root = Cause.GetBaseException();
         return $"{At} {System} {Source}: {Message}: {root.GetType().Name}: {root.Message}{Where(root)}";
     }
