@@ -1,7 +1,7 @@
 namespace Paxi.TestKit.Linearizability;
 
 /// <summary>
-/// The style sheet of <see cref="HtmlPicture"/>. Kinds of operation differ in both colour and label, and the impossible
+/// The style sheet of <c>HtmlPicture</c>. Kinds of operation differ in both colour and label, and the impossible
 /// operation is also marked with a cross.
 /// </summary>
 internal static class PictureStyle
