@@ -2,6 +2,7 @@ using Akka.Actor;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.Wire;
+using Paxi.Shared;
 
 namespace Paxi.Actors.StoreGates;
 
@@ -68,6 +69,9 @@ internal sealed class LeaseClock
     private TimeSpan _gap;
     private TimeSpan _roundTrip;
 
+    /// <summary>When this replica created its last tick. No later tick may count time before that.</summary>
+    private TimeSpan _countedUntil;
+
     /// <summary>Since when the next tick is needed soon; null while the leases are idle.</summary>
     private TimeSpan? _busySince;
     private bool _isBehind;
@@ -82,6 +86,7 @@ internal sealed class LeaseClock
         ReplicaContext context, Action<TimeSpan> wake, ITimeProvider time, GatewaySession session, TimeSpan startedAt)
     {
         (_context, _wake, _time, _session, _startedAt) = (context, wake, time, session, startedAt);
+        _countedUntil = startedAt;
         _rate = 1 / (1 + (context.Settings.GetInt("lease.max-drift") / 1e6));
         session.Done = OnDone;
     }
@@ -172,6 +177,16 @@ internal sealed class LeaseClock
             : earlier with { Last = number, At = now };
     }
 
+    /// <summary>A tick that counted too much would delete keys and release locks that are still held.</summary>
+    internal static void CheckElapsed(TimeSpan elapsed, TimeSpan passed)
+    {
+        if (elapsed > Max(passed, TimeSpan.Zero))
+        {
+            throw new InvariantException(
+                "the lease clock never runs fast", $"a tick would count {elapsed} after only {passed}");
+        }
+    }
+
     private static TimeSpan Max(TimeSpan one, TimeSpan other) => one > other ? one : other;
 
     private static TimeSpan Min(TimeSpan one, TimeSpan other) => one < other ? one : other;
@@ -185,6 +200,8 @@ internal sealed class LeaseClock
             elapsed += Min(_roundTrip, own.Tick.Allowance);
         }
 
+        CheckElapsed(elapsed, passed: now - _countedUntil);
+        _countedUntil = now;
         return new Tick(last, elapsed * _rate) { Allowance = Min(1.5 * _roundTrip, StoreLimits.MaxTickCredit) };
     }
 

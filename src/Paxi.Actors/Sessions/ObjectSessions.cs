@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Globalization;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Wire;
+using Paxi.Shared;
 
 namespace Paxi.Actors.StateMachines;
 
@@ -75,6 +76,12 @@ internal sealed class ObjectSessions(int maxSessions)
     /// <returns>False if the session itself had to be evicted.</returns>
     public bool Record(Session session, long sequence, CommandStatus status, ReadOnlySpan<byte> result)
     {
+        if (session.Id < Floor)
+        {
+            throw new InvariantException(
+                "only an open session executes commands", $"session {session.Id} is below the floor {Floor}");
+        }
+
         Account(session, -1);
         session.Add(sequence, status, result);
         Account(session, 1);

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Globalization;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Wire;
+using Paxi.Shared;
 
 namespace Paxi.Actors.StateMachines;
 
@@ -82,6 +83,11 @@ internal sealed class SessionTable(SessionLimits limits)
     /// <summary>Records the outcome of a command of the most recently used session.</summary>
     public void Record(Session session, long sequence, CommandStatus status, ReadOnlySpan<byte> result)
     {
+        if (session.Use.List != _byUse)
+        {
+            throw new InvariantException("only an open session executes commands", $"session {session.Id} is closed");
+        }
+
         _frozen?.Save(session);
         var before = session.HeldBytes;
         session.Add(sequence, status, result);

@@ -58,8 +58,9 @@ public sealed partial class KeyValueStore : IObjectStateMachine
     /// <inheritdoc/>
     public void WriteObject(ObjectKey key, IBufferWriter<byte> state)
     {
-        _keyRevisions.WriteHeader(key.Span, state);
-        if (_keys.Find(key.Span, out var versions) >= 0)
+        var isPresent = _keys.Find(key.Span, out var versions) >= 0;
+        _keyRevisions.WriteHeader(key.Span, isPresent, state);
+        if (isPresent)
         {
             versions.Write(state);
         }
@@ -209,6 +210,7 @@ public sealed partial class KeyValueStore : IObjectStateMachine
         }
 
         var isDone = false;
+        _keyRevisions.SeesEveryCommand = _hasNoOrder;
         _keyRevisions.StartsCounting = code == StoreCode.Keyed;
         _keyRevisions.Floor = StoreBodies.RevisionFloorOf(command);
         (_keyRevisions.CreationFloor, var fenceFloor) = StoreBodies.CreationFloorsOf(command);

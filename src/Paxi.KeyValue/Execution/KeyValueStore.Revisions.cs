@@ -1,6 +1,7 @@
 using System.Buffers;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
+using Paxi.Shared;
 
 namespace Paxi.Actors.StateMachines;
 
@@ -81,18 +82,26 @@ public sealed partial class KeyValueStore
     private void ExecuteMvcc(StoreCode code, ReadOnlySpan<byte> command, IBufferWriter<byte> result)
     {
         var before = Notification;
-        if (code == StoreCode.None)
+        try
         {
-            ExecutePlain(command, result);
-            _mvcc!.Commit();
+            if (code == StoreCode.None)
+            {
+                ExecutePlain(command, result);
+                _mvcc!.Commit();
+            }
+            else if (_mvcc is null)
+            {
+                ExecuteWithoutRevisions(code, command, result);
+            }
+            else
+            {
+                Executor.Execute(Read(command), result);
+            }
         }
-        else if (_mvcc is null)
+        catch (InvalidCommandException) when (_mvcc is { IsWritten: true })
         {
-            ExecuteWithoutRevisions(code, command, result);
-        }
-        else
-        {
-            Executor.Execute(Read(command), result);
+            throw new InvariantException(
+                "a refused command has no effect", $"one has left changes at revision {_mvcc.Revision + 1}");
         }
 
         var level = Retention.Level < FeatureLevel.LeaseScopes && StoreBodies.HasScope(command)

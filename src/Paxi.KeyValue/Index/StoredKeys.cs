@@ -1,5 +1,6 @@
 using System.Buffers;
 using Paxi.Actors.Revisions;
+using Paxi.Shared;
 
 namespace Paxi.Actors.StateMachines;
 
@@ -111,6 +112,7 @@ internal sealed class StoredKeys
         var growth = _table.Records.Add(ref _table.RecordOf(number), value, versionLimit, array);
         Grow(number, growth);
         OldVersionBytes += growth + replaced - BufferWriting.SizeOfBytes(value.Length);
+        CheckSizes();
     }
 
     /// <summary>Drops the oldest versions of the key with that number, down to the limit.</summary>
@@ -153,6 +155,7 @@ internal sealed class StoredKeys
         LockBytes -= _locks.Remove(number) ? LockSizeOf(number) : 0;
         _order.Remove(number);
         _table.Remove(number);
+        CheckSizes();
     }
 
     /// <summary>Writes the number of keys and each key with its versions, in their order.</summary>
@@ -185,6 +188,17 @@ internal sealed class StoredKeys
         Grow(number, versions.Size - before.Size);
         OldVersionBytes += versions.OldSize - before.OldSize;
         record = _table.Records.Replace(record, versions);
+        CheckSizes();
+    }
+
+    /// <summary>The sizes decide which writes and versions are kept, so wrong ones make replicas diverge.</summary>
+    private void CheckSizes()
+    {
+        if (OldVersionBytes < 0 || OldVersionBytes > Bytes || (Count == 0 && Bytes != 0))
+        {
+            throw new InvariantException("the store counts the bytes that it holds",
+                $"it counts {Bytes} bytes for {Count} keys, and {OldVersionBytes} of them for old versions");
+        }
     }
 
     private void Grow(int number, long bytes)

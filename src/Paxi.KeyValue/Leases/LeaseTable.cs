@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Paxi.Actors.StateMachines;
+using Paxi.Shared;
 
 namespace Paxi.Actors.Revisions;
 
@@ -99,6 +100,12 @@ internal sealed class LeaseTable(Segments<KeySlot> slots)
     /// <summary>Removes a lease that has no keys.</summary>
     public void Remove(int number)
     {
+        if (KeyCount(number) != 0)
+        {
+            throw new InvariantException("a lease ends together with its keys",
+                $"lease {this[number].Id:x} would leave {KeyCount(number)} keys behind");
+        }
+
         QueueOf(this[number]).Remove(number);
         ById.Remove(number);
     }
@@ -109,10 +116,14 @@ internal sealed class LeaseTable(Segments<KeySlot> slots)
     public int[] KeysOf(int number)
     {
         var (link, count) = _keys.Read(number);
-        var keys = new int[count];
+        var (id, keys) = (this[number].Id, new int[count]);
         for (var index = 0; index < count; index++, link = slots[link - 1].Next)
         {
-            keys[index] = link - 1;
+            var owner = link == 0 ? 0 : slots[link - 1].Written.Lease;
+            keys[index] = owner == id
+                ? link - 1
+                : throw new InvariantException(
+                    "a lease lists only its own keys", $"lease {id:x} lists a key whose lease is {owner:x}");
         }
 
         return keys;
@@ -141,7 +152,7 @@ internal sealed class LeaseTable(Segments<KeySlot> slots)
         ref var slot = ref slots[key];
         if (from != 0)
         {
-            ref var keys = ref _keys[Find(from)];
+            ref var keys = ref _keys[Existing(from)];
             (slot.Previous == 0 ? ref keys.First : ref slots[slot.Previous - 1].Next) = slot.Next;
             if (slot.Next != 0)
             {
@@ -154,7 +165,7 @@ internal sealed class LeaseTable(Segments<KeySlot> slots)
 
         if (to != 0)
         {
-            ref var keys = ref _keys[Find(to)];
+            ref var keys = ref _keys[Existing(to)];
             (slot.Previous, slot.Next) = (0, keys.First);
             if (keys.First != 0)
             {
@@ -180,6 +191,10 @@ internal sealed class LeaseTable(Segments<KeySlot> slots)
         BinaryPrimitives.WriteInt64BigEndian(bytes[Width..], lease.Deadline);
         return bytes;
     }
+
+    private int Existing(long id) => Find(id) is >= 0 and var number
+        ? number
+        : throw new InvariantException("the lease of a key exists", $"there is no lease {id:x}");
 
     private LeaseQueue QueueOf(in Lease lease) => lease.Deadline == 0 ? _waiting : _running;
 }

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Runtime.InteropServices;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
+using Paxi.Shared;
 
 namespace Paxi.Actors.Revisions;
 
@@ -35,6 +36,12 @@ internal sealed class KeyRevisions
 
     /// <summary>Whether the current command enables revisions for the keys that it writes.</summary>
     public bool StartsCounting { get; set; }
+
+    /// <summary>
+    /// Whether every command ends with <see cref="EndCommand"/>, which is so if each key has its own log. Only then
+    /// must the records agree with the values.
+    /// </summary>
+    public bool SeesEveryCommand { get; set; }
 
     /// <summary>The writes of the command that is being executed get revisions above this.</summary>
     public long Floor { get; set; }
@@ -151,10 +158,11 @@ internal sealed class KeyRevisions
     }
 
     /// <summary>Writes nothing for a key that is not counted.</summary>
-    public void WriteHeader(ReadOnlySpan<byte> key, IBufferWriter<byte> state)
+    public void WriteHeader(ReadOnlySpan<byte> key, bool isPresent, IBufferWriter<byte> state)
     {
         if (RecordOf(key) is { Facts.Mod: > 0 } record)
         {
+            CheckPresence(record.Facts, isPresent);
             state.Write<byte>([0, Form]);
             record.Facts.Write(state);
             if (record.Facts.Lease != 0)
@@ -192,10 +200,21 @@ internal sealed class KeyRevisions
     /// <summary>A key without a record is treated as last changed at revision 1, or at the floor.</summary>
     private KeyFacts Counted(in KeyFacts facts, bool isPresent)
     {
+        CheckPresence(facts, isPresent);
         var first = Math.Max(Floor, 1);
         return facts.Mod > 0 ? facts
             : isPresent ? new KeyFacts(first, first, 1, 0)
             : new KeyFacts(0, Math.Max(first, CreationFloor), 0, 0);
+    }
+
+    /// <summary>Otherwise a write would get wrong revisions, or <see cref="ReadHeader"/> would fail later.</summary>
+    private void CheckPresence(in KeyFacts facts, bool isPresent)
+    {
+        if (SeesEveryCommand && facts.Mod > 0 && isPresent == (facts.Version == 0))
+        {
+            throw new InvariantException("a key has a value unless its last revision deleted it",
+                $"a key with {facts} is {(isPresent ? "present" : "absent")}");
+        }
     }
 
     private bool Counts(ReadOnlySpan<byte> key, out KeyFacts facts) =>

@@ -1,5 +1,6 @@
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
+using Paxi.Shared;
 
 namespace Paxi.Actors.Revisions;
 
@@ -82,7 +83,7 @@ internal sealed class MvccStore
             return;
         }
 
-        var before = StateOf(number);
+        var before = StateBeforeWrite(number);
         var facts = new KeyFacts(
             number < 0 ? Revision + 1 : before.Facts.Create, Revision + 1, before.Facts.Version + 1, lease);
         var earlier = LastChangeOf(number, key);
@@ -110,8 +111,9 @@ internal sealed class MvccStore
         // worth copying.
         if (Revision > 0 && (_isUndoable || History.Changes.BytesFrom(_open) <= History.MaxBytes))
         {
+            var before = StateBeforeWrite(number);
             History.AddDeleted(
-                key, History.Changes.Append(Revision + 1, key, default, StateOf(number), LastChangeOf(number, key)));
+                key, History.Changes.Append(Revision + 1, key, default, before, LastChangeOf(number, key)));
         }
 
         Keys.Remove(number);
@@ -159,6 +161,12 @@ internal sealed class MvccStore
     /// <summary>Continues at a later revision, and compacts all before it. No write may be uncommitted.</summary>
     public void SkipTo(long revision)
     {
+        if (revision < Revision || IsWritten)
+        {
+            throw new InvariantException("the revision skips only forward, and only between writes",
+                $"it would go from {Revision} to {revision} with {History.Changes.End - _open} uncommitted changes");
+        }
+
         Revision = revision;
         History.Compact(revision);
     }
@@ -229,6 +237,16 @@ internal sealed class MvccStore
         }
 
         Note(Write(number, key, state.Value, versionLimit: 1), state.Facts, 0);
+    }
+
+    private KeyState StateBeforeWrite(int number)
+    {
+        // A transaction may write a key twice, so the key may already have the next revision.
+        var state = StateOf(number);
+        return state.Facts.Create <= state.Facts.Mod && state.Facts.Mod <= Revision + 1
+            ? state
+            : throw new InvariantException("the revisions of a key never decrease",
+                $"a key with {state.Facts} would be written at revision {Revision + 1}");
     }
 
     private long LastChangeOf(int number, ReadOnlySpan<byte> key) =>

@@ -1,6 +1,8 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Revisions;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
+using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Tests.Revisions;
 
@@ -34,6 +36,45 @@ internal sealed class RandomCommands(Random random, RevisionsModel model, int ke
         1 or 2 => new Transact([Single(), .. Some(5, Single)]),
         _ => Single(),
     };
+
+    /// <summary>Adds the commands of operators, which the model does not know.</summary>
+    public Command WithMaintenance() => random.Next(30) switch
+    {
+        0 => new BumpRevision(AnyRevision()) { ExpiresLeases = Rarely() },
+        1 => Restore(AnyRevision()),
+        2 => new SetRetention { MaxVersions = random.Next(1, 6), HistoryBytes = random.Next(20_000) },
+        3 => new SetRetention { MaxOldVersionBytes = random.Next(20_000) },
+        _ => Next(),
+    };
+
+    /// <summary>An encoded command for a store in which each key has its own revisions and lease.</summary>
+    public byte[] ForObject(KeyValueStore store)
+    {
+        var key = Key();
+        var record = store.RecordOf(new ObjectKey(key));
+        var command = random.Next(6) switch
+        {
+            0 => new Put(key, Value()) { Lease = Coin() ? record.Facts.Lease : -random.NextInt64() },
+            1 => new ExpireKey(new ObjectKey(key), record.Facts.Mod, record.Renewals),
+            2 => new Conditional([], [Operation(3), Operation(3)], []),
+            3 => Operation(0),
+            _ => Plain(),
+        };
+        var (body, floor) = (Stores.Body(command), Rarely() ? AnyRevision() : 0);
+        return !Rarely() ? StoreBodies.Keyed(body, floor, new CreationFloors(Rarely() ? AnyRevision() : 0, 0))
+            : command is Conditional ? StoreBodies.Mark(body)
+            : body;
+    }
+
+    private RestoreEntries Restore(long revision) => new(revision, Some(6, () =>
+    {
+        var mod = Coin() ? revision : random.NextInt64(revision) + 1;
+        return new StoreEntry(
+            Key(), CreateRevision: random.NextInt64(mod) + 1, ModRevision: mod, Version: AnyRevision(),
+            Lease: Coin() ? 0 : Lease(), Value: Value());
+    }));
+
+    private long AnyRevision() => random.Next(40) == 0 ? StoreLimits.MaxBumpedRevision : random.Next(1, 2000);
 
     private KeyCommand Single() => random.Next(6) switch
     {

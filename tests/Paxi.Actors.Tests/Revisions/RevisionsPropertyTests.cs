@@ -103,6 +103,43 @@ public sealed class RevisionsPropertyTests
         Assert.InRange(refused, total * 10L / 60, total * 59L / 60);
     }
 
+    /// <summary>A violation would stop every replica. The model lacks these commands, so results are ignored.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void No_mix_of_commands_restores_and_revision_bumps_violates_an_invariant(bool isPerObject)
+    {
+        var done = 0;
+        Gen.Select(Gen.Int[0, 99_999], Edits.Array[300]).ForAll(Seeds, sample =>
+        {
+            var random = new Random(sample.Item1);
+            var (store, commands) = Filled(random, 40);
+            if (isPerObject)
+            {
+                (store = new KeyValueStore(MaxVersions)).OrderEachObject();
+            }
+
+            foreach (var edit in sample.Item2)
+            {
+                var body = isPerObject ? commands.ForObject(store) : Stores.Body(commands.WithMaintenance());
+                body = random.Next(5) == 0 ? edit.Apply(body) : body;
+                done += Succeeds<InvalidCommandException>(() => store.Execute(body, new WireWriter())) ? 1 : 0;
+                if (isPerObject)
+                {
+                    var (key, state) = (new ObjectKey($"k{random.Next(8)}"), new WireWriter());
+                    store.WriteObject(key, state);
+                    store.ReadObject(key, random.Next(20) == 0 ? default : state.WrittenMemory);
+                }
+                else if (random.Next(50) == 0)
+                {
+                    store.ReadSnapshot(store.Snapshot());
+                }
+            }
+        });
+
+        Assert.InRange(done, Seeds * 100, Seeds * 290);
+    }
+
     private static void Run(int seed, HashSet<StoreFault> faults)
     {
         var random = new Random(seed);

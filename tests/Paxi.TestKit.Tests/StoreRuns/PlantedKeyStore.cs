@@ -75,7 +75,7 @@ internal sealed class PlantedKeyStore(KeyValueStore store, KeyBug bug) : IObject
         KeyRevisions.ReadHeader(state.WrittenMemory, out var versions);
         var header = new KeyRevisions();
         header.Replace(key.Bytes, new KeyRecord(facts));
-        header.WriteHeader(key.Span, changed);
+        header.WriteHeader(key.Span, isPresent: true, changed);
         changed.Write(versions.Span);
         store.ReadObject(key, changed.WrittenMemory);
     }
