@@ -20,14 +20,19 @@ public sealed class LongLinkTests : IDisposable
         cluster.ThrowIfFailed();
     }
 
-    /// <summary>In a chain, the result of a tick can arrive a whole hop after the tick was executed.</summary>
+    /// <summary>
+    /// In a chain, the result of a tick can arrive a whole hop after the tick was executed. Without CRAQ, the middle
+    /// server learns of its tick only from a periodic message, which can take over a second in all.
+    /// </summary>
     [Theory]
     [InlineData("chain", "protocol.chain.craq = on")]
-    [InlineData("chain", "", Skip = "Known fault: without craq, a lease can still last over twice its TTL here.")]
+    [InlineData("chain", "")]
+    [InlineData("chain", "", 240)]
     [InlineData("paxos", "")]
-    public void A_lease_expires_within_about_twice_its_TTL_whichever_replica_ticks(string algorithm, string settings)
+    public void A_lease_expires_within_about_twice_its_TTL_whichever_replica_ticks(
+        string algorithm, string settings, int hopMilliseconds = 210)
     {
-        Start(algorithm, settings);
+        Start(algorithm, settings, hopMilliseconds);
         var client = _cluster.AddClient();
         Assert.Equal(Outcome.Done, client.Execute(new GrantLease(TimeSpan.FromHours(1))).Outcome);
         foreach (var replica in _cluster.Replicas)
@@ -105,9 +110,10 @@ public sealed class LongLinkTests : IDisposable
         Assert.True(isAcquired);
     }
 
-    private void Start(string algorithm, string settings)
+    private void Start(string algorithm, string settings, int hopMilliseconds = 210)
     {
-        var network = new NetworkOptions { Delay = DelayDistribution.Constant(TimeSpan.FromMilliseconds(210)) };
+        var hop = TimeSpan.FromMilliseconds(hopMilliseconds);
+        var network = new NetworkOptions { Delay = DelayDistribution.Constant(hop) };
         _cluster = new SimulatedCluster(
             ProtocolList.Find(algorithm), new() { Zones = 3, Nodes = 1, Settings = settings, Network = network });
         _cluster.Start();

@@ -45,7 +45,7 @@ internal sealed class LeaseClock
     private static readonly TimeSpan MaxTakeoverDelay = TimeSpan.FromMilliseconds(1400);
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(100);
 
-    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MinRetryInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>
     /// This long without a tick is an outage. After an outage or a start, the clock pauses so that holders can renew.
@@ -68,6 +68,12 @@ internal sealed class LeaseClock
     private TimeSpan _from;
     private TimeSpan _gap;
     private TimeSpan _roundTrip;
+
+    /// <summary>
+    /// Follows the latency of the last tick. A round trip counts only from the last attempt, so repeating ticks that
+    /// are merely slow would make the clock run several times too slowly.
+    /// </summary>
+    private TimeSpan _retryInterval = MinRetryInterval;
 
     /// <summary>When this replica created its last tick. No later tick may count time before that.</summary>
     private TimeSpan _countedUntil;
@@ -133,6 +139,8 @@ internal sealed class LeaseClock
         if (_proposal?.Tick.After == notification.LastTick - 1)
         {
             _roundTrip = _gap > Outage ? TimeSpan.Zero : now - _proposal.At;
+            var latency = _gap > Outage ? TimeSpan.Zero : now - _countedUntil;
+            _retryInterval = Max(MinRetryInterval, Min(1.5 * latency, MaxTakeoverDelay));
         }
 
         (_last, _seenAt, _isBehind) = (notification.LastTick, now, notification.IsBehind);
@@ -168,7 +176,7 @@ internal sealed class LeaseClock
         var now = _time.MonotonicClock;
         var earlier = _proposal?.Tick.After == last ? _proposal : null;
         var tick = earlier?.Tick ?? Next(last, now);
-        _wake(RetryInterval);
+        _wake(_retryInterval);
         var body = new WireWriter(32);
         StoreCommandWriter.Write(tick, body);
         var number = _session.Propose(body.ToArray());
