@@ -10,6 +10,7 @@ using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.Paxos;
+using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 using Paxi.Tests;
@@ -36,6 +37,7 @@ public sealed class DivergenceTests
     public void An_old_copy_stops_and_stays_stopped_while_the_others_serve(string algorithm)
     {
         using var cluster = Started(algorithm);
+        cluster.Tolerates = Tolerated.Everything;
         var copy = cluster.Node(s_two).Disk.TakeImage();
         Write(cluster, "new");
         Restore(cluster, s_two, copy);
@@ -56,6 +58,7 @@ public sealed class DivergenceTests
     public void An_old_copy_stops_although_the_replica_ran_with_an_empty_disk_in_between()
     {
         using var cluster = Started("paxos");
+        cluster.Tolerates = Tolerated.Everything;
         var copy = cluster.Node(s_two).Disk.TakeImage();
         Write(cluster, "new");
         cluster.Node(s_two).Crash();
@@ -73,6 +76,7 @@ public sealed class DivergenceTests
     public void A_blockchain_without_votes_does_not_stop_after_a_partition()
     {
         using var cluster = Started("blockchain", "protocol.blockchain.finality = depth");
+        cluster.Tolerates = Tolerated.Everything;
         foreach (var peer in (ReplicaId[])[s_one, s_two])
         {
             cluster.Network.Link(s_three, peer).IsCut = cluster.Network.Link(peer, s_three).IsCut = true;
@@ -101,6 +105,7 @@ public sealed class DivergenceTests
     public void A_stopped_replica_can_be_replaced()
     {
         using var cluster = Started("paxos");
+        cluster.Tolerates = Tolerated.Everything;
         var copy = cluster.Node(s_two).Disk.TakeImage();
         Write(cluster, "new");
         Restore(cluster, s_two, copy);
@@ -124,6 +129,7 @@ public sealed class DivergenceTests
     public void A_cold_copy_of_all_replicas_raises_no_alarm(string algorithm)
     {
         using var cluster = Started(algorithm);
+        cluster.Tolerates = Tolerated.Everything;
         CrashAll(cluster);
         var copies = cluster.Nodes.Select(static node => (node.Id, Image: node.Disk.TakeImage())).ToList();
         cluster.Start();
@@ -199,6 +205,7 @@ public sealed class DivergenceTests
     public void A_move_waits_for_the_voter_that_the_original_could_find(string algorithm)
     {
         using var cluster = Started(algorithm);
+        cluster.Tolerates = Tolerated.Everything;
         cluster.Node(s_three).Crash();
         var original = BeginMove(cluster, s_two);
         Run(cluster, 3);
@@ -275,6 +282,7 @@ public sealed class DivergenceTests
     public void An_abandoned_copy_that_starts_again_stops_and_leaves_the_original_valid()
     {
         using var cluster = Started("paxos");
+        cluster.Tolerates = Tolerated.Everything;
         cluster.Node(s_three).Crash();
         var original = BeginMove(cluster, s_two);
         Run(cluster, 3);
@@ -347,6 +355,7 @@ public sealed class DivergenceTests
     public void A_dead_voter_does_not_help_to_stop_a_replica_for_good()
     {
         using var cluster = Started("paxos");
+        cluster.Tolerates = Tolerated.Everything;
         var copy = cluster.Node(s_two).Disk.TakeImage();
         cluster.Node(s_three).Crash();
         Write(cluster, "new");
@@ -365,6 +374,7 @@ public sealed class DivergenceTests
     public void An_old_copy_that_has_stopped_does_not_help_to_outvote_a_current_replica()
     {
         using var cluster = Started("paxos");
+        cluster.Tolerates = Tolerated.Everything;
         var (two, three) = (cluster.Node(s_two).Disk.TakeImage(), cluster.Node(s_three).Disk.TakeImage());
         Write(cluster, "new");
         Restore(cluster, s_two, two);
@@ -455,6 +465,7 @@ public sealed class DivergenceTests
     private static SimulatedCluster Forked(string algorithm, string settings, bool forgetsPeers)
     {
         var cluster = Started(algorithm, settings);
+        cluster.Tolerates = Tolerated.Everything;
         var (one, two) = (cluster.Node(s_one).Disk.TakeImage(), cluster.Node(s_two).Disk.TakeImage());
         Write(cluster, "lost", times: 6);
         CrashAll(cluster);

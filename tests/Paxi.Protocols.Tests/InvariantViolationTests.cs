@@ -6,7 +6,9 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.Paxos;
 using Paxi.Protocols.Tests.Planted;
+using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Simulation;
+using Paxi.TestKit.World;
 using Xunit;
 
 namespace Paxi.Protocols.Tests;
@@ -22,6 +24,7 @@ public sealed class InvariantViolationTests : IDisposable
 
     public InvariantViolationTests()
     {
+        _cluster.Tolerates = Tolerated.Everything;
         _cluster.Start();
         Run(3);
     }
@@ -31,7 +34,7 @@ public sealed class InvariantViolationTests : IDisposable
     public void Dispose() => _cluster.Dispose();
 
     [Theory]
-    [InlineData(typeof(ReplicaActor))]
+    [InlineData(typeof(InvariantViolationException))]
     [InlineData(typeof(PaxosProtocol))]
     public void The_replica_logs_one_error_and_stays_stopped(Type inAssembly)
     {
@@ -95,6 +98,9 @@ public sealed class InvariantViolationTests : IDisposable
         Run(1);
 
         Assert.Contains(Rule, Assert.Single(_cluster.World.Failures).Message, StringComparison.Ordinal);
+        _cluster.Tolerates = Tolerated.LoggedErrors;
+        Assert.Throws<WorldFailedException>(_cluster.Dispose);
+        _cluster.Tolerates = Tolerated.Everything;
     }
 
     [Fact]

@@ -4,6 +4,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
+using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Simulation;
 using Xunit;
 
@@ -21,7 +22,11 @@ public sealed class SecondClusterTests : IDisposable
     private static readonly ReplicaId s_third = new(1, 3);
     private SimulatedCluster _cluster = null!;
 
-    public void Dispose() => _cluster?.Dispose();
+    public void Dispose()
+    {
+        _cluster?.Tolerates = Tolerated.Everything;
+        _cluster?.Dispose();
+    }
 
     [Theory]
     [InlineData("paxos")]

@@ -160,6 +160,15 @@ public sealed class SimulatedCluster : IDisposable
 
     public CheckSuite Checks { get; }
 
+    /// <summary>
+    /// The failures for which <see cref="Dispose"/> does not throw. Paxi's own test projects set the switch, so that a
+    /// test cannot overlook one. Other callers use <see cref="ThrowIfFailed"/>.
+    /// </summary>
+    internal Tolerated Tolerates { get; set; } =
+        AppContext.TryGetSwitch("Paxi.Tests.CheckOnDispose", out var isOn) && isOn
+            ? Tolerated.Nothing
+            : Tolerated.Everything;
+
     /// <summary>The checks of the protocol's invariants, and of those in the options.</summary>
     internal ImmutableArray<InvariantCheck> Invariants { get; }
 
@@ -529,7 +538,21 @@ public sealed class SimulatedCluster : IDisposable
         World.ThrowIfFailed();
     }
 
-    public void Dispose() => World.Dispose();
+    public void Dispose()
+    {
+        World.Dispose();
+        if (Tolerates == Tolerated.Everything)
+        {
+            return;
+        }
+
+        Checks.ThrowIfViolated();
+        if (Tolerates == Tolerated.Nothing
+            || World.Failures.Any(static failure => InvariantViolationException.FindIn(failure.Cause) is not null))
+        {
+            World.ThrowIfFailed();
+        }
+    }
 
     internal static IEnumerable<ReplicaId> Ids(int zones, int nodes) => Ids(Enumerable.Repeat(nodes, zones));
 

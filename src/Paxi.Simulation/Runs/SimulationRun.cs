@@ -1,5 +1,6 @@
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
+using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Checks;
 using Paxi.TestKit.Film;
 using Paxi.TestKit.Histories;
@@ -92,6 +93,7 @@ public sealed class SimulationRun : IDisposable
             }.OfType<Check>().Concat(options.MoreChecks?.Invoke() ?? []),
             ReplicaInvariants = options.ReplicaInvariants,
         });
+        _cluster.Tolerates = Tolerated.Everything;
         steps?.Describe(_cluster, options, workload);
         _run = new RunContext(options, plan, sizes, workload, _cluster);
         var probes = new ProbeClients(_run);

@@ -5,6 +5,7 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Replicas;
 using Paxi.Remoting.Configuration;
+using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 using Envelope = Paxi.Actors.Links.Envelope;
@@ -107,6 +108,7 @@ internal sealed class TranscriptInterpreter(Func<string, IProtocol> find) : IDis
         var protocol = find(
             words.Length > 1 ? words[1] : throw new ArgumentException("'start' needs the name of an algorithm"));
         _cluster = new SimulatedCluster(protocol, options with { Settings = settings.ToString() });
+        _cluster.Tolerates = Tolerated.Everything;
         Cluster.Network.IsHeld = true;
         Starting?.Invoke(Cluster);
         Cluster.Start();

@@ -1,5 +1,6 @@
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
+using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Checks;
 using Paxi.TestKit.Simulation;
 using Xunit;
@@ -66,6 +67,7 @@ public sealed class InvariantTests
             ],
         };
         using var cluster = new SimulatedCluster(protocol);
+        cluster.Tolerates = Tolerated.Everything;
         cluster.Start();
         cluster.World.Advance(TimeSpan.FromSeconds(1));
 

@@ -1,5 +1,6 @@
 using Paxi.Actors.Clients;
 using Paxi.Protocols.Blockchain;
+using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Simulation;
 using Xunit;
 
@@ -31,6 +32,7 @@ public sealed class BlockchainTests
     public void Both_sides_of_a_partition_are_written_to(string finality, int answered, string? broken, string deep)
     {
         using var cluster = Start($"finality = {finality}");
+        cluster.Tolerates = Tolerated.Everything;
         var alone = cluster.Replicas[0];
         foreach (var peer in cluster.Replicas.Skip(1))
         {

@@ -1,5 +1,6 @@
 using Paxi.Actors.Replicas;
 using Paxi.Protocols.Dynamo;
+using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Checks;
 using Paxi.TestKit.Simulation;
 using Xunit;
@@ -57,6 +58,7 @@ public sealed class DynamoSwarmTests
     public void Every_other_second_use_of_a_version_is_a_violation(string? context, bool isHeld, bool restarts, bool isViolation)
     {
         using var cluster = new SimulatedCluster(new DynamoProtocol());
+        cluster.Tolerates = Tolerated.Everything;
         var (check, replica, version) = (cluster.Siblings, cluster.Replicas[0], new RegisterVersion(1, 1));
         check.Writes(replica, "k", version, context, default);
         check.Holds(replica, "k", isHeld ? [version] : []);

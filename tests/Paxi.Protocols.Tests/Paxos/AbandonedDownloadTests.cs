@@ -2,6 +2,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Logs;
 using Paxi.Protocols.Paxos;
+using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 using Xunit;
@@ -63,6 +64,7 @@ public sealed class AbandonedDownloadTests : IDisposable
     [Fact]
     public void The_simulator_reports_a_disk_on_which_they_pile_up()
     {
+        _cluster.Tolerates = Tolerated.Everything;
         Write(20);
         _node.Disk.Store(Part(1000), Part(1001), Part(1002));
         _node.Restart();

@@ -8,6 +8,7 @@ using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Protocols.Paxos;
+using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 using Xunit;
@@ -114,6 +115,7 @@ public sealed class PastFaultTests : IDisposable
     {
         // The checks know of one deployment, so nobody asks them.
         using var cluster = new SimulatedCluster(new PaxosProtocol(), new ClusterOptions { Nodes = 3, Seed = 3, IsNew = true });
+        cluster.Tolerates = Tolerated.Everything;
         foreach (var id in cluster.Replicas)
         {
             var deployment = id == s_first ? 5UL : 9UL;

@@ -3,6 +3,7 @@ using Paxi.Actors;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
 using Paxi.Protocols.Paxos;
+using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Simulation;
 using Xunit;
 
@@ -20,7 +21,11 @@ public sealed class RivalTests : IDisposable
     private static readonly ReplicaId s_third = new(1, 3);
     private SimulatedCluster? _cluster;
 
-    public void Dispose() => _cluster?.Dispose();
+    public void Dispose()
+    {
+        _cluster?.Tolerates = Tolerated.Everything;
+        _cluster?.Dispose();
+    }
 
     /// <summary>It had grown to three, and its old file lists it alone.</summary>
     [Fact]

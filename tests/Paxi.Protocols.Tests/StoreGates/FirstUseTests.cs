@@ -5,6 +5,7 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Store;
 using Paxi.Protocols.Tests.Scans;
+using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Simulation;
 using Xunit;
 
@@ -116,6 +117,7 @@ public sealed class FirstUseTests
     public void A_voter_without_the_cluster_ID_executes_nothing_of_a_new_cluster()
     {
         using var store = new StoreCluster("paxos", New, static cluster => Start(cluster, "1.1", "1.2"));
+        store.Cluster.Tolerates = Tolerated.Everything;
         store.Advance(10);
         store.Lease(60);
 

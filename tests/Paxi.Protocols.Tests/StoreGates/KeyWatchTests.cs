@@ -85,7 +85,7 @@ public sealed class KeyWatchTests
     {
         using var store = new StoreCluster("vpaxos", s_twoZones);
         store.Do<PutResult>(new Put("earlier", default));
-        store.Client.Execute(new Delete("earlier"));
+        store.Client.Execute(new DeleteRange(KeyRange.Of("earlier")));
         var watcher = new KeyListener(store, KeyRange.All);
         store.Client.Execute(new Transact([Set("k", "1"), new Delete("k")]));
         store.Advance(2);
@@ -156,10 +156,8 @@ public sealed class KeyWatchTests
         store.Advance(1);
         var watcher = new KeyListener(store, KeyRange.All);
         Isolate(store);
-        foreach (var command in new Command[] { new Delete("deleted"), Set("twice", "1"), Set("twice", "2") })
-        {
-            store.Client.Execute(command);
-        }
+        store.Client.Execute(new DeleteRange(KeyRange.Of("deleted")));
+        Array.ForEach(["1", "2"], value => store.Do<PutResult>(new Put("twice", value)));
 
         store.Advance(5);
         Assert.Equal("gap", watcher.Heard[0]);

@@ -5,6 +5,7 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.WPaxos;
+using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Simulation;
 using Xunit;
 
@@ -18,6 +19,7 @@ public sealed class ConflictingDecisionTests
     public void A_second_decision_of_a_slot_stops_the_replica_if_it_differs(string second, ReplicaState expected)
     {
         using var cluster = new SimulatedCluster(WPaxosProtocol.WPaxos, new ClusterOptions { Nodes = 3 });
+        cluster.Tolerates = expected == ReplicaState.Stopped ? Tolerated.Everything : Tolerated.Nothing;
         cluster.Start();
         cluster.AddClient().Execute(new Set("first", "value"));
         var acceptor = cluster.Node("1.3").System.ActorSystem.ActorSelection("/user/replica/acceptor");

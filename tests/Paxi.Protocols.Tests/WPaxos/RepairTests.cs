@@ -220,8 +220,12 @@ public sealed class RepairTests
             _ => Seams.Hands(context => context.Sending((_, sent) => drops(context.Self, sent) ? null : sent))),
     });
 
-    private static void Put(StoreCluster store, string value) =>
+    private static void Put(StoreCluster store, string value)
+    {
+        // The simulator's model knows only plain commands, and would take a read of this value for a phantom.
+        store.Cluster.Model.Issue(default, HistoryCommands.ToOperation(new Set("k", value))!);
         store.Do<PutResult>(new Actors.Store.Put("k", Encoding.UTF8.GetBytes(value)));
+    }
 
     private static string? ValueAtLast(StoreCluster store) => HistoryCommands.Text(
         store.Cluster.AddClient([s_last]).Execute(new Get("k") { Mode = ReadMode.Any }).Value);

@@ -7,6 +7,7 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.Zones;
+using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 using Xunit;
@@ -185,6 +186,7 @@ public sealed class ZoneTests
     {
         var options = new ClusterOptions { Zones = 3, Nodes = 1, Settings = AtOnce, StateMachine = static () => new Blobs() };
         using var cluster = new SimulatedCluster(ProtocolList.Find("wankeeper"), options);
+        cluster.Tolerates = Tolerated.LoggedErrors;
         cluster.Start();
         var client = cluster.AddClient([new ReplicaId(3, 1)]);
         foreach (var (name, mebibytes) in new[] { ('a', 0), ('b', 0), ('a', 1), ('a', 4), ('b', 2) })

@@ -5,6 +5,7 @@ using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols;
+using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Simulation;
 using Xunit;
 
@@ -26,6 +27,7 @@ public sealed class HashTests
     public void A_single_diverging_write_is_detected(string algorithm)
     {
         using var files = new MachineCluster(algorithm, () => new PartedFiles(), third: () => new PartedFiles(padding: 1));
+        files.Cluster.Tolerates = Tolerated.Everything;
         files.Do("put a 5");
         files.Wait(5);
         Assert.Matches(@"^3\.1 in (object 'a'|the state[^,]*)$", files.Of("1.1", "differs"));
@@ -40,6 +42,7 @@ public sealed class HashTests
     {
         using var cluster = new SimulatedCluster(
             ProtocolList.Find(algorithm), new ClusterOptions { Zones = 2, Nodes = 3, StateMachine = () => new PartedFiles() });
+        cluster.Tolerates = Tolerated.Everything;
         cluster.Machines[new ReplicaId(1, 3)] = () => new PartedFiles(padding: 1);
         cluster.Start();
         cluster.AddClient().Execute(MachineCluster.Command("put a 5"));
@@ -55,6 +58,7 @@ public sealed class HashTests
     public void It_is_found_while_clients_never_rest(string algorithm, bool isParted)
     {
         using var files = new MachineCluster(algorithm, () => Make(0), () => Make(1), "snapshot.every-slots = 40");
+        files.Cluster.Tolerates = Tolerated.Everything;
         var (client, count) = (files.Client("1.1"), 0);
         Put();
         files.Wait(6);
@@ -89,6 +93,7 @@ public sealed class HashTests
     public void The_alarm_ends_when_the_states_are_equal_again()
     {
         using var files = new MachineCluster("paxos", () => new Files(), third: () => new Files(padding: 1));
+        files.Cluster.Tolerates = Tolerated.Everything;
         files.Do("put a 5");
         files.Wait(5);
         Assert.NotEqual("none", files.Of("1.1", "differs"));
@@ -137,6 +142,7 @@ public sealed class HashTests
         var machines = new List<Files>();
         using var parted =
             new MachineCluster("paxos", () => Keep(machines, new PartedFiles()), third: () => new PartedFiles(padding: 1));
+        parted.Cluster.Tolerates = Tolerated.Everything;
         using var whole = new MachineCluster("paxos", () => Keep(machines, new Files()));
         foreach (var files in new[] { parted, whole })
         {

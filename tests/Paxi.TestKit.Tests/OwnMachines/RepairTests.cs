@@ -2,6 +2,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.OwnMachines;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
+using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 using Xunit;
@@ -280,6 +281,7 @@ public sealed class RepairTests
     public void A_replica_that_joins_with_the_old_machine_is_repaired()
     {
         using var files = new MachineCluster("paxos", () => new Tally(true));
+        files.Cluster.Tolerates = Tolerated.Everything;
         files.Do("add 100");
         files.Do("bonus 50");
         files.Restart("4.1", () => new Tally(false));

@@ -5,6 +5,7 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols;
+using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Simulation;
 
 namespace Paxi.TestKit.Tests.OwnMachines;
@@ -18,6 +19,9 @@ internal sealed class TallyCluster : IDisposable
         Cluster = new SimulatedCluster(
             ProtocolList.Find(algorithm), (options ?? new ClusterOptions()) with { StateMachine = static () => new Tally(true) });
         Array.ForEach(old, node => Cluster.Machines[Id(node)] = oldMachine ?? (static () => new Tally(false)));
+
+        // An old replica refuses commands that the others execute, which the checks report as a violation.
+        Cluster.Tolerates = old.Length > 0 ? Tolerated.Everything : Tolerated.Nothing;
         Cluster.Start();
     }
 

@@ -10,6 +10,7 @@ using Paxi.Actors.StateMachines;
 using Paxi.Actors.Versioning;
 using Paxi.Actors.Wire;
 using Paxi.Protocols;
+using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Simulation;
 using Xunit;
 
@@ -164,6 +165,7 @@ public sealed class VersionTests
     public void After_a_new_read_a_replica_goes_back_unless_the_version_is_said_to_be_in_use(string algorithm)
     {
         using var files = new MachineCluster(algorithm, () => new NewFiles());
+        files.Cluster.Tolerates = Tolerated.LoggedErrors;
         Assert.Equal("0", MachineCluster.Show(files.Client("1.1").Execute(new Invoke("size new"u8.ToArray(), IsReadOnly: true))));
         files.Wait(1);
         var inUse = files.Of("3.1", "version_in_use");
@@ -182,6 +184,7 @@ public sealed class VersionTests
     public void A_replica_that_goes_back_later_stops_and_says_why(string algorithm, string settings, string found)
     {
         using var files = new MachineCluster(algorithm, () => new NewFiles(), settings: settings);
+        files.Cluster.Tolerates = Tolerated.LoggedErrors;
         for (var count = 0; count < 5; count++)
         {
             Assert.Equal("1", files.Do("touch a", at: "3.1"));
@@ -211,6 +214,7 @@ public sealed class VersionTests
     public void An_old_replica_that_joins_holds_up_a_new_version_and_stops_at_one_that_is_used()
     {
         using var bank = new MachineCluster("paxos", () => new Bank());
+        bank.Cluster.Tolerates = Tolerated.LoggedErrors;
         var (first, spare) = (ReplicaId.Parse("1.1"), ReplicaId.Parse("4.1"));
         bank.Restart("4.1", () => new Bank(version: 1));
         bank.Wait(3);

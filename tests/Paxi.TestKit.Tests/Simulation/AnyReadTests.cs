@@ -2,6 +2,7 @@ using System.Text;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Checks;
 using Paxi.TestKit.Linearizability;
 using Paxi.TestKit.Simulation;
@@ -62,6 +63,7 @@ public sealed class AnyReadTests : IDisposable
     [Fact]
     public void The_same_answer_in_another_mode_is_a_violation()
     {
+        _cluster.Tolerates = Tolerated.Everything;
         var read = HistoryCommands.ToOperation(new Get("k"))! with { Client = Number };
         var token = HistoryCommands.Invoke(_cluster.History, read);
         var done = read with { Ok = true, Result = "old" };

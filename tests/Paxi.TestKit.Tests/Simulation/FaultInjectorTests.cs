@@ -1,5 +1,6 @@
 using Paxi.Actors;
 using Paxi.Actors.Clients;
+using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 using Xunit;
@@ -118,6 +119,8 @@ public sealed class FaultInjectorTests : IDisposable
         }
 
         Assert.Throws<WorldFailedException>(broken.ThrowIfFailed);
+        Assert.Throws<WorldFailedException>(broken.Dispose);
+        broken.Tolerates = Tolerated.LoggedErrors;
     }
 
     [Fact]

@@ -1,6 +1,7 @@
 using System.Text;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
+using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Checks;
 using Paxi.TestKit.Histories;
 using Paxi.TestKit.Simulation;
@@ -109,6 +110,10 @@ public sealed class SimulatedClusterTests
         using var cluster = new SimulatedCluster(new PrimaryCopy(), new ClusterOptions { MoreChecks = () => [check] });
         cluster.Start();
         cluster.AddClient().Execute(new Set("k", Text("v")));
+        Assert.Throws<ViolationException>(cluster.Dispose);
+        cluster.Tolerates = Tolerated.LoggedErrors;
+        Assert.Throws<ViolationException>(cluster.Dispose);
+        cluster.Tolerates = Tolerated.Everything;
         var violated = Assert.Throws<ViolationException>(cluster.ThrowIfFailed);
         Assert.Equal("nothing is decided", violated.Violation.Check);
     }

@@ -3,6 +3,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
+using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.Tests.Simulation;
 using Paxi.TestKit.World;
@@ -22,6 +23,7 @@ public sealed class FrameTests
     public void A_message_larger_than_a_frame_is_lost_and_fails_the_world(bool serializes)
     {
         using var cluster = Start(serializes);
+        cluster.Tolerates = Tolerated.LoggedErrors;
         var told = new Told(default, 0);
         cluster.Node(A).Transport.Send(B, new Envelope(A, 0, [told, told, OfSize(SimulatedNetwork.MaxMessageBytes)]));
         Assert.Equal(1, cluster.Network.Counters.Oversized);
@@ -50,6 +52,7 @@ public sealed class FrameTests
     public void Results_and_requests_count_as_well(bool serializes)
     {
         using var cluster = Start(serializes);
+        cluster.Tolerates = Tolerated.LoggedErrors;
         var client = cluster.AddClient();
         Assert.Equal(Outcome.Done, client.Execute(new Set("k", "v"u8.ToArray())).Outcome);
         cluster.Node(A).Transport.Reply(client.Actor, new ClientReplies(1, A, 1, default, 1, 1, new byte[SimulatedNetwork.MaxMessageBytes]));
