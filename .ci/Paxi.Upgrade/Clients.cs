@@ -1,6 +1,7 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json;
+using System.Threading.Channels;
+using Paxi.Tests;
 
 namespace Paxi.Upgrade;
 
@@ -42,7 +43,7 @@ internal sealed class RestClient(Replicas replicas, int number) : IClient
             {
                 // Nothing was sent.
             }
-            catch (Exception broken) when (Replicas.IsNoAnswer(broken))
+            catch (Exception broken) when (Polling.IsNoAnswer(broken))
             {
                 return Outcome.Unknown;
             }
@@ -58,17 +59,21 @@ internal sealed class RestClient(Replicas replicas, int number) : IClient
 /// Compares and sets through one session of the old program's own client, over Akka.Remote, which outlives every
 /// replica that it began with.
 /// </summary>
-internal sealed class ShellClient(Replicas replicas, string program) : IClient
+internal sealed class ShellClient : IClient
 {
-    private readonly Process _shell = replicas.Run(program, "shell", "--config", replicas.Configuration);
+    private readonly Channel<string?> _answers = Channel.CreateUnbounded<string?>();
+    private readonly TestProcess _shell;
+
+    public ShellClient(Replicas replicas, string program) =>
+        _shell = replicas.Run(program, ["shell"], line => _answers.Writer.TryWrite(line));
 
     public async Task<Outcome> WriteAsync(string key, long value)
     {
         var expected = value == 1 ? "--absent" : $"{value - 1}";
-        await _shell.StandardInput.WriteLineAsync(value == 1 ? $"cas {key} {value} {expected} --json"
+        await _shell.Input.WriteLineAsync(value == 1 ? $"cas {key} {value} {expected} --json"
             : $"cas {key} {expected} {value} --json");
-        await _shell.StandardInput.FlushAsync();
-        var line = await _shell.StandardOutput.ReadLineAsync()
+        await _shell.Input.FlushAsync();
+        var line = await _answers.Reader.ReadAsync()
             ?? throw new UpgradeException("the old program's shell has ended");
         using var answer = JsonDocument.Parse(line);
         return answer.RootElement.GetProperty("outcome").GetString() switch
@@ -82,7 +87,7 @@ internal sealed class ShellClient(Replicas replicas, string program) : IClient
 
     public async ValueTask DisposeAsync()
     {
-        _shell.StandardInput.Close();
-        await _shell.WaitForExitAsync();
+        _shell.Input.Close();
+        await _shell.ExitStatusAsync(Timeout.InfiniteTimeSpan);
     }
 }

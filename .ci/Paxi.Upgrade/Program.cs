@@ -24,8 +24,8 @@ try
     var rollout = new Rollout(replicas, before, after, TimeSpan.FromSeconds(seconds), args is [.., "rollback"]);
     return await rollout.RunAsync() ? 0 : 1;
 }
-catch (UpgradeException late)
+catch (Exception failure) when (failure is UpgradeException or TimeoutException)
 {
-    Console.WriteLine($"FAIL  {algorithm}: {late.Message}");
+    Console.WriteLine($"FAIL  {algorithm}: {failure.Message}");
     return 1;
 }

@@ -42,9 +42,7 @@ internal sealed class RevisionCheck(Replicas replicas, string program, string pr
 
         check._leased = await check.ReadLeasedAsync();
         string[] start = check.IsPerObject ? [] : ["--from", "1"];
-        var watch = replicas.Run(program, ["watch", prefix, "--prefix", .. start, "--config", replicas.Configuration]);
-        watch.OutputDataReceived += (_, line) => check.Note(line.Data);
-        watch.BeginOutputReadLine();
+        replicas.Run(program, ["watch", prefix, "--prefix", .. start], check.Note);
         return check;
     }
 

@@ -95,7 +95,7 @@ internal sealed class Rollout(Replicas replicas, string before, string after, Ti
         await CheckAsync(keys, "after the upgrade");
         for (var index = 0; index < Replicas.Count; index++)
         {
-            replicas.Kill(index);
+            await replicas.KillAsync(index);
         }
 
         for (var index = 0; index < Replicas.Count; index++)
@@ -162,7 +162,7 @@ internal sealed class Rollout(Replicas replicas, string before, string after, Ti
                 return versions.All(one => one.SequenceEqual(versions[0]));
             });
         }
-        catch (UpgradeException)
+        catch (TimeoutException)
         {
             var texts = versions.Select(static one => string.Join(' ', one));
             _progress.Problem($"{when} the replicas differ in {key.Name}: {string.Join("; ", texts)}");

@@ -1,9 +1,9 @@
-using System.Net.Sockets;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Store;
 using Paxi.Node.Hosting;
 using Paxi.TestKit;
+using Paxi.Tests;
 
 namespace Paxi.Compatibility.Tests;
 
@@ -18,13 +18,10 @@ internal sealed class LocalCluster : IAsyncDisposable
 
     private LocalCluster(int replicas, string settings)
     {
-        var ports = FreePorts.Take(2 * replicas);
-        var addresses = Enumerable.Range(0, replicas).Select(index =>
-            $"address.\"1.{index + 1}\" = \"akka.tcp://paxi@127.0.0.1:{ports[index]}\"\n"
-            + $"http-address.\"1.{index + 1}\" = \"http://127.0.0.1:{ports[replicas + index]}\"\n");
-        File.WriteAllText(ConfigFile, $"paxi {{\njournal = memory\n{settings}\n{string.Concat(addresses)}}}");
+        var addresses = new ClusterAddresses(FreePorts.Take(2 * replicas));
+        File.WriteAllText(ConfigFile, addresses.Configuration($"journal = memory\n{settings}"));
         Settings = PaxiSettings.Load(ConfigFile, SettingsOverrides.None);
-        Http = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{ports[replicas]}"), Timeout = Timeout };
+        Http = new HttpClient { BaseAddress = new Uri(addresses.Http(0)), Timeout = Timeout };
         _running = Task.Run(() => NodeHost.RunUpAsync(Settings, new SilentConsole(), _stop.Token));
     }
 
@@ -55,12 +52,9 @@ internal sealed class LocalCluster : IAsyncDisposable
     /// <summary>Returns when scans, watches and leases are served.</summary>
     public async Task UntilRevisionsBeginAsync()
     {
-        using var timeout = new CancellationTokenSource(Timeout);
         await using var client = PaxiClient.Connect(Settings);
-        while ((await client.SendAsync(new Scan(KeyRange.All), timeout.Token)).Outcome != Outcome.Done)
-        {
-            await Task.Delay(25, timeout.Token);
-        }
+        await new Polling(Timeout).UntilAsync(
+            async () => (await client.SendAsync(new Scan(KeyRange.All))).Outcome == Outcome.Done);
     }
 
     public async ValueTask DisposeAsync()
@@ -72,28 +66,14 @@ internal sealed class LocalCluster : IAsyncDisposable
         Directory.Delete(_folder, recursive: true);
     }
 
-    private async Task UntilHealthyAsync()
+    private Task UntilHealthyAsync()
     {
-        using var timeout = new CancellationTokenSource(Timeout);
-        while (!_running.IsCompleted)
+        // If the replicas have failed, DisposeAsync throws their exception.
+        var polling = new Polling(Timeout) { Ignores = Polling.IsRequestFailure, GivesUp = () => _running.IsCompleted };
+        return polling.UntilAsync(async () =>
         {
-            try
-            {
-                using var answer = await Http.GetAsync(new Uri("/health", UriKind.Relative), timeout.Token);
-                if (answer.IsSuccessStatusCode)
-                {
-                    return;
-                }
-            }
-            catch (Exception fault) when (fault is HttpRequestException or SocketException)
-            {
-                // The port is not open yet.
-            }
-
-            await Task.Delay(25, timeout.Token);
-        }
-
-        await _running;
-        throw new InvalidOperationException("The replicas stopped before they were healthy.");
+            using var answer = await Http.GetAsync(new Uri("/health", UriKind.Relative));
+            return answer.IsSuccessStatusCode;
+        }, "replica 1.1 is healthy");
     }
 }

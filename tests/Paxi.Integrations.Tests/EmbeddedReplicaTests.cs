@@ -15,6 +15,7 @@ using Paxi.Actors.Hosting;
 using Paxi.Coordination;
 using Paxi.Protocols;
 using Paxi.TestKit;
+using Paxi.Tests;
 using Xunit;
 using LogLevel = Microsoft.Extensions.Logging.LogLevel;
 
@@ -97,17 +98,10 @@ public sealed class EmbeddedReplicaTests : IAsyncLifetime
 
     private async Task<string?> UntilAsync(HealthStatus status)
     {
-        using var timeout = new CancellationTokenSource(Eventually.Patience);
-        while (true)
-        {
-            var report = await _host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(timeout.Token);
-            if (report.Status == status)
-            {
-                return report.Entries["paxi-replica"].Description;
-            }
-
-            await Task.Delay(50, timeout.Token);
-        }
+        var health = _host.Services.GetRequiredService<HealthCheckService>();
+        var report = await new Polling(Eventually.Patience)
+            .FirstAsync(() => health.CheckHealthAsync(), each => each.Status == status);
+        return report.Entries["paxi-replica"].Description;
     }
 
     private sealed class Recorder(ConcurrentQueue<(string, string)> lines, string category) : ILoggerProvider, ILogger

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Processes.Tests;
@@ -8,7 +9,6 @@ namespace Paxi.Processes.Tests;
 public sealed class BenchTests : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
-    private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(50);
 
     private readonly string _path = Directory.CreateTempSubdirectory("paxi-bench-tests-").FullName;
 
@@ -87,13 +87,5 @@ public sealed class BenchTests : IDisposable
         }
     }
 
-    private static async Task UntilAsync(string what, Func<bool> isSo)
-    {
-        var clock = Stopwatch.StartNew();
-        while (!isSo())
-        {
-            Assert.True(clock.Elapsed < Patience, $"not within {Patience.TotalSeconds:0} s: {what}");
-            await Task.Delay(Poll);
-        }
-    }
+    private static Task UntilAsync(string what, Func<bool> holds) => new Polling(Patience).UntilAsync(holds, what);
 }

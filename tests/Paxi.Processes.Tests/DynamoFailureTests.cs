@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Net;
-using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
 using Paxi.Tests;
@@ -80,7 +79,7 @@ public sealed class DynamoFailureTests : IAsyncLifetime, IDisposable
                 }
             }
         }
-        catch (Exception fault) when (replica < 2 && fault is (HttpRequestException or SocketException))
+        catch (Exception fault) when (replica < 2 && Polling.IsRequestFailure(fault))
         {
             // The item under way may be in its cart or not.
         }

@@ -1,13 +1,11 @@
 using System.Diagnostics;
-using System.Runtime.InteropServices;
 using Paxi.Tests;
 
 namespace Paxi.Processes.Tests;
 
 /// <summary>A process of <c>paxi</c> or <c>paxi-bench</c>, which a test can send signals to.</summary>
-internal sealed partial class PaxiProcess : TestProcess
+internal sealed class PaxiProcess : TestProcess
 {
-    private const int Terminate = 15;
     private const int Continue = 18;
     private const int Stop = 19;
 
@@ -79,22 +77,8 @@ internal sealed partial class PaxiProcess : TestProcess
     /// <summary>Ctrl-C.</summary>
     public void SendInterrupt() => Signal(InterruptSignal.Number);
 
-    /// <summary>SIGTERM.</summary>
-    public void SendTerminate() => Signal(Terminate);
-
     /// <summary>SIGSTOP: it stands still, as a machine does that is paused.</summary>
     public void Pause() => Signal(Stop);
 
     public void Resume() => Signal(Continue);
-
-    private void Signal(int signal)
-    {
-        if (!HasExited && SendSignal(Id, signal) != 0)
-        {
-            throw new InvalidOperationException($"signal {signal} was not sent: error {Marshal.GetLastPInvokeError()}");
-        }
-    }
-
-    [LibraryImport("libc", EntryPoint = "kill", SetLastError = true)]
-    private static partial int SendSignal(int process, int signal);
 }

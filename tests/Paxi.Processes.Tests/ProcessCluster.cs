@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using System.Globalization;
-using System.Text;
 using System.Text.Json;
 using Paxi.TestKit;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Processes.Tests;
@@ -21,7 +21,7 @@ internal sealed class ProcessCluster : IRestCluster, IAsyncDisposable
     private readonly int _voters;
     private readonly int _nodes;
     private readonly bool _hasLeader;
-    private readonly string _seed;
+    private readonly ClusterAddresses _addresses;
     private readonly Stopwatch _age = Stopwatch.StartNew();
     private readonly HttpClient _http = new() { Timeout = TimeSpan.FromSeconds(5) };
 
@@ -34,22 +34,14 @@ internal sealed class ProcessCluster : IRestCluster, IAsyncDisposable
         _hasLeader = algorithm == "paxos";
         _voters = replicas - joining;
         _replicas = new PaxiProcess?[replicas];
-        var ports = FreePorts.Take(2 * replicas);
-        Rest = [.. ports.Skip(replicas).Select(static port => new Uri($"http://127.0.0.1:{port}"))];
-        var text = new StringBuilder($"paxi {{\n  algorithm = {algorithm}\n  admin = on\n  client.timeout = 3s\n").AppendLine(paxi);
-        for (var index = 0; index < replicas; index++)
+        _addresses = new ClusterAddresses(FreePorts.Take(2 * replicas), _nodes);
+        Rest = [.. Enumerable.Range(0, replicas).Select(index => new Uri(_addresses.Http(index)))];
+        var settings = $"  algorithm = {algorithm}\n  admin = on\n  client.timeout = 3s\n{paxi}";
+        File.WriteAllText(ConfigurationFile, _addresses.Configuration(settings, _voters));
+        if (joining > 0)
         {
-            if (index == _voters)
-            {
-                File.WriteAllText(ConfigurationFile, $"{text}}}\n");
-            }
-
-            text.AppendLine(CultureInfo.InvariantCulture, $"  address.\"{Id(index)}\" = \"akka.tcp://paxi@127.0.0.1:{ports[index]}\"");
-            text.AppendLine(CultureInfo.InvariantCulture, $"  http-address.\"{Id(index)}\" = \"{Rest[index].GetLeftPart(UriPartial.Authority)}\"");
+            File.WriteAllText(WholeConfigurationFile, _addresses.Configuration(settings));
         }
-
-        File.WriteAllText(joining > 0 ? WholeConfigurationFile : ConfigurationFile, text.AppendLine("}").ToString());
-        _seed = $"akka.tcp://paxi@127.0.0.1:{ports[0]}";
     }
 
     public string Directory { get; } = System.IO.Directory.CreateTempSubdirectory("paxi-processes-").FullName;
@@ -77,7 +69,7 @@ internal sealed class ProcessCluster : IRestCluster, IAsyncDisposable
 
     public PaxiProcess this[int index] => _replicas[index] ?? throw new InvalidOperationException($"replica {Id(index)} does not run");
 
-    public string Id(int index) => $"{(index / _nodes) + 1}.{(index % _nodes) + 1}";
+    public string Id(int index) => _addresses.Id(index);
 
     public int IndexOf(string id) => Enumerable.Range(0, Count).Single(index => Id(index) == id);
 
@@ -87,7 +79,8 @@ internal sealed class ProcessCluster : IRestCluster, IAsyncDisposable
     public void Start(int index) => _replicas[index] = index < _voters
         ? PaxiProcess.StartWithHeap(
             HeapBytes, "server", "--id", Id(index), "--config", ConfigurationFile, "--data", Data)
-        : PaxiProcess.Start("server", "--id", Id(index), "--config", WholeConfigurationFile, "--data", Data, "--join", _seed);
+        : PaxiProcess.Start("server", "--id", Id(index), "--config", WholeConfigurationFile, "--data", Data,
+            "--join", _addresses.Remote(0));
 
     /// <summary>Starts one of the first voters with more options.</summary>
     public void StartWith(int index, params string[] options) => _replicas[index] =
@@ -198,7 +191,7 @@ internal sealed class ProcessCluster : IRestCluster, IAsyncDisposable
             using var status = JsonDocument.Parse(await _http.GetStringAsync(new Uri(Rest[index], "/status")));
             return part(status.RootElement);
         }
-        catch (Exception fault) when (fault is HttpRequestException or System.Net.Sockets.SocketException or OperationCanceledException or KeyNotFoundException)
+        catch (Exception fault) when (Polling.IsNoAnswer(fault) || fault is KeyNotFoundException)
         {
             return null;
         }
@@ -238,35 +231,13 @@ internal sealed class ProcessCluster : IRestCluster, IAsyncDisposable
         return answer!;
     }
 
-    /// <summary>Asks again and again. Whoever does not answer in time, or not well, has not said yes.</summary>
-    public async Task UntilAsync(string what, Func<Task<bool>> isSo)
+    /// <summary>Polls a condition. A request that fails or times out counts as false.</summary>
+    public Task UntilAsync(string what, Func<Task<bool>> isSo) => new Polling(Patience, IntervalMilliseconds: 100)
     {
-        var clock = Stopwatch.StartNew();
-        var patience = Patience < Lifetime - _age.Elapsed ? Patience : Lifetime - _age.Elapsed;
-        var last = "";
-        while (true)
-        {
-            try
-            {
-                if (await isSo())
-                {
-                    return;
-                }
-            }
-            catch (Exception fault) when (fault is HttpRequestException or System.Net.Sockets.SocketException or OperationCanceledException)
-            {
-                last = $" ({fault.Message})";
-            }
-
-            if (clock.Elapsed >= patience)
-            {
-                Assert.Fail(await ReportAsync($"Timed out after {patience.TotalSeconds:0} s, "
-                    + $"{_age.Elapsed.TotalSeconds:0} s into the test, waiting until: {what}{last}"));
-            }
-
-            await Task.Delay(100);
-        }
-    }
+        Ignores = Polling.IsNoAnswer,
+        GivesUp = () => _age.Elapsed >= Lifetime,
+        Report = failure => ReportAsync($"{failure}, {_age.Elapsed.TotalSeconds:0} s into the test"),
+    }.UntilAsync(isSo, what);
 
     public async ValueTask DisposeAsync()
     {

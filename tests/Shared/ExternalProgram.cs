@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Net.Sockets;
 using Xunit;
 
 namespace Paxi.Tests;
@@ -41,29 +40,12 @@ internal sealed class ExternalProgram : IAsyncDisposable
     public Task<int> ExitStatusAsync() => _process.ExitStatusAsync(Timeout);
 
     /// <summary>Polls until the condition holds. Fails with the program's output if it exits first.</summary>
-    public async Task UntilAsync(string what, Func<Task<bool>> holds)
+    public Task UntilAsync(string what, Func<Task<bool>> holds) => new Polling(Timeout, IntervalMilliseconds: 200)
     {
-        for (var (clock, last) = (Stopwatch.StartNew(), ""); ; await Task.Delay(200))
-        {
-            try
-            {
-                if (await holds())
-                {
-                    return;
-                }
-            }
-            catch (Exception fault)
-                when (fault is HttpRequestException or SocketException or IOException or OperationCanceledException)
-            {
-                last = $" ({fault.Message})";
-            }
-
-            if (_process.HasExited || clock.Elapsed > Timeout)
-            {
-                Assert.Fail($"Gave up after {clock.Elapsed.TotalSeconds:0} s waiting until {what}{last}.\n{this}");
-            }
-        }
-    }
+        Ignores = static fault => Polling.IsNoAnswer(fault) || fault is IOException,
+        GivesUp = () => _process.HasExited,
+        Report = failure => Task.FromResult($"{failure}\n{this}"),
+    }.UntilAsync(holds, what);
 
     public Task KillAsync() => Task.Run(_process.KillTree);
 

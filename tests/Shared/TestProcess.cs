@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.InteropServices;
 
 namespace Paxi.Tests;
 
@@ -9,6 +10,7 @@ namespace Paxi.Tests;
 internal class TestProcess : IAsyncDisposable
 {
     private const int KeptLines = 10_000;
+    private const int Terminate = 15;
 
     private static readonly TimeSpan KillTimeout = TimeSpan.FromMinutes(2);
 
@@ -53,6 +55,13 @@ internal class TestProcess : IAsyncDisposable
 
     public IReadOnlyList<string> Errors => [.. _lines.Where(line => line.IsError).Select(line => line.Text)];
 
+    /// <summary>Waits for a line that contains the text. Fails with the output if the process exits first.</summary>
+    public Task UntilOutputAsync(string text, TimeSpan timeout) => new Polling(timeout)
+    {
+        GivesUp = () => HasExited,
+        Report = failure => Task.FromResult($"{failure}\n{string.Join('\n', Lines)}"),
+    }.UntilAsync(() => Lines.Any(line => line.Contains(text, StringComparison.Ordinal)), $"it prints \"{text}\"");
+
     /// <summary>Waits until the process has exited and all its output has been read.</summary>
     /// <exception cref="TimeoutException">It is still running, or another process holds its output open.</exception>
     public async Task<int> ExitStatusAsync(TimeSpan timeout)
@@ -70,6 +79,9 @@ internal class TestProcess : IAsyncDisposable
 
         return _process.ExitCode;
     }
+
+    /// <summary>Sends SIGTERM, as an operator or a service manager does.</summary>
+    public void SendTerminate() => Signal(Terminate);
 
     /// <summary>Sends SIGKILL to this process only, and waits for the end of its output.</summary>
     public async Task KillAsync()
@@ -93,6 +105,17 @@ internal class TestProcess : IAsyncDisposable
         await KillAsync();
         Close();
     }
+
+    protected void Signal(int signal)
+    {
+        if (!HasExited && SendSignal(Id, signal) != 0)
+        {
+            throw new InvalidOperationException($"signal {signal} was not sent: error {Marshal.GetLastPInvokeError()}");
+        }
+    }
+
+    [DllImport("libc", EntryPoint = "kill", SetLastError = true)]
+    private static extern int SendSignal(int process, int signal);
 
     private void Keep(string? text, bool isError)
     {

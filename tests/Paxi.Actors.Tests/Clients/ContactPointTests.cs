@@ -13,6 +13,7 @@ using Paxi.Actors.Tests.Security;
 using Paxi.Client.Members;
 using Paxi.Protocols;
 using Paxi.TestKit;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Clients;
@@ -164,17 +165,5 @@ public sealed class ContactPointTests
     });
 
     private static async Task<T> AnsweredAsync<T>(Func<Task<T?>> ask)
-        where T : class
-    {
-        using var timeout = new CancellationTokenSource(SecureNode.Patience);
-        while (true)
-        {
-            if (await ask() is { } answer)
-            {
-                return answer;
-            }
-
-            await Task.Delay(20, timeout.Token);
-        }
-    }
+        where T : class => (await new Polling(SecureNode.Patience).FirstAsync(ask, answer => answer is not null))!;
 }

@@ -6,6 +6,7 @@ using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Coordination;
@@ -39,14 +40,7 @@ internal sealed class UnsteadyClient : IPaxiClient, IDisposable
     /// <summary>Stands between client and store; its second argument executes the command.</summary>
     public Func<Command, Func<Reply>, Task<Reply>> Network { get; set; } = static (_, execute) => Task.FromResult(execute());
 
-    public static async Task UntilAsync(Func<bool> isSo)
-    {
-        using var patience = new CancellationTokenSource(Patience);
-        while (!isSo())
-        {
-            await Task.Delay(1, patience.Token);
-        }
-    }
+    public static Task UntilAsync(Func<bool> holds) => new Polling(Patience, IntervalMilliseconds: 1).UntilAsync(holds);
 
     /// <summary>Of every four commands one is lost, and the reply of another.</summary>
     public void LoseHalf(int seed)

@@ -8,6 +8,7 @@ using Paxi.Actors.Tests.Security;
 using Paxi.Client.Hosting;
 using Paxi.Protocols;
 using Paxi.TestKit;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Hosting;
@@ -128,13 +129,7 @@ public sealed class ClusterHealthTests
     private static async Task<HealthReportEntry> CheckAsync(IServiceProvider services) =>
         (await services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Entries["paxi"];
 
-    private static async Task UntilAsync(IServiceProvider services, HealthStatus status, string text = "")
-    {
-        using var timeout = new CancellationTokenSource(SecureNode.Patience);
-        while (await CheckAsync(services) is var entry
-            && (entry.Status != status || !(entry.Description ?? "").Contains(text, StringComparison.Ordinal)))
-        {
-            await Task.Delay(100, timeout.Token);
-        }
-    }
+    private static Task UntilAsync(IServiceProvider services, HealthStatus status, string text = "") =>
+        new Polling(SecureNode.Patience).UntilAsync(async () => await CheckAsync(services) is var entry
+            && entry.Status == status && (entry.Description ?? "").Contains(text, StringComparison.Ordinal));
 }

@@ -8,6 +8,7 @@ using Paxi.Actors.Membership;
 using Paxi.Protocols;
 using Paxi.Remoting.Discovery;
 using Paxi.TestKit;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Hosting;
@@ -153,14 +154,7 @@ public sealed class JoinTests : IAsyncLifetime
     private static Task UntilWaitingAsync(PaxiExtension paxi, string reason) =>
         UntilAsync(async () => (await paxi.WhyNotReadyAsync())?.Contains(reason, StringComparison.Ordinal) == true);
 
-    private static async Task UntilAsync(Func<Task<bool>> holds)
-    {
-        using var timeout = new CancellationTokenSource(s_timeout);
-        while (!await holds())
-        {
-            await Task.Delay(50, timeout.Token);
-        }
-    }
+    private static Task UntilAsync(Func<Task<bool>> holds) => new Polling(s_timeout).UntilAsync(holds);
 
     private async Task<ClusterInfo> InfoAsync() => ClusterInfo.Parse(
         await _systems[0].ActorSelection("/user/paxi/roster").Ask<string>(AddressBookActor.Question, s_timeout))!;

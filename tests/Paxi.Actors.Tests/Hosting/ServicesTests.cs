@@ -19,6 +19,7 @@ using Paxi.Actors.Tests.Clients;
 using Paxi.Actors.Wire;
 using Paxi.Protocols;
 using Paxi.TestKit;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Hosting;
@@ -245,19 +246,12 @@ public sealed class ServicesTests
         .AddHealthChecks().AddPaxiReplica()).Build();
 
     /// <summary>A check gives up after seconds, which a busy machine may need.</summary>
-    private static async Task<HealthReport> UntilAsync(IServiceProvider services, HealthStatus status, string? saying = null)
-    {
-        using var patience = new CancellationTokenSource(Patience);
-        while (true)
-        {
-            var report = await services.GetRequiredService<HealthCheckService>().CheckHealthAsync(patience.Token);
-            if (report.Status == status
-                && (saying is null || report.Entries["paxi-replica"].Description!.Contains(saying, StringComparison.Ordinal)))
-            {
-                return report;
-            }
-        }
-    }
+    private static Task<HealthReport> UntilAsync(
+        IServiceProvider services, HealthStatus status, string? saying = null) =>
+        new Polling(Patience, IntervalMilliseconds: 1).FirstAsync(
+            () => services.GetRequiredService<HealthCheckService>().CheckHealthAsync(),
+            report => report.Status == status && (saying is null
+                || report.Entries["paxi-replica"].Description!.Contains(saying, StringComparison.Ordinal)));
 
     /// <summary>Knows no command and reads no snapshot, so it stays astray.</summary>
     private sealed class RefusingMachine : IStateMachine

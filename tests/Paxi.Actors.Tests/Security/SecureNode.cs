@@ -14,6 +14,7 @@ using Paxi.Actors.Security;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols;
 using Paxi.TestKit;
+using Paxi.Tests;
 
 namespace Paxi.Actors.Tests.Security;
 
@@ -71,14 +72,7 @@ internal sealed class SecureNode : IAsyncDisposable
         };
     }
 
-    public static async Task UntilAsync(Func<bool> holds)
-    {
-        using var patience = new CancellationTokenSource(Patience);
-        while (!holds())
-        {
-            await Task.Delay(5, patience.Token);
-        }
-    }
+    public static Task UntilAsync(Func<bool> holds) => Polling.Default.UntilAsync(holds);
 
     public SecureNode WithReplica(string protocol = "paxos", Func<IStateMachine>? machine = null)
     {

@@ -10,6 +10,7 @@ using Paxi.Node.Cli;
 using Paxi.Protocols;
 using Paxi.Shared;
 using Paxi.TestKit;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Node.Tests.Cli;
@@ -288,14 +289,7 @@ public sealed class CoordinationVerbTests : CommandLineSpec, IClassFixture<Coord
     public async Task Wrong_usage_is_told_in_one_line(string line, string error) =>
         Assert.Contains(error, await ErrorOfAsync(line.Split(' ')), StringComparison.Ordinal);
 
-    private static async Task UntilAsync(Func<bool> isSo)
-    {
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(60));
-        while (!isSo())
-        {
-            await Task.Delay(5, patience.Token);
-        }
-    }
+    private static Task UntilAsync(Func<bool> holds) => Polling.Default.UntilAsync(holds);
 
     private async Task<long> PutAsync(string key, byte[] value) => (await Client.PutAsync(new Put(key, value))).Revision;
 

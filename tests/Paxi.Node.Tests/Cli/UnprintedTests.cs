@@ -1,7 +1,7 @@
-using System.Net.Sockets;
 using Paxi.Actors.Clients;
 using Paxi.Node.Cli;
 using Paxi.Node.Tests.Hosting;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Node.Tests.Cli;
@@ -59,7 +59,7 @@ public sealed class UnprintedTests : CommandLineSpec
             {
                 return await cluster.GetAsync(1, "health") == "ok\n";
             }
-            catch (Exception fault) when (fault is HttpRequestException or SocketException)
+            catch (Exception fault) when (Polling.IsRequestFailure(fault))
             {
                 return false;
             }

@@ -4,6 +4,7 @@ using Paxi.Actors.Tests.Security;
 using Paxi.Node.Hosting;
 using Paxi.Remoting.Discovery;
 using Paxi.TestKit;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Node.Tests.Hosting;
@@ -39,7 +40,7 @@ public sealed class EnablingTlsTests
                 return (await http.GetStringAsync(new Uri(rest, "/members?with=configuration"))).Contains(
                     first.Remote.WithProtocol(ReplicaAddresses.Secure).ToString(), StringComparison.Ordinal);
             }
-            catch (Exception fault) when (fault is HttpRequestException or SocketException)
+            catch (Exception fault) when (Polling.IsRequestFailure(fault))
             {
                 return false;
             }

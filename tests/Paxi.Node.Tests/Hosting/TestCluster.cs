@@ -1,13 +1,11 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
-using System.Globalization;
-using System.Text;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
 using Paxi.Node.Hosting;
 using Paxi.TestKit;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Node.Tests.Hosting;
@@ -27,15 +25,8 @@ internal sealed class TestCluster : IAsyncDisposable
     {
         int[] ports = [.. FreePorts.Take(2 * nodes)];
         ports[nodes - 1] = lastPort ?? ports[nodes - 1];
-        var text = new StringBuilder("paxi {\n admin = on\n").AppendLine(paxi);
-        for (var node = 1; node <= nodes; node++)
-        {
-            var id = $"{((node - 1) / zoneSize) + 1}.{((node - 1) % zoneSize) + 1}";
-            text.AppendLine(CultureInfo.InvariantCulture, $" address.\"{id}\" = \"akka.tcp://paxi@{host}:{ports[node - 1]}\"");
-            text.AppendLine(CultureInfo.InvariantCulture, $" http-address.\"{id}\" = \"http://{host}:{ports[nodes + node - 1]}\"");
-        }
-
-        File.WriteAllText(ConfigurationFile, text.AppendLine("}").AppendLine(akka).ToString());
+        var addresses = new ClusterAddresses(ports, zoneSize, host);
+        File.WriteAllText(ConfigurationFile, addresses.Configuration($" admin = on\n{paxi}") + akka + "\n");
         Settings = PaxiSettings.Load(ConfigurationFile, new SettingsOverrides { Data = Data });
     }
 
@@ -100,20 +91,13 @@ internal sealed class TestCluster : IAsyncDisposable
     public Task<string> GetAsync(int node, string path) => _http.GetStringAsync(Place(node, path));
 
     /// <summary>Waits for a condition. After a timeout, fails with each node's last view and with the log.</summary>
-    public async Task UntilAsync(string what, Func<Task<bool>> isSo)
+    public Task UntilAsync(string what, Func<Task<bool>> isSo) => new Polling(Patience)
     {
-        var clock = Stopwatch.StartNew();
-        while (!await HoldsAsync(isSo))
-        {
-            if (clock.Elapsed >= Patience)
-            {
-                var views = await Task.WhenAll(_nodes.Keys.Select(DescribeAsync));
-                Assert.Fail($"not within {Patience.TotalSeconds} s: {what}\n{string.Join('\n', views)}\n{Console}");
-            }
-
-            await Task.Delay(50);
-        }
-    }
+        // A node has 2 s to answer a query, which a busy machine can exceed.
+        Ignores = static fault => fault is Akka.Actor.AskTimeoutException,
+        Report = async failure =>
+            $"{failure}\n{string.Join('\n', await Task.WhenAll(_nodes.Keys.Select(DescribeAsync)))}\n{Console}",
+    }.UntilAsync(isSo, what);
 
     public Task UntilLedAsync() => UntilAsync("all agree on a leader", async () =>
     {
@@ -139,19 +123,6 @@ internal sealed class TestCluster : IAsyncDisposable
 
         _http.Dispose();
         System.IO.Directory.Delete(Directory, recursive: true);
-    }
-
-    /// <summary>A node has 2 s to answer a query, which a busy machine can exceed. The next poll asks again.</summary>
-    private static async Task<bool> HoldsAsync(Func<Task<bool>> condition)
-    {
-        try
-        {
-            return await condition();
-        }
-        catch (Akka.Actor.AskTimeoutException)
-        {
-            return false;
-        }
     }
 
     private async Task<string> DescribeAsync(int node)

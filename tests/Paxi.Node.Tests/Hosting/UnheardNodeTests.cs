@@ -1,5 +1,5 @@
-using System.Net.Sockets;
 using Paxi.Node.Hosting;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Node.Tests.Hosting;
@@ -22,7 +22,7 @@ public sealed class UnheardNodeTests
             {
                 return await cluster.GetAsync(1, "health") == "ok\n";
             }
-            catch (Exception fault) when (fault is HttpRequestException or SocketException)
+            catch (Exception fault) when (Polling.IsRequestFailure(fault))
             {
                 return false;
             }

@@ -98,16 +98,7 @@ internal sealed class IsolatedMachine : IAsyncDisposable
         return trial.ExitCode == 0;
     }
 
-    private static async Task UntilAsync(TestProcess process, string text)
-    {
-        var clock = Stopwatch.StartNew();
-        while (!process.Lines.Any(line => line.Contains(text, StringComparison.Ordinal)))
-        {
-            Assert.False(
-                process.HasExited || clock.Elapsed > Timeout, $"No \"{text}\" in:\n{string.Join('\n', process.Lines)}");
-            await Task.Delay(50);
-        }
-    }
+    private static Task UntilAsync(TestProcess process, string text) => process.UntilOutputAsync(text, Timeout);
 
     private PaxiProcess Start(string arguments, string variables)
     {
