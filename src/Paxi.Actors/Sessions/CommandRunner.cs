@@ -16,6 +16,11 @@ internal sealed class CommandRunner(IStateMachine machine, int maxOutstanding, M
 {
     private readonly ArrayBufferWriter<byte> _result = new();
 
+    /// <summary>
+    /// The heap size from which large reads are omitted. Only a server sets it, so simulations stay deterministic.
+    /// </summary>
+    public static long BusyHeapBytes { get; set; } = long.MaxValue;
+
     /// <summary>The result of the last <see cref="Write"/>, or the reason why it was refused.</summary>
     public ReadOnlySpan<byte> Result => _result.WrittenSpan;
 
@@ -74,7 +79,10 @@ internal sealed class CommandRunner(IStateMachine machine, int maxOutstanding, M
             return;
         }
 
-        results.Add(sequence, status, Result, limit);
+        if (!results.TryOmitRead(Result.Length, BusyHeapBytes))
+        {
+            results.Add(sequence, status, Result, limit);
+        }
     }
 
     /// <summary>

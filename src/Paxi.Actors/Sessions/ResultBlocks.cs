@@ -24,6 +24,7 @@ public sealed class ResultBlocks(int commands)
     /// </summary>
     internal const int MaxStoreReadBytes = Revisions.Change.MaxBytes + 64;
 
+    private const int SmallResultBytes = 16 << 10;
     private const int MaxReasonBytes = 1024;
     private const int UsualResultBytes = 24;
     private const int MaxResultOverhead = 16;
@@ -88,6 +89,23 @@ public sealed class ResultBlocks(int commands)
         _writer.Byte((byte)status);
         _writer.Bytes(result);
         _count++;
+    }
+
+    /// <summary>
+    /// Omits the large result of a read while the heap is nearly full, because no budget counts results on their way to
+    /// a port. The client repeats the read. Each batch still returns its first block, so all reads make progress.
+    /// </summary>
+    internal bool TryOmitRead(int bytes, long busyHeapBytes)
+    {
+        if (bytes <= SmallResultBytes || _earlierBytes + _writer.Length < MaxBlockBytes
+            || GC.GetTotalMemory(forceFullCollection: false) < busyHeapBytes)
+        {
+            return false;
+        }
+
+        _earlierBytes += bytes;
+        IsFull |= _earlierBytes >= MaxBytes;
+        return true;
     }
 
     /// <summary>All pieces, in the order of the commands.</summary>

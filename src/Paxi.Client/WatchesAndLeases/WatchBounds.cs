@@ -17,12 +17,12 @@ internal sealed class WatchBounds
     /// </summary>
     private const long OwnBytes = 4 << 10;
 
-    private const int MaxReads = 64;
+    public const int MaxReads = 64;
 
     private long _buffered;
 
-    /// <summary>Entered for each page that a watch reads for itself.</summary>
-    public SemaphoreSlim Reads { get; } = new(MaxReads);
+    /// <summary>Entered for each page that a watch reads for itself. Set it only before the first watch.</summary>
+    public SemaphoreSlim Reads { get; set; } = new(MaxReads);
 
     /// <summary>
     /// Entered instead of <see cref="Reads"/> by a read that may wait for unreachable replicas, where each key has its

@@ -4,6 +4,7 @@ using System.Runtime.InteropServices;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Remoting;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using Paxi.Node.Configuration;
 using Paxi.Node.Rest;
@@ -76,9 +77,11 @@ public static class NodeHost
         await using var watch = CertificateWatch.Start(deployment.Settings.Tls, replicas, output.Warning);
         await using var supervisor = new Supervisor(output);
         cancellation = supervisor.Until(cancellation);
+        var heapBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+        CommandRunner.BusyHeapBytes = heapBytes / 3 * 2;
         var budget = new ConnectionBudget(OpenFileLimit.Read(), replicas.Count)
         {
-            Heap = new(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / replicas.Count),
+            Heap = new(heapBytes / replicas.Count),
         };
         if (OpenFileLimit.WarningFor(budget) is { } warning)
         {

@@ -22,6 +22,7 @@ using Paxi.Actors.Quotas;
 using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Roles;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 using Paxi.Node.Backups;
 using Paxi.Node.Budgets;
@@ -377,6 +378,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
             ? transport
             : new DelayedClientTransport(transport, system.Scheduler, RoundTripTo);
         var client = Client(system, toReplicas, "client", settings.IdsFrom(_self.Id), own);
+        client.Store.Watches.Bounds.Reads = new(Memory.Heap.Of(WatchBounds.MaxReads));
         var local = Client(system, transport, "local-client", [_self.Id], own: null);
         var access = new ReplicaAccess(
             _self.Id, settings.Algorithm, !_deployment.Protocol.NeedsLeader, _deployment.Quorums.Members, settings.Admin,

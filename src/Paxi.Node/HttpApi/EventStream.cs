@@ -160,6 +160,14 @@ internal sealed class EventStream(HttpResponse response, Func<long> clock, Cance
     {
         var buffer = response.BodyWriter.GetSpan(MaxCharacterBytes);
         var slice = value[..Math.Min(value.Length, buffer.Length)];
+        if (isText && JsonBody.Options.Encoder!.FindFirstCharacterToEncodeUtf8(slice) < 0)
+        {
+            // The search is vectorized, whereas the encoder handles one character at a time.
+            slice.CopyTo(buffer);
+            response.BodyWriter.Advance(slice.Length);
+            return slice.Length;
+        }
+
         var isLast = slice.Length == value.Length;
         _ = isText
             ? JsonBody.Options.Encoder!.EncodeUtf8(slice, buffer, out var consumed, out var written, isLast)

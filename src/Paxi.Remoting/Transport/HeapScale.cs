@@ -23,5 +23,5 @@ internal readonly record struct HeapScale(long HeapBytes)
         + "close unused connections, or use more replicas or more memory";
 
     /// <summary>Shrinks a budget in proportion to a smaller heap, but leaves room for the largest message.</summary>
-    public int Of(int fullBytes) => (int)(fullBytes * Math.Clamp(HeapBytes, FullBytes / 8, FullBytes) / FullBytes);
+    public int Of(int full) => (int)(full * Math.Clamp(HeapBytes, FullBytes / 8, FullBytes) / FullBytes);
 }

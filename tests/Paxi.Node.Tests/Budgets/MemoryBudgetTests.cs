@@ -1,3 +1,6 @@
+using System.Runtime.InteropServices;
+using Paxi.Actors.Commands;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Node.Budgets;
 using Paxi.Remoting.Transport;
@@ -110,6 +113,21 @@ public sealed class MemoryBudgetTests
         stalled.Close();
         Assert.False(stalled.TryResize(Megabyte));
         Assert.True(other.TryResize(Megabyte));
+    }
+
+    [Fact]
+    public void A_full_heap_omits_only_the_large_reads_after_the_first_block_and_blocks_share_no_large_buffer()
+    {
+        var results = new ResultBlocks(3);
+        Assert.False(results.TryOmitRead(Megabyte, busyHeapBytes: 0));
+        results.Add(1, CommandStatus.Done, new byte[Megabyte]);
+        Assert.False(results.TryOmitRead(Megabyte, busyHeapBytes: long.MaxValue));
+        Assert.True(results.TryOmitRead(Megabyte, busyHeapBytes: 0));
+        Assert.False(results.TryOmitRead(100, busyHeapBytes: 0));
+        results.Add(3, CommandStatus.Done, new byte[100]);
+
+        Assert.True(MemoryMarshal.TryGetArray(results.ToBlocks()[1].Results, out var small));
+        Assert.InRange(small.Array!.Length, 100, 1000);
     }
 
     private sealed class ManualTimer : TimeProvider

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Remoting;
+using Paxi.Actors.Store;
 using Paxi.Node.Budgets;
 using Paxi.Node.Tests.HttpApi;
 using Xunit;
@@ -135,6 +136,25 @@ public sealed class PortBudgetTests : IAsyncLifetime
 
         await watch.ExpectAsync(protocol == "paxos" ? "ready" : "reset", $"put a {Large}");
         using var returned = await TakeAllAsync(Memory.Events);
+    }
+
+    [Fact]
+    public async Task A_waiting_watch_does_not_keep_its_last_batch()
+    {
+        await StartAsync();
+        await using var batches = Api.Client.WatchBatchesAsync(KeyRange.Of("a"), new()).GetAsyncEnumerator();
+        await batches.MoveNextAsync();
+        await Api.ExpectAsync(204, "PUT kv/a 1");
+        await batches.MoveNextAsync();
+        var (last, next) = (new WeakReference(batches.Current), batches.MoveNextAsync().AsTask());
+
+        await UntilAsync("the batch is collected", () =>
+        {
+            GC.Collect();
+            return !last.IsAlive;
+        });
+        await Api.ExpectAsync(204, "PUT kv/a 2");
+        Assert.True(await next);
     }
 
     private static long QueuedBytes(MemoryBudget budget) =>
