@@ -14,6 +14,10 @@ internal sealed class ConnectionMemory(HttpConnections port, Action abort)
     /// <summary>The estimate for a result with several values, until the same request has been answered once.</summary>
     public const int UnknownPageBytes = 512 << 10;
 
+    /// <summary>Many equal requests could each copy a large value before the first response shows its size.</summary>
+    private const int BurstRequests = 16;
+    private const int UnknownBurstBytes = 128 << 10;
+
     /// <summary>Leaves time for a new connection's first request, and for the last response to be sent.</summary>
     private const int IdleMilliseconds = 1000;
 
@@ -38,7 +42,7 @@ internal sealed class ConnectionMemory(HttpConnections port, Action abort)
     /// <summary>Null for a request that has no connection.</summary>
     public static ConnectionMemory? Of(HttpContext context) => context.Features.Get<ConnectionMemory>();
 
-    /// <summary>Waits for as much memory as the last response to the same request needed.</summary>
+    /// <summary>Waits for as much memory as the last response to the same request needed. Call it once.</summary>
     /// <param name="target">Identifies what the request reads.</param>
     /// <param name="unknownBytes">The estimate if no such response is known.</param>
     /// <exception cref="OverloadedException">There is no room.</exception>
@@ -50,7 +54,8 @@ internal sealed class ConnectionMemory(HttpConnections port, Action abort)
         }
 
         var hash = HashCode.Combine(target, unknownBytes, context.Request.Method);
-        var bytes = memory.Node.Sizes.Find(hash) ?? unknownBytes;
+        var isBurst = memory.Node.Sizes.AddRunning(hash, 1) > BurstRequests;
+        var bytes = memory.Node.Sizes.Find(hash) ?? Math.Max(unknownBytes, isBurst ? UnknownBurstBytes : 0);
         memory._expected = (hash, bytes);
         return bytes <= UncountedBytes ? default : memory.ReserveResultAsync(bytes, context.RequestAborted);
     }
@@ -72,6 +77,11 @@ internal sealed class ConnectionMemory(HttpConnections port, Action abort)
     {
         ReleaseCommand();
         Headers?.EndRequest();
+        if (_expected is var (hash, _))
+        {
+            Node.Sizes.AddRunning(hash, -1);
+        }
+
         if (_isWaiting)
         {
             port.EndWait();

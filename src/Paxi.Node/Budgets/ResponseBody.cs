@@ -16,7 +16,7 @@ internal static class ResponseBody
     {
         var (memory, isResult) = (ConnectionMemory.Of(context), context.Response.StatusCode == StatusCodes.Status200OK);
         context.Response.ContentLength = body.Length;
-        if (isResult)
+        if (isResult || context.Response.StatusCode == StatusCodes.Status404NotFound)
         {
             memory?.RecordResult(body.Length);
         }

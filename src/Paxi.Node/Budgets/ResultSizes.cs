@@ -10,6 +10,10 @@ internal sealed class ResultSizes
 
     /// <summary>Each slot has the hash of a request in its upper half, and the size in its lower half.</summary>
     private readonly long[] _slots = new long[Slots];
+    private readonly int[] _running = new int[Slots];
+
+    /// <summary>Changes and returns the approximate number of running requests with this hash.</summary>
+    public int AddRunning(int hash, int change) => Interlocked.Add(ref _running[hash & (Slots - 1)], change);
 
     public int? Find(int hash) =>
         Volatile.Read(ref _slots[hash & (Slots - 1)]) is var slot && (int)(slot >> 32) == hash ? (int)slot : null;

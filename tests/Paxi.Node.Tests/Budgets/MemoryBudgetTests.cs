@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
@@ -128,6 +129,25 @@ public sealed class MemoryBudgetTests
 
         Assert.True(MemoryMarshal.TryGetArray(results.ToBlocks()[1].Results, out var small));
         Assert.InRange(small.Array!.Length, 100, 1000);
+    }
+
+    [Fact]
+    public void A_burst_of_equal_reads_waits_only_until_their_result_is_known_to_be_small()
+    {
+        var port = new HttpConnections(new NodeMemory(new HeapScale(768 * Megabyte)), int.MaxValue);
+        Assert.DoesNotContain(Enumerable.Range(0, 200).Select(key => Read($"{key}")), static read => read.Waits);
+        var burst = Enumerable.Range(0, 200).Select(_ => Read("hot")).ToList();
+        Assert.Contains(burst, static read => read.Waits);
+
+        burst.FindLast(static read => !read.Waits).Memory.RecordResult(10);
+        Assert.False(Read("hot").Waits);
+
+        (ConnectionMemory Memory, bool Waits) Read(string key)
+        {
+            var (context, memory) = (new DefaultHttpContext(), new ConnectionMemory(port, static () => { }));
+            context.Features.Set(memory);
+            return (memory, !ConnectionMemory.ExpectResultAsync(context, key).AsTask().IsCompleted);
+        }
     }
 
     private sealed class ManualTimer : TimeProvider
