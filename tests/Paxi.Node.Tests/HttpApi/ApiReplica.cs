@@ -13,7 +13,8 @@ internal sealed class ApiReplica(string settings, ConnectionBudget? budget = nul
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false, MaxResponseDrainSize = 0 });
     private PaxiClient? _client;
 
-    public TestCluster Cluster { get; } = new(1, $"{settings}, journal = memory, client.timeout = 60s") { Budget = budget };
+    public TestCluster Cluster { get; } =
+        new(1, $"{settings}, journal = memory, client.timeout = 60s") { Budget = budget };
 
     public PaxiClient Client => _client ??= PaxiClient.Connect(Cluster.Settings);
 
