@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Http;
+using Paxi.Actors.Clients;
 
 namespace Paxi.Node.Budgets;
 
@@ -44,9 +45,11 @@ internal sealed class ConnectionMemory(HttpConnections port, Action abort)
 
     /// <summary>Waits for as much memory as the last response to the same request needed. Call it once.</summary>
     /// <param name="target">Identifies what the request reads.</param>
+    /// <param name="command">Selects the budget. It may be null for a local read.</param>
     /// <param name="unknownBytes">The estimate if no such response is known.</param>
     /// <exception cref="OverloadedException">There is no room.</exception>
-    public static ValueTask ExpectResultAsync(HttpContext context, string target, int unknownBytes = 0)
+    public static ValueTask ExpectResultAsync(
+        HttpContext context, string target, Command? command, int unknownBytes = 0)
     {
         if (Of(context) is not { } memory)
         {
@@ -57,7 +60,7 @@ internal sealed class ConnectionMemory(HttpConnections port, Action abort)
         var isBurst = memory.Node.Sizes.AddRunning(hash, 1) > BurstRequests;
         var bytes = memory.Node.Sizes.Find(hash) ?? Math.Max(unknownBytes, isBurst ? UnknownBurstBytes : 0);
         memory._expected = (hash, bytes);
-        return bytes <= UncountedBytes ? default : memory.ReserveResultAsync(bytes, context.RequestAborted);
+        return bytes <= UncountedBytes ? default : memory.ReserveResultAsync(command, bytes, context.RequestAborted);
     }
 
     /// <summary>Thread-safe.</summary>
@@ -120,8 +123,8 @@ internal sealed class ConnectionMemory(HttpConnections port, Action abort)
     }
 
     /// <exception cref="OverloadedException">There is no room.</exception>
-    public async ValueTask ReserveResultAsync(long bytes, CancellationToken aborted) =>
-        _result ??= await ReserveAsync(Node.Results, bytes, heldBytes: 0, aborted)
+    public async ValueTask ReserveResultAsync(Command? command, long bytes, CancellationToken aborted) =>
+        _result ??= await ReserveAsync(Node.ResultsOf(command), bytes, heldBytes: 0, aborted)
             ?? throw new OverloadedException("large reads");
 
     /// <summary>Small responses that were expected to be small are not recorded, so they displace nothing.</summary>
@@ -148,7 +151,8 @@ internal sealed class ConnectionMemory(HttpConnections port, Action abort)
     {
         // A slow transfer keeps its connection just as a wait does. An expected result does not depend on the caller.
         var (share, mayWait) = (budget.ShareOf(User), TryBeginWait(WaitKind.Memory));
-        var reservation = mayWait || budget == Node.Results ? share.TryReserve(bytes) : null;
+        var isResult = budget == Node.Results || budget == Node.CutOffResults;
+        var reservation = mayWait || isResult ? share.TryReserve(bytes) : null;
         if (reservation is not null || !mayWait)
         {
             return reservation;

@@ -12,7 +12,7 @@ internal sealed class EventMemory(ConnectionMemory connection) : IDisposable
     private IDisposable? _batch;
     private IDisposable? _timeout;
 
-    /// <summary>The memory for which the watch has waited. It serves for all pages of an initial state.</summary>
+    /// <summary>The memory for which the watch has waited. It serves for all pages of a state or revision.</summary>
     private MemoryBudget.Reservation? _awaited;
     private long _awaitedBytes;
 

@@ -1,3 +1,7 @@
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Roles;
+using Paxi.Actors.Store;
 using Paxi.Client.WatchesAndLeases;
 using Paxi.Remoting.Transport;
 
@@ -20,6 +24,11 @@ internal sealed class NodeMemory(HeapScale heap)
     /// <summary>For the results that requests of the HTTP port expect from the store.</summary>
     public MemoryBudget Results { get; } = new(heap.Of(64 << 20), long.MaxValue);
 
+    /// <summary>Replaces <see cref="Results"/> for requests that lack a quorum, so that they block no others.</summary>
+    public MemoryBudget CutOffResults { get; } = new(heap.Of(64 << 20), long.MaxValue);
+
+    public QuorumContact Contact { get; init; } = new();
+
     public MemoryBudget Responses { get; } = new(heap.Of(128 << 20), heap.Of(256 << 20));
 
     /// <summary>For the changes that watches are sending. A watch holds none while it waits.</summary>
@@ -30,4 +39,15 @@ internal sealed class NodeMemory(HeapScale heap)
     public ResultSizes Sizes { get; } = new();
 
     public SharedBatches Batches { get; } = new();
+
+    /// <param name="command">Null for a local read.</param>
+    public MemoryBudget ResultsOf(Command? command) => IsCutOff(command) ? CutOffResults : Results;
+
+    private bool IsCutOff(Command? command) => command switch
+    {
+        Scan scan => scan.Mode != ReadMode.Any && Contact.IsCutOff(scan.Range),
+        KeyCommand single => Contact.IsCutOff(KeyRange.Of(single.Key)),
+        Conditional transaction => transaction.Then.Concat(transaction.Else).Any(IsCutOff),
+        _ => false,
+    };
 }

@@ -119,7 +119,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         }
 
         _security = RestSecurity.Of(deployment.Settings, Access, self, _warn)
-            .Within(_budget, new NodeMemory(_budget.Heap));
+            .Within(_budget, new NodeMemory(_budget.Heap) { Contact = _contact });
         if (PortCheck.RemotingPort(deployment.Settings, self) is var port && port != self.Remote.Port)
         {
             output.Line(

@@ -129,8 +129,8 @@ internal sealed class ApiRequest(HttpContext context, RestPath path, ApiRoute ro
         KeyValueEndpoint.ReadBodyAsync(context, limit, what);
 
     /// <summary>Waits for memory if the last response to this path and query was large.</summary>
-    public ValueTask ExpectResultAsync(int unknownBytes = 0) =>
-        ConnectionMemory.ExpectResultAsync(context, path.Segment + path.Query, unknownBytes);
+    public ValueTask ExpectResultAsync(Command command, int unknownBytes = 0) =>
+        ConnectionMemory.ExpectResultAsync(context, path.Segment + path.Query, command, unknownBytes);
 
     /// <summary>Answers with an error that is an ordinary result, such as an absent key.</summary>
     public Task RefuseAsync(int status, string detail) => Answers.TextAsync(context, status, detail);

@@ -79,11 +79,14 @@ internal sealed class EventStream(HttpResponse response, Func<long> clock, Cance
         Volatile.Write(ref _changedAt, clock());
     }
 
-    /// <summary>Ends a batch, and releases its memory.</summary>
-    public async ValueTask FlushAsync()
+    /// <summary>Ends a batch, and by default releases its memory.</summary>
+    public async ValueTask FlushAsync(bool keepsMemory = false)
     {
         await response.BodyWriter.FlushAsync(cancellation);
-        Memory?.Release();
+        if (!keepsMemory)
+        {
+            Memory?.Release();
+        }
     }
 
     /// <summary>

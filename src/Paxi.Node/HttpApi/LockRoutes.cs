@@ -37,8 +37,9 @@ internal sealed class LockRoutes(
     public async Task GetAsync(ApiRequest request)
     {
         var name = NameOf(request);
-        request.Authorize(new Scan(KeysOf(name)));
-        await request.ExpectResultAsync();
+        var scan = new Scan(KeysOf(name));
+        request.Authorize(scan);
+        await request.ExpectResultAsync(scan);
         await (await ClientLocks.LeaderAsync(store, name, request.Aborted) is { } holder
             ? JsonBody.SendAsync(request.Context, json =>
             {

@@ -21,7 +21,7 @@ internal sealed class ReadRoutes(StoreClient store, ReadMode clusterMode, Func<K
         var (key, isStale) = (request.Key(), request.Flag("stale"));
         var scan = new Scan(KeyRange.Of(key)) { Mode = isStale ? ReadMode.Any : _linearizable };
         request.Authorize(scan);
-        await request.ExpectResultAsync();
+        await request.ExpectResultAsync(scan);
         var entry = (await store.DoAsync<ScanResult>(scan, request.Aborted)).Entries.SingleOrDefault();
         if (entry is { ModRevision: 0 } && !isStale && request.May(StoreClient.StartingRevisions(scan)))
         {
@@ -29,6 +29,8 @@ internal sealed class ReadRoutes(StoreClient store, ReadMode clusterMode, Func<K
             entry = await store.GetEntryAsync(key, request.Aborted);
         }
 
+        // The store returns the value even if the response is 304 or 412.
+        ConnectionMemory.Of(request.Context)?.RecordResult(entry?.Value.Length ?? 0);
         MarkIfStale(request, scan);
         if (entry is null)
         {
@@ -71,7 +73,7 @@ internal sealed class ReadRoutes(StoreClient store, ReadMode clusterMode, Func<K
                 : throw ApiException.Invalid("after must be a key with the prefix");
         }
 
-        await request.ExpectResultAsync(ConnectionMemory.UnknownPageBytes);
+        await request.ExpectResultAsync(scan, ConnectionMemory.UnknownPageBytes);
         var page = await store.ScanPageAsync(scan, request.Aborted);
         MarkIfStale(request, scan);
         await JsonBody.SendAsync(request.Context, json =>

@@ -98,7 +98,8 @@ internal sealed class StreamedWatch(
                 await events.SendAsync("progress", IdOf(revision), wasStale = isStale);
             }
 
-            await events.FlushAsync();
+            // A watch that loses its memory within a revision must send that revision again from its first page.
+            await events.FlushAsync(keepsMemory: hasTotalOrder && changes[^1].Revision > revision);
         }
     }
 

@@ -37,7 +37,12 @@ internal sealed class WatchRoute(
             while (true)
             {
                 await RunWhileRoomAsync();
-                await memory!.WaitAsync(ended.Token);
+
+                // Any other watch continues with a reset, and never reads the dropped changes again.
+                if (hasTotalOrder || wantsState)
+                {
+                    await memory!.WaitAsync(ended.Token);
+                }
             }
         }
         catch (OverloadedException fault)

@@ -58,7 +58,7 @@ internal sealed class WriteRoutes(StoreClient store, IDetachedLocks locks, bool 
         {
             var transaction = TransactionJson.Parse(body, request.CheckKey);
             var reads = transaction.Then.Concat(transaction.Else).OfType<Scan>().Select(static scan => scan.Range);
-            await ConnectionMemory.ExpectResultAsync(request.Context, string.Join(' ', reads));
+            await ConnectionMemory.ExpectResultAsync(request.Context, string.Join(' ', reads), transaction);
             var result = await ExecuteAsync(request, transaction);
             await JsonBody.SendAsync(
                 request.Context, json => TransactionJson.Write(json, result), withoutRoom: ResultsDropped.SendAsync);

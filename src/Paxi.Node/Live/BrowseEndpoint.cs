@@ -47,7 +47,7 @@ internal sealed class BrowseEndpoint(ReplicaAccess access, SendCommand send)
         if (ConnectionMemory.Of(context) is { } memory)
         {
             // The response is short, but the pages from which it is made have whole values.
-            await memory.ReserveResultAsync(2 * StoreLimits.PageBytes, context.RequestAborted);
+            await memory.ReserveResultAsync(new Scan(range), 2 * StoreLimits.PageBytes, context.RequestAborted);
         }
 
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);

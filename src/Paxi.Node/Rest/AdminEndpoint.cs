@@ -86,7 +86,7 @@ internal sealed class AdminEndpoint(ReplicaAccess access, SendCommand send)
             return;
         }
 
-        await ConnectionMemory.ExpectResultAsync(context, key, ConnectionMemory.UnknownPageBytes);
+        await ConnectionMemory.ExpectResultAsync(context, key, command: null, ConnectionMemory.UnknownPageBytes);
         var reply = await send(new GetHistory(key) { Mode = ReadMode.Any }, context.RequestAborted);
         if (reply.Outcome != Outcome.Done)
         {

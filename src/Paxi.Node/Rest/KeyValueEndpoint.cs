@@ -168,7 +168,7 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
             return;
         }
 
-        await ConnectionMemory.ExpectResultAsync(context, command.Key);
+        await ConnectionMemory.ExpectResultAsync(context, command.Key, read == ReadMode.Any ? null : command);
         using var traced = TraceHeaders.Continue(context.Request.Headers);
         var reply = await send(meant, context.RequestAborted);
         reply = mayRead ? KeyWriteOptions.WithPrevious(reply) : reply with { Value = null, Siblings = null };

@@ -14,11 +14,16 @@ internal sealed class FrameBudget(long maxBytes)
 
     private readonly Lock _lock = new();
     private readonly long _maxBytes = maxBytes;
+    private readonly Dictionary<string, long> _usedByUser = [];
     private long _used;
     private long _refusals;
 
-    /// <summary>The bytes of one connection, which may have half of the budget. One thread at a time resizes.</summary>
-    public sealed class Share(FrameBudget budget)
+    /// <summary>
+    /// The bytes of one connection. It may take half of the room that the others leave, so a few stalled connections
+    /// cannot fill the budget. One thread at a time resizes.
+    /// </summary>
+    /// <param name="user">Null if access control is off. One user may take three quarters of the budget.</param>
+    public sealed class Share(FrameBudget budget, string? user = null)
     {
         private long _held;
         private long _refusalsAtProgress;
@@ -36,8 +41,7 @@ internal sealed class FrameBudget(long maxBytes)
 
             lock (budget._lock)
             {
-                var used = budget._used + bytes - _held;
-                if (bytes > _held && (_isClosed || used > budget._maxBytes || bytes > budget._maxBytes / 2))
+                if (bytes > _held && (_isClosed || !HasRoom(bytes)))
                 {
                     budget._refusals++;
                     return false;
@@ -48,7 +52,7 @@ internal sealed class FrameBudget(long maxBytes)
                     (_stalledChecks, _refusalsAtProgress) = (0, budget._refusals);
                 }
 
-                (budget._used, _held) = (used, bytes);
+                Resize(bytes);
                 return true;
             }
         }
@@ -66,8 +70,22 @@ internal sealed class FrameBudget(long maxBytes)
         {
             lock (budget._lock)
             {
-                (budget._used, _held, _isClosed) = (budget._used - _held, 0, true);
+                Resize(0);
+                _isClosed = true;
             }
+        }
+
+        private bool HasRoom(long bytes) => bytes <= (budget._maxBytes - budget._used + _held) / 2
+            && (user is null || budget._usedByUser.GetValueOrDefault(user) + bytes - _held <= budget._maxBytes / 4 * 3);
+
+        private void Resize(long bytes)
+        {
+            if (user is not null)
+            {
+                budget._usedByUser[user] = budget._usedByUser.GetValueOrDefault(user) + bytes - _held;
+            }
+
+            (budget._used, _held) = (budget._used + bytes - _held, bytes);
         }
     }
 }

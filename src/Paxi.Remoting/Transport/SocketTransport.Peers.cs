@@ -73,14 +73,15 @@ public sealed partial class SocketTransport
         var isFiltered = _trust.IsCaller(admitted.Caller, admitted.Handshake);
         var hasAlias = isFiltered || (_trust.OnlyRepliesTo(admitted.Handshake.Origin)
             && !_trustedClients.NeedsOwnAddress(admitted.Handshake));
+        var user = _trust.Rules.IsOn ? admitted.Caller.Name : null;
         var connection = new SocketConnection(socket, _settings.MaxFrameBytes, _address!, remote, Closed, System, _log)
         {
             Tls = admitted.Tls,
             ReadAhead = admitted.Frame,
             Received = admitted.Slot is not null && InboundAuthenticator.ClientRequests is { } requests
-                ? new(requests)
+                ? new(requests, user)
                 : null,
-            Unsent = hasAlias && InboundAuthenticator.ClientReplies is { } replies ? new(replies) : null,
+            Unsent = hasAlias && InboundAuthenticator.ClientReplies is { } replies ? new(replies, user) : null,
             Cluster = new ClusterGate(System, admitted.Handshake.Origin, isDialled: false, ProbeAsync, _warnings)
             {
                 IsTrusted = !hasAlias,

@@ -99,10 +99,10 @@ public sealed class MemoryBudgetTests
     [Fact]
     public void A_client_with_stalled_frames_is_closed_only_if_other_frames_have_no_room()
     {
-        var budget = new FrameBudget(2 * Megabyte);
+        var budget = new FrameBudget(4 * Megabyte);
         FrameBudget.Share stalled = new(budget), reading = new(budget), other = new(budget);
-        Assert.False(stalled.TryResize(Megabyte + 1));
-        Assert.True(stalled.TryResize(Megabyte) && reading.TryResize(Megabyte));
+        Assert.False(stalled.TryResize((2 * Megabyte) + 1));
+        Assert.True(stalled.TryResize(2 * Megabyte) && reading.TryResize(Megabyte));
         for (var check = 0; check < FrameBudget.MaxStalledChecks; check++)
         {
             Assert.False(stalled.CheckStalled() || reading.CheckStalled());
@@ -114,6 +114,26 @@ public sealed class MemoryBudgetTests
         stalled.Close();
         Assert.False(stalled.TryResize(Megabyte));
         Assert.True(other.TryResize(Megabyte));
+    }
+
+    [Theory]
+    [InlineData(null, null, 4)]
+    [InlineData("shop", "bank", 100)]
+    public void Stalled_clients_leave_room_for_the_frames_of_another(string? user, string? other, int clients)
+    {
+        var budget = new FrameBudget(64 * Megabyte);
+        var stalled = Enumerable.Range(0, clients).Select(_ => new FrameBudget.Share(budget, user)).ToList();
+        foreach (var share in stalled)
+        {
+            for (var frames = 1; frames <= 64; frames++)
+            {
+                share.TryResize(frames * Megabyte);
+            }
+        }
+
+        Assert.True(new FrameBudget.Share(budget, other).TryResize(2 * Megabyte));
+        stalled.ForEach(static share => share.Close());
+        Assert.True(new FrameBudget.Share(budget, user).TryResize(31 * Megabyte));
     }
 
     [Fact]
@@ -146,7 +166,7 @@ public sealed class MemoryBudgetTests
         {
             var (context, memory) = (new DefaultHttpContext(), new ConnectionMemory(port, static () => { }));
             context.Features.Set(memory);
-            return (memory, !ConnectionMemory.ExpectResultAsync(context, key).AsTask().IsCompleted);
+            return (memory, !ConnectionMemory.ExpectResultAsync(context, key, command: null).AsTask().IsCompleted);
         }
     }
 

@@ -139,6 +139,46 @@ public sealed class PortBudgetTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_watch_keeps_its_memory_for_all_pages_of_a_revision()
+    {
+        await StartAsync();
+        var keys = Enumerable.Range(100, 800).Select(static number => $"a{number}{Large[..3000]}").ToList();
+        await Task.WhenAll(keys.Select(async key => await Api.Client.SetAsync(key, "v")));
+        using var watch = await Api.WatchAsync("a?prefix=true");
+        await watch.ExpectAsync("ready");
+        using var first = await TakeAllAsync(Memory.Events);
+        await Api.ExpectAsync(200, "DELETE list/a");
+        await UntilAsync("the watch waits", () => QueuedBytes(Memory.Events) > 0);
+        var next = TakeAllAsync(Memory.Events);
+        first.Dispose();
+
+        await watch.ExpectAsync(["ready", .. keys.Select(static key => $"delete {key}")]);
+        using var returned = await next;
+    }
+
+    [Fact]
+    public async Task A_watch_that_cannot_read_its_changes_again_is_reset_without_waiting()
+    {
+        await StartAsync("wpaxos");
+        using var watch = await Api.WatchAsync("a");
+        await watch.ExpectAsync("ready");
+        using var events = await TakeAllAsync(Memory.Events);
+        await Api.ExpectAsync(204, $"PUT kv/a {Large}");
+        await watch.ExpectAsync("reset", "ready");
+    }
+
+    [Fact]
+    public async Task A_conditional_read_of_a_large_value_is_counted()
+    {
+        await StartAsync();
+        var condition = $"If-None-Match: {(await Api.ExpectAsync(204, $"PUT kv/a {Large}")).Tag}";
+        await Api.ExpectAsync(304, "GET kv/a", condition);
+        var reservations = Memory.Results.Units.GetStatistics()!.TotalSuccessfulLeases;
+        await Api.ExpectAsync(304, "GET kv/a", condition);
+        Assert.Equal(reservations + 1, Memory.Results.Units.GetStatistics()!.TotalSuccessfulLeases);
+    }
+
+    [Fact]
     public async Task A_waiting_watch_does_not_keep_its_last_batch()
     {
         await StartAsync();

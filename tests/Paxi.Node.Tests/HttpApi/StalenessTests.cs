@@ -64,6 +64,27 @@ public sealed class StalenessTests : IDisposable
         await UntilMarkedAsync(cluster, "kv/k", true);
     }
 
+    [Fact]
+    public async Task Lists_that_wait_for_a_quorum_leave_memory_for_local_reads()
+    {
+        await using var cluster = new TestCluster(3, "algorithm = paxos, reserve-v1 = on, client.timeout = 60s");
+        await using var client = await StartAsync(cluster, 1, 2);
+        await UntilMarkedAsync(cluster, "kv/started", isMarked: false);
+        await cluster.AbortAsync(2);
+        await UntilMarkedAsync(cluster, "kv/started", isMarked: true);
+
+        var memory = cluster[1].Memory;
+        var lists = Enumerable.Range(0, 130).Select(_ => _http.GetAsync("v1/list/s")).ToList();
+        await cluster.UntilAsync("the lists fill a budget", () => Task.FromResult(
+            new[] { memory.Results, memory.CutOffResults }
+                .Any(static budget => budget.Units.GetStatistics()!.CurrentQueuedCount > 0)));
+
+        Assert.Contains("started", await _http.GetStringAsync("v1/list/s?stale=true"), StringComparison.Ordinal);
+        Assert.Equal(0, memory.Results.Units.GetStatistics()!.TotalFailedLeases);
+        _http.CancelPendingRequests();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Task.WhenAll(lists));
+    }
+
     private static async Task UntilAsync(IAsyncEnumerator<WatchBatch> watch, bool isStale)
     {
         do
