@@ -1,3 +1,5 @@
+using Paxi.Actors.Compatibility;
+
 namespace Paxi.Actors.Epochs;
 
 /// <summary>
@@ -23,8 +25,8 @@ internal sealed class PendingRemoval
         // A later epoch proves that a majority had stored the pending one: only they could decide it.
         Release();
 
-        // Release 0.1.0 does not answer when asked for its epoch. While it votes, epochs have no identity.
-        if (epoch is { IsJoint: false, Identity: not null } && before?.Members.Except(epoch.Voters).Any() == true)
+        // Release 0.1.0 does not answer when asked for its epoch.
+        if (!epoch.IsJoint && !FirstRelease.MayVoteIn(epoch) && before?.Members.Except(epoch.Voters).Any() == true)
         {
             _epoch = epoch;
         }

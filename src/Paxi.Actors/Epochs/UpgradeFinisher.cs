@@ -10,6 +10,7 @@ internal sealed record FinishUpgrade : INoSerializationVerificationNeeded
 
 /// <summary>Raises the format version (<see cref="Epoch.Level"/>) on request, once every voter supports it.</summary>
 /// <remarks>
+/// Only a <c>wpaxos</c> cluster that release 0.4.0 or earlier has bootstrapped needs this.
 /// Only answers after the request count, because a voter may have been rolled back. One epoch is enough, because the
 /// quorums stay the same.
 /// </remarks>

@@ -2,6 +2,7 @@ using System.Text;
 using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Compatibility;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
@@ -147,8 +148,7 @@ internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IW
         page.AskedAt = _clock.MonotonicClock;
         page.Query ??= Query(page.Scan, page.IsLocal);
 
-        // Without a cluster ID, a voter may run release 0.1.0, which counts each query as an error.
-        foreach (var voter in page.IsLocal || context.Epoch.Identity is null ? [] : Silent(page))
+        foreach (var voter in page.IsLocal || FirstRelease.MayVoteIn(context.Epoch) ? [] : Silent(page))
         {
             context.Links.Send(voter, new RangeQuestion(context.Self, page.Id, page.Scan));
         }

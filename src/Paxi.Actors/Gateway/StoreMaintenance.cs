@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Compatibility;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
@@ -43,7 +44,7 @@ internal sealed class StoreMaintenance(
 
     /// <summary>Null without a total order, and while a voter may be of release 0.1.0.</summary>
     private VersionTrimmer? Trimmer =>
-        field ??= _hasTotalOrder && context is { StoreMonitor: { } monitor, Epoch.Identity: not null }
+        field ??= _hasTotalOrder && context.StoreMonitor is { } monitor && !FirstRelease.MayVoteIn(context.Epoch)
         ? new VersionTrimmer(
             monitor, Consent, gateway.Timers,
             () => new GatewaySession(self, time, context.Random("trim session"), pass))
@@ -195,8 +196,7 @@ internal sealed class StoreMaintenance(
             return;
         }
 
-        // Without a cluster ID, a voter may run release 0.1.0, which counts each query as an error.
-        if (features.IsStore && context.Epoch.Identity is not null)
+        if (features.IsStore && !FirstRelease.MayVoteIn(context.Epoch))
         {
             Consent.Ask(FeatureLevel.Revisions);
         }

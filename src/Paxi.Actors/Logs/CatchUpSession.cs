@@ -1,3 +1,4 @@
+using Paxi.Actors.Compatibility;
 using Paxi.Actors.Replicas;
 using Paxi.Shared;
 
@@ -73,7 +74,7 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
     /// <summary>
     /// Release 0.1.0 cannot read a request for several chunks. A cluster has an ID only when no voter runs 0.1.0.
     /// </summary>
-    private int Chunks => context.Epoch.Identity is null ? 1 : EntryChunks;
+    private int Chunks => FirstRelease.MayVoteIn(context.Epoch) ? 1 : EntryChunks;
 
     private int MaxFailures => Download is null ? context.Members.Length : AttemptsPerPeer * context.Members.Length;
 

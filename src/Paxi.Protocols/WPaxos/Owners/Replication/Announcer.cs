@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Paxi.Actors.Compatibility;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.StateMachines;
 
@@ -164,8 +165,8 @@ internal sealed class Announcer(RouterContext router)
 
     private void SendChecksums(VoteSet members)
     {
-        // Without a cluster ID, a voter may run release 0.1.0, which counts each unknown message as an error.
-        if (router.Replica.Epoch.Identity is null || router.Quorums.IndexOf(router.Self) is not (>= 0 and var self))
+        if (FirstRelease.MayVoteIn(router.Replica.Epoch)
+            || router.Quorums.IndexOf(router.Self) is not (>= 0 and var self))
         {
             return;
         }

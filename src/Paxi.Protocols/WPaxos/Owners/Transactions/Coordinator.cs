@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Compatibility;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Shared;
@@ -66,7 +67,7 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
     public long Failed { get; private set; }
 
     /// <summary>Release 0.1.0 knows neither brief holds nor refusals, and never runs with a cluster ID.</summary>
-    private bool HasClusterId => router.Replica.Epoch.Identity is not null;
+    private bool HasClusterId => !FirstRelease.MayVoteIn(router.Replica.Epoch);
 
     /// <summary>Returns false if the message is not about a transaction.</summary>
     public bool Receive(object message)
