@@ -12,7 +12,7 @@ internal readonly record struct Expiry(long At, long Limit, long Sliding)
     public const int Bytes = 3 * sizeof(long);
 
     /// <summary>A longer time, such as <see cref="TimeSpan.MaxValue"/>, means no expiration.</summary>
-    private static readonly TimeSpan Longest = TimeSpan.FromDays(3650);
+    private static readonly TimeSpan MaxDuration = TimeSpan.FromDays(3650);
 
     /// <summary>Null for an entry that does not expire.</summary>
     /// <exception cref="ArgumentOutOfRangeException">The absolute expiration is not in the future.</exception>
@@ -25,8 +25,8 @@ internal readonly record struct Expiry(long At, long Limit, long Sliding)
                 nameof(options), options.AbsoluteExpiration, "AbsoluteExpiration must be in the future");
         }
 
-        var limit = left <= Longest ? now.UtcTicks + left.Value.Ticks : long.MaxValue;
-        if (options.SlidingExpiration is { } sliding && sliding <= Longest)
+        var limit = left <= MaxDuration ? now.UtcTicks + left.Value.Ticks : long.MaxValue;
+        if (options.SlidingExpiration is { } sliding && sliding <= MaxDuration)
         {
             return new Expiry(0, limit, sliding.Ticks).UsedAt(now);
         }

@@ -15,7 +15,7 @@ namespace Paxi.Configuration;
 internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) : ConfigurationProvider, IDisposable
 {
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(10);
 
     private static readonly Action<ILogger, string, Exception> LogFault = LoggerMessage.Define<string>(
         LogLevel.Warning, new EventId(1, "LoadFailed"), "Loading the configuration below '{Prefix}' failed.");
@@ -39,12 +39,12 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
     public override void Load()
     {
         Scanned? scanned = null;
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(_disposed.Token);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_disposed.Token);
         try
         {
             var client = Connect();
-            patience.CancelAfter(source.LoadTimeout);
-            scanned = ScanAsync(client, source.LoadTimeout / 2, patience.Token).GetAwaiter().GetResult();
+            timeout.CancelAfter(source.LoadTimeout);
+            scanned = ScanAsync(client, source.LoadTimeout / 2, timeout.Token).GetAwaiter().GetResult();
             Publish();
         }
         catch (Exception fault)
@@ -82,7 +82,7 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
 
     public override string ToString() => $"{nameof(PaxiConfigurationProvider)} for '{_prefix}'";
 
-    private static TimeSpan Longer(TimeSpan pause) => pause * 2 < LongestPause ? pause * 2 : LongestPause;
+    private static TimeSpan Longer(TimeSpan pause) => pause * 2 < MaxPause ? pause * 2 : MaxPause;
 
     private IPaxiClient Connect()
     {

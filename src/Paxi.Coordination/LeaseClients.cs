@@ -62,7 +62,7 @@ internal sealed class LeaseClients : IExtension, IDisposable
                 }
 
                 _clients[name] = client = setup?.Client ?? Connect(setup?.Connection);
-                _ = Task.Run(() => GreetAsync(client, settings.TimeoutSettings.HeartbeatInterval));
+                _ = Task.Run(() => ProbeAsync(client, settings.TimeoutSettings.HeartbeatInterval));
             }
 
             return client;
@@ -143,7 +143,7 @@ internal sealed class LeaseClients : IExtension, IDisposable
     /// Probes the store until it can grant leases. The split-brain resolver first uses its lease during a partition.
     /// That is too late to detect a wrong address or protocol, or to enable revisions, which needs all voters.
     /// </summary>
-    private async Task GreetAsync(IPaxiClient client, TimeSpan pause)
+    private async Task ProbeAsync(IPaxiClient client, TimeSpan pause)
     {
         var (log, terminated) = (Logging.GetLogger(_system, typeof(PaxiLease)), _terminated.Token);
         var locks = KeyLockClient.Of(StoreClient.Of(client));

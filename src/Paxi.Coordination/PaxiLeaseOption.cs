@@ -63,7 +63,7 @@ public sealed class PaxiLeaseOption : LeaseOptionBase
         }
 
         // A missing section binds to null. Fail now, because later Akka's own actor failures would hide the cause.
-        if (_isConnectionAssigned && Connection is null && Client is null && !HasWayToStore(builder))
+        if (_isConnectionAssigned && Connection is null && Client is null && !HasConnection(builder))
         {
             throw new ConfigurationException(
                 "PaxiLeaseOption.Connection was set to null: the configuration may lack the section Paxi, "
@@ -94,6 +94,6 @@ public sealed class PaxiLeaseOption : LeaseOptionBase
         }
     }
 
-    private bool HasWayToStore(AkkaConfigurationBuilder builder) =>
+    private bool HasConnection(AkkaConfigurationBuilder builder) =>
         builder.Setups.OfType<PaxiLeaseSetup>().Any() || (builder.Configuration.HasValue && builder.Configuration.Value.HasPath($"{ConfigPath}.client"));
 }

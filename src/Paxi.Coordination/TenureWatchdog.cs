@@ -7,7 +7,7 @@ namespace Paxi.Coordination;
 internal static class TenureWatchdog
 {
     /// <summary>Timeouts pause while the machine is suspended, so the clock is read at least this often.</summary>
-    private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
 
     private static readonly object Gate = new();
     private static readonly List<Tenure> Tenures = [];
@@ -22,7 +22,7 @@ internal static class TenureWatchdog
             {
                 new Thread(Run) { IsBackground = true, Name = "paxi akka leases" }.UnsafeStart();
             }
-            else if (tenure.Left < LongestWait)
+            else if (tenure.Left < MaxWait)
             {
                 Monitor.Pulse(Gate);
             }
@@ -42,7 +42,7 @@ internal static class TenureWatchdog
                 }
 
                 var left = Tenures.Min(static tenure => tenure.Left.TotalMilliseconds);
-                Monitor.Wait(Gate, TimeSpan.FromMilliseconds(Math.Clamp(left, 1, LongestWait.TotalMilliseconds)));
+                Monitor.Wait(Gate, TimeSpan.FromMilliseconds(Math.Clamp(left, 1, MaxWait.TotalMilliseconds)));
             }
         }
     }

@@ -79,7 +79,7 @@ public sealed class PaxiDistributedLock : IDistributedLock
         TimeSpan timeout, CancellationToken timedOut, CancellationToken cancellation)
     {
         cancellation.ThrowIfCancellationRequested();
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation, timedOut);
+        using var wait = CancellationTokenSource.CreateLinkedTokenSource(cancellation, timedOut);
         var isWaiting = false;
         try
         {
@@ -95,10 +95,10 @@ public sealed class PaxiDistributedLock : IDistributedLock
 
             isWaiting = true;
             return new PaxiDistributedLockHandle(
-                await _client.AcquireLockAsync(Name, _options, patience.Token).ConfigureAwait(false));
+                await _client.AcquireLockAsync(Name, _options, wait.Token).ConfigureAwait(false));
         }
         catch (Exception fault) when (fault is OperationCanceledException or PaxiUnknownOutcomeException
-            && (isWaiting ? patience.Token : cancellation).IsCancellationRequested)
+            && (isWaiting ? wait.Token : cancellation).IsCancellationRequested)
         {
             // If the waiter's queue entry was written anyway, it expires, because nothing renews it.
             cancellation.ThrowIfCancellationRequested();

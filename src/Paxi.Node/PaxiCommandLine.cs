@@ -49,11 +49,11 @@ internal static class PaxiCommandLine
         context.BeginCommand();
         var isJson = JsonLine.IsAskedFor(arguments);
         var parsed = root.Parse(HelpRequest.AsOption(root, arguments), Parsing);
-        var verb = parsed.CommandResult.Command as Verb;
-        var name = verb is null ? "paxi" : context.NameOf(verb.Name);
+        var subcommand = parsed.CommandResult.Command as Subcommand;
+        var name = subcommand is null ? "paxi" : context.NameOf(subcommand.Name);
         var status = arguments.Count == 0 ? PrintHelp(context, root)
             : isJson && HelpRequest.TryPrintJson(context.Out, "paxi", root, arguments, Parsing) ? ExitStatus.Good
-            : await RunAsync(parsed, verb, name, context, cancellation);
+            : await RunAsync(parsed, subcommand, name, context, cancellation);
         if (isJson && status != ExitStatus.Good && !context.HasPrinted)
         {
             JsonLine.PrintFailure(context.Out, name, status, context.Error.LastLine);
@@ -64,7 +64,7 @@ internal static class PaxiCommandLine
     }
 
     private static async Task<int> RunAsync(
-        ParseResult parsed, Verb? verb, string name, CliContext context, CancellationToken cancellation)
+        ParseResult parsed, Subcommand? subcommand, string name, CliContext context, CancellationToken cancellation)
     {
         if (UsageErrors.Find(parsed, context) is { } error)
         {
@@ -75,7 +75,7 @@ internal static class PaxiCommandLine
         try
         {
             return await parsed.InvokeAsync(
-                verb is { KeepsInterrupts: true } || context.InShell ? Uninterrupted : Invocation, cancellation);
+                subcommand is { KeepsInterrupts: true } || context.InShell ? Uninterrupted : Invocation, cancellation);
         }
         catch (UsageException problem)
         {
@@ -109,7 +109,7 @@ internal static class PaxiCommandLine
         context,
         [
             .. RunSubcommands.Create(context), .. StoreSubcommands.Create(context), ImportSubcommand.Create(context),
-            ShellVerb.Create(context, new ShellCommands(Create, RunAsync)), .. StatusSubcommands.Create(context),
+            ShellSubcommand.Create(context, new ShellCommands(Create, RunAsync)), .. StatusSubcommands.Create(context),
             .. HistorySubcommands.Create(context),
             .. MemberSubcommands.Create(context), TransferLeaderSubcommand.Create(context),
             .. FaultSubcommands.Create(context),
@@ -124,17 +124,17 @@ internal static class PaxiCommandLine
             ? Create(context, StoreSubcommands.Create(context))
             : Create(context);
 
-    private static RootCommand Create(CliContext context, IEnumerable<Verb> verbs)
+    private static RootCommand Create(CliContext context, IEnumerable<Subcommand> subcommands)
     {
         var root = new RootCommand("Replication protocols and a strongly consistent store on Akka.NET.");
         root.Options.Clear();
         root.Options.Add(new HelpOption("--help", "-h") { Action = new HelpAction(context) });
         root.Options.Add(new VersionOption { Action = new VersionAction(context) });
-        foreach (var verb in verbs)
+        foreach (var subcommand in subcommands)
         {
-            if (verb.InShell || !context.InShell)
+            if (subcommand.InShell || !context.InShell)
             {
-                root.Add(verb);
+                root.Add(subcommand);
             }
         }
 
@@ -147,9 +147,9 @@ internal static class PaxiCommandLine
 
         public override int Invoke(ParseResult parseResult)
         {
-            if (parseResult.CommandResult.Command is Verb verb)
+            if (parseResult.CommandResult.Command is Subcommand subcommand)
             {
-                HelpScreen.Print(context, verb);
+                HelpScreen.Print(context, subcommand);
             }
             else
             {

@@ -41,8 +41,8 @@ internal sealed class OffsetClock
             // A process that has been running needs only the start of the step. It counts from there as the others do,
             // so that it costs them no attempt.
             var step = StepOf(floor);
-            var least = _nextClockStep == 0 ? Scaled(floor) : Scaled(step) + (floor - step);
-            _atTimeZero = Math.Max(_atTimeZero, least + 1 - Microseconds(now));
+            var min = _nextClockStep == 0 ? Scaled(floor) : Scaled(step) + (floor - step);
+            _atTimeZero = Math.Max(_atTimeZero, min + 1 - Microseconds(now));
             _nextClockStep = step + ClockFloor.Step;
         }
 

@@ -16,7 +16,7 @@ namespace Paxi.TestKit;
 public sealed class InMemoryReplica : IAsyncDisposable
 {
     private static readonly ReplicaId Id = new(1, 1);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(60);
 
     private readonly ActorSystem _system;
 
@@ -43,7 +43,7 @@ public sealed class InMemoryReplica : IAsyncDisposable
         {
             var paxi = PaxiExtension.Get(replica._system);
             paxi.StartReplica(new PaxiOptions { Self = Id, Protocol = protocol, StateMachine = stateMachine });
-            await paxi.WhenReadyAsync().WaitAsync(Patience).ConfigureAwait(false);
+            await paxi.WhenReadyAsync().WaitAsync(MaxWait).ConfigureAwait(false);
             return replica;
         }
         catch

@@ -57,7 +57,7 @@ internal static class SweepRecords
         Find(store, FetchedKey, static (ref reader) => (reader.VarInt(), reader.Raw(reader.Remaining)));
 
     /// <summary>Adds the list to the history.</summary>
-    public static JournalWrite[] Kept(ErasedList list) =>
+    public static JournalWrite[] AddToHistory(ErasedList list) =>
     [
         JournalWrite.Put(HistoryTable, JournalKey.Of(list.Epoch), list.Keys),
         Put(IndexTable, JournalKey.Of(list.Epoch), writer =>

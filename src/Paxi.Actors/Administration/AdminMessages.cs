@@ -10,7 +10,7 @@ namespace Paxi.Actors.Administration;
 //   ReadStatus                                StatusReport
 //   ReadEpoch                                 PlacementAnswer
 //   ListKeys             KeyNamesRequest      KeyNames
-//   ReadFrozen           FrozenRequest        FrozenChunk
+//   ReadRangeSnapshot    RangeSnapshotRequest RangeSnapshotChunk
 //   ChangeMembers        ChangeMembers        ChangeEnded
 //   FinishUpgrade                             ChangeEnded
 //   ChangeQuota          ChangeQuota          QuotaChanged
@@ -48,10 +48,10 @@ internal sealed record KeyNamesRequest(byte[] From, ReplicaId[]? Answered);
 internal sealed record KeyNames(string Epoch, byte[][] Keys, byte[]? Next, string? Quorums = null);
 
 /// <param name="Cursor">The cursor of the previous chunk; null to take a new snapshot of the range.</param>
-internal sealed record FrozenRequest(byte[] Start, byte[] End, long MinRevision, Guid? Cursor);
+internal sealed record RangeSnapshotRequest(byte[] Start, byte[] End, long MinRevision, Guid? Cursor);
 
 /// <summary>One page of a point-in-time snapshot of a key range.</summary>
 /// <param name="Cursor">Valid for one request. If it is null, the range has ended, and this is not a page.</param>
-internal sealed record FrozenChunk(Guid? Cursor, long Revision, FrozenKey[] Keys, bool IsInOrder);
+internal sealed record RangeSnapshotChunk(Guid? Cursor, long Revision, RangeSnapshotKey[] Keys, bool IsInOrder);
 
-internal sealed record FrozenKey(byte[] Key, ReadOnlyMemory<byte> Value, long Lease);
+internal sealed record RangeSnapshotKey(byte[] Key, ReadOnlyMemory<byte> Value, long Lease);

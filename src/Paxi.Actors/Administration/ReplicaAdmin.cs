@@ -35,7 +35,7 @@ internal sealed class ReplicaAdmin(ReplicaStart start, IActorRef replica, Addres
     /// <summary>The epoch of the replica's roles; null until they have started.</summary>
     public required Func<Epoch?> CurrentEpoch { get; init; }
 
-    public required Lazy<FrozenCursors> Frozen { get; init; }
+    public required Lazy<RangeSnapshotCursors> RangeSnapshots { get; init; }
 
     /// <summary>Returns the reply. The work does not run on the caller's thread.</summary>
     public async Task<byte[]> ServeAsync(byte[] request, IActorRef sender)
@@ -89,7 +89,7 @@ internal sealed class ReplicaAdmin(ReplicaStart start, IActorRef replica, Addres
         AdminOperation.ReadStatus => ReadStatusAsync(),
         AdminOperation.ReadEpoch => AskAsync(PlacementRequest.Instance),
         AdminOperation.ListKeys => ListKeysAsync(AdminJson.Read<KeyNamesRequest>(request)),
-        AdminOperation.ReadFrozen => ReadFrozenAsync(AdminJson.Read<FrozenRequest>(request)),
+        AdminOperation.ReadRangeSnapshot => ReadRangeSnapshotAsync(AdminJson.Read<RangeSnapshotRequest>(request)),
         AdminOperation.ChangeMembers => AskAsync(AdminJson.Read<ChangeMembers>(request), s_changeTimeout),
         AdminOperation.FinishUpgrade => AskAsync(FinishUpgrade.Instance, s_changeTimeout),
         AdminOperation.ChangeQuota => AskAsync(AdminJson.Read<ChangeQuota>(request)),
@@ -111,8 +111,8 @@ internal sealed class ReplicaAdmin(ReplicaStart start, IActorRef replica, Addres
         return new StatusReport(start.Protocol.Name, status, members, CurrentEpoch());
     }
 
-    private async Task<object> ReadFrozenAsync(FrozenRequest request) =>
-        await Frozen.Value.ReadAsync(request).ConfigureAwait(false);
+    private async Task<object> ReadRangeSnapshotAsync(RangeSnapshotRequest request) =>
+        await RangeSnapshots.Value.ReadAsync(request).ConfigureAwait(false);
 
     private async Task<object> ListKeysAsync(KeyNamesRequest request)
     {

@@ -16,7 +16,8 @@ internal sealed class AddressGuess
     /// <summary>Returns the address to try after an envelope of the peer, or null to keep the current one.</summary>
     /// <param name="members">The reachable members of Akka.Cluster that have the peer's ID.</param>
     public Address? Next(
-        Address? current, Address[] candidates, Address[] members, Stamp? stamp, bool wasSilent, TimeSpan timeout,
+        Address? current, Address[] candidates, Address[] members, EnvelopeStamp? stamp, bool wasSilent,
+        TimeSpan timeout,
         TimeSpan now)
     {
         var reports = stamp?.Has(StampFlags.ReportsContact) == true;

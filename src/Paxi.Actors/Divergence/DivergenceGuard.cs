@@ -133,7 +133,7 @@ internal sealed class DivergenceGuard(
     /// <summary>The stamp for an envelope that leaves now; null if none is due.</summary>
     /// <param name="isUrgent">Whether the envelope is sent only to carry the stamp.</param>
     /// <param name="asks">Whether the peer should answer immediately.</param>
-    public Stamp? StampFor(ReplicaId to, TimeSpan now, bool isUrgent = false, bool asks = false)
+    public EnvelopeStamp? StampFor(ReplicaId to, TimeSpan now, bool isUrgent = false, bool asks = false)
     {
         var peer = Peer(to);
 
@@ -160,20 +160,20 @@ internal sealed class DivergenceGuard(
         lineage = peer.HasConfirmed && !isUrgent ? lineage with { Runs = [lineage.Runs[^1]] } : lineage;
         var seen = peer.Lineage is { } heard && IsSubstitute(to, heard.Journal) ? heard.Position
             : journal.PositionOf(to);
-        return new Stamp(_cluster, flags, lineage, seen, HashesFor(to, peer));
+        return new EnvelopeStamp(_cluster, flags, lineage, seen, HashesFor(to, peer));
     }
 
     public JournalPosition? PositionOf(ReplicaId peer) => journal.PositionOf(peer);
 
     /// <summary>A stamp that its receiver only answers. Unlike the probe of a move, it has no known position.</summary>
-    public Stamp Probe() =>
+    public EnvelopeStamp Probe() =>
         new(_cluster, StampFlags.Asks | StampFlags.IsMoving | DiskFlag, journal.Lineage with { Journal = 0 }, null, []);
 
     /// <summary>
     /// Answers a process that uses a peer's ID from another address, so that an old copy learns that it must stop. That
     /// process is not the peer, so its stamp starts no dispute. Returns null if this replica has stopped.
     /// </summary>
-    public Stamp? AnswerToOther(ReplicaId from, Stamp stamp, TimeSpan now)
+    public EnvelopeStamp? AnswerToOther(ReplicaId from, EnvelopeStamp stamp, TimeSpan now)
     {
         if (stamp.IsProbe)
         {
@@ -184,7 +184,7 @@ internal sealed class DivergenceGuard(
         var flags = StampFlags.ReportsContact | DiskFlag
             | (_move is null ? 0 : StampFlags.IsMoving) | (rejects ? StampFlags.Rejects : 0);
         var lineage = _move is { IsAnnounced: false } ? journal.Lineage with { Journal = 0 } : journal.Lineage;
-        return _isStopped ? null : new Stamp(_cluster, flags, lineage, journal.PositionOf(from), []);
+        return _isStopped ? null : new EnvelopeStamp(_cluster, flags, lineage, journal.PositionOf(from), []);
     }
 
     /// <summary>Whether the messages of an envelope without a stamp may be delivered.</summary>
@@ -199,7 +199,8 @@ internal sealed class DivergenceGuard(
     /// <summary>Checks an envelope with a stamp.</summary>
     /// <param name="hasNewerEpoch">Whether the sender's epoch is newer, and so may list another journal for it.</param>
     /// <returns>Whether its messages may be delivered, and whether the peer needs a stamp at once.</returns>
-    public (bool Accepts, bool Answers) Check(ReplicaId from, Stamp stamp, TimeSpan now, bool hasNewerEpoch = false)
+    public (bool Accepts, bool Answers) Check(
+        ReplicaId from, EnvelopeStamp stamp, TimeSpan now, bool hasNewerEpoch = false)
     {
         if (_isStopped || (stamp.Cluster != _cluster && stamp.Cluster != 0 && _cluster != 0))
         {
@@ -294,7 +295,7 @@ internal sealed class DivergenceGuard(
         // A release without stamps answers no questions.
         var isLate = HasQuestions && journal.PositionOf(voter) is not null
             && now > peer.AskedAt + PeerHistory.AnswerTimeout;
-        return isSilent || isLate || peer.CannotStore || (peer.IsDisputed && !peer.IsAlly(now))
+        return isSilent || isLate || peer.CannotStore || (peer.IsDisputed && !peer.IsInAgreement(now))
             || (peer.Journal != 0 && IsSubstitute(voter, peer.Journal));
     }
 
@@ -332,7 +333,7 @@ internal sealed class DivergenceGuard(
         return hashes;
     }
 
-    private void CheckOwnJournal(ReplicaId from, PeerHistory peer, Stamp stamp, bool recordsMoves)
+    private void CheckOwnJournal(ReplicaId from, PeerHistory peer, EnvelopeStamp stamp, bool recordsMoves)
     {
         if (stamp.Seen is not { } seen)
         {
@@ -354,7 +355,7 @@ internal sealed class DivergenceGuard(
     }
 
     /// <returns>False for an old copy, and for a delayed envelope that cannot be distinguished from one.</returns>
-    private bool CheckPeerJournal(ReplicaId from, PeerHistory peer, Stamp stamp)
+    private bool CheckPeerJournal(ReplicaId from, PeerHistory peer, EnvelopeStamp stamp)
     {
         var position = stamp.Lineage.Position;
         peer.IsStale |= stamp.Has(StampFlags.Admits);
@@ -383,7 +384,7 @@ internal sealed class DivergenceGuard(
         return true;
     }
 
-    private void CompareLogs(ReplicaId from, PeerHistory peer, Stamp stamp)
+    private void CompareLogs(ReplicaId from, PeerHistory peer, EnvelopeStamp stamp)
     {
         foreach (var stamped in stamp.Hashes)
         {

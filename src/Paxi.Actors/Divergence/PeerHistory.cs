@@ -68,7 +68,7 @@ internal sealed class PeerHistory(ulong journal)
     public bool IsPresent(TimeSpan now) => now <= LastHeard + AnswerTimeout;
 
     /// <summary>Whether the peer answers and shares this replica's history.</summary>
-    public bool IsAlly(TimeSpan now) => now <= LastCurrent + AnswerTimeout && Agrees;
+    public bool IsInAgreement(TimeSpan now) => now <= LastCurrent + AnswerTimeout && Agrees;
 
     /// <summary>Whether the position belongs to a run before the peer's latest one.</summary>
     public bool IsEarlierRun(JournalPosition position) => Lineage is { } latest

@@ -33,7 +33,7 @@ internal sealed class PendingMove(ReplicaId self, TrackedJournal journal)
 
     public bool IsAnnounced { get; private set; }
 
-    public void OnAnswer(ReplicaId from, Stamp stamp, TimeSpan now) =>
+    public void OnAnswer(ReplicaId from, EnvelopeStamp stamp, TimeSpan now) =>
         _answeredAt[from] = stamp.Has(StampFlags.CannotStore) ? TimeSpan.MinValue : now;
 
     /// <summary>Ends the first step if enough voters answer. Returns true at most once.</summary>

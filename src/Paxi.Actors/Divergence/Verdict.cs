@@ -29,7 +29,7 @@ internal sealed class Verdict(ReplicaId self, IReadOnlyDictionary<ReplicaId, Pee
     /// on, it is this replica that must stop instead.
     /// </summary>
     public bool MayReject(IReadOnlyCollection<ReplicaId> voters) =>
-        2 * voters.Count(voter => voter == self || Of(voter)?.IsAlly(now) == true) >= voters.Count;
+        2 * voters.Count(voter => voter == self || Of(voter)?.IsInAgreement(now) == true) >= voters.Count;
 
     /// <summary>The present voters with another history, if they are a majority; otherwise empty.</summary>
     /// <param name="log">Null to consider only the journals.</param>

@@ -30,7 +30,7 @@ internal sealed class EpochAcceptor(ReplicaId self, EpochVote vote)
     }
 
     /// <summary>Resets the acceptor for the slot after this decided epoch.</summary>
-    public void MoveBehind(Epoch epoch) => Vote = new EpochVote(epoch.Number + 1, Ballot.Zero, Ballot.Zero, null);
+    public void ResetAfter(Epoch epoch) => Vote = new EpochVote(epoch.Number + 1, Ballot.Zero, Ballot.Zero, null);
 
     private void CheckNotRejected(Ballot ballot)
     {

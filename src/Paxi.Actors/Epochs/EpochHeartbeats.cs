@@ -98,7 +98,7 @@ internal sealed class EpochHeartbeats(
         || peers.IsHeardSince(voter, host.Now - options.MaxSilence);
 
     private bool TryNotify(ReplicaId peer, long number) =>
-        peers.TryTell(peer, number, host.Now, options.BeatInterval / NoticesPerInterval);
+        peers.TryNotify(peer, number, host.Now, options.BeatInterval / NoticesPerInterval);
 
     private void Send(ReplicaId to, bool withIdentity, bool wantsReply)
     {

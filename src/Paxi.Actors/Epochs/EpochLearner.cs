@@ -250,7 +250,7 @@ internal sealed class EpochLearner(
 
         liveness.Reset();
         leases.OnNewEpoch();
-        acceptor.MoveBehind(epoch);
+        acceptor.ResetAfter(epoch);
         proposer.OnNewEpoch();
         host.Persist([EpochJournal.Decided(epoch)], epoch);
     }

@@ -6,7 +6,7 @@ namespace Paxi.Actors.Epochs;
 public sealed record EpochOptions
 {
     /// <summary>No correct peer sends a ballot with this counter or a higher one.</summary>
-    internal const uint LargestCounter = uint.MaxValue / 2;
+    internal const uint MaxCounter = uint.MaxValue / 2;
 
     /// <summary>While nothing depends on heartbeats, one is sent in this many heartbeat intervals.</summary>
     internal const int IdleHeartbeatIntervals = 20;
@@ -62,7 +62,7 @@ public sealed record EpochOptions
     /// <exception cref="ArgumentException">A value is out of range. The message is one line for the user.</exception>
     public static EpochOptions Create(Config paxi, TimeSpan? leavesOutAfter)
     {
-        const int FewestBeats = 4;
+        const int MinHeartbeats = 4;
         var options = Create(paxi);
         if (leavesOutAfter is not { } silence)
         {
@@ -74,7 +74,9 @@ public sealed record EpochOptions
         return options with
         {
             LeavesOutAfter = silence,
-            BeatInterval = options.BeatInterval < silence / FewestBeats ? options.BeatInterval : silence / FewestBeats,
+            BeatInterval = options.BeatInterval < silence / MinHeartbeats
+                ? options.BeatInterval
+                : silence / MinHeartbeats,
             LeaseDuration = lease,
             LeaseTerm = lease * ((1 - drift) / (1 + drift)),
             LeaseInterval = paxi.GetTimeSpan("heartbeat-interval"),
@@ -85,7 +87,7 @@ public sealed record EpochOptions
     /// <exception cref="ArgumentException"><c>epochs.unreachable-after</c> is too short.</exception>
     public static EpochOptions Create(Config paxi)
     {
-        const int FewestBeats = 10;
+        const int MinHeartbeats = 10;
         var options = new EpochOptions
         {
             BeatInterval = paxi.GetTimeSpan("epochs.beat-interval"),
@@ -96,7 +98,7 @@ public sealed record EpochOptions
             RemovesUnreachable = paxi.GetBoolean("epochs.remove-unreachable"),
             UnreachableAfter = paxi.GetTimeSpan("epochs.unreachable-after"),
         };
-        return !options.RemovesUnreachable || options.UnreachableAfter >= FewestBeats * options.BeatInterval ? options
+        return !options.RemovesUnreachable || options.UnreachableAfter >= MinHeartbeats * options.BeatInterval ? options
             : throw new ArgumentException($"paxi.epochs.unreachable-after = {paxi.GetString("epochs.unreachable-after")}; "
                 + $"it must be at least ten times paxi.epochs.beat-interval, {paxi.GetString("epochs.beat-interval")}");
     }

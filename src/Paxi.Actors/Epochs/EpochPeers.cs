@@ -6,14 +6,14 @@ namespace Paxi.Actors.Epochs;
 internal sealed class EpochPeers
 {
     private readonly SortedDictionary<ReplicaId, (long Number, bool IsSynced)> _known = [];
-    private readonly Dictionary<ReplicaId, TimeSpan> _beatAt = [];
-    private readonly Dictionary<ReplicaId, (long Number, TimeSpan At)> _told = [];
+    private readonly Dictionary<ReplicaId, TimeSpan> _heartbeatAt = [];
+    private readonly Dictionary<ReplicaId, (long Number, TimeSpan At)> _lastSent = [];
     private readonly HashSet<ReplicaId> _repairing = [];
 
     /// <summary>Records a heartbeat of a peer or of this replica. EpochMessages.cs defines "synced".</summary>
     public void Note(ReplicaId replica, long number, bool isSynced, TimeSpan now)
     {
-        (_known[replica], _beatAt[replica]) = ((number, isSynced), now);
+        (_known[replica], _heartbeatAt[replica]) = ((number, isSynced), now);
         if (isSynced)
         {
             _repairing.Remove(replica);
@@ -31,12 +31,12 @@ internal sealed class EpochPeers
     public bool IsSynced(ReplicaId replica, long number) => _known.TryGetValue(replica, out var known) && known == (number, true);
 
     /// <summary>The time of the replica's last heartbeat; null if there is none, or it has no epoch.</summary>
-    public TimeSpan? HeardAt(ReplicaId replica) => NumberOf(replica) > 0 ? _beatAt[replica] : null;
+    public TimeSpan? HeardAt(ReplicaId replica) => NumberOf(replica) > 0 ? _heartbeatAt[replica] : null;
 
-    public bool IsHeardSince(ReplicaId replica, TimeSpan since) => _beatAt.TryGetValue(replica, out var at) && at >= since;
+    public bool IsHeardSince(ReplicaId replica, TimeSpan since) => _heartbeatAt.TryGetValue(replica, out var at) && at >= since;
 
     /// <summary>The members of <paramref name="system"/> that are in that epoch and, if requested, synced.</summary>
-    public VoteSet Those(QuorumSystem system, long number, bool synced)
+    public VoteSet MembersIn(QuorumSystem system, long number, bool synced)
     {
         var members = VoteSet.Empty;
         foreach (var (peer, known) in _known)
@@ -52,14 +52,14 @@ internal sealed class EpochPeers
     }
 
     /// <summary>Rate-limits notices: false if the peer got that epoch within <paramref name="pause"/>.</summary>
-    public bool TryTell(ReplicaId peer, long number, TimeSpan now, TimeSpan pause)
+    public bool TryNotify(ReplicaId peer, long number, TimeSpan now, TimeSpan pause)
     {
-        if (_told.TryGetValue(peer, out var told) && told.Number == number && now - told.At < pause)
+        if (_lastSent.TryGetValue(peer, out var told) && told.Number == number && now - told.At < pause)
         {
             return false;
         }
 
-        _told[peer] = (number, now);
+        _lastSent[peer] = (number, now);
         return true;
     }
 }

@@ -76,7 +76,7 @@ internal sealed class EpochProposer(
 
     public void OnReject(EpochReject reject)
     {
-        if (reject.Number == acceptor.Vote.Number && reject.Promised.Counter < EpochOptions.LargestCounter)
+        if (reject.Number == acceptor.Vote.Number && reject.Promised.Counter < EpochOptions.MaxCounter)
         {
             Observe(reject.Promised);
         }

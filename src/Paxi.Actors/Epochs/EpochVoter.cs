@@ -41,7 +41,7 @@ internal sealed class EpochVoter(
 
     private bool MayVote(ReplicaId from, long number, Ballot ballot)
     {
-        if (ballot.Owner != from || state.Majority.IndexOf(from) < 0 || ballot.Counter >= EpochOptions.LargestCounter)
+        if (ballot.Owner != from || state.Majority.IndexOf(from) < 0 || ballot.Counter >= EpochOptions.MaxCounter)
         {
             Refused++;
             return false;

@@ -15,8 +15,8 @@ internal sealed record RaiseFloors(long Revision, long Fence) : INoSerialization
 
 /// <summary>
 /// Plans the epoch that raises the floors. It changes no quorum and no stored key, so it needs no joint epoch, and
-/// release 0.4.0 applies it in the same way. Owners keep their keys (KeptOwners.cs), but those of 0.4.0 must win phase
-/// 1 again, so a probe first checks that the quorums are reachable.
+/// release 0.4.0 applies it in the same way. Owners keep their keys (RetainedOwners.cs), but those of 0.4.0 must win
+/// phase 1 again, so a probe first checks that the quorums are reachable.
 /// </summary>
 internal sealed class FloorRaising(IEpochHost host, IEpochState state, QuorumProbe probe)
 {

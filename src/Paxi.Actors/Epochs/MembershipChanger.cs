@@ -420,7 +420,7 @@ internal sealed class MembershipChanger(
             if (change.Voters.Except(state.Current.Voters).ToArray() is [_, ..] added
                 && rules.AreHeardSince(added, change.Since))
             {
-                expected.Note(added, host.Now);
+                expected.Record(added, host.Now);
             }
 
             return change.Phase is Probing probing && !inSync.LacksIntactCopy(change.Voters)

@@ -123,15 +123,15 @@ internal sealed class MembershipRules(
     {
         // A replica that does not know the joint epoch cannot vote for the next, so an earlier proposal would fail.
         var epoch = state.Current;
-        var isKnown = state.Majority.IsPhase1Quorum(peers.Those(state.Majority, epoch.Number, synced: false));
+        var isKnown = state.Majority.IsPhase1Quorum(peers.MembersIn(state.Majority, epoch.Number, synced: false));
         if (epoch.Generation.PendingLoss is not null)
         {
             return epoch.Voters.All(voter => peers.IsSynced(voter, epoch.Number));
         }
 
         return isKnown && ChangingGroups(epoch).All(group =>
-            group.Old.Blocks(peers.Those(group.Old, epoch.Number, synced: false))
-            && group.New.BlocksPhase1(peers.Those(group.New, epoch.Number, synced: true)));
+            group.Old.Blocks(peers.MembersIn(group.Old, epoch.Number, synced: false))
+            && group.New.BlocksPhase1(peers.MembersIn(group.New, epoch.Number, synced: true)));
     }
 
     /// <summary>Explains why a change to these voters has not begun, in one line.</summary>

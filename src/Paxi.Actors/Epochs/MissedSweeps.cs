@@ -106,7 +106,7 @@ internal sealed class MissedSweeps(
             return;
         }
 
-        List<JournalWrite> writes = [.. ForgetDeleted(page), .. page.Lists.SelectMany(SweepRecords.Kept)];
+        List<JournalWrite> writes = [.. ForgetDeleted(page), .. page.Lists.SelectMany(SweepRecords.AddToHistory)];
 
         // A non-member erases all its keys at a sweep. This record must not make it apply the lists instead.
         if (!page.Sessions.IsEmpty && (copy.Epoch.Number > state.Number || page.UpTo == SweepRecords.ReadSwept(store)))

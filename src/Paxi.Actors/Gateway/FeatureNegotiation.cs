@@ -97,10 +97,10 @@ internal sealed class FeatureNegotiation(ReplicaContext context, IActorRef gatew
     private readonly Dictionary<(FeatureLevel, ReplicaId), Consent> _heard = [];
 
     /// <summary>The agreed level that is stored in the journal; null until it has been read.</summary>
-    private FeatureLevel? _kept;
+    private FeatureLevel? _storedLevel;
     private int _roundsWithMajority;
 
-    private FeatureLevel Kept => _kept ??= Announced(InJournal(context));
+    private FeatureLevel StoredLevel => _storedLevel ??= Announced(InJournal(context));
 
     /// <summary>Whether a majority of the voters agrees to revisions, and none is known to object.</summary>
     private bool HasMajority
@@ -125,7 +125,7 @@ internal sealed class FeatureNegotiation(ReplicaContext context, IActorRef gatew
 
     /// <summary>Whether all required voters have agreed to the level.</summary>
     /// <exception cref="JournalException">The journal is damaged.</exception>
-    public bool IsGiven(FeatureLevel level) => context.StoreMonitor?.Level >= level || Kept >= level;
+    public bool IsGiven(FeatureLevel level) => context.StoreMonitor?.Level >= level || StoredLevel >= level;
 
     /// <summary>One line that explains why the level is not agreed yet.</summary>
     public string Obstacle(FeatureLevel level)
@@ -215,9 +215,9 @@ internal sealed class FeatureNegotiation(ReplicaContext context, IActorRef gatew
     /// <summary>Does not wait for the disk, because a replica that loses the row simply asks again.</summary>
     private void Keep(FeatureLevel level)
     {
-        if (Kept < level)
+        if (StoredLevel < level)
         {
-            _kept = Announced(level);
+            _storedLevel = Announced(level);
             context.Journal.Tell(
                 new Persist([JournalWrite.Put(KernelTable, Key, new[] { (byte)level })], Key), gateway);
         }
@@ -226,7 +226,7 @@ internal sealed class FeatureNegotiation(ReplicaContext context, IActorRef gatew
     /// <summary>Reports the level to the links, which must know it before its first command is admitted.</summary>
     private FeatureLevel Announced(FeatureLevel level)
     {
-        context.StoreMonitor?.Raise(level);
+        context.StoreMonitor?.RaiseLevel(level);
         return level;
     }
 }

@@ -37,7 +37,7 @@ internal sealed class HeldWatches(
     /// </summary>
     private const int IdleTicksPerKey = 1200;
 
-    private static readonly TimeSpan s_tick = WatchHold.Longest / 5;
+    private static readonly TimeSpan s_tick = WatchHold.MaxDuration / 5;
 
     private readonly IActorRef _self = actor.Self;
     private readonly ITimeProvider _time = actor.System.Scheduler;
@@ -130,7 +130,7 @@ internal sealed class HeldWatches(
     public void Start()
     {
         if (context.KeptFromLastEpoch<StrongBox<OpenFeed?>>(nameof(OpenFeed)) is not { Value: { } kept } box
-            || !context.HasKeptStateMachine)
+            || !context.HasRetainedStateMachine)
         {
             store.Feed.Close(ActorRefs.Nobody);
             return;
@@ -315,7 +315,7 @@ internal sealed class HeldWatches(
             feed.Peers.Ask(store.Revision);
         }
 
-        while (_held.Oldest is { } held && _time.MonotonicClock - held.Since > WatchHold.Longest - s_tick)
+        while (_held.Oldest is { } held && _time.MonotonicClock - held.Since > WatchHold.MaxDuration - s_tick)
         {
             _held.Remove(held);
             if (feed.Peers.IsStale && !IsDecidedAlone(held))

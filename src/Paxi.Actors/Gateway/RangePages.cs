@@ -40,7 +40,7 @@ internal static class RangePages
         var (page, room, next) = (Begin(), new PageRoom(limit), answers.Min(static answer => answer.Next));
         var cursors = new int[answers.Count];
         var claims = new List<(ReplicaId From, KeyClaim Claim)>();
-        while (TakeLeast(answers, cursors, claims) is { } key && (next is null || key < next))
+        while (TakeSmallest(answers, cursors, claims) is { } key && (next is null || key < next))
         {
             if (room.IsFull)
             {
@@ -56,28 +56,28 @@ internal static class RangePages
     }
 
     /// <summary>Takes the smallest remaining key, and fills the list with all reports of it.</summary>
-    private static ObjectKey? TakeLeast(
+    private static ObjectKey? TakeSmallest(
         IReadOnlyList<RangeAnswer> answers, int[] cursors, List<(ReplicaId, KeyClaim)> claims)
     {
-        ObjectKey? least = null;
+        ObjectKey? min = null;
         for (var index = 0; index < cursors.Length; index++)
         {
-            if (Current(index) is { } claim && (least is null || claim.Key < least))
+            if (Current(index) is { } claim && (min is null || claim.Key < min))
             {
-                least = claim.Key;
+                min = claim.Key;
             }
         }
 
         claims.Clear();
         for (var index = 0; index < cursors.Length; index++)
         {
-            for (; Current(index) is { } claim && claim.Key == least; cursors[index]++)
+            for (; Current(index) is { } claim && claim.Key == min; cursors[index]++)
             {
                 claims.Add((answers[index].From, claim));
             }
         }
 
-        return least;
+        return min;
 
         KeyClaim? Current(int index) =>
             cursors[index] < answers[index].Claims.Count ? answers[index].Claims[cursors[index]] : null;

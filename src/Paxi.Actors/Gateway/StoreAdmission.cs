@@ -37,7 +37,7 @@ internal sealed class StoreAdmission(
     {
         get
         {
-            if (context.StoreMonitor is { HasBegun: true } monitor)
+            if (context.StoreMonitor is { HasRevisions: true } monitor)
             {
                 yield return new(StatusKeys.Revision, monitor.Revision.ToString(CultureInfo.InvariantCulture));
             }
@@ -58,12 +58,12 @@ internal sealed class StoreAdmission(
     {
         if (!_features.AreOff)
         {
-            context.StoreMonitor?.Raise(context.Bootstrapped.Level);
+            context.StoreMonitor?.RaiseLevel(context.Bootstrapped.Level);
         }
 
         if (_hasKeyLogs)
         {
-            context.StoreMonitor?.Raise(FeatureNegotiation.InJournal(context));
+            context.StoreMonitor?.RaiseLevel(FeatureNegotiation.InJournal(context));
         }
 
         Maintenance.Start();

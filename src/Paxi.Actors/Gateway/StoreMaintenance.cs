@@ -202,7 +202,7 @@ internal sealed class StoreMaintenance(
         }
 
         if (!features.IsStore
-            || (_hasTotalOrder ? context.StoreMonitor!.HasBegun : Consent.IsGiven(FeatureLevel.Revisions)))
+            || (_hasTotalOrder ? context.StoreMonitor!.HasRevisions : Consent.IsGiven(FeatureLevel.Revisions)))
         {
             gateway.Timers.Cancel(StoreSignal.BeginDue);
         }

@@ -74,7 +74,8 @@ internal sealed class EmbeddedMember : IReplicaObserver
         {
             Membership = membership,
             CurrentEpoch = () => _epoch,
-            Frozen = new(() => new FrozenCursors(new FrozenStore(_system, localClient(), () => start.Usage.Stores))),
+            RangeSnapshots = new(() =>
+                new RangeSnapshotCursors(new RangeSnapshotReader(_system, localClient(), () => start.Usage.Stores))),
         };
 
     public void Began(ReplicaId replica, Epoch epoch, QuorumSystem quorums)

@@ -8,7 +8,7 @@ namespace Paxi.Actors.Hosting;
 /// <content>Whether the replica of this system takes requests.</content>
 public sealed partial class PaxiExtension : IEmbeddedPaxi
 {
-    private static readonly TimeSpan StatusPatience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan ReadinessInterval = TimeSpan.FromMilliseconds(50);
 
     /// <summary>
@@ -71,7 +71,7 @@ public sealed partial class PaxiExtension : IEmbeddedPaxi
         try
         {
             return Replica is { Replica: var replica } && !_system.WhenTerminated.IsCompleted
-                ? await replica.Ask<ReplicaStatus>(StatusRequest.Instance, StatusPatience, cancellation).ConfigureAwait(false)
+                ? await replica.Ask<ReplicaStatus>(StatusRequest.Instance, StatusTimeout, cancellation).ConfigureAwait(false)
                 : null;
         }
         catch (AskTimeoutException)

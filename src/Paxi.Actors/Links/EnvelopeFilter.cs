@@ -66,7 +66,7 @@ internal sealed class EnvelopeFilter(
             return true;
         }
 
-        var stamp = envelope.Stamp.IsEmpty ? null : Stamp.TryRead(envelope.Stamp);
+        var stamp = envelope.Stamp.IsEmpty ? null : EnvelopeStamp.TryRead(envelope.Stamp);
         link?.HasStamps |= stamp is not null;
         var passes = locator.Admits(envelope, sender, stamp, local.Cluster);
         if (link is null && locator.Addresses.AllOf(envelope.From).Contains(sender))
@@ -152,7 +152,7 @@ internal sealed class EnvelopeFilter(
         }
 
         local.Contacts?.OnMismatch(link.Peer, local.Now);
-        if (!envelope.Stamp.IsEmpty && Stamp.TryRead(envelope.Stamp) is { } stamp
+        if (!envelope.Stamp.IsEmpty && EnvelopeStamp.TryRead(envelope.Stamp) is { } stamp
             && stamp.Cluster == (local.Identity?.Id ?? 0))
         {
             ExchangeSettings(link, mismatch, stamp);
@@ -161,7 +161,7 @@ internal sealed class EnvelopeFilter(
         return false;
     }
 
-    private void ExchangeSettings(PeerLink link, SettingsMismatch mismatch, Stamp received)
+    private void ExchangeSettings(PeerLink link, SettingsMismatch mismatch, EnvelopeStamp received)
     {
         if (mismatch.TryCompare(local.Settings.All, received.Settings, link.Peer))
         {

@@ -60,7 +60,7 @@ internal sealed class EnvelopeSender(
 
     /// <summary>Sends the link's queue now, even if it is empty.</summary>
     /// <param name="stamp">The stamp to attach. With null, the envelope gets a stamp only if one is due.</param>
-    public void Send(PeerLink link, TimeSpan now, Stamp? stamp = null)
+    public void Send(PeerLink link, TimeSpan now, EnvelopeStamp? stamp = null)
     {
         var messages = link.TakeQueue();
         if (unrelated is not null && local.Guard is not null && UnrelatedClusters.FindIdentity(messages) is not null)
@@ -83,7 +83,7 @@ internal sealed class EnvelopeSender(
     public void SendProbe(LinkProbe probe, IScheduler scheduler)
     {
         var now = local.Now;
-        if (!peers.TryGet(probe.Peer, out var link) || link.Loses(now, random) || link.IsFull)
+        if (!peers.TryGet(probe.Peer, out var link) || link.Drops(now, random) || link.IsFull)
         {
             return;
         }
@@ -100,8 +100,8 @@ internal sealed class EnvelopeSender(
     }
 
     /// <summary>Builds an envelope that <see cref="PeerLocator"/> sends. Returns null if a fault drops it.</summary>
-    public Envelope? PackForLocator(ReplicaId id, IWireMessage[] messages, Stamp stamp) =>
-        peers.Find(id)?.Loses(local.Now, random) == true ? null : Pack(messages, stamp, namesSender: true);
+    public Envelope? PackForLocator(ReplicaId id, IWireMessage[] messages, EnvelopeStamp stamp) =>
+        peers.Find(id)?.Drops(local.Now, random) == true ? null : Pack(messages, stamp, namesSender: true);
 
     /// <summary>Discards the messages that have not been sent, as the crash of a process would.</summary>
     public void DiscardQueued()
@@ -131,7 +131,7 @@ internal sealed class EnvelopeSender(
         link.Enqueue(message);
     }
 
-    private void Transmit(PeerLink link, OutgoingMessages messages, TimeSpan now, Stamp? stamp)
+    private void Transmit(PeerLink link, OutgoingMessages messages, TimeSpan now, EnvelopeStamp? stamp)
     {
         if (stamp is not null && local.Contacts is not null)
         {
@@ -141,9 +141,9 @@ internal sealed class EnvelopeSender(
         // Naming the sender costs time at both ends, so envelopes without a stamp omit it on a connected link. Such a
         // link already shows that the peer sends its traffic to this process.
         var envelope = Pack(messages, stamp, namesSender: returnAddress is not null
-            && (stamp is not null || local.Contacts?.With(link.Peer, now) is not (null or ContactState.Connected)));
+            && (stamp is not null || local.Contacts?.StateOf(link.Peer, now) is not (null or ContactState.Connected)));
         counters.Envelopes++;
-        if (link.Loses(now, random) || link.IsFull)
+        if (link.Drops(now, random) || link.IsFull)
         {
             link.Dropped += envelope.Messages.Count;
             return;
@@ -162,7 +162,7 @@ internal sealed class EnvelopeSender(
         }
     }
 
-    private Envelope Pack(IReadOnlyList<IWireMessage> messages, Stamp? stamp, bool namesSender)
+    private Envelope Pack(IReadOnlyList<IWireMessage> messages, EnvelopeStamp? stamp, bool namesSender)
     {
         if (stamp is not null && local.Registry.AnnouncedTags.Count > 0)
         {

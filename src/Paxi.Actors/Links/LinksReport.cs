@@ -35,7 +35,8 @@ internal sealed class LinksReport(LocalReplica local, PeerLinks peers, LinkCount
     ]);
 
     private IEnumerable<ReplicaId> MismatchedVoters(TimeSpan now) =>
-        local.Voters.Where(voter => voter != local.Self && local.Contacts?.With(voter, now) == ContactState.Mismatched);
+        local.Voters.Where(
+            voter => voter != local.Self && local.Contacts?.StateOf(voter, now) == ContactState.Mismatched);
 
     private IEnumerable<(string Key, IEnumerable<ReplicaId> Voters)> VoterLists(TimeSpan now)
     {
@@ -44,10 +45,11 @@ internal sealed class LinksReport(LocalReplica local, PeerLinks peers, LinkCount
         {
             var others = local.Voters.Remove(local.Self);
             unavailable = unavailable
-                .Union(others.Where(peer => contacts.With(peer, now) != ContactState.Connected)).Order();
+                .Union(others.Where(peer => contacts.StateOf(peer, now) != ContactState.Connected)).Order();
             yield return (StatusKeys.Hears,
                 local.Voters.Where(voter => voter == local.Self || contacts.Hears(voter, now)));
-            yield return (StatusKeys.Awaited, others.Where(peer => contacts.With(peer, now) == ContactState.Awaited));
+            yield return (StatusKeys.Awaited,
+                others.Where(peer => contacts.StateOf(peer, now) == ContactState.Awaited));
             yield return (StatusKeys.Behind, others.Where(peer => contacts.IsBehind(peer, now)));
         }
 

@@ -24,7 +24,7 @@ namespace Paxi.Actors.Links;
 // Releases up to 0.5.0 do not name the sender, so their address is guessed (AddressGuess.cs).
 
 /// <summary>Identifies the process that has sent an envelope.</summary>
-internal enum Origin
+internal enum SenderProcess
 {
     /// <summary>The process that gets the peer's traffic.</summary>
     Peer,
@@ -102,12 +102,12 @@ internal sealed class PeerAddresses(
     /// <param name="sender">Null if the envelope does not name it.</param>
     /// <param name="stamp">Null if the envelope has none.</param>
     /// <param name="epoch">The epoch of the sender's roles; 0 for none.</param>
-    public Origin Check(ReplicaId id, Address? sender, Stamp? stamp, long epoch, TimeSpan now)
+    public SenderProcess Check(ReplicaId id, Address? sender, EnvelopeStamp? stamp, long epoch, TimeSpan now)
     {
         var (peer, address) = (PeerOf(id), find(id));
         if (stamp is null && sender is not null)
         {
-            return sender.Equals(address) ? Origin.Peer : Origin.Other;
+            return sender.Equals(address) ? SenderProcess.Peer : SenderProcess.Other;
         }
 
         var kind = stamp is null ? JournalKind.Current : KindOf(id, stamp, epoch);
@@ -128,13 +128,13 @@ internal sealed class PeerAddresses(
 
             (peer.HeardAt, peer.Journal) = (now, stamp?.Lineage.Journal);
             peer.HasNamedItself |= sender is not null;
-            return Origin.Peer;
+            return SenderProcess.Peer;
         }
 
         // At the peer's own address, the guard and the epochs deal with a wrong journal.
         if (sender?.Equals(address) ?? (!peer.HasNamedItself && peer.Candidates.Length == 0))
         {
-            return Origin.Peer;
+            return SenderProcess.Peer;
         }
 
         var other = FindDuplicate(peer, now) ?? new Duplicate(sender, now, now, IsCertain: false);
@@ -144,10 +144,10 @@ internal sealed class PeerAddresses(
             peer.Duplicate = other with { HeardAt = now, IsCertain = other.IsCertain || isCertain };
         }
 
-        return kind == JournalKind.Replaced ? Origin.Replaced : Origin.Other;
+        return kind == JournalKind.Replaced ? SenderProcess.Replaced : SenderProcess.Other;
     }
 
-    private JournalKind KindOf(ReplicaId id, Stamp stamp, long epoch)
+    private JournalKind KindOf(ReplicaId id, EnvelopeStamp stamp, long epoch)
     {
         var listed = ListedJournalOf(id);
         return stamp.IsProbe ? JournalKind.Unnamed

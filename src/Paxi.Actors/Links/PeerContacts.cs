@@ -48,7 +48,7 @@ internal sealed class PeerContacts(
     /// <summary>A peer whose envelopes are queued on a saturated link is not silent.</summary>
     public LinkSaturation Saturation { get; set; } = new();
 
-    public ContactState With(ReplicaId id, TimeSpan now)
+    public ContactState StateOf(ReplicaId id, TimeSpan now)
     {
         var peer = PeerOf(id);
         var hasNoStamps = peer is { Contact: ContactState.Connected, Flags: null };
@@ -58,7 +58,7 @@ internal sealed class PeerContacts(
             : peer.Contact;
     }
 
-    public bool Hears(ReplicaId id, TimeSpan now) => With(id, now) is ContactState.OneWay or ContactState.Connected;
+    public bool Hears(ReplicaId id, TimeSpan now) => StateOf(id, now) is ContactState.OneWay or ContactState.Connected;
 
     /// <summary>Whether this replica lacks slots that the peer had executed when their contact began.</summary>
     /// <remarks>Later slots do not count, because under load a replica is always a little behind.</remarks>
@@ -69,18 +69,18 @@ internal sealed class PeerContacts(
     /// <summary>Updates the <see cref="QuorumContact"/>. A replica without a vote is sent no decisions.</summary>
     public void Publish(ReplicaId self, IReadOnlyList<ReplicaId> voters, TimeSpan now) => published.Update(
         voters.Contains(self)
-            ? [.. voters.Where(id => id == self || (With(id, now) == ContactState.Connected && !IsBehind(id, now)))]
+            ? [.. voters.Where(id => id == self || (StateOf(id, now) == ContactState.Connected && !IsBehind(id, now)))]
             : []);
 
     public bool NeedsKeepalive(ReplicaId id, TimeSpan now) => now >= PeerOf(id).NextKeepalive;
 
     /// <summary>Whether a keepalive must ask for an answer, because none would come soon otherwise.</summary>
     public bool NeedsAnswer(ReplicaId id, TimeSpan now) =>
-        With(id, now) != ContactState.Connected || PeerOf(id).Flags?.HasFlag(StampFlags.ReportsContact) != true;
+        StateOf(id, now) != ContactState.Connected || PeerOf(id).Flags?.HasFlag(StampFlags.ReportsContact) != true;
 
     /// <summary>Adds the state of the link to a stamp that leaves now.</summary>
     /// <param name="hasRoles">False if this replica drops the protocol's messages.</param>
-    public Stamp Complete(Stamp stamp, ReplicaId to, TimeSpan now, bool hasRoles)
+    public EnvelopeStamp Complete(EnvelopeStamp stamp, ReplicaId to, TimeSpan now, bool hasRoles)
     {
         PeerOf(to).Since ??= hasRoles ? now : null;
         if (stamp.Has(StampFlags.Asks) || !NeedsAnswer(to, now))
@@ -95,7 +95,7 @@ internal sealed class PeerContacts(
 
     /// <summary>Records an accepted envelope of this replica's epoch.</summary>
     /// <returns>True if the peer was not heard until now, and should be told at once.</returns>
-    public bool OnAccepted(ReplicaId from, Stamp? stamp, TimeSpan now)
+    public bool OnAccepted(ReplicaId from, EnvelopeStamp? stamp, TimeSpan now)
     {
         var (peer, isNew) = (PeerOf(from), !Hears(from, now));
         (peer.Since, peer.FirstHashes) = (now, (isNew ? null : peer.FirstHashes) ?? stamp?.Hashes);

@@ -83,7 +83,7 @@ internal sealed class PeerLink
     /// <summary>
     /// Whether a fault drops an envelope that is sent now. It uses a random number only while the link is flaky.
     /// </summary>
-    public bool Loses(TimeSpan now, Random random) =>
+    public bool Drops(TimeSpan now, Random random) =>
         now < _dropUntil || (now < _flakyUntil && random.NextDouble() < _loss);
 
     /// <summary>The probability that a fault drops an envelope that is sent now.</summary>

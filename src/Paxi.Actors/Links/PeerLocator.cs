@@ -21,7 +21,7 @@ internal sealed class PeerLocator
     private readonly AkkaTransport _transport;
     private readonly IActorContext _context;
     private readonly ILoggingAdapter _log;
-    private readonly Func<ReplicaId, IWireMessage[], Stamp, Envelope?> _pack;
+    private readonly Func<ReplicaId, IWireMessage[], EnvelopeStamp, Envelope?> _pack;
     private DivergenceGuard? _guard;
     private Epoch? _stored;
     private (ReplicaId Id, Address? Address)[] _loggedDuplicates = [];
@@ -30,7 +30,7 @@ internal sealed class PeerLocator
     /// <param name="pack">Builds an envelope for a peer. It returns null if an injected fault drops it.</param>
     public PeerLocator(
         ReplicaId self, AkkaTransport transport, IActorContext context,
-        Func<ReplicaId, IWireMessage[], Stamp, Envelope?> pack)
+        Func<ReplicaId, IWireMessage[], EnvelopeStamp, Envelope?> pack)
     {
         (_self, _transport, _context, _log, _pack) = (self, transport, context, context.GetLogger(), pack);
         Addresses = new PeerAddresses(transport.Find, Move, id => _guard?.PositionOf(id));
@@ -80,7 +80,7 @@ internal sealed class PeerLocator
     /// this method answers that process where necessary, and returns false.
     /// </summary>
     /// <param name="cluster">This replica's cluster ID; 0 for none.</param>
-    public bool Admits(Envelope envelope, Address? sender, Stamp? stamp, ulong cluster)
+    public bool Admits(Envelope envelope, Address? sender, EnvelopeStamp? stamp, ulong cluster)
     {
         // An envelope of another cluster must change no address, and is left to the later checks. A replica without a
         // cluster ID cannot recognize another cluster, so it considers only the addresses that were suggested.
@@ -94,10 +94,10 @@ internal sealed class PeerLocator
         }
 
         var origin = Addresses.Check(id, sender, stamp, envelope.Epoch, Now);
-        if (origin != Origin.Peer && stamp is not null && _guard.AnswerToOther(id, stamp, Now) is { } answer)
+        if (origin != SenderProcess.Peer && stamp is not null && _guard.AnswerToOther(id, stamp, Now) is { } answer)
         {
             // A replaced journal stops serving its outdated keys when it learns of the epoch.
-            IWireMessage[] messages = origin == Origin.Replaced ? [new EpochNotice(_self, _stored!)] : [];
+            IWireMessage[] messages = origin == SenderProcess.Replaced ? [new EpochNotice(_self, _stored!)] : [];
             if (sender is null)
             {
                 SendToAll(id, messages, answer);
@@ -108,11 +108,11 @@ internal sealed class PeerLocator
             }
         }
 
-        return origin == Origin.Peer;
+        return origin == SenderProcess.Peer;
     }
 
     /// <summary>The envelopes have no epoch, so no receiver takes them as proof of a working link.</summary>
-    private void SendToAll(ReplicaId id, IWireMessage[] messages, Stamp stamp)
+    private void SendToAll(ReplicaId id, IWireMessage[] messages, EnvelopeStamp stamp)
     {
         if (_pack(id, messages, stamp) is { } envelope)
         {

@@ -7,8 +7,9 @@ namespace Paxi.Actors.Links;
 
 /// <summary>
 /// Checks the stamps of incoming envelopes, and sends stamps when no message would carry them in time. A
-/// <see cref="Stamp"/> is a header that describes the sender's journal and logs. <see cref="DivergenceGuard"/> uses
-/// stamps to detect an old copy of a disk or a diverged log, and <see cref="PeerContacts"/> uses them as keepalives.
+/// <see cref="EnvelopeStamp"/> is a header that describes the sender's journal and logs. <see cref="DivergenceGuard"/>
+/// uses stamps to detect an old copy of a disk or a diverged log, and <see cref="PeerContacts"/> uses them as
+/// keepalives.
 /// </summary>
 internal sealed class StampExchange(
     LocalReplica local, PeerLinks peers, LinkCounters counters, EnvelopeSender outgoing, ITimerScheduler timers,
@@ -32,7 +33,7 @@ internal sealed class StampExchange(
             return passes;
         }
 
-        if (Stamp.TryRead(envelope.Stamp) is not { } stamp)
+        if (EnvelopeStamp.TryRead(envelope.Stamp) is not { } stamp)
         {
             counters.Refused++;
             return false;
@@ -111,7 +112,7 @@ internal sealed class StampExchange(
     }
 
     /// <returns>True if the sender needs a stamp at once.</returns>
-    private bool RecordContact(Envelope envelope, Stamp? stamp, TimeSpan now) =>
+    private bool RecordContact(Envelope envelope, EnvelopeStamp? stamp, TimeSpan now) =>
         local.Epoch > 0 && envelope.Epoch == local.Epoch
         && local.Contacts?.OnAccepted(envelope.From, stamp, now) == true;
 
@@ -120,7 +121,7 @@ internal sealed class StampExchange(
     /// never sees the envelopes of such a peer. It stamps every envelope to a peer that it does not hear, so the peer
     /// finds the conflict too.
     /// </summary>
-    private void RecordTags(Stamp stamp, PeerLink link)
+    private void RecordTags(EnvelopeStamp stamp, PeerLink link)
     {
         var conflict = local.Registry.FindConflict(stamp.Tags);
         if (conflict is not null && link.TagConflict is null)

@@ -42,14 +42,14 @@ internal sealed class UnrelatedClusters(ReplicaId self, AkkaTransport transport,
         return null;
     }
 
-    /// <summary>This replica's value of <see cref="Stamp.Addresses"/>.</summary>
+    /// <summary>This replica's value of <see cref="EnvelopeStamp.Addresses"/>.</summary>
     public ulong[] Addresses() => [.. transport.Replicas.Select(id => HashOf(id, transport.Find(id)!))];
 
     /// <param name="envelope">An envelope with the identity of a replica that is not in this cluster.</param>
     /// <param name="joined">The voters that have taken part in this cluster.</param>
     public bool IsUnrelated(Envelope envelope, IEnumerable<ReplicaId> joined)
     {
-        if (Stamp.TryRead(envelope.Stamp) is { Addresses: { Count: > 0 } theirs })
+        if (EnvelopeStamp.TryRead(envelope.Stamp) is { Addresses: { Count: > 0 } theirs })
         {
             return !IsIn(theirs, self) || !(IsIn(theirs, envelope.From) || joined.All(voter => IsIn(theirs, voter)));
         }

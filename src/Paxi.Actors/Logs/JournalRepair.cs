@@ -98,7 +98,7 @@ internal sealed class JournalRepair : IDisposable
         switch (message)
         {
             case LogLost lost:
-                _store.Lose(lost.Slot);
+                _store.MarkLost(lost.Slot);
                 Report(lost.Cause);
                 return true;
             case RepairDue:

@@ -31,7 +31,7 @@ public sealed class LabelledSnapshots : IDisposable
     private readonly ILoggingAdapter _log;
     private readonly SnapshotStore _store;
     private readonly JournalRepair _repair;
-    private readonly SnapshotDue _due;
+    private readonly SnapshotSchedule _due;
 
     /// <summary>The labels of the stored and pending snapshots, by snapshot number.</summary>
     private SortedDictionary<long, byte[]> _labels = [];
@@ -50,7 +50,8 @@ public sealed class LabelledSnapshots : IDisposable
         SnapshotJournal.Reserve(context.Journal);
         _store = new SnapshotStore(context, options, () => _clock.MonotonicClock, OnFailed);
         _repair = new JournalRepair(context, options, _store, actor, Repair);
-        _due = new SnapshotDue(options, context.Quorums.IndexOf(context.Self), context.Members.Length, isOnDisk: false);
+        _due = new SnapshotSchedule(
+            options, context.Quorums.IndexOf(context.Self), context.Members.Length, isOnDisk: false);
     }
 
     /// <summary>Whether a snapshot is being written or downloaded, so that no other can begin.</summary>
@@ -124,7 +125,7 @@ public sealed class LabelledSnapshots : IDisposable
     /// <summary>
     /// Retains a downloaded snapshot for a limited time, because a peer still fetches the commands after it.
     /// </summary>
-    public void Stay() => _store.Stay(_store.NeededFrom + 1);
+    public void Stay() => _store.RetainFor(_store.NeededFrom + 1);
 
     /// <summary>Handles downloads, timers and the journal's replies. Returns false for other messages.</summary>
     public bool Handle(object message)

@@ -15,7 +15,7 @@ internal sealed class LearnerSnapshots : IDisposable
     private readonly IRoleHost _host;
     private readonly AppliedState _applied;
     private readonly IDivergenceRepair _repair;
-    private readonly SnapshotDue _due;
+    private readonly SnapshotSchedule _due;
     private bool _reportedUnavailable;
 
     /// <summary>The pending checkpoint request, with the slot to cover. A later request replaces it.</summary>
@@ -25,7 +25,7 @@ internal sealed class LearnerSnapshots : IDisposable
         ReplicaContext context, LogOptions options, IRoleHost host, AppliedState applied, IDivergenceRepair repair)
     {
         (_roles, _host, _applied, _repair) = (options.Roles, host, applied, repair);
-        _due = new SnapshotDue(
+        _due = new SnapshotSchedule(
             options, context.Quorums.IndexOf(context.Self), context.Members.Length, !context.Store.IsVolatile);
         Store = new SnapshotStore(context, options, () => host.Now, OnFailed)
         {

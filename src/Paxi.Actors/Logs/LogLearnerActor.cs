@@ -101,7 +101,7 @@ public sealed class LogLearnerActor : UntypedActor, IWithTimers, IDisposable
                 _store.Answer(request);
                 break;
             case LogAsked asked:
-                _store.Stay(asked.FirstSlot);
+                _store.RetainFor(asked.FirstSlot);
                 break;
             case Persisted persisted:
                 _parts.Installer.OnPersisted(persisted.Token);

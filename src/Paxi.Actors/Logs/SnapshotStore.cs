@@ -25,8 +25,8 @@ internal sealed class SnapshotStore(
 
     /// <summary>
     /// An older snapshot is deleted after this many newer ones. The log normally grows by at least a quarter of the
-    /// state between two snapshots (<see cref="SnapshotDue"/>), so clients can write four times the state before that.
-    /// This suffices for a peer that downloads a quarter faster than the clients write.
+    /// state between two snapshots (<see cref="SnapshotSchedule"/>), so clients can write four times the state before
+    /// that. This suffices for a peer that downloads a quarter faster than the clients write.
     /// </summary>
     private const int MaxNewer = 16;
 
@@ -113,7 +113,7 @@ internal sealed class SnapshotStore(
     }
 
     /// <summary>The log up to this slot cannot be read, so a snapshot must cover it.</summary>
-    public void Lose(long slot) => LostSlot = Math.Max(LostSlot, slot);
+    public void MarkLost(long slot) => LostSlot = Math.Max(LostSlot, slot);
 
     /// <summary>Reads a chunk of the <see cref="Intact"/> snapshot; null if that fails.</summary>
     public byte[]? ReadChunk(int number) => ReadChunk(_stored[^1], number);
@@ -301,7 +301,7 @@ internal sealed class SnapshotStore(
     /// before the slot is retained. Otherwise the log could be truncated while the peer catches up, and the peer would
     /// download snapshots forever.
     /// </summary>
-    public void Stay(long firstSlot)
+    public void RetainFor(long firstSlot)
     {
         var last = _stored.FindLastIndex(stored => stored.Header.Slot < firstSlot);
         if (_stored.Take(last + 1).Any(static stored => stored.AskedAt is not null))
@@ -342,7 +342,7 @@ internal sealed class SnapshotStore(
         if (stored.Header.Slot == _committedSlot)
         {
             _isCommittedDamaged = _writing?.Header is null;
-            Lose(stored.Header.Slot);
+            MarkLost(stored.Header.Slot);
             Damaged?.Invoke($"the snapshot of slot {stored.Header.Slot} is damaged: {cause}");
         }
     }

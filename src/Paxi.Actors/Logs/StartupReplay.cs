@@ -64,6 +64,6 @@ internal sealed class StartupReplay
     /// </summary>
     private static bool AppliesTo(ReplicaContext context, LogOptions options) =>
         options.Roles.KeeperReplaysLog
-        && context is { LogName: "", StoreMonitor: not null, MachineMonitor: null, HasKeptStateMachine: false }
+        && context is { LogName: "", StoreMonitor: not null, MachineMonitor: null, HasRetainedStateMachine: false }
         && IWrappedMachine.StoreWithin(context.OwnStateMachine) is not null;
 }

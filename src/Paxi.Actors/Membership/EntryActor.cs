@@ -60,7 +60,7 @@ public sealed class EntryActor : ReceiveActor, IWithTimers
     protected override void PreStart()
     {
         Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, s_interval);
-        Look();
+        JoinSeeds();
     }
 
     private void OnTick()
@@ -78,7 +78,9 @@ public sealed class EntryActor : ReceiveActor, IWithTimers
             _wasMember = !state.Members.IsEmpty;
         }
 
-        var asked = state.Members.IsEmpty ? _seeds.Skip(1) : InTheWay(state).Select(static member => member.Address);
+        var asked = state.Members.IsEmpty
+            ? _seeds.Skip(1)
+            : BlockingMembers(state).Select(static member => member.Address);
         var addresses = asked.ToList();
         foreach (var known in _refusals.Keys.Except(addresses).ToList())
         {
@@ -113,9 +115,9 @@ public sealed class EntryActor : ReceiveActor, IWithTimers
         var state = _cluster.State;
         if (state.Members.IsEmpty)
         {
-            Look();
+            JoinSeeds();
         }
-        else if (InTheWay(state).Any(member => member.Address.Equals(probed.Address)
+        else if (BlockingMembers(state).Any(member => member.Address.Equals(probed.Address)
             && (IsGone(member.Address) || member.Status == MemberStatus.Leaving)))
         {
             // A node that shuts down sends its last messages only once. If they are lost, it stays Leaving.
@@ -125,7 +127,7 @@ public sealed class EntryActor : ReceiveActor, IWithTimers
     }
 
     /// <summary>Joins through the remaining seeds. Akka asks until one is in a cluster, or all are in none.</summary>
-    private void Look()
+    private void JoinSeeds()
     {
         if (_seeds.IsEmpty)
         {
@@ -141,7 +143,7 @@ public sealed class EntryActor : ReceiveActor, IWithTimers
     }
 
     /// <summary>The members that block a join or a leave. The list is empty except at Akka's cluster leader.</summary>
-    private IEnumerable<Member> InTheWay(ClusterEvent.CurrentClusterState state) =>
+    private IEnumerable<Member> BlockingMembers(ClusterEvent.CurrentClusterState state) =>
         _cluster.SelfAddress.Equals(state.Leader) && state.Members.Any(static one => one.Status != MemberStatus.Up)
             ? state.Unreachable.Where(static member => member.Status is not (MemberStatus.Down or MemberStatus.Exiting))
             : [];

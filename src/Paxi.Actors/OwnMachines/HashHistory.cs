@@ -4,7 +4,7 @@ namespace Paxi.Actors.OwnMachines;
 internal sealed class HashHistory
 {
     /// <summary>The number of hashes that are kept for lagging peers.</summary>
-    public const int MaxKept = 2048;
+    public const int MaxRetained = 2048;
 
     /// <summary>The number of hashes in each heartbeat.</summary>
     public const int MaxSent = 128;
@@ -30,7 +30,7 @@ internal sealed class HashHistory
                 _order.Enqueue(point);
             }
 
-            if (_order.Count > MaxKept)
+            if (_order.Count > MaxRetained)
             {
                 _own.Remove(_order.Dequeue());
             }
@@ -99,7 +99,7 @@ internal sealed class HashHistory
     private sealed class Peer(ulong start)
     {
         /// <summary>The numbers of the local hashes that were compared, indexed modulo the length.</summary>
-        private readonly long[] _compared = new long[MaxKept];
+        private readonly long[] _compared = new long[MaxRetained];
 
         public ulong Start => start;
 
@@ -107,8 +107,8 @@ internal sealed class HashHistory
 
         public bool IsFirst(long number)
         {
-            var isFirst = _compared[number % MaxKept] != number;
-            _compared[number % MaxKept] = number;
+            var isFirst = _compared[number % MaxRetained] != number;
+            _compared[number % MaxRetained] = number;
             return isFirst;
         }
 

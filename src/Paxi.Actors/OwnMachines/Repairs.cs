@@ -10,8 +10,8 @@ internal sealed class Repairs
 {
     private const double BytesPerSecond = 16 << 20;
 
-    private static readonly TimeSpan ShortestPause = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan MinPause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxPause = TimeSpan.FromMinutes(1);
 
     private TimeSpan _pause;
     private TimeSpan _notBefore;
@@ -39,8 +39,8 @@ internal sealed class Repairs
     public void Pause(long bytes, bool wasRead, TimeSpan now)
     {
         _wasRead = wasRead;
-        var isAgain = _pause > TimeSpan.Zero && now - _notBefore < LongestPause;
-        _pause = isAgain ? TimeSpan.FromTicks(Math.Min(2 * _pause.Ticks, LongestPause.Ticks)) : ShortestPause;
+        var isAgain = _pause > TimeSpan.Zero && now - _notBefore < MaxPause;
+        _pause = isAgain ? TimeSpan.FromTicks(Math.Min(2 * _pause.Ticks, MaxPause.Ticks)) : MinPause;
         _notBefore = now + _pause + TimeSpan.FromSeconds(bytes / BytesPerSecond);
     }
 }

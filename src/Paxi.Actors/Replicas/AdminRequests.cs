@@ -15,7 +15,7 @@ namespace Paxi.Actors.Replicas;
 /// </summary>
 /// <param name="actor">The context of the replica actor.</param>
 internal sealed class AdminRequests(
-    ReplicaStart start, IActorContext actor, IActorRef links, ReplicaChildren children, StopState orderlyStop)
+    ReplicaStart start, IActorContext actor, IActorRef links, ReplicaChildren children, GracefulShutdown orderlyStop)
 {
     private const string NotRunning = "the replica is not running";
 

@@ -54,7 +54,7 @@ internal sealed class ContextFactory(
         Epoch epoch, IActorRef journal, ReplicaContext? previous)
     {
         Starts++;
-        start.Usage.RolesStart();
+        start.Usage.OnRolesStarting();
         HashedLogs.RolesStart();
         var links = new ReplicaLinks(start.Self, linksActor, start.Registry, Starts);
         var context = Create(epoch, start.Rules, journal, links, Random.Fork($"start-{Starts}")) with
@@ -69,7 +69,7 @@ internal sealed class ContextFactory(
         context = start.Protocol.Promises is { HasKeyLocks: true, HasKeyLogs: false }
             ? context.FollowingLocks(scheduler)
             : context;
-        return (previous?.WithKept(context) ?? context, links);
+        return (previous?.WithRetainedState(context) ?? context, links);
     }
 
     /// <summary>

@@ -82,7 +82,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         (_start, _epoch) = (start, start.FirstEpoch);
         _tracked = new TrackedJournal(start.Store);
         var disk = new DiskWatch(start.Self, start.Settings.GetTimeSpan("election-timeout"), _log);
-        var orderlyStop = new StopState(Self, start.Protocol);
+        var orderlyStop = new GracefulShutdown(Self, start.Protocol);
         _contexts = new ContextFactory(start, links, _tracked, disk, Context.System.Scheduler);
         _children = new ReplicaChildren(start, Context, links, _tracked, disk, _contexts, orderlyStop, _log);
         _status = new StatusReporter(start, Context, Timers, links, _children, _tracked, disk);
@@ -253,11 +253,11 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
             return;
         }
 
-        StartupFacts facts;
+        StartupInputs inputs;
         try
         {
-            facts = StartupFacts.Read(_start);
-            _tracked.Identify(facts.JournalId);
+            inputs = StartupInputs.Read(_start);
+            _tracked.Identify(inputs.JournalId);
         }
         catch (JournalException damage)
         {
@@ -265,7 +265,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
             return;
         }
 
-        var (startup, identity) = (Startup.Decide(facts), facts.Stored?.Identity);
+        var (startup, identity) = (Startup.Decide(inputs), inputs.Stored?.Identity);
         _epoch = startup.Epoch;
         if (_epoch.Number == _start.FirstEpoch.Number && !_epoch.Voters.SequenceEqual(_start.FirstEpoch.Voters))
         {

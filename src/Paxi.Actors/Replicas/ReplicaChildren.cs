@@ -18,7 +18,7 @@ namespace Paxi.Actors.Replicas;
 /// <param name="parent">The context of the replica actor.</param>
 internal sealed class ReplicaChildren(
     ReplicaStart start, IActorContext parent, IActorRef linksActor, TrackedJournal tracked, DiskWatch disk,
-    ContextFactory contexts, StopState orderlyStop, ILoggingAdapter log)
+    ContextFactory contexts, GracefulShutdown orderlyStop, ILoggingAdapter log)
 {
     private readonly List<IActorRef> _children = [];
 

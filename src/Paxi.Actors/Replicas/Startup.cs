@@ -25,7 +25,7 @@ internal enum StartupWait
 /// <summary>The inputs of <see cref="Startup.Decide"/>, from the configuration and the journal.</summary>
 /// <param name="FirstEpoch">See <see cref="ReplicaStart.FirstEpoch"/>.</param>
 /// <param name="Configured">The voters in the configuration.</param>
-internal sealed record StartupFacts(ReplicaId Self, Epoch FirstEpoch, ImmutableArray<ReplicaId> Configured)
+internal sealed record StartupInputs(ReplicaId Self, Epoch FirstEpoch, ImmutableArray<ReplicaId> Configured)
 {
     /// <summary>See <see cref="ReplicaStart.Joins"/>.</summary>
     public bool Joins { get; init; }
@@ -39,7 +39,7 @@ internal sealed record StartupFacts(ReplicaId Self, Epoch FirstEpoch, ImmutableA
     /// <summary>0 if the journal has no ID yet.</summary>
     public ulong JournalId { get; init; }
 
-    public static StartupFacts Read(ReplicaStart start) => new(start.Self, start.FirstEpoch, start.Quorums.Members)
+    public static StartupInputs Read(ReplicaStart start) => new(start.Self, start.FirstEpoch, start.Quorums.Members)
     {
         Joins = start.Joins,
         IsVolatile = start.Store.IsVolatile,
@@ -54,24 +54,25 @@ internal sealed record StartupFacts(ReplicaId Self, Epoch FirstEpoch, ImmutableA
 /// <param name="AsksForVote">Whether it asks for the vote that it had with another journal.</param>
 internal sealed record Startup(Epoch Epoch, StartupWait Wait, FirstStart? FirstStart, bool AsksForVote)
 {
-    public static Startup Decide(StartupFacts facts)
+    public static Startup Decide(StartupInputs inputs)
     {
-        var (self, epoch) = (facts.Self, facts.Stored ?? facts.FirstEpoch);
-        var isConfiguredVoter = facts.FirstEpoch.Voters.Contains(self);
+        var (self, epoch) = (inputs.Self, inputs.Stored ?? inputs.FirstEpoch);
+        var isConfiguredVoter = inputs.FirstEpoch.Voters.Contains(self);
         var isMember = epoch.Members.Contains(self);
-        if (facts.Stored is null || (isMember && !epoch.Seats(self, facts.JournalId)))
+        if (inputs.Stored is null || (isMember && !epoch.Seats(self, inputs.JournalId)))
         {
             var first = new FirstStart(
-                Founds: facts.Stored is null && !facts.Joins && isConfiguredVoter,
-                Asks: facts.Joins || facts.IsVolatile);
+                Founds: inputs.Stored is null && !inputs.Joins && isConfiguredVoter,
+                Asks: inputs.Joins || inputs.IsVolatile);
             return new Startup(epoch, StartupWait.Admission, first, first.Asks && epoch.Voters.Contains(self));
         }
 
         var hasUnknownPeers = epoch.Identity is not null
-            && facts.Configured.Except(epoch.Members).Concat(ForeignPeers.NeverJoined(epoch)).Any(peer => peer != self);
+            && inputs.Configured.Except(epoch.Members).Concat(ForeignPeers.NeverJoined(epoch))
+                .Any(peer => peer != self);
 
         // A replacement removes the old vote and then adds the new one. A crash between the two must not end it.
-        var resumesReplacement = facts.Joins && !isMember && isConfiguredVoter;
+        var resumesReplacement = inputs.Joins && !isMember && isConfiguredVoter;
         return new Startup(
             epoch, hasUnknownPeers ? StartupWait.ClusterIds : StartupWait.None, FirstStart: null, resumesReplacement);
     }

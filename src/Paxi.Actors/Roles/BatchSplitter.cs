@@ -33,7 +33,7 @@ public abstract class BatchSplitter(ReplicaContext context, IObjectStateMachine 
             var (session, lowest, isWhole) = (reader.Session, reader.Lowest, reader.Count == batch.Count);
             while (reader.NextCommand())
             {
-                if (Sort(reader.Sequence, reader.Body) is var (status, result))
+                if (Classify(reader.Sequence, reader.Body) is var (status, result))
                 {
                     answers ??= new ResultBlocks(1);
                     answers.Begin(session);
@@ -82,7 +82,7 @@ public abstract class BatchSplitter(ReplicaContext context, IObjectStateMachine 
     /// </param>
     protected abstract void GiveParts(ulong session, long lowest, Batch batch, bool isWhole);
 
-    private (CommandStatus Status, byte[] Result)? Sort(long sequence, ReadOnlyMemory<byte> body)
+    private (CommandStatus Status, byte[] Result)? Classify(long sequence, ReadOnlyMemory<byte> body)
     {
         if (body.IsEmpty && Mode == ReadMode.Log)
         {

@@ -114,7 +114,7 @@ internal sealed class ChangeFeed
     }
 
     /// <summary>Records a gap in the changes, so every watch loses its position.</summary>
-    public void Skip()
+    public void RecordGap()
     {
         lock (_gate)
         {

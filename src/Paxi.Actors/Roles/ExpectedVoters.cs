@@ -8,7 +8,7 @@ internal sealed class ExpectedVoters
 {
     private volatile Check? _last;
 
-    public void Note(ReplicaId[] replicas, TimeSpan now) => _last = new Check(replicas, now);
+    public void Record(ReplicaId[] replicas, TimeSpan now) => _last = new Check(replicas, now);
 
     public TimeSpan? Find(ReplicaId replica) => _last is { } last && last.Replicas.Contains(replica) ? last.At : null;
 

@@ -48,7 +48,7 @@ internal sealed class KeyDeadlines(double maxDrift)
     /// <summary>The approximate memory that the tables use.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>Takes the lock, because <see cref="Note"/> removes a renewed key before it adds it again.</summary>
+    /// <summary>Takes the lock, because <see cref="Track"/> removes a renewed key before it adds it again.</summary>
     public bool IsEmpty
     {
         get
@@ -91,12 +91,12 @@ internal sealed class KeyDeadlines(double maxDrift)
     /// </summary>
     /// <param name="lockRecord">Null unless the key holds the record of a lock.</param>
     /// <param name="delay">How long this replica waits for others to expire the key first; zero at the owner.</param>
-    public void Note(ObjectKey key, in KeyRecord record, LockRecord? lockRecord, TimeSpan delay, TimeSpan now)
+    public void Track(ObjectKey key, in KeyRecord record, LockRecord? lockRecord, TimeSpan delay, TimeSpan now)
     {
-        var held = record.Facts.Lease == 0 && lockRecord is { IsHeld: true }
+        var held = record.Metadata.Lease == 0 && lockRecord is { IsHeld: true }
             ? lockRecord with { Value = default }
             : null;
-        var state = new ExpiringKey(key, record.Facts.Mod, record.Renewals, held);
+        var state = new ExpiringKey(key, record.Metadata.Mod, record.Renewals, held);
         IActorRef? gateway;
         lock (_gate)
         {
@@ -111,12 +111,12 @@ internal sealed class KeyDeadlines(double maxDrift)
                 Remove(known);
             }
 
-            if (record.Facts.Lease == 0 && held is null)
+            if (record.Metadata.Lease == 0 && held is null)
             {
                 return;
             }
 
-            var timeToLive = held?.TimeToLive ?? KeyLeases.TimeToLiveOf(record.Facts.Lease);
+            var timeToLive = held?.TimeToLive ?? KeyLeases.TimeToLiveOf(record.Metadata.Lease);
             var entry = new Entry(state, ++_numbers) { Due = now + (timeToLive * (1 + maxDrift)) + delay };
             gateway = known is null && IsEmpty ? _gateway : null;
             _entries.Add(key, entry);

@@ -21,7 +21,7 @@ public sealed class ObjectChanges(ReplicaContext context, IStateMachine machine)
     private readonly long _creationFloor = context.Epoch.Generation.RevisionFloor;
 
     /// <summary>For a key without a revision, the value is kept too, because nothing else reveals a change.</summary>
-    private readonly Dictionary<ObjectKey, (KeyFacts Facts, byte[]? Uncounted)> _before = [];
+    private readonly Dictionary<ObjectKey, (KeyMetadata Facts, byte[]? Uncounted)> _before = [];
 
     /// <summary>Whether the replica has watchers now.</summary>
     public bool IsWatched => _feed is { IsOpen: true } && _store is not null;
@@ -41,7 +41,7 @@ public sealed class ObjectChanges(ReplicaContext context, IStateMachine machine)
     {
         if (IsWatched)
         {
-            _feed!.Skip();
+            _feed!.RecordGap();
         }
     }
 
@@ -50,8 +50,9 @@ public sealed class ObjectChanges(ReplicaContext context, IStateMachine machine)
     {
         if (IsWatched)
         {
-            var facts = _store!.RevisionOf(key);
-            _before[key] = (facts, facts is { Mod: 0, Version: > 0 } ? _store.VersionsOf(key).Newest.ToArray() : null);
+            var metadata = _store!.RevisionOf(key);
+            _before[key] =
+                (metadata, metadata is { Mod: 0, Version: > 0 } ? _store.VersionsOf(key).Newest.ToArray() : null);
         }
         else if (_before.Count > 0)
         {
@@ -72,7 +73,7 @@ public sealed class ObjectChanges(ReplicaContext context, IStateMachine machine)
         if (after == default && before is { Mod: > 0, Version: > 0 })
         {
             // A released lock was erased. The floor of new keys leaves room for this revision.
-            Add(key, new KeyFacts(0, before.Mod + 1, 0, 0), default);
+            Add(key, new KeyMetadata(0, before.Mod + 1, 0, 0), default);
             return;
         }
 
@@ -110,20 +111,20 @@ public sealed class ObjectChanges(ReplicaContext context, IStateMachine machine)
     /// The revision of the value that a key had when its revisions were enabled: 1 or the floor. A command carries the
     /// floor of the replica that admitted it. An installed state carries none, so the local floors are considered too.
     /// </summary>
-    private long FirstRevision(KeyFacts facts)
+    private long FirstRevision(KeyMetadata metadata)
     {
         var local = Math.Max(Reached(_floor), Reached(ClockFloor.OfExistingKeys(_creationFloor)));
         return Math.Max(Reached(_store!.LastRevisionFloor), local);
 
-        long Reached(long floor) => floor <= facts.Mod ? Math.Max(floor, 1) : 1;
+        long Reached(long floor) => floor <= metadata.Mod ? Math.Max(floor, 1) : 1;
     }
 
     /// <summary>Reports the retained earlier values of a key, because a slot may write it several times.</summary>
-    private void AddEarlier(ObjectKey key, KeyFacts newest, Versions versions, long missed)
+    private void AddEarlier(ObjectKey key, KeyMetadata newest, Versions versions, long missed)
     {
         if (missed > newest.Version)
         {
-            Add(key, new KeyFacts(0, newest.Create - 1, 0, 0), default);
+            Add(key, new KeyMetadata(0, newest.Create - 1, 0, 0), default);
         }
 
         var writer = new WireWriter();
@@ -137,16 +138,17 @@ public sealed class ObjectChanges(ReplicaContext context, IStateMachine machine)
 
         for (var age = values.Length - 1; age > 0; age--)
         {
-            Add(key, new KeyFacts(newest.Create, newest.Mod - age, newest.Version - age, 0), values[age].Span);
+            Add(key, new KeyMetadata(newest.Create, newest.Mod - age, newest.Version - age, 0), values[age].Span);
         }
     }
 
     /// <summary>Encodes the change as <see cref="StoreResultReader"/> reads it, without a previous state.</summary>
-    private void Add(ObjectKey key, KeyFacts facts, ReadOnlySpan<byte> value)
+    private void Add(ObjectKey key, KeyMetadata metadata, ReadOnlySpan<byte> value)
     {
-        var state = new KeyState(facts, value);
-        var change = new byte[KeyFacts.SizeOf(facts.Mod) + BufferWriting.SizeOfBytes(key.Length) + state.Size + 1];
-        var rest = change.AsSpan(BufferWriting.PutVarUInt(change, (ulong)facts.Mod));
+        var state = new KeyState(metadata, value);
+        var change =
+            new byte[KeyMetadata.SizeOf(metadata.Mod) + BufferWriting.SizeOfBytes(key.Length) + state.Size + 1];
+        var rest = change.AsSpan(BufferWriting.PutVarUInt(change, (ulong)metadata.Mod));
         state.Put(rest[PackedVersions.Put(rest, key.Span)..]);
         _feed!.Add(key.Span, change);
     }

@@ -31,9 +31,9 @@ public sealed record ReplicaContext
     private StrongBox<IStateMachine?> OwnMachine { get; init; } = new();
 
     /// <summary>The objects that the current roles pass to the roles of the next epoch.</summary>
-    private ConcurrentDictionary<string, object> Kept { get; init; } = new(StringComparer.Ordinal);
+    private ConcurrentDictionary<string, object> ForNextEpoch { get; init; } = new(StringComparer.Ordinal);
 
-    private ConcurrentDictionary<string, object>? KeptBefore { get; init; }
+    private ConcurrentDictionary<string, object>? FromLastEpoch { get; init; }
 
     /// <summary>The replica that the role is part of.</summary>
     public required ReplicaId Self { get; init; }
@@ -157,7 +157,7 @@ public sealed record ReplicaContext
     public bool ChangesMembers { get; init; } = true;
 
     /// <summary>Whether the roles continue with the state machine of the last epoch.</summary>
-    internal bool HasKeptStateMachine => KeptBefore?.ContainsKey(nameof(OwnStateMachine)) == true;
+    internal bool HasRetainedStateMachine => FromLastEpoch?.ContainsKey(nameof(OwnStateMachine)) == true;
 
     /// <summary>Shared with the epochs actor. It survives restarts of the roles.</summary>
     internal RepairFlag UnderRepair { get; init; } = new();
@@ -291,39 +291,40 @@ public sealed record ReplicaContext
     /// </param>
     public void KeepForNextEpoch(string name, object what, bool hasStateMachine = false)
     {
-        Kept[name] = what;
+        ForNextEpoch[name] = what;
         if (hasStateMachine)
         {
-            Kept[nameof(OwnStateMachine)] = OwnMachine;
+            ForNextEpoch[nameof(OwnStateMachine)] = OwnMachine;
         }
     }
 
     /// <summary>The next roles use the same <see cref="OwnStateMachine"/> if their epoch meets the condition.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public void KeepStateMachineIf(Func<Epoch, bool> condition) => Kept[nameof(KeepStateMachineIf)] = condition;
+    public void KeepStateMachineIf(Func<Epoch, bool> condition) => ForNextEpoch[nameof(KeepStateMachineIf)] = condition;
 
     /// <summary>Returns the object that the previous epoch kept under this name, or null.</summary>
     public T? KeptFromLastEpoch<T>(string name)
-        where T : class => KeptBefore?.GetValueOrDefault(name) as T;
+        where T : class => FromLastEpoch?.GetValueOrDefault(name) as T;
 
     /// <summary>An object that the current roles share. The first role that asks for it creates it.</summary>
     internal T Shared<T>(string name)
-        where T : class, new() => (T)Kept.GetOrAdd(name, static _ => new T());
+        where T : class, new() => (T)ForNextEpoch.GetOrAdd(name, static _ => new T());
 
     /// <summary>Returns the next epoch's context with the objects that the current roles kept for it.</summary>
-    internal ReplicaContext WithKept(ReplicaContext next)
+    internal ReplicaContext WithRetainedState(ReplicaContext next)
     {
-        KeptBefore?.Clear();
-        if (Kept.TryRemove(nameof(KeepStateMachineIf), out var condition) && ((Func<Epoch, bool>)condition)(next.Epoch))
+        FromLastEpoch?.Clear();
+        if (ForNextEpoch.TryRemove(nameof(KeepStateMachineIf), out var condition)
+            && ((Func<Epoch, bool>)condition)(next.Epoch))
         {
-            Kept[nameof(OwnStateMachine)] = OwnMachine;
+            ForNextEpoch[nameof(OwnStateMachine)] = OwnMachine;
             StoreMonitor?.Members = next.Members;
         }
 
         return next with
         {
-            KeptBefore = Kept,
-            OwnMachine = Kept.GetValueOrDefault(nameof(OwnStateMachine)) as StrongBox<IStateMachine?>
+            FromLastEpoch = ForNextEpoch,
+            OwnMachine = ForNextEpoch.GetValueOrDefault(nameof(OwnStateMachine)) as StrongBox<IStateMachine?>
                 ?? next.OwnMachine,
         };
     }
@@ -364,8 +365,8 @@ public sealed record ReplicaContext
     {
         Roles = new Dictionary<string, IActorRef>(StringComparer.Ordinal),
         OwnMachine = new StrongBox<IStateMachine?>(),
-        Kept = new ConcurrentDictionary<string, object>(StringComparer.Ordinal),
-        KeptBefore = null,
+        ForNextEpoch = new ConcurrentDictionary<string, object>(StringComparer.Ordinal),
+        FromLastEpoch = null,
         UnderRepair = new RepairFlag(),
     };
 

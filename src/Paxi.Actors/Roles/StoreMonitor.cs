@@ -53,10 +53,10 @@ internal sealed class StoreMonitor
     /// <summary>0 until revisions are enabled.</summary>
     public long Revision => Volatile.Read(ref _revision);
 
-    public bool HasBegun => Revision > 0;
+    public bool HasRevisions => Revision > 0;
 
     /// <summary>The highest feature level that the voters are known to have agreed on.</summary>
-    public FeatureLevel Level => _level == FeatureLevel.Plain && HasBegun ? FeatureLevel.Revisions : _level;
+    public FeatureLevel Level => _level == FeatureLevel.Plain && HasRevisions ? FeatureLevel.Revisions : _level;
 
     public long OldVersionBytes => Volatile.Read(ref _oldVersionBytes);
 
@@ -69,7 +69,7 @@ internal sealed class StoreMonitor
     public bool IsTrimming => _isTrimming;
 
     /// <summary>Raises <see cref="Level"/> to the given level if that is higher.</summary>
-    public void Raise(FeatureLevel level)
+    public void RaiseLevel(FeatureLevel level)
     {
         if (level > _level)
         {
@@ -97,10 +97,10 @@ internal sealed class StoreMonitor
         (states.Erased, states.Loaded) = (deadlines.OnErased, deadlines.OnLoaded);
         states.Decided = (key, record, lockRecord, owner, now) =>
         {
-            Raise(record.Facts.Mod > 0 ? FeatureLevel.PerKey : FeatureLevel.Plain);
-            if (record.Facts.Lease != 0 || lockRecord is not null || !deadlines.IsEmpty)
+            RaiseLevel(record.Metadata.Mod > 0 ? FeatureLevel.PerKey : FeatureLevel.Plain);
+            if (record.Metadata.Lease != 0 || lockRecord is not null || !deadlines.IsEmpty)
             {
-                deadlines.Note(key, record, lockRecord, owner == self ? TimeSpan.Zero : DelayAfter(owner), now);
+                deadlines.Track(key, record, lockRecord, owner == self ? TimeSpan.Zero : DelayAfter(owner), now);
             }
         };
         return states;
@@ -118,7 +118,7 @@ internal sealed class StoreMonitor
     {
         var deadlines = DeadlinesOf(context);
         IWrappedMachine.StoreWithin(machine)?.FollowLocks((key, value) =>
-            deadlines.Note(key, default, LockRecord.ParseHeader(value, out _), TimeSpan.Zero, clock.MonotonicClock));
+            deadlines.Track(key, default, LockRecord.ParseHeader(value, out _), TimeSpan.Zero, clock.MonotonicClock));
         return machine;
     }
 
@@ -147,7 +147,7 @@ internal sealed class StoreMonitor
     {
         Volatile.Write(ref _oldVersionBytes, notification.OldVersionBytes);
         Volatile.Write(ref _maxContentBytes, notification.MaxContentBytes);
-        Raise(notification.Level);
+        RaiseLevel(notification.Level);
         if (notification.IsTrimming == _isTrimming)
         {
             return;

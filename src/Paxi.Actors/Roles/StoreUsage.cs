@@ -72,7 +72,7 @@ internal sealed class StoreUsage
     }
 
     /// <summary>Called when roles start. They reuse the previous epoch's store, or recreate all stores.</summary>
-    internal void RolesStart()
+    internal void OnRolesStarting()
     {
         lock (_lock)
         {

@@ -28,7 +28,7 @@ internal sealed class CommandRunner(IStateMachine machine, int maxOutstanding, M
     /// <exception cref="OutdatedMachineException">The command is newer than this replica.</exception>
     public bool IsRead(ReadOnlySpan<byte> body)
     {
-        guard?.MeetInLog(body);
+        guard?.CheckLoggedVersion(body);
         return machine.IsReadOnly(body);
     }
 
@@ -97,7 +97,7 @@ internal sealed class CommandRunner(IStateMachine machine, int maxOutstanding, M
             while (reader.NextCommand())
             {
                 var body = reader.Body.Span;
-                guard?.Meet(body);
+                guard?.CheckVersion(body);
                 if (!body.IsEmpty && machine.IsReadOnly(body))
                 {
                     Read(reader.Sequence, body, results);

@@ -124,17 +124,17 @@ internal sealed class ObjectSessions(int maxSessions)
     public static ObjectSessions Read(ref WireReader reader, int maxSessions)
     {
         var sessions = new ObjectSessions(maxSessions) { Floor = reader.VarUInt() };
-        var least = sessions.Floor;
+        var min = sessions.Floor;
         for (var left = reader.Count(SessionCodec.MinSessionBytes); left > 0; left--)
         {
             var id = reader.UInt64();
-            if (id < least || id == ulong.MaxValue)
+            if (id < min || id == ulong.MaxValue)
             {
                 throw new WireFormatException(string.Create(CultureInfo.InvariantCulture,
-                    $"session {id} of an object where at least {least} was expected"));
+                    $"session {id} of an object where at least {min} was expected"));
             }
 
-            least = id + 1;
+            min = id + 1;
             var session = new Session(id, 0);
             SessionCodec.ReadInto(session, id, ref reader);
             sessions._sessions.Add(session);

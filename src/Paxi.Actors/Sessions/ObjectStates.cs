@@ -119,7 +119,7 @@ public abstract class ObjectStates
     public void ReportDecided(ObjectKey key, byte[]? state, ReplicaId owner, TimeSpan now)
     {
         var (record, lockRecord) = Decided is null ? default : (RecordOf(key, state), LockOf(key, state));
-        if (record.Facts.Mod > 0 || lockRecord is not null)
+        if (record.Metadata.Mod > 0 || lockRecord is not null)
         {
             Decided!(key, record, lockRecord, owner, now);
         }

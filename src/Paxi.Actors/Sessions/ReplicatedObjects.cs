@@ -283,7 +283,7 @@ public sealed class ReplicatedObjects : ObjectStates
         var sessions = _objects.GetValueOrDefault(key);
         return ((sessions as ObjectSessions)?.Floor ?? PackedSessions.Find(PackedOf(key), 0).Floor) > 0 ? null
             : BytesOf(key, sessions) - ResultBytes(key) + (versions.IsAbsent ? 0 : key.Length + versions.Size)
-                + (_store.RecordOf(key).Facts.Mod > 0 ? KeyRevisions.RecordBytes + key.Length : 0);
+                + (_store.RecordOf(key).Metadata.Mod > 0 ? KeyRevisions.RecordBytes + key.Length : 0);
     }
 
     public override void LimitErasedFences(KeyGeneration generation, ITimeProvider clock)
@@ -301,9 +301,10 @@ public sealed class ReplicatedObjects : ObjectStates
         }
 
         // To a watch, the erasure of a released lock is a delete with the next revision.
-        var facts = RecordOf(key, state: null).Facts;
+        var metadata = RecordOf(key, state: null).Metadata;
         return new ObjectRemains(
-            facts.Mod + (facts.Version > 0 ? 1 : 0), LockOf(key, state: null)?.Fence ?? 0, sessions.HighestNumbers());
+            metadata.Mod + (metadata.Version > 0 ? 1 : 0), LockOf(key, state: null)?.Fence ?? 0,
+            sessions.HighestNumbers());
     }
 
     public override void Erase(ObjectKey key)

@@ -46,7 +46,7 @@ public class ReplicatedState
     private readonly MachineGuard? _guard;
     private readonly CommandRunner _runner;
     private SessionTable _sessions;
-    private int _frozen;
+    private int _captures;
 
     /// <param name="machine">An empty state machine.</param>
     /// <param name="limits">The same on every replica.</param>
@@ -71,13 +71,13 @@ public class ReplicatedState
     internal MachineMonitor? MachineMonitor => _guard?.MachineMonitor;
 
     /// <summary>Whether a snapshot is being read in parts.</summary>
-    internal bool IsFrozen => _frozen > 0;
+    internal bool IsCaptured => _captures > 0;
 
     /// <summary>Bytes of the state machine's snapshot when it was last hashed, or written or read as a whole.</summary>
     internal long KnownBytes { get; set; }
 
     /// <summary>
-    /// A reader that may have frozen the state machine. It is disposed of before this class freezes or replaces the
+    /// A reader that may have captured the state machine. It is disposed of before this class captures or replaces the
     /// state.
     /// </summary>
     internal IDisposable? Yielding { get; set; }
@@ -209,7 +209,7 @@ public class ReplicatedState
     }
 
     /// <summary>
-    /// Freezes the current state for reading. The concatenated parts equal what <see cref="Snapshot"/> would return
+    /// Captures the current state for reading. The concatenated parts equal what <see cref="Snapshot"/> would return
     /// now, whatever is executed meanwhile. Each part except the last has the requested size, unless the state machine
     /// writes less. Only one snapshot may be open at a time. If a subclass overrides <see cref="Snapshot"/>, that
     /// method provides the whole snapshot.
@@ -226,12 +226,12 @@ public class ReplicatedState
         }
 
         Yielding?.Dispose();
-        var sessions = _sessions.Freeze();
+        var sessions = _sessions.Capture();
         try
         {
-            var parts = Machine is IPartedStateMachine parted ? parted.BeginSnapshot() : Whole();
-            _frozen++;
-            return new StateParts(Header, sessions, parts, () => _frozen--);
+            var parts = Machine is IPartedStateMachine parted ? parted.BeginSnapshot() : SinglePart();
+            _captures++;
+            return new StateParts(Header, sessions, parts, () => _captures--);
         }
         catch
         {
@@ -256,13 +256,13 @@ public class ReplicatedState
     {
         var target = Machine is IPartedStateMachine parted
             ? parted.BeginRestore()
-            : new BufferedSnapshotTarget(Name, ReadWhole);
+            : new BufferedSnapshotTarget(Name, ReadSnapshot);
         return new StateTarget(
             _limits, target, version => MachineMonitor?.Require("a snapshot", version), () => Yielding?.Dispose(),
             Restored);
     }
 
-    private void ReadWhole(ReadOnlyMemory<byte> snapshot)
+    private void ReadSnapshot(ReadOnlyMemory<byte> snapshot)
     {
         Machine.ReadSnapshot(snapshot);
         KnownBytes = snapshot.Length;
@@ -275,7 +275,7 @@ public class ReplicatedState
         _guard?.AfterChange();
     }
 
-    private BufferedSnapshotParts Whole()
+    private BufferedSnapshotParts SinglePart()
     {
         var writer = new SegmentWriter(Name, MaxWholeSnapshotBytes);
         Machine.WriteSnapshot(writer);

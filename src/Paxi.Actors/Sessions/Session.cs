@@ -11,8 +11,8 @@ namespace Paxi.Actors.StateMachines;
 internal sealed class Session
 {
     /// <summary>Buffers above these sizes are released as soon as they are empty.</summary>
-    private const int KeptBytes = 4096;
-    private const int KeptEntries = 256;
+    private const int MaxRetainedBytes = 4096;
+    private const int MaxRetainedEntries = 256;
 
     private Entry[] _entries = [];
     private int _first;
@@ -57,10 +57,10 @@ internal sealed class Session
     }
 
     /// <summary>
-    /// Its index when <see cref="FrozenSessions"/> last froze the table. The entry there must be checked, because the
-    /// session may be newer.
+    /// Its index when <see cref="CapturedSessions"/> last captured the table. The entry there must be checked, because
+    /// the session may be newer.
     /// </summary>
-    public int FrozenAt { get; set; }
+    public int CapturedIndex { get; set; }
 
     /// <summary>
     /// Discards all entries below the number. A number that is not higher than before comes from a late message and is
@@ -189,8 +189,8 @@ internal sealed class Session
     private void Trim()
     {
         (_first, _used) = (0, 0);
-        _bytes = _bytes.Length > KeptBytes ? [] : _bytes;
-        _entries = _entries.Length > KeptEntries ? [] : _entries;
+        _bytes = _bytes.Length > MaxRetainedBytes ? [] : _bytes;
+        _entries = _entries.Length > MaxRetainedEntries ? [] : _entries;
     }
 
     /// <summary>Makes room for one more entry and its bytes, by compacting first and then growing the arrays.</summary>

@@ -33,7 +33,7 @@ internal sealed class SessionTable(SessionLimits limits)
     private readonly LinkedList<Session> _byUse = new();
     private readonly LinkedList<Session> _holding = new();
     private long _heldBytes;
-    private FrozenSessions? _frozen;
+    private CapturedSessions? _captured;
 
     /// <summary>The smallest id that may be opened.</summary>
     public ulong Floor { get; private set; }
@@ -55,7 +55,7 @@ internal sealed class SessionTable(SessionLimits limits)
         Touch(session);
         if (lowest > session.Lowest)
         {
-            _frozen?.Save(session);
+            _captured?.Save(session);
             var before = session.HeldBytes;
             session.AdvanceTo(lowest);
             Account(session, before);
@@ -88,7 +88,7 @@ internal sealed class SessionTable(SessionLimits limits)
             throw new InvariantException("only an open session executes commands", $"session {session.Id} is closed");
         }
 
-        _frozen?.Save(session);
+        _captured?.Save(session);
         var before = session.HeldBytes;
         session.Add(sequence, status, result);
         while (session.HeldBytes > limits.MaxSessionResultBytes)
@@ -100,7 +100,7 @@ internal sealed class SessionTable(SessionLimits limits)
         while (_heldBytes > limits.MaxResultBytes)
         {
             var oldest = _holding.First!.Value;
-            _frozen?.Save(oldest);
+            _captured?.Save(oldest);
             before = oldest.HeldBytes;
             oldest.DropOldest();
             Account(oldest, before);
@@ -122,8 +122,8 @@ internal sealed class SessionTable(SessionLimits limits)
     /// Opens a point-in-time view of the table. Its concatenated parts equal what <see cref="Write"/> would write now.
     /// </summary>
     /// <exception cref="InvalidOperationException">The previous view has not been disposed of.</exception>
-    public FrozenSessions Freeze() => _frozen = _frozen is null
-        ? new FrozenSessions(_byUse, Floor, () => _frozen = null)
+    public CapturedSessions Capture() => _captured = _captured is null
+        ? new CapturedSessions(_byUse, Floor, () => _captured = null)
         : throw new InvalidOperationException(
             "only one snapshot can be open at a time; dispose of the previous one first");
 

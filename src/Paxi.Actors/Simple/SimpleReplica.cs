@@ -82,7 +82,7 @@ public abstract class SimpleReplica : RoleActor
     /// <exception cref="ArgumentException">The replica has no handler for the message.</exception>
     protected void Send(ReplicaId to, Message message)
     {
-        var sent = Stamp(message);
+        var sent = WithSender(message);
         Outbox.WhenDurable(() => Kernel.Links.Send(to, sent), sent.SizeHint);
     }
 
@@ -90,7 +90,7 @@ public abstract class SimpleReplica : RoleActor
     /// <exception cref="ArgumentException">The replica has no handler for the message.</exception>
     protected void Broadcast(Message message)
     {
-        var sent = Stamp(message);
+        var sent = WithSender(message);
         Outbox.WhenDurable(
             () =>
             {
@@ -105,7 +105,7 @@ public abstract class SimpleReplica : RoleActor
     /// replica crashes and loses its latest writes. It may overtake messages from <see cref="Send"/>.
     /// </summary>
     /// <exception cref="ArgumentException">The replica has no handler for the message.</exception>
-    protected void SendNow(ReplicaId to, Message message) => Kernel.Links.Send(to, Stamp(message));
+    protected void SendNow(ReplicaId to, Message message) => Kernel.Links.Send(to, WithSender(message));
 
     /// <summary>
     /// Runs the action once after the delay. Passing the same method again restarts its timer. A lambda that captures
@@ -234,7 +234,7 @@ public abstract class SimpleReplica : RoleActor
 
     private bool IsMember(ReplicaId replica) => Kernel.Quorums.IndexOf(replica) >= 0;
 
-    private IWireMessage Stamp(Message message)
+    private IWireMessage WithSender(Message message)
     {
         ArgumentNullException.ThrowIfNull(message);
         var name = message.GetType().Name;

@@ -18,7 +18,7 @@ internal sealed class ClientSampler(ITimeProvider time)
     private static readonly TimeSpan s_gap = TimeSpan.FromMilliseconds(10);
 
     /// <summary>How long to wait for the next query, or for a reply whose client may have gone elsewhere.</summary>
-    private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(10);
 
     private readonly TimeSpan _since = time.HighResMonotonicClock;
     private readonly List<(ulong Session, long Sequence, TimeSpan Since)> _open = [];
@@ -33,7 +33,7 @@ internal sealed class ClientSampler(ITimeProvider time)
     public ClientTraffic Report()
     {
         _askedAt = time.HighResMonotonicClock;
-        _open.RemoveAll(open => _askedAt - open.Since > s_patience);
+        _open.RemoveAll(open => _askedAt - open.Since > s_timeout);
         return new ClientTraffic(_since, _answered, _refused, _timed, [.. _latencies]) { Failed = _failed };
     }
 
@@ -55,7 +55,7 @@ internal sealed class ClientSampler(ITimeProvider time)
             _open.Add((reader.Session, reader.Sequence, now));
         }
 
-        return now - _askedAt <= s_patience;
+        return now - _askedAt <= s_timeout;
     }
 
     /// <summary>Records a reply that is being sent to a client.</summary>

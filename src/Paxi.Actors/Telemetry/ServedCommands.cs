@@ -14,7 +14,7 @@ internal sealed class ServedCommands(ReplicaId self)
     private const int MaxCommands = 1 << 16;
 
     /// <summary>A later arrival drops commands older than this, whose clients have gone elsewhere.</summary>
-    private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(30);
 
     private readonly string _self = self.ToString();
     private readonly Dictionary<ulong, Dictionary<long, Served>> _sessions = [];
@@ -208,7 +208,7 @@ internal sealed class ServedCommands(ReplicaId self)
 
     private void Sweep()
     {
-        if (Stopwatch.GetElapsedTime(_sweptAt) >= s_patience)
+        if (Stopwatch.GetElapsedTime(_sweptAt) >= s_timeout)
         {
             EndBefore(_sweptAt, "unanswered");
             _sweptAt = Stopwatch.GetTimestamp();

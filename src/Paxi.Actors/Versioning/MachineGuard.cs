@@ -33,13 +33,13 @@ internal sealed class MachineGuard(IPartedStateMachine? bounded, MachineMonitor?
 
     /// <summary>Checks the version of a command before the state machine sees it.</summary>
     /// <exception cref="OutdatedMachineException">The command needs a newer state machine.</exception>
-    public void Meet(ReadOnlySpan<byte> body) => monitor?.Require("a read", VersionStamp.VersionOf(body));
+    public void CheckVersion(ReadOnlySpan<byte> body) => monitor?.Require("a read", VersionStamp.VersionOf(body));
 
     /// <summary>
-    /// Like <see cref="Meet"/>, and also marks the version as in use. This applies to reads too, because an older
-    /// replica stops at such a command in its log.
+    /// Like <see cref="CheckVersion"/>, and also marks the version as in use. This applies to reads too, because an
+    /// older replica stops at such a command in its log.
     /// </summary>
-    public void MeetInLog(ReadOnlySpan<byte> body)
+    public void CheckLoggedVersion(ReadOnlySpan<byte> body)
     {
         if (monitor is not null && VersionStamp.VersionOf(body) is var version && version > monitor.InUse)
         {

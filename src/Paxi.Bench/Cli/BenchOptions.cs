@@ -37,16 +37,16 @@ internal static class BenchOptions
         return option;
     }
 
-    public static Option<long> Whole(string name, string help, long preset, long least, long most) =>
-        Number(name, help, preset, $"an integer from {least} to {most}", (string text, out long value) =>
-            long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out value) && value >= least && value <= most);
+    public static Option<long> Integer(string name, string help, long preset, long min, long max) =>
+        Number(name, help, preset, $"an integer from {min} to {max}", (string text, out long value) =>
+            long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out value) && value >= min && value <= max);
 
-    public static Option<double> Real(string name, string help, double preset, double least, double most, bool showsPreset = true) =>
-        Number(name, help, preset, $"a number from {least} to {most}", (string text, out double value) =>
-            double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out value) && value >= least && value <= most, showsPreset);
+    public static Option<double> Real(string name, string help, double preset, double min, double max, bool showsPreset = true) =>
+        Number(name, help, preset, $"a number from {min} to {max}", (string text, out double value) =>
+            double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out value) && value >= min && value <= max, showsPreset);
 
     /// <summary>Creates an option that takes an integer or a range such as <c>10..1000</c>.</summary>
-    public static Option<(int Least, int Most)> Range(string name, string help, int preset, int least, int most) => new(name)
+    public static Option<(int Least, int Most)> Range(string name, string help, int preset, int min, int max) => new(name)
     {
         Description = $"{help} (default: {preset})",
         HelpName = "N|A..B",
@@ -58,13 +58,13 @@ internal static class BenchOptions
             if (ends.Length <= 2
                 && int.TryParse(ends[0], NumberStyles.None, CultureInfo.InvariantCulture, out var first)
                 && int.TryParse(ends[^1], NumberStyles.None, CultureInfo.InvariantCulture, out var last)
-                && least <= first && first <= last && last <= most)
+                && min <= first && first <= last && last <= max)
             {
                 return (first, last);
             }
 
             result.AddError(
-                $"{name} is '{text}'; expected an integer from {least} to {most}, or a range such as 10..1000");
+                $"{name} is '{text}'; expected an integer from {min} to {max}, or a range such as 10..1000");
             return default;
         },
     };

@@ -23,7 +23,7 @@ internal static class CompareCommand
             Description = $"two or more candidates; each is {Candidate.Forms}",
             Arity = ArgumentArity.OneOrMore,
         };
-        var turns = BenchOptions.Whole("--turns", "the number of runs of each candidate", 3, 1, 1000);
+        var turns = BenchOptions.Integer("--turns", "the number of runs of each candidate", 3, 1, 1000);
         var command = new Command("compare", "Run the 'local' benchmark for several candidates in turn, "
             + "and report medians and ratios to the first") { names, turns };
         local.AddTo(command, hasAlgorithm: false);
@@ -98,7 +98,7 @@ internal static class CompareCommand
             ])),
         ],
         Arguments = arguments,
-        Host = HostFacts.Gather(),
+        Host = HostInfo.Gather(),
     };
 
     /// <summary>Formats one CSV row for each run.</summary>

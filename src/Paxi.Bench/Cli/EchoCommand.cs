@@ -16,7 +16,7 @@ internal static class EchoCommand
     private const string BareRemoting =
         "akka.remote { default-remote-dispatcher.type = Dispatcher, dot-netty.tcp.transport-class = \"Akka.Remote.Transport.DotNetty.TcpTransport, Akka.Remote\" }";
 
-    private static readonly TimeSpan StartPatience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
 
     public static Command Create()
     {
@@ -59,7 +59,7 @@ internal static class EchoCommand
                 ready.TrySetResult();
             }
         });
-        var first = await Task.WhenAny(ready.Task, server.Exited, Task.Delay(StartPatience, cancellation));
+        var first = await Task.WhenAny(ready.Task, server.Exited, Task.Delay(StartTimeout, cancellation));
         cancellation.ThrowIfCancellationRequested();
         if (first != ready.Task)
         {
@@ -71,6 +71,6 @@ internal static class EchoCommand
         var record = new RunRecord(
             $"echo: one message each way between two processes, {plan.Clients} clients", CommandWords.Of(parsed), await File.ReadAllTextAsync(config, cancellation), folder);
         return await Reporting.MeasureAsync(
-            target, new Workload(new WorkloadSettings(), seed: 1), plan, record, Lives.OfAsync("process", [server]), output.Json(parsed), cancellation);
+            target, new Workload(new WorkloadSettings(), seed: 1), plan, record, ProcessMonitor.FirstExitAsync("process", [server]), output.Json(parsed), cancellation);
     }
 }

@@ -24,8 +24,8 @@ internal static class EmbeddedCommand
     private const string RamDisk = "/dev/shm";
     private const int Members = 3;
 
-    private static readonly TimeSpan LeaderPatience = TimeSpan.FromSeconds(60);
-    private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ProgressPause = TimeSpan.FromMilliseconds(200);
 
     public static Command Create()
@@ -35,7 +35,7 @@ internal static class EmbeddedCommand
         var set = BenchOptions.Text(
             "--set", "HOCON", "settings for the replicas and the client, for example 'paxi.batch.pipeline = 16'");
         var data = BenchOptions.Text("--data", "DIR", $"the directory for DotNext's log (default: {RamDisk})");
-        var turns = BenchOptions.Whole(
+        var turns = BenchOptions.Integer(
             "--turns", "run both systems alternately this many times, and compare them; 0 runs one system", 0, 0, 100);
         var output = new OutputOptions();
         var command = new Command("embedded",
@@ -128,7 +128,7 @@ internal static class EmbeddedCommand
             {
                 var own = index;
                 var id = settings.Ids[own].ToString();
-                nodes.Add(ChildProcess.StartDotnet(id, "paxi-bench.dll", [NodeName, "--config", config, "--id", id, .. WithoutPlaces(arguments), "--data", directory, "--out", folder.Path], line =>
+                nodes.Add(ChildProcess.StartDotnet(id, "paxi-bench.dll", [NodeName, "--config", config, "--id", id, .. WithoutParentOptions(arguments), "--data", directory, "--out", folder.Path], line =>
                 {
                     if (line == LeadsLine)
                     {
@@ -141,7 +141,7 @@ internal static class EmbeddedCommand
                 }));
             }
 
-            var first = await Task.WhenAny([leader.Task, Task.Delay(LeaderPatience, cancellation), .. nodes.Select(static node => node.Exited)]);
+            var first = await Task.WhenAny([leader.Task, Task.Delay(LeaderTimeout, cancellation), .. nodes.Select(static node => node.Exited)]);
             cancellation.ThrowIfCancellationRequested();
             if (first != leader.Task)
             {
@@ -151,7 +151,7 @@ internal static class EmbeddedCommand
 
             var loaded = nodes[await leader.Task];
             ChildProcess[] others = [.. nodes.Where(node => node != loaded)];
-            await loaded.SayAsync($"{LoadLine} {string.Join(' ', others.Select(static node => $"{node.Name}={node.Id}"))}");
+            await loaded.WriteLineAsync($"{LoadLine} {string.Join(' ', others.Select(static node => $"{node.Name}={node.Id}"))}");
             await WaitAsync(loaded, others, plan, folder, cancellation);
             lines.ForEach(line => (json is not null && line.StartsWith('{') ? json : Console.Out).WriteLine(line));
             foreach (var line in loaded.ExitCode == ExitStatus.Good ? [] : loaded.LastLines.Except(lines))
@@ -176,7 +176,7 @@ internal static class EmbeddedCommand
         var started = Stopwatch.GetTimestamp();
         try
         {
-            await RunProgress.ShowAsync(1, plan.WarmUp + plan.Time, progress => Lives.WhileAsync(Lives.OfAsync("replica", others), async stop =>
+            await RunProgress.ShowAsync(1, plan.WarmUp + plan.Time, progress => ProcessMonitor.RunWhileAliveAsync(ProcessMonitor.FirstExitAsync("replica", others), async stop =>
             {
                 progress.Begin("embedded");
                 while (!loaded.HasExited)
@@ -192,13 +192,13 @@ internal static class EmbeddedCommand
         }
         catch (BenchException death)
         {
-            await loaded.StopAsync(StopPatience);
+            await loaded.StopAsync(StopTimeout);
             folder.WriteText(RunFolder.InvalidName, death.Message + "\n");
             throw new BenchException($"{death.Message}\n  the partial results are in {folder.Path}", death);
         }
         catch (OperationCanceledException end)
         {
-            await loaded.StopAsync(StopPatience);
+            await loaded.StopAsync(StopTimeout);
             throw new InterruptedException($"interrupted; the partial results are in {folder.Path}", end);
         }
     }
@@ -210,7 +210,7 @@ internal static class EmbeddedCommand
     private static async Task<int> ServeAsync(
         IEmbeddedNode node, ParseResult parsed, LoadOptions load, string config, string name, OutputOptions output, CancellationToken cancellation)
     {
-        _ = SayLeadsAsync(node);
+        _ = ReportLeadershipAsync(node);
         while (await Console.In.ReadLineAsync(cancellation) is { } line)
         {
             var words = line.Split(' ');
@@ -237,7 +237,7 @@ internal static class EmbeddedCommand
         return ExitStatus.Good;
     }
 
-    private static async Task SayLeadsAsync(IEmbeddedNode node)
+    private static async Task ReportLeadershipAsync(IEmbeddedNode node)
     {
         await node.Leads;
         await Console.Out.WriteLineAsync(LeadsLine);
@@ -245,7 +245,7 @@ internal static class EmbeddedCommand
     }
 
     /// <summary>Removes the options that the parent handles or sets for each child process.</summary>
-    private static List<string> WithoutPlaces(string[] arguments)
+    private static List<string> WithoutParentOptions(string[] arguments)
     {
         var kept = new List<string>();
         for (var index = 0; index < arguments.Length; index++)

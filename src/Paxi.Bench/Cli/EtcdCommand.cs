@@ -13,8 +13,8 @@ internal static class EtcdCommand
         var load = new LoadOptions();
         var program = BenchOptions.Text(
             "--program", "FILE", "the etcd executable, which Debian has in the package etcd-server (default: etcd)");
-        var members = BenchOptions.Whole("--members", "the number of etcd members", 3, 1, 9);
-        var connections = BenchOptions.Whole(
+        var members = BenchOptions.Integer("--members", "the number of etcd members", 3, 1, 9);
+        var connections = BenchOptions.Integer(
             "--connections", "the number of connections that the clients share", 8, 1, 1024);
         var data = BenchOptions.Text("--data", "DIR",
             "the parent directory for the members' temporary data (default: the system's temporary directory)");

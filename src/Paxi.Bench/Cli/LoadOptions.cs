@@ -135,7 +135,7 @@ internal sealed class LoadOptions
     private void AddPlan(int clients)
     {
         Add("Concurrency",
-            BenchOptions.Whole("--clients", "the number of clients, each with one operation in flight; with --rate, "
+            BenchOptions.Integer("--clients", "the number of clients, each with one operation in flight; with --rate, "
             + "the maximum number of operations in flight; workload field: Concurrency", clients, 1, MaxClients),
             static (spec, value) => spec with { Clients = (int)value });
         Add("T", BenchOptions.Real("--seconds", "the duration of the measurement; workload field: T", 10, 0.1, 1e6),
@@ -146,7 +146,7 @@ internal sealed class LoadOptions
         Add("Throttle", BenchOptions.Real("--rate", "run an open loop with this many operations per second, as Poisson "
             + "arrivals; workload field: Throttle (default: a closed loop)", 0, 0.001, MaxRate, showsPreset: false),
             static (spec, value) => spec with { Rate = value });
-        Add("N", BenchOptions.Whole(
+        Add("N", BenchOptions.Integer(
             "--N", "stop after at least this many operations; with 0, stop after --seconds", 0, 0, long.MaxValue),
             static (spec, value) => spec with { Operations = value });
         Add(Check, BenchOptions.Flag(
@@ -156,22 +156,22 @@ internal sealed class LoadOptions
 
     private void AddDistribution()
     {
-        AddKeys("K", BenchOptions.Whole("--K", "the number of keys", 1000, 1, WorkloadSettings.MaxKeys),
+        AddKeys("K", BenchOptions.Integer("--K", "the number of keys", 1000, 1, WorkloadSettings.MaxKeys),
             static (keys, value) => keys with { K = (int)value });
         AddKeys("W", BenchOptions.Real("--W", "the fraction of operations that are writes", 0.5, 0, 1),
             static (keys, value) => keys with { W = value });
         AddKeys("Distribution", BenchOptions.Choice("--Distribution", "the key distribution (default: uniform)",
             [.. KeyDistribution.Names, KeyDistribution.PaxiZipf]),
             static (keys, value) => keys with { Distribution = value ?? keys.Distribution });
-        AddKeys("Conflicts", BenchOptions.Whole(
+        AddKeys("Conflicts", BenchOptions.Integer(
             "--Conflicts", "conflict: the percentage of operations that use the hot key", 100, 0, 100),
             static (keys, value) => keys with { Conflicts = (int)value });
-        AddKeys("Min", BenchOptions.Whole("--Min", "the first key", 0, 0, int.MaxValue), static (keys, value) => keys with { Min = (int)value });
+        AddKeys("Min", BenchOptions.Integer("--Min", "the first key", 0, 0, int.MaxValue), static (keys, value) => keys with { Min = (int)value });
         AddKeys("Mu", BenchOptions.Real("--Mu", "normal: the mean", 0, -1e9, 1e9), static (keys, value) => keys with { Mu = value });
         AddKeys("Sigma", BenchOptions.Real("--Sigma", "normal: the standard deviation", 60, 1e-9, 1e9), static (keys, value) => keys with { Sigma = value });
         AddKeys("Move", BenchOptions.Flag("--Move", "normal: move the mean during the run"),
             static (keys, value) => keys with { Move = value });
-        AddKeys("Speed", BenchOptions.Whole(
+        AddKeys("Speed", BenchOptions.Integer(
             "--Speed", "normal: the milliseconds that the mean takes to move by one key", 500, 1, int.MaxValue),
             static (keys, value) => keys with { Speed = (int)value });
         AddKeys("Zipfian_s",
@@ -197,7 +197,7 @@ internal sealed class LoadOptions
         AddKeys("Transactions",
             BenchOptions.Real("--transactions", "the fraction of operations that are transactions", 0, 0, 1),
             static (keys, value) => keys with { Transactions = value });
-        AddKeys("TransactionKeys", BenchOptions.Whole(
+        AddKeys("TransactionKeys", BenchOptions.Integer(
             "--transaction-keys", "the number of keys in each transaction", 2, 1, WorkloadSettings.MaxKeysAtOnce),
             static (keys, value) => keys with { TransactionKeys = (int)value });
         AddKeys("ReadModifyWrite", BenchOptions.Real(
@@ -205,12 +205,12 @@ internal sealed class LoadOptions
             static (keys, value) => keys with { ReadModifyWrite = value });
         AddKeys("Inserts", BenchOptions.Flag("--inserts", "write to new keys only"),
             static (keys, value) => keys with { Inserts = value });
-        AddKeys("ScanKeys", BenchOptions.Whole("--scan-keys", "make each read "
+        AddKeys("ScanKeys", BenchOptions.Integer("--scan-keys", "make each read "
             + "a transaction that reads up to this many consecutive keys", 0, 0, WorkloadSettings.MaxKeysAtOnce),
             static (keys, value) => keys with { ScanKeys = (int)value });
         AddKeys("Preload", BenchOptions.Flag("--preload", "write every key once before the warm-up, from its zone if it has one"),
             static (keys, value) => keys with { Preload = value });
-        Add("Seed", BenchOptions.Whole("--seed", "the random seed of the workload", 1, 0, long.MaxValue),
+        Add("Seed", BenchOptions.Integer("--seed", "the random seed of the workload", 1, 0, long.MaxValue),
             static (spec, value) => spec with { Seed = value });
     }
 

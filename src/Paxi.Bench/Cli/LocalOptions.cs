@@ -13,7 +13,7 @@ internal sealed class AccessOptions
 
     private readonly Option<string?> _transport = BenchOptions.Choice(
         "--transport", "whether to use the actor client or REST (default: actor)", "actor", Http);
-    private readonly Option<long> _actors = BenchOptions.Whole("--client-actors",
+    private readonly Option<long> _actors = BenchOptions.Integer("--client-actors",
         "the number of client actors that the clients share; per zone with --spread zones", 1, 1, 64);
     private readonly Option<string?> _spread = BenchOptions.Choice("--spread",
         "whether each client belongs to a zone and sends to that zone's replicas (default: zones)", "zones", NoSpread);
@@ -53,8 +53,8 @@ internal sealed class LocalOptions
     private readonly ProtocolSelection _protocol = new(BenchOptions.Choice(
         "--algorithm", "the protocol (default: paxos)",
         [.. ProtocolList.All.Select(static protocol => protocol.Name)]));
-    private readonly Option<long> _zones = BenchOptions.Whole("--zones", "the number of zones", 1, 1, MaxZones);
-    private readonly Option<long> _nodes = BenchOptions.Whole(
+    private readonly Option<long> _zones = BenchOptions.Integer("--zones", "the number of zones", 1, 1, MaxZones);
+    private readonly Option<long> _nodes = BenchOptions.Integer(
         "--nodes", "the number of replicas in each zone", 3, 1, MaxNodes);
     private readonly Option<string?> _journal;
     private readonly Option<string?> _data = BenchOptions.Text(

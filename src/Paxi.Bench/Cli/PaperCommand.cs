@@ -19,7 +19,7 @@ internal static class PaperCommand
         string[] names = [.. PaperSections.All.Select(static section => section.Name)];
         var quick = BenchOptions.Flag("--quick", "use shorter runs and fewer clients");
         var only = BenchOptions.Choice("--only", "run only this section (default: all)", names);
-        var seed = BenchOptions.Whole("--seed", "the random seed", 1, 0, long.MaxValue);
+        var seed = BenchOptions.Integer("--seed", "the random seed", 1, 0, long.MaxValue);
         var output = new OutputOptions();
         const string Description = "Compare simulations with published numbers, models and expected orderings";
         var command = new Command("paper", Description) { quick, only, seed };

@@ -12,9 +12,9 @@ internal sealed class RegionWorkloadOptions
     private readonly Option<string?> _workload = BenchOptions.Choice("--workload",
         "a few busy keys, or many skewed keys that the leader's region writes first (default: busy)",
         "busy", Realistic);
-    private readonly Option<long> _keys = BenchOptions.Whole(
+    private readonly Option<long> _keys = BenchOptions.Integer(
         "--total-keys", "realistic: the number of keys of all regions together", 100_000, 100, 10_000_000);
-    private readonly Option<long> _periods = BenchOptions.Whole(
+    private readonly Option<long> _periods = BenchOptions.Integer(
         "--periods", "realistic: report latencies for this many parts of --settle and --seconds", 5, 1, 20);
 
     public void AddTo(Command command)

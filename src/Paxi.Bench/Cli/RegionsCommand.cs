@@ -28,16 +28,16 @@ internal static class RegionsCommand
             "--localities", "P,P", "the percentages of operations that use the region's own keys (default: 95)");
         var leader = BenchOptions.Text(
             "--leader", "R", "the region of the leaders of etcd and paxos (default: the one nearest to the others)");
-        var nodes = BenchOptions.Whole("--nodes", "the number of wpaxos replicas in each region", 3, 1, 5);
-        var clients = BenchOptions.Whole("--clients", "the number of clients in each region", 10, 1, 1000);
+        var nodes = BenchOptions.Integer("--nodes", "the number of wpaxos replicas in each region", 3, 1, 5);
+        var clients = BenchOptions.Integer("--clients", "the number of clients in each region", 10, 1, 1000);
         var rate = BenchOptions.Real("--rate", "writes, reads and locks per second in each region", 60, 1, 100_000);
-        var keys = BenchOptions.Whole("--K", "the number of keys, and of locks, in each region", 30, 1, 100_000);
+        var keys = BenchOptions.Integer("--K", "the number of keys, and of locks, in each region", 30, 1, 100_000);
         var workload = new RegionWorkloadOptions();
-        var valueBytes = BenchOptions.Whole("--value-bytes", "the size of each value, in bytes", 100, 1, 8192);
+        var valueBytes = BenchOptions.Integer("--value-bytes", "the size of each value, in bytes", 100, 1, 8192);
         var warmUp = BenchOptions.Real("--warm-up", "seconds of load on Paxi to warm up the JIT compiler", 60, 0, 3600);
         var settle = BenchOptions.Real("--settle", "seconds of load before each measurement", 10, 0, 3600);
         var seconds = BenchOptions.Real("--seconds", "the duration of each measurement", 30, 0.1, 3600);
-        var runs = BenchOptions.Whole("--runs", "run the comparison this many times, and report medians", 1, 1, 100);
+        var runs = BenchOptions.Integer("--runs", "run the comparison this many times, and report medians", 1, 1, 100);
         var paxi = new BuildOption();
         var program = BenchOptions.Text("--program", "FILE", "the etcd executable (default: etcd)");
         var data = BenchOptions.Text(

@@ -29,9 +29,9 @@ internal static class Reporting
         await RunProgress.ShowAsync(1, plan.WarmUp + plan.Time, async progress =>
         {
             progress.Begin(target.Algorithm);
-            await Unfinished.GuardAsync(
+            await PartialResults.GuardAsync(
                 record.Folder,
-                () => Lives.WhileAsync(death, async stop =>
+                () => ProcessMonitor.RunWhileAliveAsync(death, async stop =>
                 {
                     await run.RunAsync(progress.Tick, null, stop);
                     return true;

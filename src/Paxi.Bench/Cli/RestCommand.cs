@@ -16,15 +16,15 @@ namespace Paxi.Bench.Cli;
 internal static class RestCommand
 {
     private const string ServerName = "kestrel-server";
-    private static readonly TimeSpan StartPatience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
 
     public static Command Create()
     {
-        var connections = BenchOptions.Whole(
+        var connections = BenchOptions.Integer(
             "--connections", "the number of connections that wrk opens", 64, 1, 10_000);
         var seconds = BenchOptions.Real("--seconds", "the duration of each turn", 5, 1, 3600);
-        var turns = BenchOptions.Whole("--turns", "the number of turns for each server", 3, 1, 100);
-        var keys = BenchOptions.Whole("--K", "the number of keys", 1000, 1, WorkloadSettings.MaxKeys);
+        var turns = BenchOptions.Integer("--turns", "the number of turns for each server", 3, 1, 100);
+        var keys = BenchOptions.Integer("--K", "the number of keys", 1000, 1, WorkloadSettings.MaxKeys);
         var writes = BenchOptions.Real("--W", "the fraction of operations that are writes", 0.5, 0, 1);
         var journal = BenchOptions.Choice(
             "--journal", "where the journals are stored (default: memory)", "disk", "memory");
@@ -73,7 +73,7 @@ internal static class RestCommand
     /// <summary>Creates the hidden command that runs the plain Kestrel endpoint.</summary>
     public static Command CreateServer()
     {
-        var port = BenchOptions.Whole("--port", "the port to listen on", 0, 0, ushort.MaxValue);
+        var port = BenchOptions.Integer("--port", "the port to listen on", 0, 0, ushort.MaxValue);
         var command = new Command(ServerName, "Run the plain Kestrel endpoint of the 'rest' benchmark") { port };
         command.Hidden = true;
         command.SetAction((parsed, _) => BareKestrel.RunAsync((int)parsed.GetValue(port), Console.In, Console.Out));
@@ -116,7 +116,7 @@ internal static class RestCommand
             }
         });
         var server = new BareServer(process, new Uri($"http://127.0.0.1:{port}/"));
-        var first = await Task.WhenAny(ready.Task, process.Exited, Task.Delay(StartPatience, cancellation));
+        var first = await Task.WhenAny(ready.Task, process.Exited, Task.Delay(StartTimeout, cancellation));
         if (first == ready.Task)
         {
             return server;

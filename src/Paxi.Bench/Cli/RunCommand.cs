@@ -48,8 +48,8 @@ internal static class RunCommand
             var result = await RunProgress.ShowAsync(1, spec.Length, async progress =>
             {
                 progress.Begin(settings.Algorithm);
-                RunResult Leave(string? invalid) => run.Leave(folder, title, CommandWords.Of(parsed), ConfigurationText(settings), [], invalid);
-                await Unfinished.GuardAsync(folder, () => run.LoadAsync(progress, null, cancellation), () => run.Meter, invalid => Leave(invalid));
+                RunResult Leave(string? invalid) => run.Save(folder, title, CommandWords.Of(parsed), ConfigurationText(settings), [], invalid);
+                await PartialResults.GuardAsync(folder, () => run.LoadAsync(progress, null, cancellation), () => run.Meter, invalid => Leave(invalid));
                 return Leave(null);
             });
             return Reporting.Finish(result.Report, title, output.Json(parsed), folder);

@@ -76,7 +76,7 @@ internal static class SweepCommand
             IsOverLoad = axis.IsLoad,
             Models = axis.IsLoad ? Models(basis) : [],
             Arguments = arguments,
-            Host = HostFacts.Gather(),
+            Host = HostInfo.Gather(),
         };
 
     /// <summary>The latency curve that the Paxi paper's model predicts, if it covers the protocol.</summary>

@@ -11,7 +11,7 @@ namespace Paxi.Bench.Cli;
 /// <summary><c>versus-etcd</c>: compares Paxi and etcd with one gRPC client. Each part starts new clusters.</summary>
 internal static class VersusEtcdCommand
 {
-    private const int MostClients = 4096;
+    private const int MaxClients = 4096;
 
     private static readonly string[] DefaultParts = ["writes", "watches", "leases", "memory"];
     private static readonly string[] Parts = [.. DefaultParts, "stop", "large", "restart", "cold", "light"];
@@ -27,42 +27,42 @@ internal static class VersusEtcdCommand
             "--only", "PARTS", $"the parts to run, separated by commas; any of: {string.Join(", ", Parts)} "
                 + $"(default: {string.Join(',', DefaultParts)})");
         var without = BenchOptions.Choice("--without", "skip this system", Contender.Etcd, Contender.Paxi);
-        var connections = BenchOptions.Whole(
+        var connections = BenchOptions.Integer(
             "--connections", "the number of connections that the clients share", 8, 1, 1024);
-        var valueBytes = BenchOptions.Whole(
+        var valueBytes = BenchOptions.Integer(
             "--value-bytes", "the size of each value in bytes, except in large and restart", 100, sizeof(long), 8192);
         var warmUp = BenchOptions.Real("--warm-up",
             "writes, watches, stop, large, cold: seconds of load that warm up each system; "
                 + "in light, only the client is warmed up", 25, 0, 3600);
-        var turns = BenchOptions.Whole(
+        var turns = BenchOptions.Integer(
             "--turns", "the number of turns for each system, except in leases and memory", 5, 1, 100);
         var seconds = BenchOptions.Real("--seconds",
             "writes, watches: the duration of each turn; stop: seconds of load before each signal", 3, 0.1, 3600);
-        var keys = BenchOptions.Whole(
+        var keys = BenchOptions.Integer(
             "--K", "writes, watches, stop, large, cold, light: the number of keys", 1000, 1, 99_999_999);
         var clients = BenchOptions.Text("--clients", "N,N", "writes: the client counts to measure (default: 1,64,256)");
-        var watchers = BenchOptions.Whole(
+        var watchers = BenchOptions.Integer(
             "--watchers", "watches: the number of watchers, each with its own stream", 1000, 1, 8000);
-        var changes = BenchOptions.Whole(
+        var changes = BenchOptions.Integer(
             "--changes", "watches: changes per second; every watcher receives all of them", 100, 1, 2000);
-        var leases = BenchOptions.Whole(
+        var leases = BenchOptions.Integer(
             "--leases", "leases: the number of leases, each with one key", 100_000, 1, 10_000_000);
-        var ttl = BenchOptions.Whole(
+        var ttl = BenchOptions.Integer(
             "--lease-ttl", "leases: the TTL in seconds; each lease is renewed three times per TTL", 30, 2, 3600);
         var kept = BenchOptions.Real("--lease-seconds", "leases: how long to keep the leases alive", 600, 0.1, 86_400);
-        var stored = BenchOptions.Whole("--memory-keys", "memory: the number of keys", 1_000_000, 1, 99_999_999);
+        var stored = BenchOptions.Integer("--memory-keys", "memory: the number of keys", 1_000_000, 1, 99_999_999);
         var rest = BenchOptions.Real("--memory-rest", "memory: seconds between the last write and the measurement", 10, 0, 3600);
-        var stopClients = BenchOptions.Whole("--stop-clients", "stop: the number of clients", 4, 1, MostClients);
-        var largeWrites = BenchOptions.Whole("--large-writes",
+        var stopClients = BenchOptions.Integer("--stop-clients", "stop: the number of clients", 4, 1, MaxClients);
+        var largeWrites = BenchOptions.Integer("--large-writes",
             "large: the number of writes to each system, divided among the turns and one unmeasured turn",
             6000, LargePart.Clients, LargePart.MaxWrites);
-        var restartKeys = BenchOptions.Whole(
+        var restartKeys = BenchOptions.Integer(
             "--restart-keys", "restart: the number of keys", 1_000_000, 1, RestartPart.MaxKeys);
         var coldSeconds = BenchOptions.Real(
             "--cold-seconds", "cold: the duration of the cold and of the warm measurement", 4, 0.1, 3600);
-        var coldClients = BenchOptions.Whole(
-            "--cold-clients", "cold: the number of clients in both measurements", 64, 1, MostClients);
-        var lightRate = BenchOptions.Whole("--light-rate", "light: writes per second", 20, 1, 1000);
+        var coldClients = BenchOptions.Integer(
+            "--cold-clients", "cold: the number of clients in both measurements", 64, 1, MaxClients);
+        var lightRate = BenchOptions.Integer("--light-rate", "light: writes per second", 20, 1, 1000);
         var lightSeconds = BenchOptions.Real("--light-seconds", "light: the duration of the load", 60, 0.1, 3600);
         var idleSeconds = BenchOptions.Real(
             "--idle-seconds", "light: the duration of the idle measurement after the load", 20, 0.1, 3600);
@@ -131,10 +131,10 @@ internal static class VersusEtcdCommand
         : [.. text.Split(',').Distinct()];
 
     private static int[] Counts(string text) => Array.ConvertAll(text.Split(','), word =>
-        int.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out var count) && count is >= 1 and <= MostClients
+        int.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out var count) && count is >= 1 and <= MaxClients
             ? count
             : throw new UsageException(
-                $"--clients is '{text}'; expected integers from 1 to {MostClients}, separated by commas"));
+                $"--clients is '{text}'; expected integers from 1 to {MaxClients}, separated by commas"));
 
     private static async Task<int> RunAsync(VersusSpec spec, string[] parts, TextWriter? json, TextWriter output, CancellationToken cancellation)
     {
@@ -148,7 +148,7 @@ internal static class VersusEtcdCommand
             + $"{Environment.ProcessorCount} cores shared by all processes");
         var report = new Dictionary<string, object?>
         {
-            ["host"] = HostFacts.Gather().ToDictionary(),
+            ["host"] = HostInfo.Gather().ToDictionary(),
             ["servers"] = spec.Servers.ToDictionary(static one => one.Key, static one => one.Value.Label),
             ["etcd"] = version,
             ["client"] = EtcdConnection.Library,

@@ -98,7 +98,7 @@ internal static class WanCommand
     private static async Task<WanResult> RunAsync(WanSettings settings, Call call, CancellationToken cancellation)
     {
         WanResult? result = null;
-        await Unfinished.GuardAsync(
+        await PartialResults.GuardAsync(
             call.Folder, async () => result = await WanProgress.ShowAsync(Run), static () => null, static _ => { });
         call.Folder.Write(result!.Run, result.History);
         return result;

@@ -30,9 +30,9 @@ internal sealed class WanOptions
         + "composite (regions T C O V I), ppm (regions VA OR CA IR JP), or a HOCON or CSV file (default: composite)");
     private readonly Option<string?> _regions = BenchOptions.Text(
         "--regions", "A,B", "use only these regions of the matrix");
-    private readonly Option<long> _nodes = BenchOptions.Whole(
+    private readonly Option<long> _nodes = BenchOptions.Integer(
         "--nodes", "the number of replicas in each region", 3, 1, 64);
-    private readonly Option<long> _clients = BenchOptions.Whole("--clients",
+    private readonly Option<long> _clients = BenchOptions.Integer("--clients",
         "the number of clients in each region, each with one operation in flight", 20, 1, WanSettings.MaxClients);
     private readonly Option<double> _rate = BenchOptions.Real("--rate", "run an open loop with this many "
         + "operations per second in each region (default: a closed loop)", 0, 0.001, 1e6, showsPreset: false);
@@ -45,17 +45,17 @@ internal sealed class WanOptions
             "--workload", "the key distribution (default: normal)", "normal", "local", "conflict", "uniform");
     private readonly Option<double> _locality = BenchOptions.Real(
         "--locality", "local: the fraction of operations that use the region's own keys", 0.7, 0, 1);
-    private readonly Option<long> _conflicts = BenchOptions.Whole(
+    private readonly Option<long> _conflicts = BenchOptions.Integer(
         "--Conflicts", "conflict: the percentage of operations that use the hot key", 100, 0, 100);
-    private readonly Option<long> _k = BenchOptions.Whole(
+    private readonly Option<long> _k = BenchOptions.Integer(
         "--K", "the number of keys; per region for the workloads local and conflict", 1000, 1, 1_000_000);
-    private readonly Option<long> _min = BenchOptions.Whole("--Min", "the first key", 0, 0, 1_000_000_000);
+    private readonly Option<long> _min = BenchOptions.Integer("--Min", "the first key", 0, 0, 1_000_000_000);
     private readonly Option<double> _w = BenchOptions.Real(
         "--W", "the fraction of operations that are writes", 0.5, 0, 1);
     private readonly Option<double> _sigma = BenchOptions.Real(
         "--Sigma", "normal: the standard deviation, in keys", 60, 1e-9, 1e9);
     private readonly Option<bool> _move = BenchOptions.Flag("--Move", "normal: move the means during the run");
-    private readonly Option<long> _speed = BenchOptions.Whole(
+    private readonly Option<long> _speed = BenchOptions.Integer(
         "--Speed", "normal: the milliseconds that a mean takes to move by one key", 500, 1, int.MaxValue);
     private readonly Option<string?> _leader = BenchOptions.Text(
         "--leader", "REGION", "the region of the leader, for protocols that have one");
@@ -72,7 +72,7 @@ internal sealed class WanOptions
         "--t-out", "microseconds that a replica needs to write a message", 0, 0, 1e6);
     private readonly Option<string?> _set = BenchOptions.Text("--set", "HOCON",
         "settings in the 'paxi' section, for example 'grid.fz = 1, steal.policy = ema, steal.threshold = 0.2'");
-    private readonly Option<long> _seed = BenchOptions.Whole("--seed", "the random seed", 1, 0, long.MaxValue);
+    private readonly Option<long> _seed = BenchOptions.Integer("--seed", "the random seed", 1, 0, long.MaxValue);
     private readonly Option<bool> _check = BenchOptions.Flag(
         "--check", "check that the history is linearizable");
 

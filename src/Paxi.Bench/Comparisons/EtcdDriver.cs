@@ -25,7 +25,7 @@ internal sealed class EtcdDriver : IDriver
     /// <param name="connections">How many connections the clients share.</param>
     public static async Task<EtcdDriver> ConnectAsync(EtcdCluster cluster, int connections, CancellationToken cancellation)
     {
-        for (var patience = 300; patience > 0; patience--)
+        for (var timeout = 300; timeout > 0; timeout--)
         {
             if (cluster.Death.IsCompleted)
             {

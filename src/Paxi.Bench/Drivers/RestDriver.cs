@@ -17,7 +17,7 @@ namespace Paxi.Bench.Drivers;
 /// </summary>
 internal sealed class RestDriver : IDriver
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(15);
 
     private readonly HttpClient _http;
 
@@ -37,7 +37,7 @@ internal sealed class RestDriver : IDriver
 
         _http = RestClient.Create(
             new SocketsHttpHandler { MaxConnectionsPerServer = clients, UseProxy = false, UseCookies = false }, settings.Access, settings.Tls);
-        _http.Timeout = Patience;
+        _http.Timeout = RequestTimeout;
     }
 
     public async ValueTask<LoadResult> SendAsync(int client, LoadOperation operation)
@@ -82,7 +82,7 @@ internal sealed class RestDriver : IDriver
         {
             using var response = await _http.SendAsync(request).ConfigureAwait(false);
             var body = await response.Content.ReadAsByteArrayAsync().ConfigureAwait(false);
-            return (true, Judge(response.StatusCode, body, operation));
+            return (true, ToResult(response.StatusCode, body, operation));
         }
         catch (OperationCanceledException)
         {
@@ -112,7 +112,7 @@ internal sealed class RestDriver : IDriver
     /// Converts a response to a result. The REST API cannot distinguish an absent value from an empty one, so an empty
     /// read counts as absent, and the previous value that a write returns is ignored.
     /// </summary>
-    private static LoadResult Judge(HttpStatusCode status, byte[] body, LoadOperation operation)
+    private static LoadResult ToResult(HttpStatusCode status, byte[] body, LoadOperation operation)
     {
         if (status == HttpStatusCode.OK)
         {

@@ -14,7 +14,7 @@ namespace Paxi.Bench.Echo;
 /// <summary>Exchanges one remote request and one reply per operation, sized like a command and its result.</summary>
 internal sealed class EchoDriver : IDriver
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
 
     private readonly ActorSystem _system;
     private readonly AkkaTransport _transport;
@@ -32,7 +32,7 @@ internal sealed class EchoDriver : IDriver
         _transport = new AkkaTransport(_system, settings);
         _server = settings.Ids[0];
         _receiver = _system.ActorOf(Props.Create(() => new Receiver(this)), "client");
-        _timer = new Timer(_ => Expire(), null, Patience / 10, Patience / 10);
+        _timer = new Timer(_ => Expire(), null, RequestTimeout / 10, RequestTimeout / 10);
     }
 
     public ValueTask<LoadResult> SendAsync(int client, LoadOperation operation)
@@ -59,7 +59,7 @@ internal sealed class EchoDriver : IDriver
         for (var client = 0; client < _waiting.Length; client++)
         {
             var waiting = Volatile.Read(ref _waiting[client]);
-            if (now - waiting.SentAt > Patience.TotalMilliseconds)
+            if (now - waiting.SentAt > RequestTimeout.TotalMilliseconds)
             {
                 waiting.TrySetResult(LoadResult.Unknown("no answer"));
             }

@@ -34,11 +34,11 @@ internal static class LoadLoop
         try
         {
             await WaitAsync(WarmUpPhase, load, plan.WarmUp, meter, static () => false, hooks, cancellation);
-            await hooks.AtEdge();
+            await hooks.OnWindowBoundary();
             meter.Open();
             await WindowAsync(load, plan, meter, hooks, cancellation);
             meter.Close();
-            await hooks.AtEdge();
+            await hooks.OnWindowBoundary();
         }
         finally
         {

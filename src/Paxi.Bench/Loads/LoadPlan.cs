@@ -27,7 +27,7 @@ public readonly record struct LoadTick(string Phase, TimeSpan Elapsed, TimeSpan?
 internal sealed record LoadHooks
 {
     /// <summary>Called when the window opens and when it closes.</summary>
-    public Func<Task> AtEdge { get; init; } = static () => Task.CompletedTask;
+    public Func<Task> OnWindowBoundary { get; init; } = static () => Task.CompletedTask;
 
     /// <summary>Called several times per second with the progress.</summary>
     public Action<LoadTick> OnTick { get; init; } = static _ => { };

@@ -7,10 +7,10 @@ namespace Paxi.Bench.Loads;
 /// <summary>Blocks a dedicated thread more precisely than .NET's 1 ms sleeps, without keeping a core busy.</summary>
 internal static class PreciseWait
 {
-    private static readonly TimeSpan Longest = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan MaxDuration = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Shorter waits spin, because they are not worth a system call.</summary>
-    private static readonly TimeSpan Shortest = TimeSpan.FromMicroseconds(5);
+    private static readonly TimeSpan MinDuration = TimeSpan.FromMicroseconds(5);
 
     /// <param name="time">A <see cref="Stopwatch"/> timestamp. If it has passed, the call returns at once.</param>
     /// <returns>False if the wait was cancelled.</returns>
@@ -24,7 +24,7 @@ internal static class PreciseWait
                 return true;
             }
 
-            Sleep(left < Longest ? left : Longest);
+            Sleep(left < MaxDuration ? left : MaxDuration);
         }
 
         return false;
@@ -52,7 +52,7 @@ internal static class PreciseWait
 
     private static void Sleep(TimeSpan time)
     {
-        if (time <= Shortest)
+        if (time <= MinDuration)
         {
             Thread.SpinWait(20);
         }

@@ -19,7 +19,7 @@ internal sealed class ReplicaCounters : IDisposable
     private const string SentTo = "links.sent.";
     private const string BytesTo = "links.bytes.";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(3);
 
     private readonly (ReplicaId Id, Uri Address)[] _replicas;
     private readonly HttpClient _http;
@@ -27,7 +27,7 @@ internal sealed class ReplicaCounters : IDisposable
     public ReplicaCounters(PaxiSettings settings)
     {
         _http = RestClient.Create(new SocketsHttpHandler { UseProxy = false }, settings.Access, settings.Tls);
-        _http.Timeout = Patience;
+        _http.Timeout = RequestTimeout;
         _replicas = [.. settings.Replicas.Where(static replica => replica.Rest is not null).Select(static replica => (replica.Id, replica.Rest!))];
     }
 

@@ -53,7 +53,7 @@ internal sealed class SecondCount
 internal sealed class SecondSeries(int maxSeconds)
 {
     /// <summary>How many seconds keep their histograms. No thread should lag that far behind.</summary>
-    private const int KeptOpen = 60;
+    private const int OpenSeconds = 60;
 
     private readonly Lock _lock = new();
     private readonly List<SecondSample> _closed = [];
@@ -84,7 +84,7 @@ internal sealed class SecondSeries(int maxSeconds)
             while (second - _closed.Count >= _open.Count)
             {
                 _open.Add(new SecondCount());
-                if (_open.Count > KeptOpen)
+                if (_open.Count > OpenSeconds)
                 {
                     _closed.Add(_open[0].ToSample(_closed.Count));
                     _open.RemoveAt(0);

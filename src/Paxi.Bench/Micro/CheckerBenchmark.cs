@@ -35,15 +35,15 @@ public class CheckerBenchmark
     /// <summary>Generates a history of half reads and half writes, on random keys.</summary>
     public static History MakeHistory(int clients, int operations, int keys, int seed)
     {
-        const long Longest = 1_000;
+        const long MaxDuration = 1_000;
         var random = new Random(seed);
         var free = new long[clients];
         var drawn = new List<(long Effect, Operation Operation)>(operations);
         for (var number = 0; number < operations; number++)
         {
             var client = number % clients;
-            var start = free[client] + random.NextInt64(1, Longest / 10);
-            var length = random.NextInt64(2, Longest);
+            var start = free[client] + random.NextInt64(1, MaxDuration / 10);
+            var length = random.NextInt64(2, MaxDuration);
             free[client] = start + length;
             var isRead = random.Next(2) == 0;
             drawn.Add((start + random.NextInt64(1, length), new Operation

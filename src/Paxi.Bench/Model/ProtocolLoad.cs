@@ -23,7 +23,7 @@ public sealed record ProtocolLoad(int Leaders, int Quorum, double Conflict = 0)
     /// <param name="quorumDelay">D_Q: the time that the leader waits for its quorum.</param>
     public double Latency(double locality, double toLeader, double quorumDelay)
     {
-        ModelArguments.Part(locality);
+        ModelArguments.RequireFraction(locality);
         return (1 + Conflict) * (((1 - locality) * (toLeader + quorumDelay)) + (locality * quorumDelay));
     }
 

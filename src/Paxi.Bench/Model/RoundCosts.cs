@@ -32,7 +32,7 @@ public static class RoundCosts
     public static RoundCost EPaxos(int replicas, double conflict, Machine machine)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(replicas, 1);
-        ModelArguments.Part(conflict);
+        ModelArguments.RequireFraction(conflict);
         var others = replicas - 1;
         var incoming = (2 * others * (1 + conflict)) + 1;
         var outgoing = ((1 + others) * (1 + conflict)) + 1;
@@ -58,8 +58,8 @@ public static class RoundCosts
         ArgumentOutOfRangeException.ThrowIfLessThan(nodesPerZone, 1);
         ArgumentOutOfRangeException.ThrowIfNegative(zoneFaults);
         ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual(zoneFaults, zones);
-        ModelArguments.Part(foreign);
-        ModelArguments.Part(steals);
+        ModelArguments.RequireFraction(foreign);
+        ModelArguments.RequireFraction(steals);
         var acceptors = (zoneFaults + 1) * nodesPerZone;
         var others = zones - 1;
         // This leader also votes as an acceptor in the quorums of fz other leaders.
@@ -73,7 +73,7 @@ public static class RoundCosts
 internal static class ModelArguments
 {
     /// <exception cref="ArgumentOutOfRangeException">The value is not between 0 and 1.</exception>
-    public static void Part(double value, [System.Runtime.CompilerServices.CallerArgumentExpression(nameof(value))] string name = "")
+    public static void RequireFraction(double value, [System.Runtime.CompilerServices.CallerArgumentExpression(nameof(value))] string name = "")
     {
         if (value is not (>= 0 and <= 1))
         {

@@ -42,7 +42,7 @@ public sealed class WanLatency
     /// <summary>The latency of EPaxos in one region: (1 + conflict) round trips to its fast quorum.</summary>
     public double EPaxos(int region, double conflict)
     {
-        ModelArguments.Part(conflict);
+        ModelArguments.RequireFraction(conflict);
         return (1 + conflict) * QuorumDelay.Wan(_trips[region], region, QuorumDelay.EPaxosFastQuorum(Regions));
     }
 
@@ -57,7 +57,7 @@ public sealed class WanLatency
     /// <param name="zoneFaults">fz: the number of tolerated zone failures.</param>
     public double WPaxos(int region, double locality, int zoneFaults, double lan = QuorumDelay.LanMean)
     {
-        ModelArguments.Part(locality);
+        ModelArguments.RequireFraction(locality);
         double Phase2(int zone) => QuorumDelay.WPaxosPhase2(_trips[zone], zone, zoneFaults, lan);
         var others = Enumerable.Range(0, Regions).Where(zone => zone != region).ToArray();
         var away = others.Length == 0 ? 0 : others.Average(owner => _trips[region][owner] + Phase2(owner));

@@ -85,7 +85,7 @@ internal sealed class RegionReport(RegionSpec spec, string? etcdVersion, IReadOn
     public string ToJson() => JsonSerializer.Serialize(
         new
         {
-            Host = HostFacts.Gather().ToDictionary(),
+            Host = HostInfo.Gather().ToDictionary(),
             Server = spec.Build.Label,
             Etcd = etcdVersion,
             Regions = spec.Regions.Names,

@@ -20,7 +20,8 @@ internal static class RegionRun
         await using IRegionStore store = system == RegionSystem.Etcd
             ? new EtcdRegionStore(spec, network, directory.Path)
             : new PaxiRegionStore(spec, system, network, directory.Path);
-        return await Lives.WhileAsync(store.Death, stop => MeasureAsync(spec, system, store, stop), cancellation);
+        return await ProcessMonitor.RunWhileAliveAsync(
+            store.Death, stop => MeasureAsync(spec, system, store, stop), cancellation);
     }
 
     private static async Task<List<RegionResult>> MeasureAsync(

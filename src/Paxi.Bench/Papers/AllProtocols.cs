@@ -65,7 +65,7 @@ public static class AllProtocols
         };
 
         // A protocol without owners needs no time for ownership to settle or to follow the keys.
-        return protocol.Promises.Owners ? settings : EPaxosLatencies.Instead(settings, algorithm) with
+        return protocol.Promises.Owners ? settings : EPaxosLatencies.WithProtocol(settings, algorithm) with
         {
             LeaderRegion = algorithm is "paxos" or "hpaxos" or "sdpaxos" or "raft" ? s_ohio : null,
             Length = TimeSpan.FromSeconds(scale.Choose(1, 5)),
@@ -90,7 +90,7 @@ public static class AllProtocols
             yield return Compare("wpaxos", "epaxos");
             yield return Compare("vpaxos", "wpaxos", PaperRelation.Equal) with
             {
-                Tolerance = Chance * double.Hypot(Error("vpaxos"), Error("wpaxos")),
+                Tolerance = StandardErrors * double.Hypot(Error("vpaxos"), Error("wpaxos")),
             };
             yield return Compare("wankeeper", "paxos");
         }

@@ -18,7 +18,7 @@ internal static class Blockchains
     private const double Interval = 20;
 
     /// <summary>A miner with 10 % of the power recovers from this deficit in blocks once in 59,000 races.</summary>
-    private const int Hopeless = 5;
+    private const int MaxDeficit = 5;
 
     private static readonly double[] s_delays = [0.01, 0.1, 0.3, 1];
     private static readonly int[] s_depths = [1, 6, 12];
@@ -59,7 +59,7 @@ internal static class Blockchains
             MeanLatency(scale with { Seed = scale.Seed + (ulong)(world * (1000 + depth)) }, depth, writes, cancellation));
         return new PaperRow(PaperSources.Own,
             Invariant($"3 miners, k = {depth}, T = {Interval} ms: mean latency of a write, k T"),
-            "ms", depth * Interval, mean, Chance * Interval * Math.Sqrt((double)depth / (worlds * writes)))
+            "ms", depth * Interval, mean, StandardErrors * Interval * Math.Sqrt((double)depth / (worlds * writes)))
         {
             Place = new PaperPlace(new PaperChart("Mean latency of a write (ms) over the confirmations"), "", depth),
         };
@@ -71,11 +71,11 @@ internal static class Blockchains
         var client = cluster.AddClient();
         double Write()
         {
-            var (begun, outcome) = (cluster.World.Now, (Outcome?)null);
+            var (started, outcome) = (cluster.World.Now, (Outcome?)null);
             client.Send(new Set("k", new byte[1]), reply => outcome = reply.Outcome);
             cluster.World.Run(() => outcome is not null, TimeSpan.FromMinutes(1));
             cancellation.ThrowIfCancellationRequested();
-            return outcome == Outcome.Done ? (cluster.World.Now - begun).TotalMilliseconds : double.NaN;
+            return outcome == Outcome.Done ? (cluster.World.Now - started).TotalMilliseconds : double.NaN;
         }
 
         // The first write is not measured, because it also opens the session.
@@ -113,7 +113,7 @@ internal static class Blockchains
         foreach (var isOwn in race)
         {
             (own, others) = isOwn ? (own + 1, others) : (own, others + 1);
-            if (others >= lead && (own >= others || others - own >= Hopeless))
+            if (others >= lead && (own >= others || others - own >= MaxDeficit))
             {
                 (races, won, own, others) = (races + 1, own >= others ? won + 1 : won, 0, 0);
             }
@@ -134,7 +134,7 @@ internal static class Blockchains
     }
 
     private static PaperRow Share(string source, string what, double expected, double hits, int tries) => new(
-        source, what, "%", 100 * expected, 100 * hits / tries, 100 * Chance * Math.Sqrt(expected * (1 - expected) / tries));
+        source, what, "%", 100 * expected, 100 * hits / tries, 100 * StandardErrors * Math.Sqrt(expected * (1 - expected) / tries));
 
     private static SimulatedCluster Start(PaperScale scale, int miners, double delay, string settings)
     {
@@ -153,8 +153,8 @@ internal static class Blockchains
     /// <summary>Submits each write long before the previous one is confirmed, so the miners never idle.</summary>
     private static void KeepBusy(SimulatedCluster cluster, ReplicaId replica)
     {
-        var patience = TimeSpan.FromMinutes(1);
-        var client = cluster.AddClient([replica], settings => settings with { Timeout = patience, RetryInterval = patience });
+        var timeout = TimeSpan.FromMinutes(1);
+        var client = cluster.AddClient([replica], settings => settings with { Timeout = timeout, RetryInterval = timeout });
         void Write()
         {
             client.Send(new Set("k", new byte[1]), static _ => { });

@@ -36,7 +36,7 @@ public static class Conflicts
                 var drawn = Math.Abs(hot - own) * Math.Sqrt(part * (1 - part) / Math.Max(1, count));
                 var what = $"{matrix.Regions[region]}: mean at {percent} % conflict, fz = {fz}";
                 rows.Add(new PaperRow(PaperSources.Own, what, "ms", expected,
-                    results[index].Samples.Mean(region), ToleranceOf(expected) + (Chance * drawn))
+                    results[index].Samples.Mean(region), ToleranceOf(expected) + (StandardErrors * drawn))
                 {
                     Place = new PaperPlace(new PaperChart($"Mean latency at fz = {fz} (ms) over the conflict (%)"), matrix.Regions[region], percent),
                 });

@@ -22,7 +22,7 @@ public static class EPaxosLatencies
     public static PaperFindings Run(PaperScale scale, CancellationToken cancellation)
     {
         var regions = s_matrix.Regions.Count;
-        var apart = Instead(OfWPaxos(scale, WanWorkload.Local(regions, 1, Keys(1000)), 0), "epaxos") with
+        var apart = WithProtocol(OfWPaxos(scale, WanWorkload.Local(regions, 1, Keys(1000)), 0), "epaxos") with
         {
             Clients = 3,
             Length = TimeSpan.FromSeconds(scale.Choose(1, 10)),
@@ -34,12 +34,12 @@ public static class EPaxosLatencies
             Clients = 80,
             Length = TimeSpan.FromSeconds(scale.Choose(3, 30)),
         };
-        var results = RunAll([apart, apart with { Nodes = 3 }, skewed, Instead(skewed, "paxos") with { LeaderRegion = s_matrix.IndexOf("O") }], cancellation);
+        var results = RunAll([apart, apart with { Nodes = 3 }, skewed, WithProtocol(skewed, "paxos") with { LeaderRegion = s_matrix.IndexOf("O") }], cancellation);
         return new PaperFindings([.. FastPath(results[0]), .. FastPath(results[1]), .. Tail(results[2].Samples, results[3].Samples)]);
     }
 
     /// <summary>Switches to an ownerless protocol, one replica per region. The warm-up opens the sessions.</summary>
-    internal static WanSettings Instead(WanSettings settings, string algorithm) =>
+    internal static WanSettings WithProtocol(WanSettings settings, string algorithm) =>
         settings with { Protocol = ProtocolList.Find(algorithm), Nodes = 1, Preload = [], Configuration = "", WarmUp = TimeSpan.FromSeconds(3) };
 
     /// <summary>The fast path in ms, with the client's round trip. Its quorum is F + ⌊(F + 1) / 2⌋ of 2F + 1.</summary>

@@ -38,7 +38,7 @@ public static class LeaderlessComparison
             Clients = 20,
             Length = TimeSpan.FromSeconds(scale.Choose(3, 30)),
         };
-        return [Of(0), Of(1), Instead(Of(0), "epaxos"), Instead(Of(0), "hpaxos") with { LeaderRegion = s_matrix.IndexOf("V") }];
+        return [Of(0), Of(1), WithProtocol(Of(0), "epaxos"), WithProtocol(Of(0), "hpaxos") with { LeaderRegion = s_matrix.IndexOf("V") }];
     }
 
     private static IEnumerable<PaperRow> ConflictRows(int percent, IReadOnlyList<WanResult> results)
@@ -77,7 +77,7 @@ public static class LeaderlessComparison
             WarmUp = TimeSpan.FromSeconds(scale.Choose(1, 10)),
             Length = TimeSpan.FromSeconds(scale.Choose(3, 15)),
         };
-        var results = RunAll([Of(0), Of(1), Instead(Of(0), "epaxos")], cancellation);
+        var results = RunAll([Of(0), Of(1), WithProtocol(Of(0), "epaxos")], cancellation);
         foreach (var fz in Enumerable.Range(0, 2))
         {
             foreach (var (region, name) in s_matrix.Regions.Index())

@@ -49,7 +49,7 @@ public static class LocalAreaModel
 
     public static PaperFindings Capacity(PaperScale scale, CancellationToken cancellation)
     {
-        var results = RunAll([.. s_sizes.Select(nodes => Most(scale, nodes)), InZones(scale, "paxos"), InZones(scale, "wpaxos")], cancellation);
+        var results = RunAll([.. s_sizes.Select(nodes => Saturated(scale, nodes)), InZones(scale, "paxos"), InZones(scale, "wpaxos")], cancellation);
         double[] rates = [.. results.Select(static result => result.Run.Report.OperationsPerSecond)];
         var fall = Rounds(s_sizes[0]) / Rounds(s_sizes[^1]);
         var (zones, each) = (s_zones.Regions.Count, Nodes / s_zones.Regions.Count);
@@ -69,7 +69,7 @@ public static class LocalAreaModel
     }
 
     /// <summary>Saturates the leader with more clients than it can serve.</summary>
-    private static WanSettings Most(PaperScale scale, int nodes) => Local(scale, nodes) with
+    private static WanSettings Saturated(PaperScale scale, int nodes) => Local(scale, nodes) with
     {
         Clients = 96,
         WarmUp = TimeSpan.FromSeconds(1),
@@ -83,7 +83,7 @@ public static class LocalAreaModel
     private static WanSettings InZones(PaperScale scale, string protocol)
     {
         const int KeysEach = 100;
-        return Most(scale, Nodes / s_zones.Regions.Count) with
+        return Saturated(scale, Nodes / s_zones.Regions.Count) with
         {
             Protocol = ProtocolList.Find(protocol),
             Matrix = s_zones,
@@ -119,7 +119,7 @@ public static class LocalAreaModel
             var (rate, samples) = (s_rates[index], results[index].Samples);
             var what = Invariant($"paxos, {Nodes} replicas, {rate:N0} operations/s: mean latency");
             rows.Add(new PaperRow(Source, what, "ms", curve.At(rate), samples.Mean(),
-                NetworkError + (Chance * Queueing.MD1Error(rate, curve.ServiceTime, samples.Done().Count())))
+                NetworkError + (StandardErrors * Queueing.MD1Error(rate, curve.ServiceTime, samples.Done().Count())))
             {
                 Place = new PaperPlace(new PaperChart("Mean latency of nine replicas (ms) over operations/s"), "paxos", rate),
             });
@@ -138,7 +138,7 @@ public static class LocalAreaModel
             var rate = load / Alone * 1000;
             rows.Add(new PaperRow("M/D/1 formula",
                 Invariant($"one replica at {load:0 %} of its capacity: mean latency"), "ms",
-                Alone + PaperExperiments.Local + Queueing.MD1(rate, Alone), samples.Mean(), NetworkError + (Chance * Queueing.MD1Error(rate, Alone, samples.Done().Count())))
+                Alone + PaperExperiments.Local + Queueing.MD1(rate, Alone), samples.Mean(), NetworkError + (StandardErrors * Queueing.MD1Error(rate, Alone, samples.Done().Count())))
             {
                 Place = new PaperPlace(new PaperChart(
                     "Mean latency of one replica (ms) over the fraction of its capacity"), "paxos", load),

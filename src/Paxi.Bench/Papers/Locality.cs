@@ -67,7 +67,7 @@ public static class Locality
             Ordering(PaperSources.WPaxos, "wpaxos is stable: mean of the last fifth, against the first",
                 First(0), Last(0), PaperRelation.Equal) with
             {
-                Tolerance = Chance * error,
+                Tolerance = StandardErrors * error,
             },
             Ordering(PaperSources.WPaxos, "kpaxos degrades: mean of the last fifth, against the first",
                 First(1), Last(1), PaperRelation.AtLeast),
@@ -148,12 +148,12 @@ public static class Locality
         var mean = Ideal(sigma, static trip => (2 * Local) + (trip > 0 ? trip : Conflicts.Forwarding));
         yield return new(PaperSources.Own, $"mean at {percent} % locality, every key at the nearest mean", "ms",
             mean, samples.MeanOfRegions(RegionMatrix.Composite.Regions.Count),
-            LocalTolerance + (Chance * StandardError(samples.Done())));
+            LocalTolerance + (StandardErrors * StandardError(samples.Done())));
 
         var share = Ideal(sigma, static trip => trip > 0 ? 0 : 1);
         yield return new(PaperSources.Own, $"local operations at {percent} % locality, every key at the nearest mean",
             "%", 100 * share, 100 * Within(LocalMilliseconds, samples),
-            100 * Chance * Math.Sqrt(share * (1 - share) / samples.Done().Count()));
+            100 * StandardErrors * Math.Sqrt(share * (1 - share) / samples.Done().Count()));
     }
 
     /// <summary>The mean over all operations of a function of the round trip to the nearest mean's region.</summary>
@@ -181,7 +181,7 @@ public static class Locality
         for (var turn = -2; turn <= 2; turn++)
         {
             var low = (key + (turn * AllKeys) - mean) / sigma;
-            sum += NormalLaw.Phi(low + (1 / sigma)) - NormalLaw.Phi(low);
+            sum += NormalDistribution.Phi(low + (1 / sigma)) - NormalDistribution.Phi(low);
         }
 
         return sum;

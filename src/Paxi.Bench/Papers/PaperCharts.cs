@@ -99,7 +99,7 @@ internal static class PaperCharts
             .Select(static place => place.Name)];
         return names.Length > 0 ? (Scale.Columns(words[^1], names), y)
             : what.IsLogarithmicOver ? (Scale.Log(words[^1], xs.Min(), xs.Max()), y)
-            : (Scale.Linear(words[^1], 0, xs.Max(), ticks: 8, isWhole: Array.TrueForAll(xs, double.IsInteger)).Widened(), y);
+            : (Scale.Linear(words[^1], 0, xs.Max(), ticks: 8, isInteger: Array.TrueForAll(xs, double.IsInteger)).Widened(), y);
     }
 
     private static string Note(PaperRow[] rows, PaperCurve[] curves)

@@ -26,7 +26,7 @@ internal static class PaperExperiments
     /// The sampling error that a mean's tolerance allows, in standard errors. One in 370 means exceeds it by chance. It
     /// is computed from the number of samples, so short runs have wider tolerances.
     /// </summary>
-    public const double Chance = 3;
+    public const double StandardErrors = 3;
 
     /// <summary>A row that expects a number which a paper prints.</summary>
     public static PaperRow Published(string source, string what, string unit, double printed, double measured) =>

@@ -56,7 +56,7 @@ internal static class PaperPage
             }
         }
 
-        ReportPage.Host(page, HostFacts.Gather(), arguments);
+        ReportPage.Host(page, HostInfo.Gather(), arguments);
         page.Write(ReportPage.FileName);
     }
 

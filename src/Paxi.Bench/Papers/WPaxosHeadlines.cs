@@ -28,7 +28,7 @@ internal static class WPaxosHeadlines
         WanSettings[] loads = scale.IsQuick
             ? [ClosedLoop(scale, Locality.At70)]
             : [ClosedLoop(scale, Locality.At70), ClosedLoop(scale, At90), Steady(scale)];
-        var results = RunAll([.. loads, .. loads.Select(static load => EPaxosLatencies.Instead(load, "epaxos"))],
+        var results = RunAll([.. loads, .. loads.Select(static load => EPaxosLatencies.WithProtocol(load, "epaxos"))],
             cancellation);
         Pair Of(int load, string name) => new(name, results[load].Samples, results[loads.Length + load].Samples);
 

@@ -7,8 +7,8 @@ namespace Paxi.Bench.Processes;
 /// <summary>A child process that is killed when this process exits. Its last lines of output are kept.</summary>
 internal sealed class ChildProcess : IAsyncDisposable
 {
-    private const int KeptLines = 20;
-    private const int LongestLine = 2000;
+    private const int MaxRetainedLines = 20;
+    private const int MaxLineLength = 2000;
 
     private readonly Process _process;
     private readonly Queue<string> _lines = new();
@@ -81,7 +81,7 @@ internal sealed class ChildProcess : IAsyncDisposable
         }
 
         var id = child.Id;
-        Orphans.Watch(id);
+        Orphans.KillOnExit(id);
         child._process.Exited += (_, _) => Orphans.Forget(id);
         child._process.BeginOutputReadLine();
         child._process.BeginErrorReadLine();
@@ -89,7 +89,7 @@ internal sealed class ChildProcess : IAsyncDisposable
     }
 
     /// <summary>Writes a line to the process's standard input.</summary>
-    public async Task SayAsync(string line)
+    public async Task WriteLineAsync(string line)
     {
         await _process.StandardInput.WriteLineAsync(line);
         await _process.StandardInput.FlushAsync();
@@ -97,14 +97,14 @@ internal sealed class ChildProcess : IAsyncDisposable
 
     /// <summary>Sends SIGTERM, and kills the process if it has not exited within the timeout.</summary>
     /// <returns>False if it had to be killed.</returns>
-    public async Task<bool> StopAsync(TimeSpan patience)
+    public async Task<bool> StopAsync(TimeSpan timeout)
     {
         if (_process.HasExited)
         {
             return true;
         }
 
-        using var timer = new CancellationTokenSource(patience);
+        using var timer = new CancellationTokenSource(timeout);
         try
         {
             using var term = Process.Start("kill", ["-TERM", $"{_process.Id}"]);
@@ -160,8 +160,8 @@ internal sealed class ChildProcess : IAsyncDisposable
 
         lock (_lock)
         {
-            _lines.Enqueue(line.Length > LongestLine ? line[..LongestLine] : line);
-            if (_lines.Count > KeptLines)
+            _lines.Enqueue(line.Length > MaxLineLength ? line[..MaxLineLength] : line);
+            if (_lines.Count > MaxRetainedLines)
             {
                 _lines.Dequeue();
             }

@@ -65,7 +65,7 @@ internal sealed class LocalCluster : IAsyncDisposable
     /// <summary>Runs <paramref name="work"/> until it completes or a replica dies.</summary>
     /// <exception cref="BenchException">A replica died; the work was cancelled.</exception>
     public Task<T> WhileAliveAsync<T>(Func<CancellationToken, Task<T>> work, CancellationToken cancellation) =>
-        Lives.WhileAsync(Death, work, cancellation);
+        ProcessMonitor.RunWhileAliveAsync(Death, work, cancellation);
 
     public ValueTask DisposeAsync() => Group.DisposeAsync();
 

@@ -41,18 +41,18 @@ internal static class Orphans
     private static Process? _shell;
 
     /// <summary>Registers a process to be killed when this one exits.</summary>
-    public static void Watch(int id) => Say('+', Text(id));
+    public static void KillOnExit(int id) => Send('+', Text(id));
 
     /// <summary>Unregisters a process that has exited, because its ID may be reused.</summary>
-    public static void Forget(int id) => Say('-', Text(id));
+    public static void Forget(int id) => Send('-', Text(id));
 
     /// <summary>Registers a directory to be removed when this process exits.</summary>
     /// <param name="directory">The absolute path of a directory that no other program uses.</param>
-    public static void Remove(string directory) => Say('d', directory);
+    public static void RemoveOnExit(string directory) => Send('d', directory);
 
     private static string Text(int id) => id.ToString(CultureInfo.InvariantCulture);
 
-    private static void Say(char verb, string what)
+    private static void Send(char action, string what)
     {
         if (OperatingSystem.IsWindows())
         {
@@ -64,7 +64,7 @@ internal static class Orphans
             try
             {
                 _shell ??= Process.Start(new ProcessStartInfo("/bin/sh", ["-c", Script]) { RedirectStandardInput = true, UseShellExecute = false })!;
-                _shell.StandardInput.WriteLine($"{verb} {what}");
+                _shell.StandardInput.WriteLine($"{action} {what}");
                 _shell.StandardInput.Flush();
             }
             catch (Exception fault) when (fault is IOException or System.ComponentModel.Win32Exception)

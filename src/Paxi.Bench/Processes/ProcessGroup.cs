@@ -124,6 +124,6 @@ internal sealed class ProcessGroup : IAsyncDisposable
             }
         }
 
-        _death.TrySetResult(Lives.Death(_kind, process));
+        _death.TrySetResult(ProcessMonitor.Death(_kind, process));
     }
 }

@@ -20,7 +20,7 @@ internal sealed class TemporaryDirectory : IDisposable
             throw new UsageException($"cannot create a directory in {place}: {fault.Message}");
         }
 
-        Orphans.Remove(Path);
+        Orphans.RemoveOnExit(Path);
     }
 
     public string Path { get; }

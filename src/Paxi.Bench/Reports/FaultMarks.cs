@@ -14,7 +14,7 @@ internal static class FaultMarks
     private const double BelowGrid = 3;
 
     /// <summary>With more faults than these, only their numbers are written.</summary>
-    private const int MostTexts = 12;
+    private const int MaxTexts = 12;
 
     /// <summary>The factor by which to extend the y axis, so that the fault labels fit above the data.</summary>
     public static double Headroom(RunResult result) => result.Faults.Count == 0 ? 1 : 1.25;
@@ -48,7 +48,7 @@ internal static class FaultMarks
             }
 
             var name = number.ToString(CultureInfo.InvariantCulture);
-            var whole = withText && faults.Length <= MostTexts ? $"{name} {fault.Text}" : name;
+            var whole = withText && faults.Length <= MaxTexts ? $"{name} {fault.Text}" : name;
             var width = ChartFont.Width(whole) + 8;
             var isLeft = left + width > chart.InnerWidth && left - width > Math.Max(before, used[row]);
             var text = isLeft ? whole : ChartFont.Fit(whole, Math.Max(chart.InnerWidth - left - 8, 24));

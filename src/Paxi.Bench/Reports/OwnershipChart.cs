@@ -14,7 +14,7 @@ internal static class OwnershipChart
         var moments = Moments(result.Ownership, zones);
         var highest = moments.Max(static moment => moment.Owned.Sum());
         var chart = new Chart("ownership", "Objects owned by each zone over time", Scale.Time(Math.Max(result.Report.Seconds, moments[^1].At)),
-            Scale.Linear("objects", 0, Math.Max(1, highest * FaultMarks.Headroom(result)), isWhole: true), right: Chart.RoomFor(names.Values));
+            Scale.Linear("objects", 0, Math.Max(1, highest * FaultMarks.Headroom(result)), isInteger: true), right: Chart.RoomFor(names.Values));
         FaultMarks.Draw(chart, result, withText: false);
         for (var index = 0; index < zones.Length; index++)
         {

@@ -189,15 +189,15 @@ public static class ReportPage
             from, to, Cell.Number(Number((double)links.Sum(static link => link.Messages) / Math.Max(1, report.Operations), "0.000")),
             Cell.Number(Number((double)links.Sum(static link => link.Bytes) / Math.Max(1, report.Operations), "0.0")),
         ];
-        var least = Little * report.Links.Max(static link => link.Bytes);
-        var others = report.Links.Where(link => link.Bytes < least).ToArray();
+        var min = Little * report.Links.Max(static link => link.Bytes);
+        var others = report.Links.Where(link => link.Bytes < min).ToArray();
         page.Element("h2", "Links between replicas");
         page.Element("p", "Byte counts are the sizes of the serialized envelopes, "
             + "without the framing of Akka.Remote and TCP.", "under");
         page.Table(
             ["from", "to", Cell.Number("messages/operation"), Cell.Number("bytes/operation")],
             [
-                .. report.Links.Where(link => link.Bytes >= least).Select(link => Row(link.From, link.To, link)),
+                .. report.Links.Where(link => link.Bytes >= min).Select(link => Row(link.From, link.To, link)),
                 .. others.Length == 0 ? (IReadOnlyList<Cell>[])[] : [Row("the others", $"{others.Length} links", others)],
             ]);
     }

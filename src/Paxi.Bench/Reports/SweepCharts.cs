@@ -10,7 +10,7 @@ namespace Paxi.Bench.Reports;
 internal static class SweepCharts
 {
     private const int Tall = 380;
-    private const double MostPixels = 80;
+    private const double MaxPixels = 80;
 
     /// <summary>Extends the axis so that the lowest point's label fits below it.</summary>
     private const double BelowLowest = 0.8;
@@ -183,7 +183,7 @@ internal static class SweepCharts
             foreach (var point in all[series].Points.Where(static point => point.Report.Operations > 0).Reverse())
             {
                 var (x, y) = At(point);
-                texts.Add(ChartFont.Fit(point.Value, MostPixels), x, y, Palette.Of(series));
+                texts.Add(ChartFont.Fit(point.Value, MaxPixels), x, y, Palette.Of(series));
             }
         }
     }

@@ -13,7 +13,7 @@ namespace Paxi.Bench.Runs;
 internal sealed class ClusterRun(PaxiSettings settings, AccessSpec access, LoadSpec load)
 {
     /// <summary>Nine replicas on a small machine take a while to start.</summary>
-    private static readonly TimeSpan LeaderPatience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(60);
 
     private static readonly TimeSpan LeaderPoll = TimeSpan.FromMilliseconds(100);
 
@@ -74,7 +74,7 @@ internal sealed class ClusterRun(PaxiSettings settings, AccessSpec access, LoadS
     /// <summary>Saves the results in the folder, and returns them.</summary>
     /// <param name="configuration">In HOCON.</param>
     /// <param name="invalid">Why the run is invalid; null if it is valid.</param>
-    public RunResult Leave(
+    public RunResult Save(
         RunFolder folder, string title, IReadOnlyList<string> arguments, string configuration, IReadOnlyList<FaultMark> faults, string? invalid = null)
     {
         var run = _run ?? throw new InvalidOperationException("the load did not begin");
@@ -100,9 +100,9 @@ internal sealed class ClusterRun(PaxiSettings settings, AccessSpec access, LoadS
             {
                 var elapsed = Stopwatch.GetElapsedTime(started);
                 progress.Tick(new LoadTick("waiting for the replicas", elapsed, null, 0));
-                if (elapsed > LeaderPatience)
+                if (elapsed > LeaderTimeout)
                 {
-                    throw new BenchException($"no replica answered within {LeaderPatience.TotalSeconds:0} s: {result.Error}");
+                    throw new BenchException($"no replica answered within {LeaderTimeout.TotalSeconds:0} s: {result.Error}");
                 }
 
                 await Task.Delay(LeaderPoll, cancellation);

@@ -10,11 +10,11 @@ using Paxi.Node.Configuration;
 namespace Paxi.Bench.Runs;
 
 /// <summary>Sends the REST requests that inject faults and find their targets.</summary>
-/// <param name="patience">How long to wait for a starting replica or a new leader.</param>
+/// <param name="timeout">How long to wait for a starting replica or a new leader.</param>
 /// <param name="settings">Supplies the token and the certificates; null for none.</param>
-internal sealed class FaultRequests(TimeSpan patience, PaxiSettings? settings = null) : IDisposable
+internal sealed class FaultRequests(TimeSpan timeout, PaxiSettings? settings = null) : IDisposable
 {
-    private static readonly TimeSpan AnswerPatience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(50);
 
     private readonly HttpClient _http = Connect(settings);
@@ -74,7 +74,7 @@ internal sealed class FaultRequests(TimeSpan patience, PaxiSettings? settings = 
     private static HttpClient Connect(PaxiSettings? settings)
     {
         var http = RestClient.Create(new SocketsHttpHandler { UseProxy = false }, settings?.Access ?? AccessRules.Off, settings?.Tls);
-        http.Timeout = AnswerPatience;
+        http.Timeout = RequestTimeout;
         return http;
     }
 
@@ -83,7 +83,7 @@ internal sealed class FaultRequests(TimeSpan patience, PaxiSettings? settings = 
         var started = Stopwatch.GetTimestamp();
         while (!await isThere())
         {
-            if (Stopwatch.GetElapsedTime(started) > patience)
+            if (Stopwatch.GetElapsedTime(started) > timeout)
             {
                 throw new BenchException(otherwise);
             }

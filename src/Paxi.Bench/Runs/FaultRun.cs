@@ -14,7 +14,7 @@ internal sealed class FaultRun(IReadOnlyList<FaultStep> script, LocalCluster clu
     private const double MeasuredFromStart = 0.5;
 
     /// <summary>Longer than an election or the start of a replica takes on a busy machine.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan StepTimeout = TimeSpan.FromSeconds(15);
 
     private readonly List<FaultMark> _done = [];
 
@@ -25,7 +25,7 @@ internal sealed class FaultRun(IReadOnlyList<FaultStep> script, LocalCluster clu
     /// <exception cref="BenchException">A step could not be performed, or the load ended first.</exception>
     public async Task RunAsync(CancellationToken cancellation)
     {
-        using var requests = new FaultRequests(Patience, cluster.Settings);
+        using var requests = new FaultRequests(StepTimeout, cluster.Settings);
         foreach (var step in script)
         {
             try
@@ -104,10 +104,10 @@ internal sealed class FaultRun(IReadOnlyList<FaultStep> script, LocalCluster clu
                 await requests.SendAsync(Running(), $"partition?ids={named}&t={Seconds(step)}", cancellation);
                 break;
             case FaultKind.Slow:
-                await HarmLinksAsync(requests, ids, to => string.Create(CultureInfo.InvariantCulture, $"slow?id={to}&ms={step.Amount}&t={Seconds(step)}"), cancellation);
+                await InjectLinkFaultAsync(requests, ids, to => string.Create(CultureInfo.InvariantCulture, $"slow?id={to}&ms={step.Amount}&t={Seconds(step)}"), cancellation);
                 break;
             default:
-                await HarmLinksAsync(requests, ids, to => string.Create(CultureInfo.InvariantCulture, $"flaky?id={to}&p={step.Amount}&t={Seconds(step)}"), cancellation);
+                await InjectLinkFaultAsync(requests, ids, to => string.Create(CultureInfo.InvariantCulture, $"flaky?id={to}&p={step.Amount}&t={Seconds(step)}"), cancellation);
                 break;
         }
     }
@@ -126,7 +126,7 @@ internal sealed class FaultRun(IReadOnlyList<FaultStep> script, LocalCluster clu
     private IReadOnlyList<ReplicaAddress> Running() => [.. cluster.Settings.Replicas.Where(replica => cluster.IsRunning(replica.Id))];
 
     /// <summary>Injects a fault on the links from these replicas to all others.</summary>
-    private async Task HarmLinksAsync(FaultRequests requests, ImmutableArray<ReplicaId> ids, Func<ReplicaId, string> query, CancellationToken cancellation)
+    private async Task InjectLinkFaultAsync(FaultRequests requests, ImmutableArray<ReplicaId> ids, Func<ReplicaId, string> query, CancellationToken cancellation)
     {
         foreach (var to in cluster.Settings.Ids)
         {

@@ -70,13 +70,13 @@ internal static class FaultScript
             .Select(step => ParseStep(step, members, length))
             .OrderBy(static step => step.At)
             .ToArray();
-        CheckLives(steps);
+        CheckKillsAndRestarts(steps);
         return steps.Length > 0 ? steps
             : throw new UsageException($"--faults: the script has no faults; the syntax is {Forms}");
     }
 
     /// <summary>Rejects restarting a running replica, and kills or link faults at one known to be down.</summary>
-    private static void CheckLives(IEnumerable<FaultStep> steps)
+    private static void CheckKillsAndRestarts(IEnumerable<FaultStep> steps)
     {
         var killed = new HashSet<ReplicaId>();
         // The number of killed leaders and owners, whose IDs are known only at run time.
@@ -131,11 +131,11 @@ internal static class FaultScript
                 $"--faults: '{step}' must start before the end of the run at {length.TotalSeconds:0.###}s");
         }
 
-        var verb = Word(step, words);
-        var kind = Array.IndexOf(Kinds, verb) is >= 0 and var index
+        var action = Word(step, words);
+        var kind = Array.IndexOf(Kinds, action) is >= 0 and var index
             ? (FaultKind)index
             : throw new UsageException(
-                $"--faults: '{step}': unknown fault {verb}; expected one of: {string.Join(", ", Kinds)}");
+                $"--faults: '{step}': unknown fault {action}; expected one of: {string.Join(", ", Kinds)}");
         var target = kind == FaultKind.Restart && words.Count == 0 ? new FaultTarget(FaultTarget.Killed, []) : Target(step, Word(step, words), kind, members);
         var amount = kind switch
         {

@@ -44,7 +44,7 @@ internal sealed class LoadRun(LoadTarget target, Workload workload, LoadPlan pla
     public Task RunAsync(Action<LoadTick>? onTick, Func<CancellationToken, Task>? duringWindow, CancellationToken cancellation) =>
         LoadLoop.RunAsync(_history ?? target.Driver, workload, plan, Meter, new LoadHooks
         {
-            AtEdge = async () =>
+            OnWindowBoundary = async () =>
             {
                 var processes = target.Processes();
                 _samples.Add(ProcessSample.Take([("load", Environment.ProcessId), .. processes]));
@@ -55,8 +55,8 @@ internal sealed class LoadRun(LoadTarget target, Workload workload, LoadPlan pla
             DuringWindow = duringWindow,
         }, cancellation);
 
-    /// <param name="isJudged">Whether a history that was recorded is checked.</param>
-    private LoadReport ToReport(bool isJudged)
+    /// <param name="checksHistory">Whether a history that was recorded is checked.</param>
+    private LoadReport ToReport(bool checksHistory)
     {
         if (Meter.To == long.MaxValue)
         {
@@ -87,7 +87,7 @@ internal sealed class LoadRun(LoadTarget target, Workload workload, LoadPlan pla
             Counters = _counts.Count == 2 ? ReplicaCounters.Difference(_counts[0], _counts[1]) : ReplicaCounters.None,
             Links = _counts.Count == 2 ? ReplicaCounters.Links(_counts[0], _counts[1]) : [],
         };
-        return _history is null || !isJudged ? report : report.Judged(_history.ToHistory());
+        return _history is null || !checksHistory ? report : report.Judged(_history.ToHistory());
     }
 
     /// <summary>Returns the measurements with the description of the run.</summary>
@@ -97,11 +97,11 @@ internal sealed class LoadRun(LoadTarget target, Workload workload, LoadPlan pla
     public RunResult ToResult(string title, IReadOnlyList<string> arguments, string configuration, string? invalid = null) => new()
     {
         Title = title,
-        Report = ToReport(isJudged: invalid is null),
+        Report = ToReport(checksHistory: invalid is null),
         Invalid = invalid,
         Arguments = arguments,
         Configuration = configuration,
-        Host = HostFacts.Gather(),
+        Host = HostInfo.Gather(),
         Latencies = Meter.Latencies(),
         Seconds = Meter.Samples(),
     };

@@ -27,7 +27,7 @@ internal sealed class LocalRun(LocalSpec spec, IReadOnlyList<string> arguments)
             Server = spec.Build.Label,
         };
         var faults = Faults?.Invoke(cluster, run);
-        await Unfinished.GuardAsync(
+        await PartialResults.GuardAsync(
             folder,
             () => cluster.WhileAliveAsync(async stop =>
             {
@@ -35,8 +35,8 @@ internal sealed class LocalRun(LocalSpec spec, IReadOnlyList<string> arguments)
                 return true;
             }, cancellation),
             () => run.Meter,
-            invalid => run.Leave(folder, spec.Title, arguments, text, faults?.Marks() ?? [], invalid));
-        return run.Leave(folder, spec.Title, arguments, text, faults?.Marks() ?? []);
+            invalid => run.Save(folder, spec.Title, arguments, text, faults?.Marks() ?? [], invalid));
+        return run.Save(folder, spec.Title, arguments, text, faults?.Marks() ?? []);
     }
 }
 

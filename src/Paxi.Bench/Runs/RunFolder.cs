@@ -45,13 +45,13 @@ internal sealed class RunFolder
 
     /// <summary>Creates the folder and tests that it is writable, so a run does not fail only at its end.</summary>
     /// <param name="given">The user's path; null for a new folder under <see cref="DefaultParent"/>.</param>
-    /// <param name="verb">The command's name, which becomes part of a new folder's name.</param>
+    /// <param name="command">The command's name, which becomes part of a new folder's name.</param>
     /// <exception cref="UsageException">The folder cannot be created or is not writable.</exception>
-    public static RunFolder Create(string? given, string verb)
+    public static RunFolder Create(string? given, string command)
     {
         try
         {
-            var path = System.IO.Path.GetFullPath(given ?? Unused(verb));
+            var path = System.IO.Path.GetFullPath(given ?? Unused(command));
             Directory.CreateDirectory(path);
             var probe = System.IO.Path.Combine(path, ".writable");
             File.WriteAllText(probe, "");
@@ -113,9 +113,9 @@ internal sealed class RunFolder
         return text.ToString();
     }
 
-    private static string Unused(string verb)
+    private static string Unused(string command)
     {
-        var name = string.Create(CultureInfo.InvariantCulture, $"{DateTime.UtcNow:yyyyMMdd-HHmmss}-{verb}");
+        var name = string.Create(CultureInfo.InvariantCulture, $"{DateTime.UtcNow:yyyyMMdd-HHmmss}-{command}");
         var path = System.IO.Path.Combine(DefaultParent, name);
         for (var number = 2; Directory.Exists(path); number++)
         {

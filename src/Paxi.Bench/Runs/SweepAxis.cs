@@ -33,13 +33,13 @@ internal sealed class SweepAxis
     ];
 
     private readonly string _mayBe;
-    private readonly double _least;
-    private readonly double _most;
-    private readonly bool _isWhole;
+    private readonly double _min;
+    private readonly double _max;
+    private readonly bool _isInteger;
     private readonly Func<LocalSpec, double, LocalSpec> _apply;
 
-    private SweepAxis(string name, string mayBe, double least, double most, bool isWhole, Func<LocalSpec, double, LocalSpec> apply) =>
-        (Name, _mayBe, _least, _most, _isWhole, _apply) = (name, mayBe, least, most, isWhole, apply);
+    private SweepAxis(string name, string mayBe, double min, double max, bool isInteger, Func<LocalSpec, double, LocalSpec> apply) =>
+        (Name, _mayBe, _min, _max, _isInteger, _apply) = (name, mayBe, min, max, isInteger, apply);
 
     public static IEnumerable<string> Names => All.Select(static axis => axis.Name);
 
@@ -57,7 +57,7 @@ internal sealed class SweepAxis
         return parts.Length == 2
             ? (axis, [.. parts[1].Split(',').Select(axis.Value)])
             : throw new UsageException(
-                $"--over '{text}' has no values; for example, use {axis.Name}={axis._least},{axis._most}");
+                $"--over '{text}' has no values; for example, use {axis.Name}={axis._min},{axis._max}");
     }
 
     /// <summary>The name with its unit.</summary>
@@ -78,7 +78,7 @@ internal sealed class SweepAxis
 
     private double Value(string text) =>
         double.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var value)
-            && value >= _least && value <= _most && (!_isWhole || value == Math.Floor(value))
+            && value >= _min && value <= _max && (!_isInteger || value == Math.Floor(value))
             ? value
             : throw new UsageException($"--over {Name} has the value '{text}'; expected {_mayBe}");
 }

@@ -17,7 +17,7 @@ internal sealed class Contender(string name, IReadOnlyList<Uri> members, Process
     public const string Etcd = "etcd";
     public const int Members = 3;
 
-    private static readonly TimeSpan LeaderPatience = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(90);
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan RecoveryTimeout = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(1);
@@ -49,11 +49,11 @@ internal sealed class Contender(string name, IReadOnlyList<Uri> members, Process
                     ? StartEtcd(spec, directory.Path)
                     : StartPaxi(spec, system, directory.Path);
                 all.Add(started);
-                await Lives.WhileAsync(started.Group.Death, started.FindLeaderAsync, cancellation);
+                await ProcessMonitor.RunWhileAliveAsync(started.Group.Death, started.FindLeaderAsync, cancellation);
             }
 
             var death = Task.WhenAny(all.Select(static one => one.Group.Death)).Unwrap();
-            return await Lives.WhileAsync(death, stop => work(all, stop), cancellation);
+            return await ProcessMonitor.RunWhileAliveAsync(death, stop => work(all, stop), cancellation);
         }
         finally
         {
@@ -99,10 +99,10 @@ internal sealed class Contender(string name, IReadOnlyList<Uri> members, Process
             }
             catch (BenchException fault)
             {
-                if (Stopwatch.GetElapsedTime(start) > LeaderPatience)
+                if (Stopwatch.GetElapsedTime(start) > LeaderTimeout)
                 {
                     throw new BenchException(
-                        $"{name} did not elect a leader within {LeaderPatience.TotalSeconds} s: {fault.Message}");
+                        $"{name} did not elect a leader within {LeaderTimeout.TotalSeconds} s: {fault.Message}");
                 }
             }
         }

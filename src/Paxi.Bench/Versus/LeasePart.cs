@@ -19,7 +19,7 @@ internal sealed class LeasePart
     private const int RenewalsPerTtl = 3;
 
     /// <summary>The slowest expiry rate that the timeout allows for: half of etcd's own rate limit.</summary>
-    private const double LeastEndsPerSecond = 500;
+    private const double MinExpiriesPerSecond = 500;
 
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(20);
 
@@ -81,13 +81,13 @@ internal sealed class LeasePart
         }
 
         var left = Now;
-        var patience = Session.Timeout + TimeSpan.FromSeconds(_spec.LeaseTtl + (_spec.Leases / LeastEndsPerSecond));
+        var timeout = Session.Timeout + TimeSpan.FromSeconds(_spec.LeaseTtl + (_spec.Leases / MinExpiriesPerSecond));
 
         // The machine is idle until the first expiry, which would hide a saturation after it.
-        var hasBegun = await Session.UntilAsync(() => _ended > 0 || watching.IsCompleted, patience, cancellation);
+        var hasStarted = await Session.UntilAsync(() => _ended > 0 || watching.IsCompleted, timeout, cancellation);
         var cpu = CpuSample.Take();
         await Session.UntilAsync(
-            () => !hasBegun || _ended >= _spec.Leases || watching.IsCompleted, patience, cancellation);
+            () => !hasStarted || _ended >= _spec.Leases || watching.IsCompleted, timeout, cancellation);
         double[] late = [.. _lives.Where(static life => life.Ended > 0).Select(life => life.Ended - life.Confirmed - _spec.LeaseTtl).Order()];
         var lost = _lives.Count(life => life.IsRefused || (life.Ended > 0 && life.Ended < left));
         return new Finding(

@@ -12,7 +12,7 @@ public sealed class RegionMatrix
     /// <summary>The maximum number of regions. Each region is one zone, numbered from 1.</summary>
     public const int MaxRegions = 16;
 
-    private const double LongestRoundTrip = 10_000;
+    private const double MaxRoundTrip = 10_000;
 
     /// <summary>
     /// Tokyo, California, Ohio, Virginia and Ireland, from published figures; the matrix of <c>paxi up --regions</c>.
@@ -221,11 +221,11 @@ public sealed class RegionMatrix
                         + $"is {this[to, from]} ms; a round-trip time must be the same in both directions"));
                 }
 
-                if (!(trip >= 0 && trip <= LongestRoundTrip) || (from == to && trip != 0))
+                if (!(trip >= 0 && trip <= MaxRoundTrip) || (from == to && trip != 0))
                 {
                     throw new ArgumentException(string.Create(CultureInfo.InvariantCulture,
                         $"{Name}: {Regions[from]} to {Regions[to]} is {trip} ms; "
-                        + $"expected 0 to {LongestRoundTrip}, and 0 from a region to itself"));
+                        + $"expected 0 to {MaxRoundTrip}, and 0 from a region to itself"));
                 }
             }
         }

@@ -18,7 +18,7 @@ internal sealed class WanClients
     private readonly WanSamples _samples;
     private readonly Client[][] _regions;
     private readonly SeededRandom _random;
-    private long _begun;
+    private long _started;
     private bool _isStopped;
 
     public WanClients(SimulatedCluster cluster, WanSettings settings, WanSamples samples)
@@ -29,11 +29,11 @@ internal sealed class WanClients
         _regions = [.. Enumerable.Range(0, settings.Matrix.Regions.Count).Select(region => MakeRegion(region, operations))];
     }
 
-    public int UnderWay { get; private set; }
+    public int InFlight { get; private set; }
 
     public void Begin()
     {
-        _begun = _cluster.World.NowTicks;
+        _started = _cluster.World.NowTicks;
         for (var region = 0; region < _regions.Length; region++)
         {
             if (_settings.AskingRegion is { } asking && asking != region)
@@ -104,13 +104,13 @@ internal sealed class WanClients
         }
 
         var start = _cluster.World.NowTicks;
-        var operation = client.Operations.Next(TimeSpan.FromTicks(start - _begun));
-        UnderWay++;
-        client.UnderWay++;
+        var operation = client.Operations.Next(TimeSpan.FromTicks(start - _started));
+        InFlight++;
+        client.InFlight++;
         client.Actor.Send(PaxiDriver.CommandOf(operation), reply =>
         {
-            UnderWay--;
-            client.UnderWay--;
+            InFlight--;
+            client.InFlight--;
             Note(client.Region, start, operation, reply);
             if (!isLoop)
             {
@@ -136,7 +136,7 @@ internal sealed class WanClients
             Outcome.Failed => WanOutcome.Failed,
             _ => WanOutcome.Unknown,
         };
-        var sinceMeasured = start - _begun - _settings.WarmUp.Ticks;
+        var sinceMeasured = start - _started - _settings.WarmUp.Ticks;
         var sample = new WanSample(region, sinceMeasured, _cluster.World.NowTicks - start, outcome, operation.Key)
         {
             Operation = operation.IsRead ? WanOperation.Read : WanOperation.Write,
@@ -146,8 +146,8 @@ internal sealed class WanClients
 
     private sealed record Client(int Region, SimulatedClient Actor, RegionClient Operations)
     {
-        public int UnderWay { get; set; }
+        public int InFlight { get; set; }
 
-        public bool IsBusy => UnderWay > 0;
+        public bool IsBusy => InFlight > 0;
     }
 }

@@ -18,8 +18,8 @@ namespace Paxi.Bench.Wan;
 public sealed class WanExperiment : IDisposable
 {
     private static readonly TimeSpan SampleInterval = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan ElectionPatience = TimeSpan.FromSeconds(60);
-    private static readonly TimeSpan PreloadPatience = TimeSpan.FromSeconds(300);
+    private static readonly TimeSpan ElectionTimeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan PreloadTimeout = TimeSpan.FromSeconds(300);
 
     private readonly WanSettings _settings;
     private readonly SimulatedCluster _cluster;
@@ -74,8 +74,8 @@ public sealed class WanExperiment : IDisposable
 
     private WanResult Run(IReadOnlyList<string> arguments, IProgress<double>? progress, CancellationToken cancellation)
     {
-        WanStart.Elect(_cluster, _settings, ElectionPatience);
-        WanStart.Preload(_cluster, _settings, PreloadPatience);
+        WanStart.Elect(_cluster, _settings, ElectionTimeout);
+        WanStart.Preload(_cluster, _settings, PreloadTimeout);
         _cluster.World.Advance(_settings.Rest);
         var load = new WanClients(_cluster, _settings, _samples);
         load.Begin();
@@ -87,7 +87,7 @@ public sealed class WanExperiment : IDisposable
         var messages = _cluster.Network.Counters.Messages - beforeMessages;
         var bytes = _cluster.Network.Counters.Bytes - beforeBytes;
         load.Stop();
-        _cluster.World.Run(() => load.UnderWay == 0, _cluster.Settings.GetTimeSpan("client.timeout") + SampleInterval);
+        _cluster.World.Run(() => load.InFlight == 0, _cluster.Settings.GetTimeSpan("client.timeout") + SampleInterval);
         _cluster.ThrowIfFailed();
         return new WanResult(_settings, ToResult(arguments, faults, counters), _samples, counters, messages, bytes, _cluster.World.Hash.ToString())
         {
@@ -234,7 +234,7 @@ public sealed class WanExperiment : IDisposable
             Report = _settings.IsChecked ? report.Judged(_cluster.History.ToHistory()) : report,
             Arguments = arguments,
             Configuration = $"paxi {{\n{WanSettings.Defaults}\n{_settings.Configuration}\n}}",
-            Host = [.. HostFacts.Gather(), new("time", "virtual"), new("seed", _settings.Seed.ToString(CultureInfo.InvariantCulture)), new("matrix", _settings.Matrix.Name)],
+            Host = [.. HostInfo.Gather(), new("time", "virtual"), new("seed", _settings.Seed.ToString(CultureInfo.InvariantCulture)), new("matrix", _settings.Matrix.Name)],
             Latencies = histogram,
             Seconds = seconds,
             Zones = [.. _settings.Matrix.Regions.Select((name, region) => new ZoneLatency(region + 1, name, _samples.Histogram(region)))],

@@ -16,12 +16,12 @@ internal static class WanStart
     /// another region wins, it is restarted to force a new election.
     /// </summary>
     /// <exception cref="BenchException">No leader was elected there.</exception>
-    public static void Elect(SimulatedCluster cluster, WanSettings settings, TimeSpan patience)
+    public static void Elect(SimulatedCluster cluster, WanSettings settings, TimeSpan timeout)
     {
         if (settings.Protocol.Promises.Owners || settings.LeaderRegion is not { } region)
         {
             cluster.Start();
-            cluster.World.Run(() => cluster.Leader is not null, settings.Protocol.Promises.Owners ? TimeSpan.FromSeconds(2) : patience);
+            cluster.World.Run(() => cluster.Leader is not null, settings.Protocol.Promises.Owners ? TimeSpan.FromSeconds(2) : timeout);
             return;
         }
 
@@ -34,7 +34,7 @@ internal static class WanStart
         cluster.Start();
         for (var election = 0; election < MaxElections; election++)
         {
-            cluster.World.Run(() => cluster.Leader is { } leader && cluster.Node(leader).IsUp, patience);
+            cluster.World.Run(() => cluster.Leader is { } leader && cluster.Node(leader).IsUp, timeout);
             cluster.World.Advance(2 * cluster.Settings.GetTimeSpan("election-timeout"));
             if (cluster.Leader is not { } leader)
             {
@@ -53,7 +53,7 @@ internal static class WanStart
             }
 
             cluster.Node(leader).Crash();
-            cluster.World.Run(() => cluster.Leader != leader, patience);
+            cluster.World.Run(() => cluster.Leader != leader, timeout);
             cluster.Node(leader).Start();
         }
 
@@ -62,7 +62,7 @@ internal static class WanStart
 
     /// <summary>Writes every key of <see cref="WanSettings.Preload"/> from its region, many at a time.</summary>
     /// <exception cref="BenchException">Not all were written in time.</exception>
-    public static void Preload(SimulatedCluster cluster, WanSettings settings, TimeSpan patience)
+    public static void Preload(SimulatedCluster cluster, WanSettings settings, TimeSpan timeout)
     {
         var left = 0;
         foreach (var preload in settings.Preload)
@@ -92,7 +92,7 @@ internal static class WanStart
             }
         }
 
-        cluster.World.Run(() => left == 0, patience);
+        cluster.World.Run(() => left == 0, timeout);
         cluster.ThrowIfFailed();
         if (left > 0)
         {

@@ -20,7 +20,7 @@ public sealed class Workload
     /// <summary>The minimum size at which generated values are unique.</summary>
     public const int UniqueValueBytes = 9;
 
-    private const int KeptKeys = 1 << 20;
+    private const int MaxCachedKeys = 1 << 20;
 
     private readonly KeyDistribution[] _keys;
     private readonly string?[] _names;
@@ -38,7 +38,7 @@ public sealed class Workload
         _keys = settings.PerZone
             ? [.. Enumerable.Range(0, zones).Select(zone => KeyDistribution.Of(settings, zone, zones))]
             : [KeyDistribution.Of(settings, keys: () => Volatile.Read(ref _count))];
-        _names = new string?[Math.Min(settings.K, KeptKeys)];
+        _names = new string?[Math.Min(settings.K, MaxCachedKeys)];
         _random = new SeededRandom(seed);
     }
 

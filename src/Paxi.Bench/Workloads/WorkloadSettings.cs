@@ -133,7 +133,7 @@ public sealed record WorkloadSettings
     {
         Distribution = "normal",
         PerZone = true,
-        Sigma = locality >= 1 ? 1e-6 : NormalLaw.SigmaOf(locality, (double)K / zones),
+        Sigma = locality >= 1 ? 1e-6 : NormalDistribution.SigmaOf(locality, (double)K / zones),
         UniformPart = locality >= 1,
     };
 

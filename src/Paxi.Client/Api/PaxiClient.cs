@@ -154,7 +154,7 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
     public Task<Reply> SendAsync(Command command, CancellationToken cancellation = default)
     {
         ArgumentNullException.ThrowIfNull(command);
-        return ClientTelemetry.IsHeard ? Observe(command, cancellation) : Send(command, cancellation);
+        return ClientTelemetry.HasListeners ? Observe(command, cancellation) : Send(command, cancellation);
     }
 
     /// <inheritdoc cref="SendAsync(Command, CancellationToken)"/>
@@ -173,7 +173,7 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
     public Task<Reply> SendInlineAsync(Command command)
     {
         ArgumentNullException.ThrowIfNull(command);
-        return ClientTelemetry.IsHeard ? Observe(command, default) : Send(command, default, isInline: true);
+        return ClientTelemetry.HasListeners ? Observe(command, default) : Send(command, default, isInline: true);
     }
 
     /// <summary>

@@ -23,7 +23,7 @@ internal sealed class KeyLockClient
     private readonly Dictionary<string, LockSighting> _sightings = [];
     private volatile bool _isNeeded;
     private volatile bool _isKindKnown;
-    private volatile bool _hasBegun;
+    private volatile bool _hasRevisions;
 
     private KeyLockClient(StoreClient store) =>
         (Store, Clock) = (store, new LockClock(() => store.Now, store.Time.GetUtcNow));
@@ -191,7 +191,7 @@ internal sealed class KeyLockClient
             }
 
             var reply = step.Replies[0];
-            _hasBegun |= reply.Outcome == Outcome.Done;
+            _hasRevisions |= reply.Outcome == Outcome.Done;
             failingSince = reply.Outcome == Outcome.Done ? null : failingSince ?? sentAt;
             if (failingSince is { } since
                 && !(IsTransient(reply) && (waitsThroughOutages || Store.Now - since < OutageTimeout.Ticks)))
@@ -222,7 +222,7 @@ internal sealed class KeyLockClient
     }
 
     private bool IsTransient(Reply reply) =>
-        Store.IsTransient(reply) || (_hasBegun && reply.Store is StoreRefusal { Fault: StoreFault.NotBegun });
+        Store.IsTransient(reply) || (_hasRevisions && reply.Store is StoreRefusal { Fault: StoreFault.NotBegun });
 
     /// <returns>The lock, or whether it was acquired too late to be of use.</returns>
     private async Task<(HeldKeyLock? Held, bool IsLate)> AttemptAsync(

@@ -12,8 +12,8 @@ internal sealed class LeaderReader(LockView view)
     public LockRecord? Leader { get; private set; }
 
     /// <summary>
-    /// Reads the holder linearizably. If <see cref="LockView.MustOutwait"/> is set, polls until the record changes or
-    /// has stayed the same for its time to live.
+    /// Reads the holder linearizably. If <see cref="LockView.MustAwaitExpiry"/> is set, polls until the record changes
+    /// or has stayed the same for its time to live.
     /// </summary>
     public IEnumerable<LockStep> Read()
     {
@@ -38,7 +38,7 @@ internal sealed class LeaderReader(LockView view)
                 yield return step;
             }
 
-            if (!view.MustOutwait)
+            if (!view.MustAwaitExpiry)
             {
                 yield break;
             }

@@ -10,8 +10,8 @@ internal enum LockWait : byte
     UntilAcquired,
 
     /// <summary>
-    /// Waits only for the time to live of a holder that seems dead (<see cref="LockView.MustOutwait"/>). A lock that
-    /// was just released is left to the waiter that has claimed the next turn.
+    /// Waits only for the time to live of a holder that seems dead (<see cref="LockView.MustAwaitExpiry"/>). A lock
+    /// that was just released is left to the waiter that has claimed the next turn.
     /// </summary>
     ForTheDead,
 
@@ -128,7 +128,7 @@ internal sealed class LockAcquisition(
         }
 
         var (since, confirmed) = (Now, view.Record);
-        while (Tenure is null && IsUnchanged() && (IsAvailable ? !_turn.IsAnothers : view.MustOutwait))
+        while (Tenure is null && IsUnchanged() && (IsAvailable ? !_turn.IsAnothers : view.MustAwaitExpiry))
         {
             foreach (var step in AcquireIfAvailable())
             {
@@ -142,7 +142,7 @@ internal sealed class LockAcquisition(
         }
 
         // While it waited, a replica of a later release may have expired the lock.
-        foreach (var step in Tenure is null && view.MustOutwait ? AcquireIfAvailable() : [])
+        foreach (var step in Tenure is null && view.MustAwaitExpiry ? AcquireIfAvailable() : [])
         {
             yield return step;
         }

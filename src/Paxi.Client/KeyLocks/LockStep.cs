@@ -8,8 +8,8 @@ namespace Paxi.Actors.Store;
 /// </summary>
 internal sealed class LockStep
 {
-    private static readonly TimeSpan ShortestPoll = TimeSpan.FromMilliseconds(2);
-    private static readonly TimeSpan LongestPoll = TimeSpan.FromMilliseconds(80);
+    private static readonly TimeSpan MinPoll = TimeSpan.FromMilliseconds(2);
+    private static readonly TimeSpan MaxPoll = TimeSpan.FromMilliseconds(80);
 
     private LockStep(Conditional[] commands, TimeSpan pause) =>
         (Commands, Pause, Replies) = (commands, pause, new Reply[commands.Length]);
@@ -44,10 +44,10 @@ internal sealed class LockStep
 
     /// <summary>The pause before the next poll, which grows with the time that has been waited, in ticks.</summary>
     public static LockStep Poll(long waited) =>
-        new([], TimeSpan.FromTicks(Math.Clamp(waited / 4, ShortestPoll.Ticks, LongestPoll.Ticks)));
+        new([], TimeSpan.FromTicks(Math.Clamp(waited / 4, MinPoll.Ticks, MaxPoll.Ticks)));
 
     /// <summary>The pause before a command is retried.</summary>
-    public static LockStep Retry() => new([], LongestPoll);
+    public static LockStep Retry() => new([], MaxPoll);
 
     public ConditionalResult? ResultOf(int index) =>
         Replies[index] is { Outcome: Outcome.Done, Store: ConditionalResult result } ? result : null;

@@ -52,7 +52,7 @@ internal sealed class LockView(KeyLock keys, LockClock clock, LockSighting? know
     /// Whether the holder seems dead and the replica is of a release up to 0.3.0, which expires no locks. Only waiting
     /// for the time to live can then show that the lock is free.
     /// </summary>
-    public bool MustOutwait { get; private set; }
+    public bool MustAwaitExpiry { get; private set; }
 
     /// <summary>
     /// Applies the result of a read in mode <see cref="ReadMode.Any"/>, unless it is older than the view.
@@ -88,15 +88,15 @@ internal sealed class LockView(KeyLock keys, LockClock clock, LockSighting? know
     public void Take(LockRecord? record) =>
         Sighting = record is null ? null : new(record, record.IsSameWrite(Record) ? Sighting!.Since : clock.Now);
 
-    /// <summary>Sets <see cref="MustOutwait"/> for the held record of the view.</summary>
+    /// <summary>Sets <see cref="MustAwaitExpiry"/> for the held record of the view.</summary>
     public IEnumerable<LockStep> AskAboutExpiry()
     {
-        MustOutwait = false;
+        MustAwaitExpiry = false;
         if (Record?.SeemsAbandoned(clock.WallTime) == true)
         {
             var ask = LockStep.TrySend(keys.AskAboutExpiry());
             yield return ask;
-            MustOutwait = FailureMarkers.LacksExpiringLocks(ask.Replies[0]);
+            MustAwaitExpiry = FailureMarkers.LacksExpiringLocks(ask.Replies[0]);
         }
     }
 

@@ -55,7 +55,7 @@ internal sealed class BlockSender(ReadMode mode, ClientSettings settings, IReque
     public long Send(ulong session, long lowest, int target, long timeout, long now)
     {
         var request = NextRequest++;
-        var retryAt = now + timeout + (HasHeldRead ? Actors.Store.WatchHold.Longest.Ticks : 0);
+        var retryAt = now + timeout + (HasHeldRead ? Actors.Store.WatchHold.MaxDuration.Ticks : 0);
         List<CommandTrace>? traces = null;
         foreach (var command in _commands)
         {
@@ -64,12 +64,12 @@ internal sealed class BlockSender(ReadMode mode, ClientSettings settings, IReque
                 (traces ??= []).Add(new CommandTrace(command.Sequence, span.TraceId, span.SpanId));
             }
 
-            if (command.Copies++ == 0)
+            if (command.SentAttempts++ == 0)
             {
-                (command.FirstLowest, command.WasSentUnlike, command.SentAt) = (lowest, false, now);
+                (command.FirstLowest, command.AttemptsDiffer, command.SentAt) = (lowest, false, now);
             }
 
-            command.WasSentUnlike |= command.FirstLowest != lowest;
+            command.AttemptsDiffer |= command.FirstLowest != lowest;
             (command.Request, command.Target, command.RetryAt, command.WasRefused) = (request, target, retryAt, false);
             _bodies.Add((command.Sequence, command.Body));
         }

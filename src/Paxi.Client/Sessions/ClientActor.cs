@@ -246,7 +246,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
 
     private void Accept(PendingCommand command, long now)
     {
-        if (command.IsOver)
+        if (command.HasEnded)
         {
             return;
         }

@@ -191,7 +191,7 @@ internal sealed class ClientSession
 
                 GiveUp(command, Cause.TimedOut);
             }
-            else if (command.Command is Store.ReadChanges && command.Copies > 2 * _settings.Replicas.Length
+            else if (command.Command is Store.ReadChanges && command.SentAttempts > 2 * _settings.Replicas.Length
                 && _sink.IsClusterReplaced)
             {
                 // The remaining addresses may still lead to its own cluster, so they were all asked first.
@@ -277,7 +277,7 @@ internal sealed class ClientSession
     /// <summary>Cancels a command. It fails if it was never sent, and otherwise has an unknown outcome.</summary>
     public void Cancel(PendingCommand command)
     {
-        if (command.IsOver)
+        if (command.HasEnded)
         {
             return;
         }

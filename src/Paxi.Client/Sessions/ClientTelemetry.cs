@@ -23,7 +23,7 @@ public static class ClientTelemetry
         "db.client.operation.duration", "s", "Time from the call of a command until it completes", tags: null,
         new InstrumentAdvice<double> { HistogramBucketBoundaries = Buckets });
 
-    internal static bool IsHeard => Source.HasListeners() || Duration.Enabled;
+    internal static bool HasListeners => Source.HasListeners() || Duration.Enabled;
 
     internal static async Task<Reply> ObserveAsync(Command command, Func<Activity?, Task<Reply>> send)
     {

@@ -22,7 +22,7 @@ internal sealed class CommandLedger(IRequestSink sink)
 
     public void End(PendingCommand command, Reply reply)
     {
-        if (command.IsOver)
+        if (command.HasEnded)
         {
             throw new InvalidOperationException($"a command ends only once, but {command.Sequence} has already ended");
         }
@@ -41,7 +41,7 @@ internal sealed class CommandLedger(IRequestSink sink)
             : sink.IsClusterReplaced ? FailureKind.ClusterReplaced
             : reason.Kind == FailureKind.TimedOut ? command.Obstacle?.Kind ?? TimeoutKind
             : reason.Kind;
-        End(command, command.Copies == 0
+        End(command, command.SentAttempts == 0
             ? Replies.Failed($"{reason.Text} before it was sent{why}", kind)
             : Replies.Unknown($"{reason.Text} before it was answered{why}", kind));
     }

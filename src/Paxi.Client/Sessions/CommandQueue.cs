@@ -27,14 +27,14 @@ internal sealed class CommandQueue(CommandLedger ledger)
 
     /// <summary>Puts commands that must be sent again ahead of the others.</summary>
     public void Prepend(List<PendingCommand> commands) =>
-        (_commands, _cancelled) = (new([.. commands, .. _commands.Where(static command => !command.IsOver)]), 0);
+        (_commands, _cancelled) = (new([.. commands, .. _commands.Where(static command => !command.HasEnded)]), 0);
 
     /// <summary>Moves commands into the window and the block, as long as they fit into both.</summary>
     public void MoveTo(CommandWindow window, BlockSender block)
     {
         while (_commands.TryPeek(out var command))
         {
-            if (command.IsOver)
+            if (command.HasEnded)
             {
                 _cancelled--;
             }
@@ -55,7 +55,7 @@ internal sealed class CommandQueue(CommandLedger ledger)
     /// <summary>Removes all commands from the queue and the ledger, and returns them in order.</summary>
     public List<PendingCommand> TakeAll()
     {
-        List<PendingCommand> taken = [.. _commands.Where(static command => !command.IsOver)];
+        List<PendingCommand> taken = [.. _commands.Where(static command => !command.HasEnded)];
         taken.ForEach(ledger.Remove);
         _commands.Clear();
         _cancelled = 0;
@@ -81,7 +81,7 @@ internal sealed class CommandQueue(CommandLedger ledger)
         for (var left = _commands.Count; left > 0; left--)
         {
             var command = _commands.Dequeue();
-            if (command.IsOver)
+            if (command.HasEnded)
             {
                 _cancelled--;
             }
@@ -101,9 +101,9 @@ internal sealed class CommandQueue(CommandLedger ledger)
     /// <param name="isFullMessage">Whether the reason is the complete error for commands that were never sent.</param>
     public void EndAll(Cause reason, bool isFullMessage = false)
     {
-        foreach (var command in _commands.Where(static command => !command.IsOver))
+        foreach (var command in _commands.Where(static command => !command.HasEnded))
         {
-            if (isFullMessage && command.Copies == 0)
+            if (isFullMessage && command.SentAttempts == 0)
             {
                 ledger.End(command, Replies.Failed(reason.Text, reason.Kind));
             }

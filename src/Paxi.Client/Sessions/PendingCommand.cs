@@ -54,7 +54,7 @@ internal sealed class PendingCommand
     /// <summary>The read mode. It is <see cref="ReadMode.Log"/> for every write.</summary>
     public ReadMode Mode { get; private set; }
 
-    /// <summary>Whether it is a long poll, which a replica may hold for <see cref="WatchHold.Longest"/>.</summary>
+    /// <summary>Whether it is a long poll, which a replica may hold for <see cref="WatchHold.MaxDuration"/>.</summary>
     public bool IsHeld { get; private set; }
 
     /// <inheritdoc cref="StoreCommand.IsPinned"/>
@@ -95,7 +95,7 @@ internal sealed class PendingCommand
     public long Request { get; set; }
 
     /// <summary>How many attempts were sent that may take effect, under any sequence number.</summary>
-    public int Copies { get; set; }
+    public int SentAttempts { get; set; }
 
     /// <summary>When it was first sent in its session, in ticks of the scheduler's monotonic clock.</summary>
     public long SentAt { get; set; }
@@ -115,7 +115,7 @@ internal sealed class PendingCommand
     /// Whether its attempts carried different lowest outstanding numbers, so that the session table may treat them
     /// differently.
     /// </summary>
-    public bool WasSentUnlike { get; set; }
+    public bool AttemptsDiffer { get; set; }
 
     /// <summary>The client's span for it, if that is sampled.</summary>
     public Activity? Span { get; set; }
@@ -124,12 +124,12 @@ internal sealed class PendingCommand
     public Cause? Obstacle { get; set; }
 
     /// <summary>How often it was refused because revisions were not enabled.</summary>
-    public byte Attempts { get; set; }
+    public byte StoreRetryCount { get; set; }
 
     /// <summary>Whether it waits for revisions to be enabled.</summary>
     public bool IsParked { get; set; }
 
-    public bool IsOver { get; private set; }
+    public bool HasEnded { get; private set; }
 
     /// <summary>Creates the command that opens a session, which has an empty body.</summary>
     public static PendingCommand Opening() => new(null, default, null, null);
@@ -148,7 +148,7 @@ internal sealed class PendingCommand
         Mode = isReadOnly ? Command!.Mode ?? settings.ReadMode : ReadMode.Log;
         IsRead = isReadOnly && (Mode != ReadMode.Log || Command is not Invoke);
         IsHeld = Mode == ReadMode.Any && Command is ReadChanges read && WatchHold.ChannelOf(read) is not null;
-        Deadline = now + (Command!.Timeout ?? settings.Timeout).Ticks + (IsHeld ? WatchHold.Longest.Ticks : 0);
+        Deadline = now + (Command!.Timeout ?? settings.Timeout).Ticks + (IsHeld ? WatchHold.MaxDuration.Ticks : 0);
     }
 
     /// <summary>Prefixes the body with the replica's continuation. Earlier attempts had no effect.</summary>
@@ -156,19 +156,19 @@ internal sealed class PendingCommand
     public int Continue(ReadOnlyMemory<byte> given)
     {
         var before = Body.Length;
-        (Body, IsContinued, Copies) = (Continuation.Join(given.Span, Body.Span), true, 0);
+        (Body, IsContinued, SentAttempts) = (Continuation.Join(given.Span, Body.Span), true, 0);
         return Body.Length - before;
     }
 
     /// <summary>Passes the reply to the caller, unless the command has already ended.</summary>
     public void End(Reply reply)
     {
-        if (IsOver)
+        if (HasEnded)
         {
             return;
         }
 
-        IsOver = true;
+        HasEnded = true;
         _completion?.TrySetResult(reply);
         if (_asker is not null && !_asker.IsNobody())
         {

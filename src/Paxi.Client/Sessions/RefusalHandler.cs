@@ -56,7 +56,7 @@ internal sealed class RefusalHandler(
             }
         }
         else if (refusal.Reason == RefusalReason.NoLeader && refused.TrueForAll(
-            command => command.IsHeld && (command.IsPinned || command.Copies >= sender.ReplicaCount)))
+            command => command.IsHeld && (command.IsPinned || command.SentAttempts >= sender.ReplicaCount)))
         {
             // No address is left to try. The watch falls back to an unpinned read, or to a linearizable one, which any
             // replica forwards.
@@ -96,7 +96,8 @@ internal sealed class RefusalHandler(
 
             command.Obstacle = obstacle;
             window.MarkStalled(command);
-            if (notice.IsRefused && !isDeferred && (command.IsRead || command is { Copies: 1, IsContinued: false }))
+            if (notice.IsRefused && !isDeferred
+                && (command.IsRead || command is { SentAttempts: 1, IsContinued: false }))
             {
                 MoveOut(command, now);
                 moved.Add(command);
@@ -108,7 +109,7 @@ internal sealed class RefusalHandler(
 
     private void MoveOut(PendingCommand command, long now)
     {
-        if (command.Copies == 1)
+        if (command.SentAttempts == 1)
         {
             // The replica serves other keys, so the session stays with it or returns to it.
             sender.Replicas.OnResult(command.Request, CommandStatus.Done);
@@ -118,7 +119,7 @@ internal sealed class RefusalHandler(
 
         window.Remove(command);
         ledger.Remove(command);
-        (command.Sequence, command.Request, command.Copies) = (0, 0, 0);
+        (command.Sequence, command.Request, command.SentAttempts) = (0, 0, 0);
     }
 
     private void EndUnsupported(PendingCommand command)
@@ -133,7 +134,7 @@ internal sealed class RefusalHandler(
         }
         else
         {
-            ledger.End(command, command.IsRead || command.Copies == 1
+            ledger.End(command, command.IsRead || command.SentAttempts == 1
                 ? Replies.Failed(error, FailureKind.Unsupported)
                 : Replies.Unknown($"{error}; an earlier attempt may have taken effect", FailureKind.Unsupported));
         }

@@ -60,7 +60,7 @@ internal static class Replies
         var kind = refused?.FailureKind ?? FailureMarkers.KindOf(command.Command, status, reason);
         return status switch
         {
-            CommandStatus.Invalid when command.IsRead || !command.WasSentUnlike => refused ?? Failed(
+            CommandStatus.Invalid when command.IsRead || !command.AttemptsDiffer => refused ?? Failed(
                 command.Command is SiblingCommand ? SiblingsCodec.Explain(reason) : $"invalid: {reason}", kind),
 
             // No attempt can take effect in a protocol that lacks the command. Locks and TTLs rely on this refusal.
@@ -69,7 +69,7 @@ internal static class Replies
             // The session table rejects a number that is too far above the lowest one. Another attempt, with a higher
             // lowest number, may have been accepted.
             CommandStatus.Invalid => Unknown($"one attempt was invalid: {reason}", kind),
-            CommandStatus.Refused when command.IsRead || command.Copies == 1 =>
+            CommandStatus.Refused when command.IsRead || command.SentAttempts == 1 =>
                 refused ?? Failed($"refused: {reason}", kind),
             CommandStatus.Refused => Unknown($"one attempt was refused, but another may take effect: {reason}", kind),
             _ => Unknown($"one replica refused it, and another may have executed it: {reason}", kind),

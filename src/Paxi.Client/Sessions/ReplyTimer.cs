@@ -14,7 +14,7 @@ internal sealed class ReplyTimer
 
     private readonly long _retryInterval;
     private readonly Random _random;
-    private readonly AnswerTime _answers;
+    private readonly ReplyTimeEstimator _answers;
 
     /// <summary>When any replica last sent this session something.</summary>
     private long _heardAt = long.MinValue;
@@ -25,7 +25,7 @@ internal sealed class ReplyTimer
     public ReplyTimer(TimeSpan retryInterval, Random random)
     {
         (_retryInterval, _random) = (retryInterval.Ticks, random);
-        _answers = new AnswerTime(MaxTimeoutIntervals * _retryInterval);
+        _answers = new ReplyTimeEstimator(MaxTimeoutIntervals * _retryInterval);
         Interval = Jittered();
     }
 
@@ -63,7 +63,8 @@ internal sealed class ReplyTimer
     /// </summary>
     public void OnTimedOut(PendingCommand command, long now)
     {
-        if (command.Copies == 1 && _heardAt < now - (2 * Timeout) && command.SentAt + _answers.Late >= command.Deadline)
+        if (command.SentAttempts == 1 && _heardAt < now - (2 * Timeout)
+            && command.SentAt + _answers.Late >= command.Deadline)
         {
             _answers.Forget();
         }

@@ -34,10 +34,10 @@ internal sealed class ResultHandler(
         // before the session expired, and the record of that is gone. NotRepeated follows it if the replicas make no
         // copies of their own. If the client made only one attempt too, there is no other copy. The write then counts
         // as never sent, and QueueForNewSession may send it again.
-        if (result.Status == CommandStatus.NotRepeated && followUp.Expired?[^1] is { Copies: 1 } only
+        if (result.Status == CommandStatus.NotRepeated && followUp.Expired?[^1] is { SentAttempts: 1 } only
             && only.Sequence == result.Sequence)
         {
-            only.Copies = 0;
+            only.SentAttempts = 0;
             return;
         }
 
@@ -46,7 +46,7 @@ internal sealed class ResultHandler(
             return;
         }
 
-        followUp.LongestWait = Math.Max(followUp.LongestWait, command.IsHeld ? 0 : now - command.SentAt);
+        followUp.MaxWait = Math.Max(followUp.MaxWait, command.IsHeld ? 0 : now - command.SentAt);
         if (Denials.IsOne(from, result.Status))
         {
             OnDenied(command, $"denied: {Encoding.UTF8.GetString(result.Body.Span)}");
@@ -67,9 +67,9 @@ internal sealed class ResultHandler(
     public void AfterResults(FollowUp followUp, long now)
     {
         sender.Replicas.OnReplies(isIdle: window.Count == 0);
-        if (followUp.LongestWait > 0)
+        if (followUp.MaxWait > 0)
         {
-            timer.OnAnswered(followUp.LongestWait);
+            timer.OnAnswered(followUp.MaxWait);
         }
 
         if (followUp.Expired is { } expired)
@@ -90,7 +90,7 @@ internal sealed class ResultHandler(
     {
         window.Remove(command);
         sender.Replicas.OnResult(command.Request, status);
-        if (status == CommandStatus.Done && command.Copies == 1)
+        if (status == CommandStatus.Done && command.SentAttempts == 1)
         {
             sender.Replicas.OnServed(command.Target, command.SentAt);
         }
@@ -121,7 +121,7 @@ internal sealed class ResultHandler(
     private void OnDenied(PendingCommand command, string error)
     {
         // The attempts of a continued command are counted from zero again, and this may be an earlier one.
-        if (!command.IsOpening && !command.IsRead && (command.IsContinued || --command.Copies > 0))
+        if (!command.IsOpening && !command.IsRead && (command.IsContinued || --command.SentAttempts > 0))
         {
             command.Obstacle = new Cause(FailureKind.PermissionDenied, $"one attempt was {error}");
             command.RetryAt = PendingCommand.NeverAgain;
@@ -148,7 +148,7 @@ internal sealed class ResultHandler(
         var retried = new List<PendingCommand>();
         foreach (var command in expired.Where(static command => !command.IsOpening))
         {
-            if (command.Copies == 0 || command.IsRead)
+            if (command.SentAttempts == 0 || command.IsRead)
             {
                 (command.Sequence, command.Request) = (0, 0);
                 retried.Add(command);
@@ -173,6 +173,6 @@ internal sealed class ResultHandler(
         public List<PendingCommand>? Continued { get; set; }
 
         /// <summary>The longest time that one of the commands waited for its result, not counting held reads.</summary>
-        public long LongestWait { get; set; }
+        public long MaxWait { get; set; }
     }
 }

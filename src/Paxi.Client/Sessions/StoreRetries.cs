@@ -40,7 +40,7 @@ internal sealed class StoreRetries(ClientSettings settings, IRequestSink sink, C
                 ? $"replica {from.Leader} runs a release before 0.3.0, which cannot scan on this protocol; upgrade it"
                 : "the first use of this command needs every voter, "
                     + $"and replica {from.Leader} runs an earlier release; upgrade it";
-            ledger.End(command, command.IsRead || command.Copies == 1
+            ledger.End(command, command.IsRead || command.SentAttempts == 1
                 ? NotBegun(reason)
                 : Replies.Unknown(
                     $"one attempt was refused, but another may take effect: {reason}", FailureKind.Unavailable));
@@ -55,13 +55,13 @@ internal sealed class StoreRetries(ClientSettings settings, IRequestSink sink, C
             || (isRefusedByGateway
                 ? command.Deadline - now < settings.RetryInterval.Ticks
                 : command.Command is BeginRevisions)
-            || ++command.Attempts == MaxAttempts)
+            || ++command.StoreRetryCount == MaxAttempts)
         {
             ledger.End(command, reply);
             return;
         }
 
-        (command.Sequence, command.Request, command.Copies) = (0, 0, 0);
+        (command.Sequence, command.Request, command.SentAttempts) = (0, 0, 0);
         if (isRefusedByGateway)
         {
             queue.Enqueue(command);
@@ -77,7 +77,7 @@ internal sealed class StoreRetries(ClientSettings settings, IRequestSink sink, C
     /// <summary>Queues the parked commands again, or fails them if revisions could not be enabled.</summary>
     public void OnRevisionsReply(Reply reply)
     {
-        foreach (var command in _parked.Where(static command => !command.IsOver))
+        foreach (var command in _parked.Where(static command => !command.HasEnded))
         {
             (command.IsParked, command.Obstacle) = (false, null);
             if (reply.Outcome == Outcome.Failed)
@@ -99,13 +99,13 @@ internal sealed class StoreRetries(ClientSettings settings, IRequestSink sink, C
     {
         foreach (var command in _parked)
         {
-            if (!command.IsOver && command.Deadline <= time)
+            if (!command.HasEnded && command.Deadline <= time)
             {
                 ledger.Abandon(command, reason);
             }
         }
 
-        _parked.RemoveAll(static command => command.IsOver);
+        _parked.RemoveAll(static command => command.HasEnded);
     }
 
     private static Reply NotBegun(string error) =>

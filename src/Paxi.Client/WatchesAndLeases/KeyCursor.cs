@@ -68,16 +68,16 @@ internal sealed class KeyCursor
     }
 
     /// <summary>Whether every change that is acknowledged from now on will be reported, or covered by a gap.</summary>
-    public bool HasBegun { get; private set; }
+    public bool HasStarted { get; private set; }
 
     /// <summary>Whether the last answer reached the end of the feed, or ended a scan of a watch that polls.</summary>
     public bool IsUpToDate { get; private set; }
 
     /// <summary>Whether the caller waits for <see cref="PollInterval"/> before it sends the next command.</summary>
-    public bool Pauses => IsUpToDate && (Polls || HasDoubts);
+    public bool Pauses => IsUpToDate && (Polls || HasUncertainKeys);
 
     /// <summary>Whether changes await a confirming scan, so the watch cannot join a channel.</summary>
-    public bool HasDoubts => _keys.Doubts.Count > 0;
+    public bool HasUncertainKeys => _keys.UncertainKeys.Count > 0;
 
     /// <summary>Whether the next command must not be retried, because the feed would wait for it.</summary>
     public bool IsConfirming => _phase == Phase.Confirming;
@@ -131,7 +131,8 @@ internal sealed class KeyCursor
             Phase.Scanning => new ScanKeys(_unscanned) { KeysOnly = isKeysOnly, WantsDeleted = true },
             Phase.Checking => new Scan(KeyRange.Of(_missing.Peek())),
             _ => WatchHold.Of(
-                Position.Read([_range], wantsPrevious: false), HasBegun && !HasDoubts ? channel : WatchHold.AtOnce),
+                Position.Read([_range], wantsPrevious: false),
+                HasStarted && !HasUncertainKeys ? channel : WatchHold.AtOnce),
         };
 
         // A replica that is cut off would answer local scans forever.
@@ -177,7 +178,7 @@ internal sealed class KeyCursor
             case ChangesResult page:
                 // The feed is still open after the first scan, so the replica did not restart before it answered that
                 // scan.
-                (HasBegun, IsUpToDate) = (true, page.NextRevision > page.Revision);
+                (HasStarted, IsUpToDate) = (true, page.NextRevision > page.Revision);
                 var batch = Follow(page.Changes, WatchCursor.After(page));
                 ConfirmIfDue();
                 return batch;
@@ -205,7 +206,7 @@ internal sealed class KeyCursor
     private WatchBatch? Restart()
     {
         BeginScan();
-        _reports = HasBegun || _hasFirstRevision;
+        _reports = HasStarted || _hasFirstRevision;
         if (!_reports)
         {
             _keys.Clear();
@@ -213,8 +214,8 @@ internal sealed class KeyCursor
         }
 
         // A key that was created and deleted in the meantime has left no trace.
-        var batch = HasBegun ? new WatchBatch([], 0) { HasGap = true } : null;
-        HasBegun = _reports;
+        var batch = HasStarted ? new WatchBatch([], 0) { HasGap = true } : null;
+        HasStarted = _reports;
         return batch;
     }
 
@@ -277,7 +278,7 @@ internal sealed class KeyCursor
             return;
         }
 
-        (_phase, _reports, HasBegun, IsUpToDate) = (Phase.Following, true, HasBegun || Polls, Polls);
+        (_phase, _reports, HasStarted, IsUpToDate) = (Phase.Following, true, HasStarted || Polls, Polls);
         if (Polls)
         {
             BeginScan();
@@ -286,13 +287,13 @@ internal sealed class KeyCursor
 
     private void ConfirmIfDue()
     {
-        if (!HasDoubts)
+        if (!HasUncertainKeys)
         {
             _readsBetweenConfirms = _readsUntilConfirm = 0;
         }
         else if (IsUpToDate && _readsUntilConfirm-- == 0)
         {
-            var keys = _keys.Doubts.Select(Encoding.UTF8.GetBytes).ToList();
+            var keys = _keys.UncertainKeys.Select(Encoding.UTF8.GetBytes).ToList();
             keys.Sort(static (left, right) => left.AsSpan().SequenceCompareTo(right));
             (_phase, IsUpToDate) = (Phase.Confirming, false);
             _unscanned = new KeyRange(keys[0], (byte[])[.. keys[^1], 0]);
@@ -312,10 +313,10 @@ internal sealed class KeyCursor
             return null;
         }
 
-        var absent = _keys.Doubts.Where(key => scanned.Contains(Encoding.UTF8.GetBytes(key)))
+        var absent = _keys.UncertainKeys.Where(key => scanned.Contains(Encoding.UTF8.GetBytes(key)))
             .Except(page.Keys.Select(static key => key.Key)).Select(static key => new KeyChange(key, 0, null, null));
         return _keys.Take(
-            [.. StatesOf(page).Where(state => _keys.Doubts.Contains(state.Key)), .. absent], areCurrent: true);
+            [.. StatesOf(page).Where(state => _keys.UncertainKeys.Contains(state.Key)), .. absent], areCurrent: true);
     }
 
     private WatchBatch? Report(IEnumerable<KeyChange> states)

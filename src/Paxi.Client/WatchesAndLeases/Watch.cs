@@ -193,7 +193,7 @@ internal sealed class Watch
             else
             {
                 TakeKeys(_keys.Follow(changes, end));
-                if (_keys.HasDoubts)
+                if (_keys.HasUncertainKeys)
                 {
                     Release();
                 }

@@ -22,7 +22,7 @@ internal sealed class WatchChannel(StoreClient store, int number, ChannelKind ki
     /// <summary>
     /// The minimum time between two reads of a client, so that the changes of a busy store arrive in batches.
     /// </summary>
-    public static readonly TimeSpan ShortestInterval = TimeSpan.FromMilliseconds(5);
+    public static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(5);
 
     /// <summary>The longest time between two reads that are not held.</summary>
     public static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(80);
@@ -59,13 +59,13 @@ internal sealed class WatchChannel(StoreClient store, int number, ChannelKind ki
     public async Task RunAsync()
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(_stopped.Token, store.Closed);
-        var (interval, failures) = (ShortestInterval, 0);
+        var (interval, failures) = (MinInterval, 0);
         Task replaced = Task.CompletedTask;
         while (!ended.IsCancellationRequested)
         {
             var renewed = NewSource();
             Interlocked.Exchange(ref _renewed, renewed);
-            var soonest = store.Now + (ShortestInterval.Ticks * store.Watches.Count);
+            var soonest = store.Now + (MinInterval.Ticks * store.Watches.Count);
             var reading = ReadAsync(members(), renewed.Task, ended.Token);
 
             // A replaced read is not cancelled, because no watch would get any changes if watches joined faster than
@@ -82,7 +82,7 @@ internal sealed class WatchChannel(StoreClient store, int number, ChannelKind ki
             {
                 var pause = Math.Max(soonest - store.Now, found == Found.Nothing ? interval.Ticks : 0);
                 interval = found == Found.News
-                    ? ShortestInterval
+                    ? MinInterval
                     : TimeSpan.FromTicks(Math.Min(2 * interval.Ticks, PollInterval.Ticks));
                 await store.SleepAsync(TimeSpan.FromTicks(pause), ended.Token).ConfigureAwait(false);
             }
@@ -155,7 +155,7 @@ internal sealed class WatchChannel(StoreClient store, int number, ChannelKind ki
             return Found.Nothing;
         }
 
-        if (renewed.IsCompleted || store.Now - sentAt >= WatchHold.Longest.Ticks / 2)
+        if (renewed.IsCompleted || store.Now - sentAt >= WatchHold.MaxDuration.Ticks / 2)
         {
             return Found.News;
         }

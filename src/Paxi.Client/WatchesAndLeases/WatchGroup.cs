@@ -10,7 +10,7 @@ internal sealed class WatchGroup(Dictionary<KeyRange, HashSet<Watch>> watches, b
     /// <param name="seen">The highest revision of the store that one of them has seen so far.</param>
     public ReadChanges? NextRead(out long seen)
     {
-        WatchCursor? least = null;
+        WatchCursor? min = null;
         seen = 0;
         foreach (var sameRange in _watches)
         {
@@ -18,13 +18,13 @@ internal sealed class WatchGroup(Dictionary<KeyRange, HashSet<Watch>> watches, b
             {
                 if (watch.SharedCursor is { } cursor)
                 {
-                    least = least is null || cursor.IsBefore(least.Value) ? cursor : least;
+                    min = min is null || cursor.IsBefore(min.Value) ? cursor : min;
                     seen = Math.Max(seen, watch.Seen);
                 }
             }
         }
 
-        return least?.Read(_ranges, wantsPrevious);
+        return min?.Read(_ranges, wantsPrevious);
     }
 
     /// <summary>

@@ -23,7 +23,7 @@ internal sealed class WatchedKeys(int? maxDeletedBytes = null)
 
     private readonly Dictionary<string, Known> _known = new(StringComparer.Ordinal);
     private readonly Queue<(string Key, long Revision)> _deleted = new();
-    private readonly HashSet<string> _doubts = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _uncertainKeys = new(StringComparer.Ordinal);
     private int _scans;
     private long _nameBytes;
     private long _deletedBytes;
@@ -38,7 +38,7 @@ internal sealed class WatchedKeys(int? maxDeletedBytes = null)
     public bool IsPolled { get; set; }
 
     /// <summary>Keys that may have changed without a revision.</summary>
-    public IReadOnlySet<string> Doubts => _doubts;
+    public IReadOnlySet<string> UncertainKeys => _uncertainKeys;
 
     /// <summary>Keys that are known as present, and that the current scan has not listed.</summary>
     public IEnumerable<string> Unlisted =>
@@ -64,7 +64,7 @@ internal sealed class WatchedKeys(int? maxDeletedBytes = null)
         _known.Clear();
         _known.TrimExcess();
         _deleted.Clear();
-        _doubts.Clear();
+        _uncertainKeys.Clear();
         (_nameBytes, _deletedBytes, _hasForgotten) = (0, 0, false);
     }
 
@@ -92,7 +92,7 @@ internal sealed class WatchedKeys(int? maxDeletedBytes = null)
             var hasVanished = found is { Revision: 0, Entry: null } && known.CanVanish && !IsPolled;
             var change = hasVanished ? new KeyChange(found.Key, known.Revision + 1, null, null) : found;
             var next = StateOf(change, known.Scan);
-            _nameBytes -= _doubts.Remove(change.Key) ? SizeOf(change.Key) : 0;
+            _nameBytes -= _uncertainKeys.Remove(change.Key) ? SizeOf(change.Key) : 0;
             if (!IsNew(next, known))
             {
                 continue;
@@ -100,7 +100,7 @@ internal sealed class WatchedKeys(int? maxDeletedBytes = null)
 
             if (found.Revision == 0 && !areCurrent)
             {
-                _doubts.Add(change.Key);
+                _uncertainKeys.Add(change.Key);
                 _nameBytes += SizeOf(change.Key);
                 continue;
             }

@@ -99,21 +99,21 @@ internal sealed class EntryLimits
     private static EntryLimits ForBranches(Conditional conditional, int depth, ref int parts)
     {
         parts += conditional.When.Count + conditional.Then.Count + conditional.Else.Count;
-        var least = parts > StoreLimits.Parts ? Extended
+        var min = parts > StoreLimits.Parts ? Extended
             : conditional.When.Any(static condition => condition.Value.Length > KeyValueLimits.MaxValueBytes) ? Large
             : Base;
-        return ForAll(conditional.Else, ForAll(conditional.Then, least, depth, ref parts), depth, ref parts);
+        return ForAll(conditional.Else, ForAll(conditional.Then, min, depth, ref parts), depth, ref parts);
     }
 
-    private static EntryLimits ForAll(IReadOnlyList<Command> commands, EntryLimits least, int depth, ref int parts)
+    private static EntryLimits ForAll(IReadOnlyList<Command> commands, EntryLimits min, int depth, ref int parts)
     {
-        for (var index = 0; index < commands.Count && !least.IsExtended; index++)
+        for (var index = 0; index < commands.Count && !min.IsExtended; index++)
         {
             var needed = NeededBy(commands[index], depth + 1, ref parts);
-            least = needed.Wrapper > least.Wrapper ? needed : least;
+            min = needed.Wrapper > min.Wrapper ? needed : min;
         }
 
-        return least;
+        return min;
     }
 
     private static EntryLimits ForEntry(string? key, int valueBytes) =>

@@ -9,7 +9,7 @@ namespace Paxi.Actors.StateMachines;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class KeyValueText
 {
-    private const int LongestShown = 40;
+    private const int MaxShownLength = 40;
 
     /// <summary>Describes the command. Bytes that are not a command of the store are shown as their length.</summary>
     public static string Describe(ReadOnlySpan<byte> body)
@@ -58,6 +58,6 @@ public static class KeyValueText
     private static string Quote(ReadOnlySpan<byte> value)
     {
         var text = Encoding.UTF8.GetString(value);
-        return text.Length <= LongestShown ? $"\"{text}\"" : $"\"{text[..LongestShown]}…\"";
+        return text.Length <= MaxShownLength ? $"\"{text}\"" : $"\"{text[..MaxShownLength]}…\"";
     }
 }

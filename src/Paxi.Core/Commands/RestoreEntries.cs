@@ -29,7 +29,7 @@ internal sealed record RestoreEntries(long Revision, IReadOnlyList<StoreEntry> E
     public static RestoreEntries Read(ref WireReader reader, EntryLimits limits)
     {
         var (revision, count) = ((long)reader.VarUInt(), reader.Count());
-        StoreCommandRules.AtMost(count, MaxEntries, "restored keys in a command");
+        StoreCommandRules.RequireAtMost(count, MaxEntries, "restored keys in a command");
         var entries = new StoreEntry[count];
         for (var index = 0; index < count; index++)
         {
@@ -72,8 +72,8 @@ internal sealed record RestoreEntries(long Revision, IReadOnlyList<StoreEntry> E
 
         foreach (var entry in Entries)
         {
-            StoreCommandRules.AtMost(KeyEncoding.GetByteCount(entry.Key), MaxKeyBytes, "bytes in a key");
-            StoreCommandRules.AtMost(entry.Value.Length, MaxValueBytes, "bytes in a value");
+            StoreCommandRules.RequireAtMost(KeyEncoding.GetByteCount(entry.Key), MaxKeyBytes, "bytes in a key");
+            StoreCommandRules.RequireAtMost(entry.Value.Length, MaxValueBytes, "bytes in a value");
             if (entry.Key.Length == 0 || !AreInOrder(entry.CreateRevision, entry.ModRevision, entry.Version, Revision))
             {
                 throw new InvalidCommandException("a restored key is empty, or its revisions are out of order");

@@ -26,7 +26,7 @@ internal ref struct StoreCommandReader
                 : throw Malformed();
         }
 
-        StoreCommandRules.AtMost(body.Length, StoreLimits.PageBytes, "bytes in a command");
+        StoreCommandRules.RequireAtMost(body.Length, StoreLimits.PageBytes, "bytes in a command");
         try
         {
             var reader = new StoreCommandReader { _reader = new WireReader(body), _limits = limits };
@@ -134,7 +134,7 @@ internal ref struct StoreCommandReader
 
     private Conditional Branches(int depth)
     {
-        StoreCommandRules.AtMost(depth, StoreLimits.Depth, "transactions in one another");
+        StoreCommandRules.RequireAtMost(depth, StoreLimits.Depth, "transactions in one another");
         var conditions = new Condition[Parts()];
         for (var index = 0; index < conditions.Length; index++)
         {
@@ -162,14 +162,14 @@ internal ref struct StoreCommandReader
     private int Parts()
     {
         var count = _reader.Count();
-        StoreCommandRules.AtMost(_parts += count, _limits.Parts, "conditions and operations in a transaction");
+        StoreCommandRules.RequireAtMost(_parts += count, _limits.Parts, "conditions and operations in a transaction");
         return count;
     }
 
     private ReadChanges Changes(bool wantsPrevious)
     {
         var count = _reader.Count();
-        StoreCommandRules.AtMost(count, StoreLimits.WatchedRanges, "ranges in a read of changes");
+        StoreCommandRules.RequireAtMost(count, StoreLimits.WatchedRanges, "ranges in a read of changes");
         var ranges = new KeyRange[count];
         for (var index = 0; index < count; index++)
         {
@@ -186,7 +186,7 @@ internal ref struct StoreCommandReader
     private RenewLeases Renewal()
     {
         var count = _reader.Count();
-        StoreCommandRules.AtMost(count, RenewLeases.MaxIds, "leases in a renewal");
+        StoreCommandRules.RequireAtMost(count, RenewLeases.MaxIds, "leases in a renewal");
         var ids = new long[count];
         for (var index = 0; index < count; index++)
         {

@@ -20,7 +20,7 @@ internal static class StoreCommandRules
                 Check(operation, limits, 1, ref tally);
                 break;
             case ReadChanges read:
-                AtMost(read.Ranges.Count, StoreLimits.WatchedRanges, "ranges in a read of changes");
+                RequireAtMost(read.Ranges.Count, StoreLimits.WatchedRanges, "ranges in a read of changes");
                 Require(read is { FromRevision: >= 0, FromIndex: >= 0 },
                     "changes are read from a revision and an index of 0 or more");
                 foreach (var range in read.Ranges)
@@ -37,7 +37,7 @@ internal static class StoreCommandRules
                     (long)Math.Ceiling(grant.TimeToLive.TotalSeconds), (long)StoreLimits.MaxTimeToLive.TotalSeconds,
                     "seconds in a time to live");
             case RenewLeases renew:
-                AtMost(renew.Ids.Count, RenewLeases.MaxIds, "leases in a renewal");
+                RequireAtMost(renew.Ids.Count, RenewLeases.MaxIds, "leases in a renewal");
                 break;
             case BeginRevisions begin:
                 CheckHistory(begin.HistoryBytes);
@@ -67,7 +67,7 @@ internal static class StoreCommandRules
     }
 
     /// <exception cref="InvalidCommandException">The count exceeds the maximum.</exception>
-    public static void AtMost(long count, long max, string what)
+    public static void RequireAtMost(long count, long max, string what)
     {
         if (count > max)
         {
@@ -102,15 +102,15 @@ internal static class StoreCommandRules
                     | scan.MaxCreateRevision) >= 0, "the limit and the revisions of a scan are 0 or more");
                 if (depth > 1 && scan.Revision > 0 && !(scan.Range.IsSingle && (tally.PastKeys ??= []).Add(scan.Range)))
                 {
-                    AtMost(++tally.PastScans, StoreLimits.PastScans,
+                    RequireAtMost(++tally.PastScans, StoreLimits.PastScans,
                         "scans at a given revision, of ranges or of a key once more, in a transaction");
                 }
 
                 break;
             case Conditional conditional:
-                AtMost(depth, StoreLimits.Depth, "transactions in one another");
+                RequireAtMost(depth, StoreLimits.Depth, "transactions in one another");
                 tally.Parts += conditional.When.Count + conditional.Then.Count + conditional.Else.Count;
-                AtMost(tally.Parts, limits.Parts, "conditions and operations in a transaction");
+                RequireAtMost(tally.Parts, limits.Parts, "conditions and operations in a transaction");
                 foreach (var condition in conditional.When)
                 {
                     Check(condition.Range, ref tally);
@@ -167,11 +167,11 @@ internal static class StoreCommandRules
     private static void Check(KeyRange range, ref Tally tally)
     {
         Check(range);
-        AtMost(tally.Ranges += range.IsSingle ? 0 : 1, StoreLimits.Parts, "ranges of keys in a transaction");
+        RequireAtMost(tally.Ranges += range.IsSingle ? 0 : 1, StoreLimits.Parts, "ranges of keys in a transaction");
     }
 
     private static void Check(KeyRange range) =>
-        AtMost(Math.Max(range.Start.Length, range.End.Length), StoreLimits.BoundBytes,
+        RequireAtMost(Math.Max(range.Start.Length, range.End.Length), StoreLimits.BoundBytes,
             "bytes in the start or end of a range");
 
     private static void Require(bool holds, string rule)

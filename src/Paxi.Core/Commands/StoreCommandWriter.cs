@@ -57,7 +57,7 @@ internal static class StoreCommandWriter
             WriteChecked(command, body);
         }
 
-        StoreCommandRules.AtMost(body.Length, StoreLimits.PageBytes, "bytes in a command");
+        StoreCommandRules.RequireAtMost(body.Length, StoreLimits.PageBytes, "bytes in a command");
         writer.Raw(body.WrittenSpan);
     }
 
@@ -151,7 +151,7 @@ internal static class StoreCommandWriter
             writer.Byte((byte)condition.Relation);
             Numbers(writer, condition.Number);
             writer.Bytes(condition.Value.Span);
-            StoreCommandRules.AtMost(writer.Length, StoreLimits.PageBytes, "bytes in a command");
+            StoreCommandRules.RequireAtMost(writer.Length, StoreLimits.PageBytes, "bytes in a command");
         }
 
         WriteOperations(conditional.Then, writer);
@@ -164,7 +164,7 @@ internal static class StoreCommandWriter
         foreach (var operation in operations)
         {
             WriteChecked(operation, writer);
-            StoreCommandRules.AtMost(writer.Length, StoreLimits.PageBytes, "bytes in a command");
+            StoreCommandRules.RequireAtMost(writer.Length, StoreLimits.PageBytes, "bytes in a command");
         }
     }
 

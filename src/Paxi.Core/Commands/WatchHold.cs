@@ -16,7 +16,7 @@ namespace Paxi.Actors.Store;
 internal static class WatchHold
 {
     /// <summary>After this time a replica answers the read, even if nothing has changed.</summary>
-    public static readonly TimeSpan Longest = TimeSpan.FromMilliseconds(500);
+    public static readonly TimeSpan MaxDuration = TimeSpan.FromMilliseconds(500);
 
     /// <summary>A channel on which the replica does not wait.</summary>
     public const int AtOnce = 0;

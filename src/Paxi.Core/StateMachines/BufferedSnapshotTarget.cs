@@ -10,21 +10,21 @@ namespace Paxi.Actors.StateMachines;
 /// </param>
 internal sealed class BufferedSnapshotTarget(string machine, Action<ReadOnlyMemory<byte>> restore) : ISnapshotTarget
 {
-    private ArrayBufferWriter<byte> _whole = new();
+    private ArrayBufferWriter<byte> _buffer = new();
 
     public void Add(ReadOnlyMemory<byte> part)
     {
         // Released versions, and subclasses that override Snapshot, can store a snapshot this large and truncate the
         // log behind it.
-        if (part.Length > Array.MaxLength - _whole.WrittenCount)
+        if (part.Length > Array.MaxLength - _buffer.WrittenCount)
         {
             throw new WireFormatException(SnapshotTooLargeException.Line(machine, Array.MaxLength));
         }
 
-        _whole.Write(part.Span);
+        _buffer.Write(part.Span);
     }
 
-    public void Complete() => restore(_whole.WrittenMemory);
+    public void Complete() => restore(_buffer.WrittenMemory);
 
-    public void Dispose() => _whole = new ArrayBufferWriter<byte>();
+    public void Dispose() => _buffer = new ArrayBufferWriter<byte>();
 }

@@ -31,7 +31,7 @@ public interface IPartedStateMachine : IStateMachine
     bool MayGrow(ReadOnlySpan<byte> command) => true;
 
     /// <summary>
-    /// Freezes the current state for reading. The concatenated parts equal what
+    /// Captures the current state for reading. The concatenated parts equal what
     /// <see cref="IStateMachine.WriteSnapshot"/> would write now, regardless of the commands that are executed in the
     /// meantime.
     /// </summary>
@@ -48,7 +48,7 @@ public interface IPartedStateMachine : IStateMachine
 }
 
 /// <summary>
-/// A frozen state that is read in consecutive parts. Disposing of it releases its resources, whether or not all parts
+/// A captured state that is read in consecutive parts. Disposing of it releases its resources, whether or not all parts
 /// were read.
 /// </summary>
 public interface ISnapshotParts : IDisposable

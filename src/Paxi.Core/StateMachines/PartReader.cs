@@ -10,8 +10,8 @@ namespace Paxi.Actors.StateMachines;
 /// </summary>
 internal sealed class PartReader
 {
-    private byte[] _kept = [];
-    private int _keptBytes;
+    private byte[] _buffer = [];
+    private int _bufferedBytes;
     private ReadOnlyMemory<byte> _input;
 
     /// <summary>Where the next item begins; may be set back to where an earlier one of the same part began.</summary>
@@ -23,28 +23,28 @@ internal sealed class PartReader
     /// <summary>Continues with the next part, which must stay valid until <see cref="End"/>.</summary>
     public void Begin(ReadOnlyMemory<byte> part)
     {
-        if (_keptBytes == 0)
+        if (_bufferedBytes == 0)
         {
             _input = part;
             return;
         }
 
         MakeRoom(part.Length);
-        part.CopyTo(_kept.AsMemory(_keptBytes));
-        _keptBytes += part.Length;
-        _input = _kept.AsMemory(0, _keptBytes);
+        part.CopyTo(_buffer.AsMemory(_bufferedBytes));
+        _bufferedBytes += part.Length;
+        _input = _buffer.AsMemory(0, _bufferedBytes);
     }
 
     /// <summary>Buffers the bytes that were not read.</summary>
     public void End()
     {
-        if (Position > 0 || _keptBytes == 0)
+        if (Position > 0 || _bufferedBytes == 0)
         {
             var rest = _input[Position..];
-            _keptBytes = 0;
+            _bufferedBytes = 0;
             MakeRoom(rest.Length);
-            rest.CopyTo(_kept);
-            _keptBytes = rest.Length;
+            rest.CopyTo(_buffer);
+            _bufferedBytes = rest.Length;
         }
 
         (_input, Position) = (default, 0);
@@ -154,11 +154,11 @@ internal sealed class PartReader
 
     private void MakeRoom(int bytes)
     {
-        if (bytes > _kept.Length - _keptBytes)
+        if (bytes > _buffer.Length - _bufferedBytes)
         {
-            var kept = new byte[Math.Max(_keptBytes + bytes, _kept.Length * 2)];
-            _kept.AsSpan(0, _keptBytes).CopyTo(kept);
-            _kept = kept;
+            var kept = new byte[Math.Max(_bufferedBytes + bytes, _buffer.Length * 2)];
+            _buffer.AsSpan(0, _bufferedBytes).CopyTo(kept);
+            _buffer = kept;
         }
     }
 }

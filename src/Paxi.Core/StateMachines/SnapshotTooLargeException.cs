@@ -10,7 +10,7 @@ namespace Paxi.Actors.StateMachines;
 /// <param name="mostBytes">The maximum size of a snapshot, in bytes.</param>
 public sealed class SnapshotTooLargeException(string machine, long mostBytes) : Exception(Line(machine, mostBytes))
 {
-    internal static string Line(string machine, long mostBytes) => string.Create(CultureInfo.InvariantCulture,
-        $"the snapshot of {machine} has more than {mostBytes} bytes; "
+    internal static string Line(string machine, long maxBytes) => string.Create(CultureInfo.InvariantCulture,
+        $"the snapshot of {machine} has more than {maxBytes} bytes; "
             + $"a state this large must implement {nameof(IPartedStateMachine)}");
 }

@@ -11,12 +11,12 @@ namespace Paxi.Actors.Revisions;
 internal static class Conditions
 {
     /// <summary>The value of a numeric field, or 0 for any other field.</summary>
-    public static long NumberOf(in KeyFacts facts, EntryField field) => field switch
+    public static long NumberOf(in KeyMetadata metadata, EntryField field) => field switch
     {
-        EntryField.Version => facts.Version,
-        EntryField.CreateRevision => facts.Create,
-        EntryField.ModRevision => facts.Mod,
-        EntryField.Lease => facts.Lease,
+        EntryField.Version => metadata.Version,
+        EntryField.CreateRevision => metadata.Create,
+        EntryField.ModRevision => metadata.Mod,
+        EntryField.Lease => metadata.Lease,
         _ => 0,
     };
 
@@ -153,7 +153,7 @@ internal static class Conditions
     {
         var order = condition.Field == EntryField.Value
             ? state.Value.SequenceCompareTo(condition.Value.Span)
-            : NumberOf(state.Facts, condition.Field).CompareTo(condition.Number);
+            : NumberOf(state.Metadata, condition.Field).CompareTo(condition.Number);
         return condition.Relation switch
         {
             Relation.Equal => order == 0,

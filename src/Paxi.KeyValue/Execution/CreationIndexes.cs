@@ -96,7 +96,7 @@ internal sealed class CreationIndexes(MvccStore store)
         var keys = new Dictionary<long, int>((int)count);
         for (var walk = new RangeWalk(store, range, RangeWalk.Now); walk.TryNext(out var found);)
         {
-            keys[found.StateIn(store).Facts.Create] = found.Number;
+            keys[found.StateIn(store).Metadata.Create] = found.Number;
         }
 
         return new Index(keys) { NextChange = store.History.Changes.End, HasTies = keys.Count < count };
@@ -116,8 +116,8 @@ internal sealed class CreationIndexes(MvccStore store)
 
             if (growth < 0)
             {
-                index.Revisions.Remove(change.Before.Facts.Create);
-                index.Keys.Remove(change.Before.Facts.Create);
+                index.Revisions.Remove(change.Before.Metadata.Create);
+                index.Keys.Remove(change.Before.Metadata.Create);
             }
             else
             {

@@ -19,11 +19,11 @@ internal static class EntryRestorer
             .Select(static entry => (Key: KeyEncoding.GetBytes(entry.Key), Entry: entry))
             .ToList();
         CheckRoom(entries, store, maxBytes);
-        store.Frozen.FailAll("a restore has replaced keys");
+        store.RangeSnapshots.FailAll("a restore has replaced keys");
         foreach (var (key, entry) in entries)
         {
-            var facts = new KeyFacts(entry.CreateRevision, entry.ModRevision, entry.Version, entry.Lease);
-            store.Restore(key, new KeyState(facts, entry.Value.Span));
+            var metadata = new KeyMetadata(entry.CreateRevision, entry.ModRevision, entry.Version, entry.Lease);
+            store.Restore(key, new KeyState(metadata, entry.Value.Span));
         }
 
         // In a store that is ahead, the skipped revision ends the watches that are up to date.
@@ -40,7 +40,7 @@ internal static class EntryRestorer
         {
             var lease = entry.Lease;
             bytes += BufferWriting.SizeOfBytes(key.Length) + BufferWriting.SizeOfBytes(entry.Value.Length);
-            if (lease == 0 || store.StateOf(store.Keys.Find(key, out _)).Facts.Lease == lease)
+            if (lease == 0 || store.StateOf(store.Keys.Find(key, out _)).Metadata.Lease == lease)
             {
                 continue;
             }

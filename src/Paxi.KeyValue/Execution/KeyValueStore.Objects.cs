@@ -88,14 +88,14 @@ public sealed partial class KeyValueStore : IObjectStateMachine
         var record = KeyRevisions.ReadHeader(state, out var versions);
         _keys.Replace(key.Span, versions.IsEmpty ? default : ReadVersions(versions));
         _keyRevisions.Replace(key.Bytes, record);
-        if (record.Facts.Mod > 0)
+        if (record.Metadata.Mod > 0)
         {
             ReportRetention();
         }
     }
 
     /// <summary>The metadata of a key where each key has its own log; see <see cref="KeyRevisions.Of"/>.</summary>
-    internal KeyFacts RevisionOf(ObjectKey key) => _keyRevisions.Of(key.Span, _keys.Find(key.Span, out _) >= 0);
+    internal KeyMetadata RevisionOf(ObjectKey key) => _keyRevisions.Of(key.Span, _keys.Find(key.Span, out _) >= 0);
 
     /// <summary>Raises a key's revision and a lock's fencing token above those of writes lost in a zone.</summary>
     internal void RaiseToFloors(ObjectKey key, ZoneLoss loss)
@@ -112,10 +112,10 @@ public sealed partial class KeyValueStore : IObjectStateMachine
             _keys.Add(number, next.ToBytes(), 1);
         }
 
-        if (record.Facts.Mod < loss.RevisionFloor && (number >= 0 || record.Facts.Mod > 0))
+        if (record.Metadata.Mod < loss.RevisionFloor && (number >= 0 || record.Metadata.Mod > 0))
         {
-            var facts = record.Facts.Mod > 0 ? record.Facts : new KeyFacts(loss.RevisionFloor, 0, 1, 0);
-            _keyRevisions.Replace(key.Bytes, record with { Facts = facts with { Mod = loss.RevisionFloor } });
+            var metadata = record.Metadata.Mod > 0 ? record.Metadata : new KeyMetadata(loss.RevisionFloor, 0, 1, 0);
+            _keyRevisions.Replace(key.Bytes, record with { Metadata = metadata with { Mod = loss.RevisionFloor } });
         }
     }
 
@@ -171,7 +171,7 @@ public sealed partial class KeyValueStore : IObjectStateMachine
             _keyRevisions.Of(key.Span, true).Write(writer);
             writer.Bytes(scan.KeysOnly ? [] : versions.Newest);
         }
-        else if (scan.WantsDeleted && RecordOf(key).Facts is { Mod: > 0 } deleted)
+        else if (scan.WantsDeleted && RecordOf(key).Metadata is { Mod: > 0 } deleted)
         {
             deleted.Write(writer);
             writer.Bytes([]);
@@ -182,7 +182,7 @@ public sealed partial class KeyValueStore : IObjectStateMachine
     internal (byte[] Value, long Lease) Newest(ObjectKey key)
     {
         var number = _keys.Find(key.Span, out var versions);
-        return (versions.Newest.ToArray(), _mvcc?.StateOf(number).Facts.Lease ?? RecordOf(key).Facts.Lease);
+        return (versions.Newest.ToArray(), _mvcc?.StateOf(number).Metadata.Lease ?? RecordOf(key).Metadata.Lease);
     }
 
     /// <inheritdoc/>

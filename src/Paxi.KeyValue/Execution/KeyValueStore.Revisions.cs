@@ -51,11 +51,11 @@ public sealed partial class KeyValueStore
         ReportLocks();
     }
 
-    /// <summary>Freezes a range at the current revision. Several may be open at a time.</summary>
+    /// <summary>Captures a range at the current revision. Several may be open at a time.</summary>
     /// <param name="range">The keys to read.</param>
     /// <param name="maxBytes">The memory that all open ranges may take together. Above it, the largest fails.</param>
     /// <returns>Null if revisions are not enabled.</returns>
-    internal FrozenRange? Freeze(KeyRange range, long maxBytes) => _mvcc?.Frozen.Open(range, maxBytes);
+    internal RangeSnapshot? SnapshotRange(KeyRange range, long maxBytes) => _mvcc?.RangeSnapshots.Open(range, maxBytes);
 
     /// <summary>Lists the keys that have changed, from a revision on, each with the revision of its change.</summary>
     /// <returns>False if the history does not have them all, or if <paramref name="take"/> returned false.</returns>

@@ -52,7 +52,7 @@ public sealed partial class KeyValueStore : IPartedStateMachine
     /// <remarks>Its memory use is bounded by the writes that happen until it is disposed of.</remarks>
     public ISnapshotParts BeginSnapshot()
     {
-        ISnapshotParts parts = _mvcc is null ? _keys.Freeze() : new MvccSnapshot(_mvcc);
+        ISnapshotParts parts = _mvcc is null ? _keys.Capture() : new MvccSnapshot(_mvcc);
         return Retention.Level >= FeatureLevel.Retention ? new RetentionSnapshot(Retention, parts) : parts;
     }
 

@@ -41,10 +41,10 @@ internal sealed class RangeScanner(MvccStore store, WorkBudget budget)
     /// <summary>Drops what was derived from the writes of a transaction that was rolled back.</summary>
     public void Undo() => _indexes.Clear();
 
-    private static bool Passes(Scan scan, in KeyFacts facts) =>
-        facts.Mod >= scan.MinModRevision && (scan.MaxModRevision == 0 || facts.Mod <= scan.MaxModRevision)
-        && facts.Create >= scan.MinCreateRevision
-        && (scan.MaxCreateRevision == 0 || facts.Create <= scan.MaxCreateRevision);
+    private static bool Passes(Scan scan, in KeyMetadata metadata) =>
+        metadata.Mod >= scan.MinModRevision && (scan.MaxModRevision == 0 || metadata.Mod <= scan.MaxModRevision)
+        && metadata.Create >= scan.MinCreateRevision
+        && (scan.MaxCreateRevision == 0 || metadata.Create <= scan.MaxCreateRevision);
 
     private long RevisionOf(Scan scan)
     {
@@ -95,7 +95,7 @@ internal sealed class RangeScanner(MvccStore store, WorkBudget budget)
         for (var walk = new RangeWalk(store, scan.Range, revision, scan.Descending); walk.TryNext(out var found);)
         {
             var state = found.StateIn(store);
-            if (!Passes(scan, state.Facts))
+            if (!Passes(scan, state.Metadata))
             {
                 budget.Visit(1);
                 passed++;
@@ -128,10 +128,10 @@ internal sealed class RangeScanner(MvccStore store, WorkBudget budget)
         var candidates = new List<(Found Key, Rank Rank)>();
         for (var walk = new RangeWalk(store, scan.Range, revision); walk.TryNext(out var found);)
         {
-            var facts = found.StateIn(store).Facts;
-            if (Passes(scan, facts))
+            var metadata = found.StateIn(store).Metadata;
+            if (Passes(scan, metadata))
             {
-                candidates.Add((found, new Rank(Conditions.NumberOf(facts, scan.SortBy), candidates.Count)));
+                candidates.Add((found, new Rank(Conditions.NumberOf(metadata, scan.SortBy), candidates.Count)));
             }
         }
 
@@ -163,7 +163,7 @@ internal sealed class RangeScanner(MvccStore store, WorkBudget budget)
     {
         var key = found.KeyIn(store);
         var isWritten = (written == 0 || written != scan.Limit)
-            && (budget.TryAdd(key, scan.KeysOnly ? new KeyState(state.Facts, default) : state)
+            && (budget.TryAdd(key, scan.KeysOnly ? new KeyState(state.Metadata, default) : state)
                 || (written == 0 ? throw budget.TooLong() : false));
         _hasBinaryKey |= isWritten && !Utf8.IsValid(key);
         return isWritten;

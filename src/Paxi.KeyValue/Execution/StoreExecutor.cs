@@ -175,11 +175,11 @@ internal sealed class StoreExecutor
 
         if (put.Lease != 0 && _store.Revision == 0)
         {
-            put = put with { Lease = LeaseOfKey(put.Lease, before.Facts.Lease, key) };
+            put = put with { Lease = LeaseOfKey(put.Lease, before.Metadata.Lease, key) };
         }
         else if (put.Lease != 0)
         {
-            _leases.CheckRoom(put.Lease, hasItAlready: before.Facts.Lease == put.Lease);
+            _leases.CheckRoom(put.Lease, hasItAlready: before.Metadata.Lease == put.Lease);
         }
 
         var value = put.KeepsValue ? before.Value.ToArray() : put.Value.Span;
@@ -198,7 +198,7 @@ internal sealed class StoreExecutor
             _budget.Result.Bool(false);
         }
 
-        _store.Put(number, key, value, put.KeepsLease ? before.Facts.Lease : put.Lease, versionLimit);
+        _store.Put(number, key, value, put.KeepsLease ? before.Metadata.Lease : put.Lease, versionLimit);
         _store.CheckUndoBytes();
     }
 
@@ -211,8 +211,8 @@ internal sealed class StoreExecutor
 
     private void Expire(ExpireKey expire)
     {
-        if (_store.PerKey.RecordOf(expire.Key.Span) is { Facts.Lease: not 0 } record
-            && (record.Facts.Mod, record.Renewals) == (expire.Revision, expire.Renewals))
+        if (_store.PerKey.RecordOf(expire.Key.Span) is { Metadata.Lease: not 0 } record
+            && (record.Metadata.Mod, record.Renewals) == (expire.Revision, expire.Renewals))
         {
             _store.Delete(_store.Keys.Find(expire.Key.Span, out _));
         }

@@ -52,7 +52,7 @@ internal sealed class WorkBudget(MvccStore store)
 
         Result.Bool(true);
         Result.Bytes(key);
-        state.Facts.Write(Result);
+        state.Metadata.Write(Result);
         Result.Bytes(state.Value);
         return true;
     }

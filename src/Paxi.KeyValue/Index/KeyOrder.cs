@@ -4,7 +4,7 @@ namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// The key numbers of a table, sorted by the unsigned bytes of the keys and stored in blocks. It changes only when a
-/// key is added or removed. A frozen order stays unchanged, because its blocks are copied on write.
+/// key is added or removed. A captured order stays unchanged, because its blocks are copied on write.
 /// </summary>
 internal sealed class KeyOrder(KeyTable table)
 {
@@ -18,8 +18,8 @@ internal sealed class KeyOrder(KeyTable table)
     private int _count;
     private int _age;
 
-    /// <summary>Blocks older than this are shared with the frozen order.</summary>
-    private int _frozenAge;
+    /// <summary>Blocks older than this are shared with the captured order.</summary>
+    private int _capturedAge;
 
     /// <summary>Hints that avoid a search for neighbouring keys: where the last key was added, and removed.</summary>
     private (int Block, int Index) _added;
@@ -37,16 +37,16 @@ internal sealed class KeyOrder(KeyTable table)
             : new Walk(_blocks, PlaceOf(start), isEndless ? (_count, 0) : PlaceOf(end));
 
     /// <summary>
-    /// Freezes the current order until <see cref="Unfreeze"/>, regardless of later additions and removals.
+    /// Captures the current order until <see cref="ReleaseCapture"/>, regardless of later additions and removals.
     /// </summary>
-    public Cursor Freeze()
+    public Cursor Capture()
     {
-        _frozenAge = ++_age;
+        _capturedAge = ++_age;
         return new Cursor(_blocks.AsSpan(0, _count).ToArray(), _count);
     }
 
-    /// <summary>Stops copying blocks on write, once the frozen order is no longer read.</summary>
-    public void Unfreeze() => _frozenAge = 0;
+    /// <summary>Stops copying blocks on write, once the captured order is no longer read.</summary>
+    public void ReleaseCapture() => _capturedAge = 0;
 
     /// <summary>Adds a key that the table has already.</summary>
     public void Add(int number)
@@ -150,7 +150,7 @@ internal sealed class KeyOrder(KeyTable table)
     private Block Own(int index)
     {
         var block = _blocks[index];
-        if (block.Age < _frozenAge)
+        if (block.Age < _capturedAge)
         {
             block = new Block(_age);
             _blocks[index].CopyTo(block);

@@ -11,7 +11,7 @@ namespace Paxi.Actors.StateMachines;
 internal sealed class KeyRecords
 {
     /// <summary>Below this size, moving the versions is cheaper than reserving free space.</summary>
-    private const int LeastWithRoom = 256;
+    private const int MinBytesForSlack = 256;
 
     private readonly Slabs _slabs = new();
     private readonly List<KeyVersions?> _rings = [];
@@ -87,14 +87,14 @@ internal sealed class KeyRecords
             head.Start -= (ushort)added;
             head.Length = (ushort)size;
         }
-        else if (keyEnd + size <= bytes.Length && (bytes.Length <= LeastWithRoom || size > bytes.Length / 2))
+        else if (keyEnd + size <= bytes.Length && (bytes.Length <= MinBytesForSlack || size > bytes.Length / 2))
         {
             kept.CopyTo(bytes[(PutAtEnd(bytes, size) + added)..]);
         }
         else
         {
             var old = record;
-            bytes = Take(KeyIn(bytes), size + (kept.Length < LeastWithRoom ? 0 : size / 4), out record);
+            bytes = Take(KeyIn(bytes), size + (kept.Length < MinBytesForSlack ? 0 : size / 4), out record);
             kept.CopyTo(bytes[(PutAtEnd(bytes, size) + added)..]);
             _slabs.Free(old);
             head = ref HeadOf(bytes);

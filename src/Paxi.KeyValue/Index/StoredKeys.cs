@@ -6,7 +6,7 @@ namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// The keys of a store with their versions, indexed by hash and by order, and their total size. No call pauses to
-/// reorganize all keys. Every change goes through this class, so that a frozen snapshot stays intact.
+/// reorganize all keys. Every change goes through this class, so that a captured snapshot stays intact.
 /// </summary>
 internal sealed class StoredKeys
 {
@@ -17,7 +17,7 @@ internal sealed class StoredKeys
     private readonly KeyTable _table = new();
     private readonly KeyOrder _order;
     private byte[] _packed = [];
-    private FrozenKeys? _frozen;
+    private CapturedKeys? _captured;
 
     public StoredKeys() => _order = new KeyOrder(_table);
 
@@ -107,7 +107,7 @@ internal sealed class StoredKeys
     /// <param name="array">If not null, it holds exactly the value, never changes, and may be kept.</param>
     public void Add(int number, ReadOnlySpan<byte> value, int versionLimit, byte[]? array = null)
     {
-        _frozen?.Save(number);
+        _captured?.Save(number);
         var replaced = BufferWriting.SizeOfBytes(_table.VersionsOf(number).Newest.Length);
         var growth = _table.Records.Add(ref _table.RecordOf(number), value, versionLimit, array);
         Grow(number, growth);
@@ -147,7 +147,7 @@ internal sealed class StoredKeys
     /// <summary>Removes the key with that number.</summary>
     public void Remove(int number)
     {
-        _frozen?.Save(number);
+        _captured?.Save(number);
         var versions = _table.VersionsOf(number);
         Bytes -= BufferWriting.SizeOfBytes(_table.KeyOf(number).Length) + versions.Size;
         OldVersionBytes -= versions.OldSize;
@@ -166,24 +166,24 @@ internal sealed class StoredKeys
         for (var cursor = _order.Read(); cursor.TryNext(out var number);)
         {
             writer.WriteBytes(_table.KeyOf(number));
-            slots?.Read(number).Facts.Write(writer);
+            slots?.Read(number).Metadata.Write(writer);
             _table.VersionsOf(number).Write(writer);
         }
     }
 
     /// <summary>
-    /// Freezes the current keys until the result is disposed of. Its concatenated parts equal what <see cref="Write"/>
+    /// Captures the current keys until the result is disposed of. Its concatenated parts equal what <see cref="Write"/>
     /// would write now.
     /// </summary>
     /// <exception cref="InvalidOperationException">The previous snapshot has not been disposed of.</exception>
-    public FrozenKeys Freeze(Segments<KeySlot>? slots = null) => _frozen = _frozen is null
-        ? new FrozenKeys(_table, _order.Freeze(), slots, Unfreeze)
+    public CapturedKeys Capture(Segments<KeySlot>? slots = null) => _captured = _captured is null
+        ? new CapturedKeys(_table, _order.Capture(), slots, ReleaseCapture)
         : throw new InvalidOperationException(
             "only one snapshot can be open at a time; dispose of the previous one first");
 
     private void Replace(int number, Versions before, Versions versions)
     {
-        _frozen?.Save(number);
+        _captured?.Save(number);
         ref var record = ref _table.RecordOf(number);
         Grow(number, versions.Size - before.Size);
         OldVersionBytes += versions.OldSize - before.OldSize;
@@ -218,9 +218,9 @@ internal sealed class StoredKeys
 
     private long LockSizeOf(int number) => LockOverheadBytes + KeyOf(number).Length + VersionsOf(number).Size;
 
-    private void Unfreeze()
+    private void ReleaseCapture()
     {
-        _frozen = null;
-        _order.Unfreeze();
+        _captured = null;
+        _order.ReleaseCapture();
     }
 }

@@ -5,13 +5,13 @@ namespace Paxi.Actors.StateMachines;
 /// <summary>Reads the versions of a key, and keeps as many of the newest as the limits allow.</summary>
 internal sealed class VersionsReader(int maxVersions)
 {
-    private readonly WireWriter _kept = new();
+    private readonly WireWriter _retained = new();
     private long _left;
-    private int _keptCount;
-    private int _keptBytes;
+    private int _retainedCount;
+    private int _retainedBytes;
 
     /// <summary>The versions that were read, valid until the next read.</summary>
-    public Versions Versions => new(_kept.WrittenSpan);
+    public Versions Versions => new(_retained.WrittenSpan);
 
     /// <summary>
     /// Reads the versions. Returns false if some have not arrived yet. Call it again with the next part.
@@ -44,8 +44,8 @@ internal sealed class VersionsReader(int maxVersions)
             return false;
         }
 
-        _kept.Clear();
-        (_keptCount, _keptBytes) = (0, 0);
+        _retained.Clear();
+        (_retainedCount, _retainedBytes) = (0, 0);
         return _left > 0 ? true : throw new WireFormatException("a key without a version");
     }
 
@@ -54,15 +54,15 @@ internal sealed class VersionsReader(int maxVersions)
     /// </summary>
     private void Keep(ReadOnlySpan<byte> value)
     {
-        if (_keptCount < maxVersions && value.Length <= KeyValueLimits.MaxHistoryBytes - _keptBytes)
+        if (_retainedCount < maxVersions && value.Length <= KeyValueLimits.MaxHistoryBytes - _retainedBytes)
         {
-            _kept.Bytes(value);
-            _keptCount++;
-            _keptBytes += value.Length;
+            _retained.Bytes(value);
+            _retainedCount++;
+            _retainedBytes += value.Length;
         }
         else
         {
-            _keptCount = maxVersions;
+            _retainedCount = maxVersions;
         }
     }
 }

@@ -10,7 +10,7 @@ internal readonly record struct Lease(long Id, long TimeToLive, long Deadline);
 
 /// <summary>
 /// The leases, indexed by ID and by deadline, and the lease clock. No object is allocated per lease, and the order by
-/// ID can be frozen. A lease keeps its number for as long as it exists.
+/// ID can be captured. A lease keeps its number for as long as it exists.
 /// </summary>
 internal sealed class LeaseTable(Segments<KeySlot> slots)
 {

@@ -125,17 +125,17 @@ internal readonly ref struct Change
             return default;
         }
 
-        var facts = new KeyFacts(
+        var metadata = new KeyMetadata(
             Number(bytes, ref position), Number(bytes, ref position), Number(bytes, ref position),
             Number(bytes, ref position));
         if (large is not null)
         {
             Number(bytes, ref position);
-            return new KeyState(facts, large);
+            return new KeyState(metadata, large);
         }
 
-        return kind == 1 && facts.Version > 0
-            ? new KeyState(facts, Take(bytes, ref position, KeyValueLimits.MaxLargeValueBytes))
+        return kind == 1 && metadata.Version > 0
+            ? new KeyState(metadata, Take(bytes, ref position, KeyValueLimits.MaxLargeValueBytes))
             : throw Damaged();
     }
 }

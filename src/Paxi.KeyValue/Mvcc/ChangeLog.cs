@@ -38,7 +38,7 @@ internal sealed class ChangeLog
     private byte[]? _spareChunk;
 
     /// <summary>The first change that is still in memory, although it may be compacted.</summary>
-    public long Kept { get; private set; } = 1;
+    public long FirstRetained { get; private set; } = 1;
 
     /// <summary>The first change that is not compacted.</summary>
     public long First { get; private set; } = 1;
@@ -50,7 +50,7 @@ internal sealed class ChangeLog
     public long Bytes => BytesFrom(First);
 
     /// <summary>While this is set, the memory that <see cref="Read"/> returned is not reused.</summary>
-    public bool IsFrozen { get; set; }
+    public bool IsCaptured { get; set; }
 
     public Change this[long number]
     {
@@ -98,7 +98,7 @@ internal sealed class ChangeLog
     /// <summary>Appends a change and returns its number.</summary>
     public long Append(long revision, ReadOnlySpan<byte> key, in KeyState after, in KeyState before, long earlier)
     {
-        var length = KeyFacts.SizeOf(revision) + BufferWriting.SizeOfBytes(key.Length) + after.Size + before.Size;
+        var length = KeyMetadata.SizeOf(revision) + BufferWriting.SizeOfBytes(key.Length) + after.Size + before.Size;
         var size = BufferWriting.SizeOfBytes(length);
         var large = new LargeValues(ArrayOf(after, 0), ArrayOf(before, earlier));
         var stored = size - large.Length;
@@ -146,12 +146,12 @@ internal sealed class ChangeLog
     /// <summary>Releases the memory of the compacted changes before the given one.</summary>
     public void Drop(long number)
     {
-        ReleaseLarge(Kept, number);
-        Kept = number;
+        ReleaseLarge(FirstRetained, number);
+        FirstRetained = number;
         var chunks = number == End ? _chunks.Count - 1 : At(number).Chunk - _firstChunk;
         if (chunks > 0)
         {
-            _spareChunk = !IsFrozen && _chunks[0].Bytes.Length == ChunkBytes ? _chunks[0].Bytes : _spareChunk;
+            _spareChunk = !IsCaptured && _chunks[0].Bytes.Length == ChunkBytes ? _chunks[0].Bytes : _spareChunk;
             _chunks.RemoveRange(0, chunks);
             _firstChunk += chunks;
         }

@@ -124,9 +124,9 @@ internal sealed class History(long maxBytes, long oldest)
             Changes.Forget(next == Changes.End || Changes.RevisionOf(next) >= Oldest ? next : Changes.Find(Oldest));
         }
 
-        if (Changes.Kept < Changes.First)
+        if (Changes.FirstRetained < Changes.First)
         {
-            Drop(Math.Min(Changes.First, Changes.Kept + DroppedAtOnce + added), addedBytes);
+            Drop(Math.Min(Changes.First, Changes.FirstRetained + DroppedAtOnce + added), addedBytes);
         }
     }
 
@@ -140,8 +140,8 @@ internal sealed class History(long maxBytes, long oldest)
             Deleted = new StoredKeys();
         }
 
-        var (deletes, left) = (0, Changes.BytesFrom(Changes.Kept) - bytes);
-        for (var number = Changes.Kept; number < end && Deleted.Count > 0; number++)
+        var (deletes, left) = (0, Changes.BytesFrom(Changes.FirstRetained) - bytes);
+        for (var number = Changes.FirstRetained; number < end && Deleted.Count > 0; number++)
         {
             if (Changes.GrowthBy(number) >= 0)
             {

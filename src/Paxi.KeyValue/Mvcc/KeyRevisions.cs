@@ -8,7 +8,7 @@ namespace Paxi.Actors.Revisions;
 
 /// <summary>The metadata of a key that has its own revisions (<see cref="KeyRevisions"/>).</summary>
 /// <param name="Renewals">How often its lease was renewed since its last write.</param>
-internal readonly record struct KeyRecord(KeyFacts Facts, long Renewals = 0);
+internal readonly record struct KeyRecord(KeyMetadata Metadata, long Renewals = 0);
 
 /// <summary>
 /// The revision of each key, where each key has its own log. A key is counted from its first write in a
@@ -32,7 +32,7 @@ internal sealed class KeyRevisions
     private SortedSet<byte[]>? _deleted;
 
     /// <summary>The metadata of a key that has a value but no revisions yet.</summary>
-    public static KeyFacts Uncounted => new(0, 0, 1, 0);
+    public static KeyMetadata Uncounted => new(0, 0, 1, 0);
 
     /// <summary>Whether the current command enables revisions for the keys that it writes.</summary>
     public bool StartsCounting { get; set; }
@@ -77,18 +77,18 @@ internal sealed class KeyRevisions
                 $"the state of a key has form {form}; this version reads form {Form}. Upgrade this replica");
         }
 
-        var facts = new KeyFacts(
+        var metadata = new KeyMetadata(
             (long)reader.VarUInt(), (long)reader.VarUInt(), (long)reader.VarUInt(), (long)reader.VarUInt());
-        var renewals = facts.Lease == 0 ? 0 : (long)reader.VarUInt();
+        var renewals = metadata.Lease == 0 ? 0 : (long)reader.VarUInt();
         versions = reader.Raw(reader.Remaining);
-        return facts is { Mod: > 0, Create: >= 0, Version: >= 0 } && facts.Version == 0 == versions.IsEmpty
-            ? new KeyRecord(facts, renewals)
+        return metadata is { Mod: > 0, Create: >= 0, Version: >= 0 } && metadata.Version == 0 == versions.IsEmpty
+            ? new KeyRecord(metadata, renewals)
             : throw new WireFormatException("the revision in the state of a key does not match its versions");
     }
 
     /// <summary>A deleted key has version 0 and the revision of its delete.</summary>
-    public KeyFacts Of(ReadOnlySpan<byte> key, bool isPresent) =>
-        RecordOf(key).Facts is { Mod: > 0 } facts ? facts : isPresent ? Uncounted : default;
+    public KeyMetadata Of(ReadOnlySpan<byte> key, bool isPresent) =>
+        RecordOf(key).Metadata is { Mod: > 0 } metadata ? metadata : isPresent ? Uncounted : default;
 
     /// <summary>All 0 for a key that is not counted.</summary>
     public KeyRecord RecordOf(ReadOnlySpan<byte> key) =>
@@ -98,7 +98,7 @@ internal sealed class KeyRevisions
     public IEnumerable<byte[]> DeletedFrom(byte[] first)
     {
         _deleted ??= new SortedSet<byte[]>(
-            _records.Where(static pair => pair.Value.Facts.Version == 0).Select(static pair => pair.Key),
+            _records.Where(static pair => pair.Value.Metadata.Version == 0).Select(static pair => pair.Key),
             ByteComparer.Instance);
         return _deleted.Max is { } last && ByteComparer.Instance.Compare(first, last) <= 0
             ? _deleted.GetViewBetween(first, last)
@@ -121,7 +121,7 @@ internal sealed class KeyRevisions
             var last = Counted(before, wasPresent);
             var revision = Math.Max(last.Mod, Floor) + 1;
             var created = wasPresent ? last.Create : revision;
-            Change(key, new KeyRecord(new KeyFacts(created, revision, last.Version + 1, lease)));
+            Change(key, new KeyRecord(new KeyMetadata(created, revision, last.Version + 1, lease)));
         }
     }
 
@@ -131,14 +131,14 @@ internal sealed class KeyRevisions
         if (Counts(key, out var before))
         {
             var revision = Math.Max(Counted(before, isPresent: true).Mod, Floor) + 1;
-            Change(key, new KeyRecord(new KeyFacts(0, revision, 0, 0)));
+            Change(key, new KeyRecord(new KeyMetadata(0, revision, 0, 0)));
         }
     }
 
     /// <summary>Counts a renewal, which makes earlier expiries void. Does nothing for a key without a lease.</summary>
     public void Renew(ReadOnlySpan<byte> key)
     {
-        if (RecordOf(key) is { Facts.Lease: not 0 } record)
+        if (RecordOf(key) is { Metadata.Lease: not 0 } record)
         {
             Change(key, record with { Renewals = record.Renewals + 1 });
         }
@@ -160,12 +160,12 @@ internal sealed class KeyRevisions
     /// <summary>Writes nothing for a key that is not counted.</summary>
     public void WriteHeader(ReadOnlySpan<byte> key, bool isPresent, IBufferWriter<byte> state)
     {
-        if (RecordOf(key) is { Facts.Mod: > 0 } record)
+        if (RecordOf(key) is { Metadata.Mod: > 0 } record)
         {
-            CheckPresence(record.Facts, isPresent);
+            CheckPresence(record.Metadata, isPresent);
             state.Write<byte>([0, Form]);
-            record.Facts.Write(state);
-            if (record.Facts.Lease != 0)
+            record.Metadata.Write(state);
+            if (record.Metadata.Lease != 0)
             {
                 state.WriteVarUInt((ulong)record.Renewals);
             }
@@ -176,17 +176,17 @@ internal sealed class KeyRevisions
     /// <param name="record">All 0 for a key that is not counted.</param>
     public void Replace(byte[] key, in KeyRecord record)
     {
-        if (_deleted is not null && RecordOf(key).Facts is { Mod: > 0, Version: 0 })
+        if (_deleted is not null && RecordOf(key).Metadata is { Mod: > 0, Version: 0 })
         {
             _deleted.Remove(key);
         }
 
-        if (record.Facts is { Mod: > 0, Version: 0 })
+        if (record.Metadata is { Mod: > 0, Version: 0 })
         {
             _deleted?.Add(key);
         }
 
-        if (record.Facts.Mod > 0)
+        if (record.Metadata.Mod > 0)
         {
             CollectionsMarshal.GetValueRefOrAddDefault(_records, key, out var exists) = record;
             Bytes += exists ? 0 : RecordBytes + key.Length;
@@ -198,27 +198,27 @@ internal sealed class KeyRevisions
     }
 
     /// <summary>A key without a record is treated as last changed at revision 1, or at the floor.</summary>
-    private KeyFacts Counted(in KeyFacts facts, bool isPresent)
+    private KeyMetadata Counted(in KeyMetadata metadata, bool isPresent)
     {
-        CheckPresence(facts, isPresent);
+        CheckPresence(metadata, isPresent);
         var first = Math.Max(Floor, 1);
-        return facts.Mod > 0 ? facts
-            : isPresent ? new KeyFacts(first, first, 1, 0)
-            : new KeyFacts(0, Math.Max(first, CreationFloor), 0, 0);
+        return metadata.Mod > 0 ? metadata
+            : isPresent ? new KeyMetadata(first, first, 1, 0)
+            : new KeyMetadata(0, Math.Max(first, CreationFloor), 0, 0);
     }
 
     /// <summary>Otherwise a write would get wrong revisions, or <see cref="ReadHeader"/> would fail later.</summary>
-    private void CheckPresence(in KeyFacts facts, bool isPresent)
+    private void CheckPresence(in KeyMetadata metadata, bool isPresent)
     {
-        if (SeesEveryCommand && facts.Mod > 0 && isPresent == (facts.Version == 0))
+        if (SeesEveryCommand && metadata.Mod > 0 && isPresent == (metadata.Version == 0))
         {
             throw new InvariantException("a key has a value unless its last revision deleted it",
-                $"a key with {facts} is {(isPresent ? "present" : "absent")}");
+                $"a key with {metadata} is {(isPresent ? "present" : "absent")}");
         }
     }
 
-    private bool Counts(ReadOnlySpan<byte> key, out KeyFacts facts) =>
-        (facts = Of(key, isPresent: false)).Mod > 0 || StartsCounting;
+    private bool Counts(ReadOnlySpan<byte> key, out KeyMetadata metadata) =>
+        (metadata = Of(key, isPresent: false)).Mod > 0 || StartsCounting;
 
     private void Change(ReadOnlySpan<byte> key, in KeyRecord after)
     {

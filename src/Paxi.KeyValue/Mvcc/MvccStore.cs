@@ -27,7 +27,7 @@ internal sealed class MvccStore
     {
         (Keys, Revision, History) = (keys, revision, history);
         Leases = new LeaseTable(Slots);
-        Frozen = new FrozenRanges(this);
+        RangeSnapshots = new RangeSnapshots(this);
     }
 
     public StoredKeys Keys { get; }
@@ -42,7 +42,7 @@ internal sealed class MvccStore
 
     public LeaseTable Leases { get; }
 
-    public FrozenRanges Frozen { get; }
+    public RangeSnapshots RangeSnapshots { get; }
 
     /// <summary>The last committed revision.</summary>
     public long Revision { get; private set; }
@@ -61,9 +61,9 @@ internal sealed class MvccStore
             return default;
         }
 
-        var facts = Revision == 0 ? PerKey.Of(Keys.KeyOf(number), isPresent: true) : Slots.Read(number).Facts;
+        var metadata = Revision == 0 ? PerKey.Of(Keys.KeyOf(number), isPresent: true) : Slots.Read(number).Metadata;
         var versions = Keys.VersionsOf(number);
-        return new KeyState(facts, versions.Newest) { Array = versions.Ring?.Newest };
+        return new KeyState(metadata, versions.Newest) { Array = versions.Ring?.Newest };
     }
 
     /// <summary>Creates the exception that rejects the current command.</summary>
@@ -84,18 +84,18 @@ internal sealed class MvccStore
         }
 
         var before = StateBeforeWrite(number);
-        var facts = new KeyFacts(
-            number < 0 ? Revision + 1 : before.Facts.Create, Revision + 1, before.Facts.Version + 1, lease);
+        var metadata = new KeyMetadata(
+            number < 0 ? Revision + 1 : before.Metadata.Create, Revision + 1, before.Metadata.Version + 1, lease);
         var earlier = LastChangeOf(number, key);
-        var after = new KeyState(facts, value) { Array = ChangeLog.IsLarge(value) ? value.ToArray() : null };
+        var after = new KeyState(metadata, value) { Array = ChangeLog.IsLarge(value) ? value.ToArray() : null };
         var change = History.Changes.Append(Revision + 1, key, after, before, earlier);
         if (number < 0 && earlier != 0)
         {
             History.NoteDeleted(key, 0);
         }
 
-        // The key is written before its slot, because that is when a frozen snapshot saves the old slot.
-        Note(Write(number, key, value, versionLimit, after.Array), facts, change);
+        // The key is written before its slot, because that is when a captured snapshot saves the old slot.
+        Note(Write(number, key, value, versionLimit, after.Array), metadata, change);
     }
 
     public void Delete(int number)
@@ -152,7 +152,7 @@ internal sealed class MvccStore
             EndUndoable();
         }
 
-        Frozen.EndCommand(isCommitted: true);
+        RangeSnapshots.EndCommand(isCommitted: true);
         Revision += IsWritten ? 1 : 0;
         History.Trim(_open);
         _open = History.Changes.End;
@@ -176,7 +176,7 @@ internal sealed class MvccStore
     {
         for (var index = _undo.Count - 1; index >= 0; index--)
         {
-            var (record, facts, change) = _undo[index];
+            var (record, metadata, change) = _undo[index];
             var key = _undoRecords.KeyOf(record);
             var versions = _undoRecords.VersionsOf(record);
             var written = Keys.Find(key, out _);
@@ -184,28 +184,28 @@ internal sealed class MvccStore
             var number = versions.IsAbsent ? written : Keys.Find(key, out _);
             if (number >= 0)
             {
-                Note(number, facts, versions.IsAbsent ? 0 : change);
+                Note(number, metadata, versions.IsAbsent ? 0 : change);
             }
 
             History.NoteDeleted(key, versions.IsAbsent ? change : 0);
         }
 
         History.Changes.Truncate(_open);
-        Frozen.EndCommand(isCommitted: false);
+        RangeSnapshots.EndCommand(isCommitted: false);
         EndUndoable();
     }
 
     /// <summary>Sets the metadata of the key with that number, and attaches the key to its lease.</summary>
-    public void Note(int number, in KeyFacts facts, long lastChange)
+    public void Note(int number, in KeyMetadata metadata, long lastChange)
     {
         if (Revision > 0)
         {
             ref var slot = ref Slots[number];
-            Leases.Move(number, slot.Written.Lease, facts.Lease);
-            (slot.Written, slot.LastChange) = (facts, lastChange);
-            if (facts.Lease != 0)
+            Leases.Move(number, slot.Written.Lease, metadata.Lease);
+            (slot.Written, slot.LastChange) = (metadata, lastChange);
+            if (metadata.Lease != 0)
             {
-                Keys.CountIfLock(number, facts.Lease);
+                Keys.CountIfLock(number, metadata.Lease);
             }
         }
     }
@@ -236,17 +236,17 @@ internal sealed class MvccStore
             History.NoteDeleted(key, 0);
         }
 
-        Note(Write(number, key, state.Value, versionLimit: 1), state.Facts, 0);
+        Note(Write(number, key, state.Value, versionLimit: 1), state.Metadata, 0);
     }
 
     private KeyState StateBeforeWrite(int number)
     {
         // A transaction may write a key twice, so the key may already have the next revision.
         var state = StateOf(number);
-        return state.Facts.Create <= state.Facts.Mod && state.Facts.Mod <= Revision + 1
+        return state.Metadata.Create <= state.Metadata.Mod && state.Metadata.Mod <= Revision + 1
             ? state
             : throw new InvariantException("the revisions of a key never decrease",
-                $"a key with {state.Facts} would be written at revision {Revision + 1}");
+                $"a key with {state.Metadata} would be written at revision {Revision + 1}");
     }
 
     private long LastChangeOf(int number, ReadOnlySpan<byte> key) =>
@@ -266,16 +266,16 @@ internal sealed class MvccStore
 
     private void Save(int number, ReadOnlySpan<byte> key)
     {
-        Frozen.BeforeChange(number, key);
+        RangeSnapshots.BeforeChange(number, key);
         if (!_isUndoable)
         {
             return;
         }
 
         var versions = number < 0 ? default : Keys.VersionsOf(number);
-        var facts = number < 0 ? default : Slots.Read(number).Written;
+        var metadata = number < 0 ? default : Slots.Read(number).Written;
         var record = _undoRecords.Add(key, versions.Ring is { } ring ? new Versions(ring.Copy()) : versions);
-        _undo.Add(new Saved(record, facts, LastChangeOf(number, key)));
+        _undo.Add(new Saved(record, metadata, LastChangeOf(number, key)));
         _undoBytes += key.Length + versions.Size;
     }
 
@@ -296,5 +296,5 @@ internal sealed class MvccStore
         (_isUndoable, _undoBytes) = (false, 0);
     }
 
-    private readonly record struct Saved(uint Record, KeyFacts Facts, long LastChange);
+    private readonly record struct Saved(uint Record, KeyMetadata Metadata, long LastChange);
 }

@@ -29,7 +29,7 @@ internal sealed class KeysTarget(int maxVersions, Action<StoredKeys, MvccStore?,
     protected override bool IsComplete => _mvcc?.IsComplete ?? _left == 0;
 
     /// <summary>With a retention record all versions are kept, because a trim may still be in progress.</summary>
-    private int KeptVersions => _retention is null ? maxVersions : int.MaxValue;
+    private int RetainedVersions => _retention is null ? maxVersions : int.MaxValue;
 
     private EntryLimits Limits => _retention?.Level >= FeatureLevel.Extended ? EntryLimits.Extended : EntryLimits.Large;
 
@@ -94,12 +94,12 @@ internal sealed class KeysTarget(int maxVersions, Action<StoredKeys, MvccStore?,
         if (form == RetentionSnapshot.Form && _retention is null)
         {
             _retention = RetentionSnapshot.TryReadHead(reader);
-            _versions = new VersionsReader(KeptVersions);
+            _versions = new VersionsReader(RetainedVersions);
             return _retention is not null;
         }
 
         reader.Position = start;
-        _mvcc = new MvccSnapshotReader(KeptVersions, Limits);
+        _mvcc = new MvccSnapshotReader(RetainedVersions, Limits);
         return true;
     }
 

@@ -21,8 +21,8 @@ internal sealed class MvccSnapshot : ISnapshotParts
     public const int Form = 2;
 
     private readonly ArrayBufferWriter<byte> _head = new();
-    private readonly FrozenKeys _keys;
-    private readonly FrozenKeys _leases;
+    private readonly CapturedKeys _keys;
+    private readonly CapturedKeys _leases;
     private readonly Queue<ReadOnlyMemory<byte>> _changes;
     private ChangeLog? _log;
     private ReadOnlyMemory<byte> _piece;
@@ -32,11 +32,11 @@ internal sealed class MvccSnapshot : ISnapshotParts
     /// <exception cref="InvalidOperationException">The previous snapshot has not been disposed of.</exception>
     public MvccSnapshot(MvccStore store)
     {
-        _keys = store.Keys.Freeze(store.Slots);
-        _leases = store.Leases.ById.Freeze();
+        _keys = store.Keys.Capture(store.Slots);
+        _leases = store.Leases.ById.Capture();
         WriteHead(store, _head);
         _log = store.History.Changes;
-        _log.IsFrozen = true;
+        _log.IsCaptured = true;
         _changes = new Queue<ReadOnlyMemory<byte>>(_log.Read());
     }
 
@@ -87,7 +87,7 @@ internal sealed class MvccSnapshot : ISnapshotParts
         _keys.Dispose();
         _leases.Dispose();
         _changes.Clear();
-        _log?.IsFrozen = false;
+        _log?.IsCaptured = false;
         (_log, _piece) = (null, default);
     }
 

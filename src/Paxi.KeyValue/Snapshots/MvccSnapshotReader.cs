@@ -14,7 +14,7 @@ internal sealed class MvccSnapshotReader(int maxVersions, EntryLimits limits)
 
     /// <summary>The key whose metadata was read and whose versions are being read. Otherwise empty.</summary>
     private readonly WireWriter _key = new(KeyValueLimits.MaxLargeKeyBytes);
-    private KeyFacts _facts;
+    private KeyMetadata _metadata;
     private MvccStore? _store;
 
     /// <summary>How many leases and keys are left, or null before their count is read.</summary>
@@ -66,9 +66,9 @@ internal sealed class MvccSnapshotReader(int maxVersions, EntryLimits limits)
 
     private bool IsKey(ReadOnlySpan<byte> key) => !key.IsEmpty && limits.AllowsBytesOf(key);
 
-    private static bool AreUpTo(in KeyFacts facts, long revision) =>
-        facts.Create >= 1 && facts.Create <= facts.Mod && facts.Mod <= revision
-        && facts.Version is >= 1 and <= MaxNumber;
+    private static bool AreUpTo(in KeyMetadata metadata, long revision) =>
+        metadata.Create >= 1 && metadata.Create <= metadata.Mod && metadata.Mod <= revision
+        && metadata.Version is >= 1 and <= MaxNumber;
 
     private bool TryHead(PartReader reader)
     {
@@ -136,11 +136,11 @@ internal sealed class MvccSnapshotReader(int maxVersions, EntryLimits limits)
             return false;
         }
 
-        _facts = new KeyFacts(create, mod, version, (long)lease);
+        _metadata = new KeyMetadata(create, mod, version, (long)lease);
         Require(IsKey(key) && (_lastKey < 0 || key.SequenceCompareTo(Store.Keys.KeyOf(_lastKey)) > 0),
             "the keys are UTF-8 and ascend");
-        Require(AreUpTo(_facts, Store.Revision), "the revisions of a key are in order");
-        Require(lease == 0 || Store.Leases.Find(_facts.Lease) >= 0, "the lease of a key is there");
+        Require(AreUpTo(_metadata, Store.Revision), "the revisions of a key are in order");
+        Require(lease == 0 || Store.Leases.Find(_metadata.Lease) >= 0, "the lease of a key is there");
         _key.Raw(key);
         return true;
     }
@@ -153,9 +153,9 @@ internal sealed class MvccSnapshotReader(int maxVersions, EntryLimits limits)
         }
 
         _lastKey = Store.Keys.Add(_key.WrittenSpan, _versions.Versions);
-        if (_facts != KeyFacts.First)
+        if (_metadata != KeyMetadata.First)
         {
-            Store.Note(_lastKey, _facts, 0);
+            Store.Note(_lastKey, _metadata, 0);
         }
 
         _key.Clear();
@@ -171,7 +171,7 @@ internal sealed class MvccSnapshotReader(int maxVersions, EntryLimits limits)
         }
 
         var change = new Change(bytes);
-        var (revision, after, before) = (change.Revision, change.After.Facts, change.Before.Facts);
+        var (revision, after, before) = (change.Revision, change.After.Metadata, change.Before.Metadata);
         Require(IsKey(change.Key) && revision >= _lastRevision && revision <= Store.Revision,
             "the changes are of keys, and in order");
         Require((after.Version == 0 ? before.Version > 0 : AreUpTo(after, revision))

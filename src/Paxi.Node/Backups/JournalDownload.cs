@@ -12,7 +12,7 @@ internal static class JournalDownload
     private const int CommitBytes = 4 << 20;
 
     /// <summary>The timeout for each record. Before the first one, the replica may write a checkpoint.</summary>
-    private static readonly TimeSpan Timeout = 2 * KeysEndpoint.Patience;
+    private static readonly TimeSpan Timeout = 2 * KeysEndpoint.RequestTimeout;
 
     /// <exception cref="IOException">The replica did not send all of it, or there is no room for the copy.</exception>
     /// <exception cref="HttpRequestException">The replica cannot be reached.</exception>

@@ -73,7 +73,7 @@ internal sealed class JournalEndpoint(
         try
         {
             await replica.AskRolesAsync(
-                static () => new CheckpointRequest(), KeysEndpoint.Patience, context.RequestAborted);
+                static () => new CheckpointRequest(), KeysEndpoint.RequestTimeout, context.RequestAborted);
             while (true)
             {
                 var page = await AskAsync<JournalReaderActor.Page>(reader, new JournalReaderActor.NextPage(), context);
@@ -100,13 +100,13 @@ internal sealed class JournalEndpoint(
     /// <summary>Closes the connection of a caller that has stopped reading, since it blocks other backups.</summary>
     public static async Task FlushAsync(HttpContext context)
     {
-        using var timeout = new CancellationTokenSource(KeysEndpoint.Patience);
+        using var timeout = new CancellationTokenSource(KeysEndpoint.RequestTimeout);
         await using var abort = timeout.Token.Register(context.Abort);
         await context.Response.BodyWriter.FlushAsync(context.RequestAborted);
     }
 
     private static async Task<T> AskAsync<T>(IActorRef actor, object message, HttpContext context) =>
         // What follows must not run on the thread of the roles.
-        await actor.Ask<T>(message, KeysEndpoint.Patience, context.RequestAborted)
+        await actor.Ask<T>(message, KeysEndpoint.RequestTimeout, context.RequestAborted)
             .ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
 }

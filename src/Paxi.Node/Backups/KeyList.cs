@@ -28,7 +28,7 @@ internal sealed record ListEpoch(string Epoch, string? Quorums)
 internal sealed class KeyList(ReplicaAddress replica, AdminChannel? admin) : IDisposable
 {
     /// <summary>The timeout for each read. The replica may wait for another listing, and then for its roles.</summary>
-    private static readonly TimeSpan Patience = 2 * KeysEndpoint.Patience;
+    private static readonly TimeSpan RequestTimeout = 2 * KeysEndpoint.RequestTimeout;
 
     private FileStream? _file;
 
@@ -80,8 +80,8 @@ internal sealed class KeyList(ReplicaAddress replica, AdminChannel? admin) : IDi
             return;
         }
 
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        patience.CancelAfter(Patience);
+        using var idle = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        idle.CancelAfter(RequestTimeout);
         try
         {
             if (replica.Rest is null)
@@ -92,11 +92,11 @@ internal sealed class KeyList(ReplicaAddress replica, AdminChannel? admin) : IDi
 
             var query = answered is null ? "" : $"?of={string.Join(',', answered)}";
             var address = new Uri(replica.Rest, $"/{KeysEndpoint.Path}{query}");
-            using var response = await http.GetAsync(address, HttpCompletionOption.ResponseHeadersRead, patience.Token);
+            using var response = await http.GetAsync(address, HttpCompletionOption.ResponseHeadersRead, idle.Token);
             if (!response.IsSuccessStatusCode)
             {
-                await response.Content.LoadIntoBufferAsync(64 << 10, patience.Token);
-                var body = await response.Content.ReadAsStringAsync(patience.Token);
+                await response.Content.LoadIntoBufferAsync(64 << 10, idle.Token);
+                var body = await response.Content.ReadAsStringAsync(idle.Token);
                 var denial = RestClient.Denial(response, body);
                 (Problem, IsDenied) = (denial ?? ValueText.Show(Encoding.UTF8.GetBytes(body.Trim()), 200), denial is not null);
             }
@@ -107,7 +107,7 @@ internal sealed class KeyList(ReplicaAddress replica, AdminChannel? admin) : IDi
             }
             else
             {
-                await SaveAsync(await response.Content.ReadAsStreamAsync(patience.Token), patience);
+                await SaveAsync(await response.Content.ReadAsStreamAsync(idle.Token), idle);
                 Epoch = Header(response, KeysEndpoint.EpochHeader) is { } epoch
                     ? new ListEpoch(epoch, Header(response, KeysEndpoint.QuorumsHeader))
                     : null;
@@ -137,7 +137,7 @@ internal sealed class KeyList(ReplicaAddress replica, AdminChannel? admin) : IDi
         for (byte[]? start = []; start is not null;)
         {
             var page = await connection.AskAsync<KeyNames>(
-                AdminOperation.ListKeys, new KeyNamesRequest(start, answered), Patience, cancellation);
+                AdminOperation.ListKeys, new KeyNamesRequest(start, answered), RequestTimeout, cancellation);
             var ofPage = new ListEpoch(page.Epoch, page.Quorums);
             start = ofPage.Matches(epoch ??= ofPage) ? page.Next : throw new IOException("its epoch has changed");
             foreach (var key in page.Keys)
@@ -152,15 +152,15 @@ internal sealed class KeyList(ReplicaAddress replica, AdminChannel? admin) : IDi
         Epoch = epoch;
     }
 
-    private async Task SaveAsync(Stream body, CancellationTokenSource patience)
+    private async Task SaveAsync(Stream body, CancellationTokenSource idle)
     {
         _file = TemporaryFile.Create(bufferSize: 64 << 10);
         var buffer = new byte[64 << 10];
-        for (int length; (length = await body.ReadAsync(buffer, patience.Token)) > 0; patience.CancelAfter(Patience))
+        for (int length; (length = await body.ReadAsync(buffer, idle.Token)) > 0; idle.CancelAfter(RequestTimeout))
         {
-            await _file.WriteAsync(buffer.AsMemory(0, length), patience.Token);
+            await _file.WriteAsync(buffer.AsMemory(0, length), idle.Token);
         }
 
-        await _file.FlushAsync(patience.Token);
+        await _file.FlushAsync(idle.Token);
     }
 }

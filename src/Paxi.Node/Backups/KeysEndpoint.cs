@@ -37,7 +37,7 @@ internal sealed class KeysEndpoint(ReplicaAccess access)
 
     public const string OutdatedReader = "the store has binary keys or other data of feature level 4; use a newer paxi";
 
-    public static readonly TimeSpan Patience = KeyListing.Timeout;
+    public static readonly TimeSpan RequestTimeout = KeyListing.Timeout;
 
     private const int FlushBytes = 256 << 10;
 
@@ -52,9 +52,9 @@ internal sealed class KeysEndpoint(ReplicaAccess access)
         }
         else if (path.Parameter("of") is { } of)
         {
-            await JudgeAsync(context, of);
+            await CheckQuorumAsync(context, of);
         }
-        else if (await KeyListing.Turn.WaitAsync(Patience, context.RequestAborted))
+        else if (await KeyListing.Turn.WaitAsync(RequestTimeout, context.RequestAborted))
         {
             try
             {
@@ -71,7 +71,7 @@ internal sealed class KeysEndpoint(ReplicaAccess access)
         }
     }
 
-    private async Task JudgeAsync(HttpContext context, string of)
+    private async Task CheckQuorumAsync(HttpContext context, string of)
     {
         var ids = new List<ReplicaId>();
         foreach (var word in of.Split(','))
@@ -168,7 +168,7 @@ internal sealed class KeysEndpoint(ReplicaAccess access)
         try
         {
             return await access.Replica.AskRolesAsync(
-                () => new KeysQuery(wantsKeys) { From = from, MaxBytes = PageBytes }, Patience, cancellation);
+                () => new KeysQuery(wantsKeys) { From = from, MaxBytes = PageBytes }, RequestTimeout, cancellation);
         }
         catch (AskTimeoutException)
         {

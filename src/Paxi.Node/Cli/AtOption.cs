@@ -14,7 +14,7 @@ internal static class AtOption
     public const string Name = "--at";
     public const string Variable = "PAXI_AT";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
 
     public static Option<string?> Create() => Inputs.Word(Name, "ADDRESS",
         $"get the configuration from a running replica instead of a file: {Contact.Forms} (default: {Variable}). "
@@ -25,7 +25,7 @@ internal static class AtOption
     /// <exception cref="UsageException">Both options are given.</exception>
     /// <exception cref="ConfigurationException">The address is invalid.</exception>
     public static DiscoveryClient? Choose(
-        string? at, string? config, string? variable, TimeSpan? patience = null, SettingsOverrides? credentials = null)
+        string? at, string? config, string? variable, TimeSpan? timeout = null, SettingsOverrides? credentials = null)
     {
         return (at, config) switch
         {
@@ -36,7 +36,7 @@ internal static class AtOption
         };
 
         DiscoveryClient Ask(string option, string text) => new(
-            option, Contact.ParseList(option, text, anySystem: true), patience ?? Patience,
+            option, Contact.ParseList(option, text, anySystem: true), timeout ?? RequestTimeout,
             MachineSettings.Load(null, credentials ?? SettingsOverrides.None));
     }
 }

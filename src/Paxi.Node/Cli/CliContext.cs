@@ -97,7 +97,7 @@ internal sealed class CliContext
     public string? TakeUnprinted() => _printed.TakeProblem();
 
     /// <summary>A subcommand's name as the user types it: <c>paxi put</c>, or <c>put</c> in the shell.</summary>
-    public string NameOf(string verb) => InShell ? verb : $"paxi {verb}";
+    public string NameOf(string subcommand) => InShell ? subcommand : $"paxi {subcommand}";
 
     public static CliContext OfProcess()
     {

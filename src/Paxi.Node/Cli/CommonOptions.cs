@@ -26,11 +26,11 @@ internal sealed class CommonOptions(string? timeoutHelp = null)
     private Option<bool> Json { get; } = Inputs.Json();
 
     /// <summary>Adds the options. The subcommand's own options come first in its help.</summary>
-    public void AddTo(Verb verb, params Option[] own)
+    public void AddTo(Subcommand subcommand, params Option[] own)
     {
         foreach (var option in (IEnumerable<Option>)[.. own, Id, Timeout, Config, Json])
         {
-            verb.Add(option);
+            subcommand.Add(option);
         }
     }
 
@@ -54,40 +54,40 @@ internal sealed class CommonOptions(string? timeoutHelp = null)
     /// <summary>Prints any error, and the JSON object if it was requested. Returns the exit status.</summary>
     /// <param name="context">Where to print.</param>
     /// <param name="parsed">The command line.</param>
-    /// <param name="verb">The name of the subcommand, for the error message.</param>
+    /// <param name="subcommand">The name of the subcommand, for the error message.</param>
     /// <param name="key">The command's key.</param>
     /// <param name="reply">The command's reply.</param>
     /// <param name="valueName">The JSON property for the reply's value.</param>
     /// <param name="done">The exit status for success.</param>
-    public int Finish(CliContext context, ParseResult parsed, string verb, string key, Reply reply, string valueName, int done)
+    public int Finish(CliContext context, ParseResult parsed, string subcommand, string key, Reply reply, string valueName, int done)
     {
         switch (reply.Outcome)
         {
             case Outcome.Failed:
-                context.Error.WriteLine($"{context.NameOf(verb)}: failed, without effect: {reply.Error}");
+                context.Error.WriteLine($"{context.NameOf(subcommand)}: failed, without effect: {reply.Error}");
                 break;
             case Outcome.Unknown:
-                context.Error.WriteLine(verb == "get"
+                context.Error.WriteLine(subcommand == "get"
                     ? $"{context.NameOf("get")}: not answered: {reply.Error}"
-                    : $"{context.NameOf(verb)}: unknown whether it took effect: {reply.Error}");
+                    : $"{context.NameOf(subcommand)}: unknown whether it took effect: {reply.Error}");
                 break;
         }
 
         if (IsJson(parsed))
         {
-            PrintJson(context, verb, key, reply, valueName, _hasSlots);
+            PrintJson(context, subcommand, key, reply, valueName, _hasSlots);
         }
 
         return reply.Outcome switch
         {
             Outcome.Done => done,
-            _ when _interrupt.IsCancellationRequested && (reply.Outcome == Outcome.Failed || verb == "get") => ExitStatus.Interrupted,
+            _ when _interrupt.IsCancellationRequested && (reply.Outcome == Outcome.Failed || subcommand == "get") => ExitStatus.Interrupted,
             Outcome.Failed => ExitStatus.Failed,
             _ => ExitStatus.Undecided,
         };
     }
 
-    private static void PrintJson(CliContext context, string verb, string key, Reply reply, string valueName, bool hasSlots) => JsonLine.Print(context.Out, json =>
+    private static void PrintJson(CliContext context, string subcommand, string key, Reply reply, string valueName, bool hasSlots) => JsonLine.Print(context.Out, json =>
     {
         var isDone = reply.Outcome == Outcome.Done;
         json.WriteKey("key", key);
@@ -103,7 +103,7 @@ internal sealed class CommonOptions(string? timeoutHelp = null)
             JsonLine.WriteValue(json, valueName, isDone ? reply.Value : null);
         }
 
-        if (verb == "cas")
+        if (subcommand == "cas")
         {
             json.WriteBoolean("swapped", isDone && reply.Swapped);
         }

@@ -17,7 +17,7 @@ internal static class HelpRequest
     /// <summary>Returns the word after <c>help</c> if it is not a subcommand; otherwise null.</summary>
     public static string? UnknownTopic(RootCommand root, IReadOnlyList<string> arguments) =>
         arguments is ["help", ..] && arguments.Skip(1).FirstOrDefault(static word => !word.StartsWith('-')) is { } topic and not "help"
-        && !root.Subcommands.Any(verb => verb.Name == topic || verb.Aliases.Contains(topic)) ? topic : null;
+        && !root.Subcommands.Any(command => command.Name == topic || command.Aliases.Contains(topic)) ? topic : null;
 
     /// <returns>False, without printing, if the command line asks for neither help nor the version.</returns>
     public static bool TryPrintJson(
@@ -28,7 +28,7 @@ internal static class HelpRequest
         {
             VersionOption => json => WriteVersion(json, program),
             HelpOption when parsed.CommandResult.Command == root => json => WriteProgram(json, program, root),
-            HelpOption => json => WriteVerb(json, parsed.CommandResult.Command),
+            HelpOption => json => WriteSubcommand(json, parsed.CommandResult.Command),
             _ => null,
         };
         if (write is not null)
@@ -54,20 +54,20 @@ internal static class HelpRequest
         WriteSymbols(json, "verbs", root.Subcommands);
     }
 
-    private static void WriteVerb(Utf8JsonWriter json, Command command)
+    private static void WriteSubcommand(Utf8JsonWriter json, Command command)
     {
         json.WriteString("name", command.Name);
         json.WriteString("description", command.Description);
         WriteSymbols(json, "arguments", command.Arguments);
         WriteSymbols(json, "options", command.Options);
         json.WriteStartArray("notes");
-        foreach (var note in (command as Verb)?.Notes ?? [])
+        foreach (var note in (command as Subcommand)?.Notes ?? [])
         {
             json.WriteStringValue(note);
         }
 
         json.WriteEndArray();
-        json.WriteString("example", (command as Verb)?.Example);
+        json.WriteString("example", (command as Subcommand)?.Example);
     }
 
     private static void WriteSymbols(Utf8JsonWriter json, string name, IEnumerable<Symbol> symbols)

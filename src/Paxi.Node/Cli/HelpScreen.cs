@@ -9,28 +9,28 @@ internal static class HelpScreen
     /// <summary>The column at which the descriptions begin in the list of subcommands.</summary>
     private const int ExampleWidth = 32;
 
-    private static readonly (VerbGroup Group, string Title)[] Groups =
+    private static readonly (HelpGroup Group, string Title)[] Groups =
     [
-        (VerbGroup.Run, "Run"),
-        (VerbGroup.Store, "Read and write"),
-        (VerbGroup.Inspect, "Inspect"),
-        (VerbGroup.Break, "Inject faults and test"),
+        (HelpGroup.Run, "Run"),
+        (HelpGroup.Store, "Read and write"),
+        (HelpGroup.Inspect, "Inspect"),
+        (HelpGroup.Break, "Inject faults and test"),
     ];
 
     public static void Print(CliContext context, Command root)
     {
-        var verbs = root.Subcommands.OfType<Verb>().ToArray();
+        var subcommands = root.Subcommands.OfType<Subcommand>().ToArray();
         if (!context.InShell)
         {
             PrintWrapped(context, $"{Styled.Text(context, "paxi", "bold")}: ", 6, root.Description ?? "", 0);
         }
 
-        foreach (var (group, title) in Groups.Where(entry => verbs.Any(verb => verb.Group == entry.Group)))
+        foreach (var (group, title) in Groups.Where(entry => subcommands.Any(command => command.Group == entry.Group)))
         {
             context.Out.WriteLine(Styled.Text(context, title, "bold"));
-            foreach (var verb in verbs.Where(verb => verb.Group == group))
+            foreach (var command in subcommands.Where(command => command.Group == group))
             {
-                PrintExample(context, verb);
+                PrintExample(context, command);
             }
 
             context.Out.WriteLine();
@@ -52,14 +52,14 @@ internal static class HelpScreen
             0);
     }
 
-    public static void Print(CliContext context, Verb verb)
+    public static void Print(CliContext context, Subcommand command)
     {
-        PrintWrapped(context, $"{Styled.Text(context, context.NameOf(verb.Name), "bold")}: ", context.NameOf(verb.Name).Length + 2, verb.Description ?? "", 0);
+        PrintWrapped(context, $"{Styled.Text(context, context.NameOf(command.Name), "bold")}: ", context.NameOf(command.Name).Length + 2, command.Description ?? "", 0);
         context.Out.WriteLine();
-        context.Out.WriteLine($"  {Usage(context, verb)}");
+        context.Out.WriteLine($"  {Usage(context, command)}");
         context.Out.WriteLine();
-        var entries = verb.Arguments.Select(argument => (Label: argument.Name, Help: argument.Description))
-            .Concat(verb.Options.Where(option => !option.Hidden && !(context.InShell && option.Name is "--config" or AtOption.Name))
+        var entries = command.Arguments.Select(argument => (Label: argument.Name, Help: argument.Description))
+            .Concat(command.Options.Where(option => !option.Hidden && !(context.InShell && option.Name is "--config" or AtOption.Name))
                 .Select(option => (Label: Label(option), Help: option.Description)))
             .ToArray();
         var width = entries.Select(entry => entry.Label.Length).DefaultIfEmpty().Max();
@@ -68,41 +68,41 @@ internal static class HelpScreen
             PrintEntry(context, label, help ?? "", width);
         }
 
-        if (verb.Notes.Count > 0)
+        if (command.Notes.Count > 0)
         {
             context.Out.WriteLine();
-            foreach (var note in verb.Notes)
+            foreach (var note in command.Notes)
             {
                 PrintWrapped(context, "", 0, note, 0);
             }
         }
 
         context.Out.WriteLine();
-        context.Out.WriteLine($"Example: {Styled.Text(context, context.NameOf(verb.Example["paxi ".Length..]), "green")}");
+        context.Out.WriteLine($"Example: {Styled.Text(context, context.NameOf(command.Example["paxi ".Length..]), "green")}");
     }
 
     /// <summary>The overview shows a working example. The subcommand's own help has the full syntax.</summary>
-    private static void PrintExample(CliContext context, Verb verb)
+    private static void PrintExample(CliContext context, Subcommand command)
     {
-        var rest = verb.Example["paxi ".Length..][verb.Name.Length..];
-        var label = $"  {(context.InShell ? "" : "paxi ")}{Styled.Text(context, verb.Name, "bold aqua")}{rest}";
-        var blanks = ExampleWidth - context.NameOf(verb.Name + rest).Length - 2;
+        var rest = command.Example["paxi ".Length..][command.Name.Length..];
+        var label = $"  {(context.InShell ? "" : "paxi ")}{Styled.Text(context, command.Name, "bold aqua")}{rest}";
+        var blanks = ExampleWidth - context.NameOf(command.Name + rest).Length - 2;
         if (blanks < 2)
         {
             context.Out.WriteLine(label);
             (label, blanks) = ("", ExampleWidth);
         }
 
-        PrintWrapped(context, label + new string(' ', blanks), ExampleWidth, verb.Description ?? "", ExampleWidth);
+        PrintWrapped(context, label + new string(' ', blanks), ExampleWidth, command.Description ?? "", ExampleWidth);
     }
 
-    private static string Usage(CliContext context, Verb verb)
+    private static string Usage(CliContext context, Subcommand command)
     {
-        var parts = new List<string> { context.NameOf(verb.Name) };
-        parts.AddRange(verb.Options.Where(option => option.Required).Select(Label));
-        parts.AddRange(verb.Arguments.Select(argument =>
+        var parts = new List<string> { context.NameOf(command.Name) };
+        parts.AddRange(command.Options.Where(option => option.Required).Select(Label));
+        parts.AddRange(command.Arguments.Select(argument =>
             (argument.Arity.MinimumNumberOfValues == 0 ? $"[{argument.Name}]" : argument.Name) + (argument.Arity.MaximumNumberOfValues > 1 ? "..." : "")));
-        if (verb.Options.Any(option => !option.Required))
+        if (command.Options.Any(option => !option.Required))
         {
             parts.Add("[options]");
         }
@@ -123,13 +123,13 @@ internal static class HelpScreen
     /// <param name="indent">The indentation of the following lines.</param>
     private static void PrintWrapped(CliContext context, string head, int headWidth, string text, int indent)
     {
-        var most = Math.Min(context.Width, 100);
+        var max = Math.Min(context.Width, 100);
         var line = head;
         var used = headWidth;
         var first = true;
         foreach (var word in text.Split(' '))
         {
-            if (!first && used + 1 + word.GetCellWidth() > most)
+            if (!first && used + 1 + word.GetCellWidth() > max)
             {
                 context.Out.WriteLine(line);
                 (line, used, first) = (new string(' ', indent), indent, true);

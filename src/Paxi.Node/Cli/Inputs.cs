@@ -171,10 +171,10 @@ internal static class Inputs
 
     public static Option<string?> Word(string name, string placeholder, string help) => new(name) { Description = help, HelpName = placeholder };
 
-    public static Option<int?> Number(string name, string placeholder, string help, int least, int most) => Optional<int>(
-        name, placeholder, help, string.Create(CultureInfo.InvariantCulture, $"a whole number, {least} to {most}"),
+    public static Option<int?> Number(string name, string placeholder, string help, int min, int max) => Optional<int>(
+        name, placeholder, help, string.Create(CultureInfo.InvariantCulture, $"a whole number, {min} to {max}"),
         (string text, out int value) =>
-            int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out value) && value >= least && value <= most);
+            int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out value) && value >= min && value <= max);
 
     public static Option<ulong?> Seed() =>
         Optional<ulong>("--seed", "N", "run once, with this seed", "a whole number, 0 or more", TrySeed);
@@ -188,8 +188,8 @@ internal static class Inputs
     /// <summary>The text in quotes, on one line, cut when it is long.</summary>
     public static string Quote(string text)
     {
-        const int most = 60;
-        return $"'{ValueText.Escape(text.Length <= most ? text : string.Concat(text.AsSpan(0, most), "…"))}'";
+        const int max = 60;
+        return $"'{ValueText.Escape(text.Length <= max ? text : string.Concat(text.AsSpan(0, max), "…"))}'";
     }
 
     public static Argument<T> Read<T>(string name, string help, string mayBe, Reader<T> reader)
@@ -264,10 +264,11 @@ internal static class Inputs
         return good;
     }
 
-    private static bool TryDouble(string text, double least, double most, out double value) =>
+    private static bool TryDouble(string text, double min, double max, out double value) =>
         double.TryParse(text, NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out value) &&
-        value >= least && value <= most;
+        value >= min && value <= max;
 
-    private static bool IsGivenWith(ArgumentResult argument, string option) => argument.Parent is CommandResult verb
-        && verb.Children.Any(child => child is OptionResult { Implicit: false } given && given.Option.Name == option);
+    private static bool IsGivenWith(ArgumentResult argument, string option) => argument.Parent is CommandResult command
+        && command.Children.Any(
+            child => child is OptionResult { Implicit: false } given && given.Option.Name == option);
 }

@@ -63,20 +63,20 @@ internal sealed class TextTable(params string[] headings)
         context.Out.WriteLine(line.ToString().TrimEnd());
     }
 
-    private static string Cut(string text, int most)
+    private static string Cut(string text, int max)
     {
-        if (text.GetCellWidth() <= most)
+        if (text.GetCellWidth() <= max)
         {
             return text;
         }
 
         var length = text.Length;
-        while (length > 0 && text[..length].GetCellWidth() > most - 1)
+        while (length > 0 && text[..length].GetCellWidth() > max - 1)
         {
             length--;
         }
 
-        return most <= 0 ? "" : text[..length] + "…";
+        return max <= 0 ? "" : text[..length] + "…";
     }
 }
 

@@ -11,19 +11,19 @@ internal static class UsageErrors
     {
         if (parsed.Action is not System.CommandLine.Invocation.ParseErrorAction && parsed.Errors.Count == 0)
         {
-            return parsed.CommandResult.Command is Verb good ? FindStrayOption(parsed, good, context) : null;
+            return parsed.CommandResult.Command is Subcommand good ? FindStrayOption(parsed, good, context) : null;
         }
 
-        if (parsed.CommandResult.Command is not Verb verb)
+        if (parsed.CommandResult.Command is not Subcommand subcommand)
         {
             return DescribeRoot(parsed, context);
         }
 
-        return FindStrayOption(parsed, verb, context) ?? $"{context.NameOf(verb.Name)}: {Describe(parsed, verb)}; see {context.NameOf(verb.Name)} --help";
+        return FindStrayOption(parsed, subcommand, context) ?? $"{context.NameOf(subcommand.Name)}: {Describe(parsed, subcommand)}; see {context.NameOf(subcommand.Name)} --help";
     }
 
     /// <summary>A misspelt option would otherwise be taken for a value: <c>put key --jsn</c>.</summary>
-    private static string? FindStrayOption(ParseResult parsed, Verb verb, CliContext context)
+    private static string? FindStrayOption(ParseResult parsed, Subcommand subcommand, CliContext context)
     {
         if (parsed.Tokens[0].Type != TokenType.Command)
         {
@@ -40,24 +40,24 @@ internal static class UsageErrors
             if (token.Type == TokenType.Argument && token.Value.Length > 2 && token.Value.StartsWith("--", StringComparison.Ordinal))
             {
                 var name = token.Value.Split('=')[0];
-                if (before.Type == TokenType.Option && OptionNames(verb).Contains(name)
-                    && verb.Options.FirstOrDefault(option => option.Name == before.Value && option.ValueType != typeof(bool)) is { } bare)
+                if (before.Type == TokenType.Option && OptionNames(subcommand).Contains(name)
+                    && subcommand.Options.FirstOrDefault(option => option.Name == before.Value && option.ValueType != typeof(bool)) is { } bare)
                 {
-                    return $"{context.NameOf(verb.Name)}: {bare.Name} needs a value: {bare.Description}; see {context.NameOf(verb.Name)} --help";
+                    return $"{context.NameOf(subcommand.Name)}: {bare.Name} needs a value: {bare.Description}; see {context.NameOf(subcommand.Name)} --help";
                 }
 
                 // Only a key, a value or a file name may begin with a hyphen.
-                var way = verb.Arguments.Any(static argument => argument.ValueType == typeof(string))
+                var way = subcommand.Arguments.Any(static argument => argument.ValueType == typeof(string))
                     ? "put a separate -- before a value that begins with --"
-                    : $"it takes {string.Join(", ", OptionNames(verb))}";
-                return $"{context.NameOf(verb.Name)}: there is no option {Inputs.Quote(name)}{Suggest(name, OptionNames(verb))}; {way}; see {context.NameOf(verb.Name)} --help";
+                    : $"it takes {string.Join(", ", OptionNames(subcommand))}";
+                return $"{context.NameOf(subcommand.Name)}: there is no option {Inputs.Quote(name)}{Suggest(name, OptionNames(subcommand))}; {way}; see {context.NameOf(subcommand.Name)} --help";
             }
         }
 
         return null;
     }
 
-    private static string Describe(ParseResult parsed, Verb verb)
+    private static string Describe(ParseResult parsed, Subcommand subcommand)
     {
         var error = parsed.Errors[0];
         switch (error.SymbolResult)
@@ -71,7 +71,7 @@ internal static class UsageErrors
             case OptionResult { IdentifierTokenCount: > 1 } twice:
                 return $"{twice.Option.Name} is given {twice.IdentifierTokenCount} times; once is enough";
             case CommandResult when parsed.UnmatchedTokens.Count > 0:
-                var names = string.Join(' ', verb.Arguments.Select(argument => argument.Name));
+                var names = string.Join(' ', subcommand.Arguments.Select(argument => argument.Name));
                 return $"unexpected argument {Inputs.Quote(parsed.UnmatchedTokens[0])}: the command takes "
                     + (names.Length == 0 ? "no argument" : names);
             default:
@@ -87,25 +87,25 @@ internal static class UsageErrors
         }
 
         var word = parsed.UnmatchedTokens[0];
-        var verbs = parsed.RootCommandResult.Command.Subcommands.Select(verb => verb.Name).ToArray();
+        var names = parsed.RootCommandResult.Command.Subcommands.Select(subcommand => subcommand.Name).ToArray();
         if (word.StartsWith('-'))
         {
             return CommandFirst(word);
         }
 
-        var suggestion = Suggest(word.ToLowerInvariant(), verbs);
+        var suggestion = Suggest(word.ToLowerInvariant(), names);
         return context.InShell
             ? $"there is no command {Inputs.Quote(word)}{suggestion}; help lists them"
             : "paxi: there is no command "
-                + $"{Inputs.Quote(word)}{(suggestion.Length > 0 ? suggestion : $"; use {Inputs.OneOf(verbs)}")}; see "
+                + $"{Inputs.Quote(word)}{(suggestion.Length > 0 ? suggestion : $"; use {Inputs.OneOf(names)}")}; see "
                 + "paxi --help";
     }
 
     private static string CommandFirst(string option) =>
         $"paxi: put the command before {Inputs.Quote(option)}; see paxi --help";
 
-    private static IEnumerable<string> OptionNames(Verb verb) =>
-        verb.Options.Where(option => !option.Hidden).Select(option => option.Name).Append("--help");
+    private static IEnumerable<string> OptionNames(Subcommand subcommand) =>
+        subcommand.Options.Where(option => !option.Hidden).Select(option => option.Name).Append("--help");
 
     private static string Suggest(string word, IEnumerable<string> known)
     {

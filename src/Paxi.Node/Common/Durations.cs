@@ -11,12 +11,12 @@ internal static class Durations
     private const NumberStyles Number = NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint;
 
     /// <summary>The bounds are in seconds.</summary>
-    public static bool TryParse(string text, double least, double most, out double seconds)
+    public static bool TryParse(string text, double min, double max, out double seconds)
     {
         seconds = double.TryParse(text, Number, CultureInfo.InvariantCulture, out var number) ? number
             : text.EndsWith('d') && SettingKind.TimeOf(text[..^1] + "h") is { } asHours ? 24 * asHours / 1000
             : (SettingKind.TimeOf(text) ?? double.NaN) / 1000;
-        return seconds >= least && seconds <= most;
+        return seconds >= min && seconds <= max;
     }
 
     public static bool TryTimeToLive(string text, out TimeSpan time)

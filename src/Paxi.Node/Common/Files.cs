@@ -5,14 +5,14 @@ namespace Paxi.Node.Cli;
 /// <summary>Reads and writes values of bounded size in files. Every error is one line that names the file.</summary>
 internal static class Files
 {
-    /// <exception cref="UsageException">It cannot be read, or has more than <paramref name="most"/> bytes.</exception>
+    /// <exception cref="UsageException">It cannot be read, or has more than <paramref name="max"/> bytes.</exception>
     public static async Task<ReadOnlyMemory<byte>> ReadAsync(
-        string path, string argument, int most, CancellationToken cancellation)
+        string path, string argument, int max, CancellationToken cancellation)
     {
         try
         {
             await using var file = File.OpenRead(path);
-            return await ReadAsync(file, $"{argument} {path}", most, cancellation);
+            return await ReadAsync(file, $"{argument} {path}", max, cancellation);
         }
         catch (Exception problem) when (IsOfThePath(problem))
         {
@@ -22,18 +22,18 @@ internal static class Files
 
     /// <inheritdoc cref="ReadAsync(string, string, int, CancellationToken)"/>
     public static async Task<ReadOnlyMemory<byte>> ReadAsync(
-        Stream source, string name, int most, CancellationToken cancellation)
+        Stream source, string name, int max, CancellationToken cancellation)
     {
-        var bytes = new byte[most + 1];
+        var bytes = new byte[max + 1];
         // A read from a terminal ends only with a line and ignores the token, so an interrupt must not wait for it.
         var length = await Task.Run(
             async () => await source.ReadAtLeastAsync(bytes, bytes.Length, throwOnEndOfStream: false, cancellation),
             cancellation)
             .WaitAsync(cancellation);
-        return length <= most
+        return length <= max
             ? bytes.AsMemory(0, length)
             : throw new UsageException(
-                string.Create(CultureInfo.InvariantCulture, $"{name}: a value must be at most {most} bytes"));
+                string.Create(CultureInfo.InvariantCulture, $"{name}: a value must be at most {max} bytes"));
     }
 
     /// <summary>

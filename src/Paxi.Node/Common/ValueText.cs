@@ -38,16 +38,16 @@ internal static class ValueText
     public static string Show(ReadOnlySpan<byte> bytes) =>
         TryText(bytes) is { } text ? Escape(text) : EscapeBytes(bytes);
 
-    /// <summary>The same, truncated to <paramref name="most"/> characters and followed by the size.</summary>
-    public static string Show(ReadOnlySpan<byte> bytes, int most)
+    /// <summary>The same, truncated to <paramref name="max"/> characters and followed by the size.</summary>
+    public static string Show(ReadOnlySpan<byte> bytes, int max)
     {
         // An escaped byte is 1 to 4 characters wide, so later bytes cannot be shown anyway.
-        var head = bytes.Length > most ? CutAtCharacter(bytes[..most]) : bytes;
+        var head = bytes.Length > max ? CutAtCharacter(bytes[..max]) : bytes;
         var text = Show(head);
-        return text.Length <= most && head.Length == bytes.Length
+        return text.Length <= max && head.Length == bytes.Length
             ? text
             : string.Create(
-                CultureInfo.InvariantCulture, $"{text.AsSpan(0, Math.Min(most, text.Length))}… ({bytes.Length} bytes)");
+                CultureInfo.InvariantCulture, $"{text.AsSpan(0, Math.Min(max, text.Length))}… ({bytes.Length} bytes)");
     }
 
     /// <summary>The same for a string. A binary key appears as in JSON, with escapes like <c>\udcff</c>.</summary>

@@ -30,7 +30,7 @@ internal sealed class Backend(
 
     private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(1);
 
-    private static readonly TimeSpan LeastTimeout = TimeSpan.FromMilliseconds(1);
+    private static readonly TimeSpan MinTimeout = TimeSpan.FromMilliseconds(1);
 
     private readonly TimeSpan _timeout = deployment.Client([access.Self]).Timeout;
     private readonly CancellationTokenSource _stopping = new();
@@ -47,7 +47,7 @@ internal sealed class Backend(
 
     public ClusterInfo Roster => roster();
 
-    public required FrozenSource Frozen { get; init; }
+    public required RangeSnapshotSource RangeSnapshots { get; init; }
 
     /// <summary>Waits for the status of every voter that is not known to be down.</summary>
     public required Func<CancellationToken, Task<ReplicaStatus[]>> AskVoters { get; init; }
@@ -250,6 +250,6 @@ internal sealed class Backend(
 
     private Command Until(Command command, ServerCallContext? call) =>
         call is not null && EtcdCall.Of(call).TimeLeft is { } left && left < _timeout
-            ? command with { Timeout = left > LeastTimeout ? left : LeastTimeout }
+            ? command with { Timeout = left > MinTimeout ? left : MinTimeout }
             : command;
 }

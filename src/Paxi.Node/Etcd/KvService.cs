@@ -8,7 +8,7 @@ namespace Paxi.Node.Etcd;
 /// <summary>etcd's KV service. Each request is one store command, unless its result exceeds a page.</summary>
 internal sealed class KvService(Backend backend) : KV.KVBase
 {
-    private readonly WholeRanges _ranges = new(backend);
+    private readonly RangeCompleter _ranges = new(backend);
 
     /// <summary>Set once the store has said that the protocol has no total order.</summary>
     private volatile bool _hasNoOrder = backend.HasKeyLogs;

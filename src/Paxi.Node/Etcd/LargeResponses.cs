@@ -45,7 +45,7 @@ internal sealed class LargeResponses(int totalBytes = LargeResponses.FullBytes)
     public static void Reset(ServerCallContext call) => EtcdCall.Of(call).Abort();
 
     /// <returns>The reservation. Dispose of it once, before the call ends.</returns>
-    public async Task<Place> EnterAsync(ServerCallContext call, CancellationToken cancellation)
+    public async Task<Reservation> EnterAsync(ServerCallContext call, CancellationToken cancellation)
     {
         // One call at a time collects units, or several could each hold a part and wait for the rest.
         await _entering.Writer.WriteAsync(true, cancellation);
@@ -57,7 +57,7 @@ internal sealed class LargeResponses(int totalBytes = LargeResponses.FullBytes)
                 await _units.Writer.WriteAsync(true, cancellation);
             }
 
-            return new Place(_units.Reader, _largest, call);
+            return new Reservation(_units.Reader, _largest, call);
         }
         catch (OperationCanceledException)
         {
@@ -78,7 +78,7 @@ internal sealed class LargeResponses(int totalBytes = LargeResponses.FullBytes)
         }
     }
 
-    public sealed class Place : IDisposable
+    public sealed class Reservation : IDisposable
     {
         private readonly Lock _gate = new();
         private readonly ChannelReader<bool> _units;
@@ -89,7 +89,7 @@ internal sealed class LargeResponses(int totalBytes = LargeResponses.FullBytes)
         private bool _isLargest;
         private bool _isDisposed;
 
-        public Place(ChannelReader<bool> units, Channel<bool> largest, ServerCallContext call) =>
+        public Reservation(ChannelReader<bool> units, Channel<bool> largest, ServerCallContext call) =>
             (_units, _largest, _reset) = (units, largest, _timeout.Token.Register(() => Reset(call)));
 
         /// <summary>The response has grown to this size. Above <see cref="MaxBytes"/> it waits for its turn.</summary>

@@ -10,9 +10,9 @@ namespace Paxi.Node.Etcd;
 internal sealed class LeaseService(Backend backend) : Lease.LeaseBase
 {
     /// <summary>The minimum and maximum time to live are the same as etcd's defaults.</summary>
-    private const long LeastSeconds = 2;
+    private const long MinSeconds = 2;
 
-    private const long MostSeconds = 9_000_000_000;
+    private const long MaxSeconds = 9_000_000_000;
 
     /// <summary>A stream is not read further while this many of its keep-alives are unanswered.</summary>
     private const int MaxUnanswered = 4 * RenewLeases.MaxIds;
@@ -31,7 +31,7 @@ internal sealed class LeaseService(Backend backend) : Lease.LeaseBase
 
     public override async Task<LeaseTimeResponse> LeaseGrant(LeaseGrantRequest request, ServerCallContext context)
     {
-        var seconds = request.Seconds > MostSeconds ? throw Errors.LeaseTooLong : Math.Max(LeastSeconds, request.Seconds);
+        var seconds = request.Seconds > MaxSeconds ? throw Errors.LeaseTooLong : Math.Max(MinSeconds, request.Seconds);
         var id = request.Id != 0 ? request.Id : LeaseRenewer.NewId();
         var grant = new GrantLease(TimeSpan.FromSeconds(seconds)) { Id = id };
         var lease = await backend.WriteAsync<LeaseResult>(grant, context);

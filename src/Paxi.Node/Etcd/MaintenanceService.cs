@@ -133,7 +133,7 @@ internal sealed class MaintenanceService(Backend backend) : Maintenance.Maintena
         {
             using var place = await _snapshots.EnterAsync(context, cancellation);
             await using var file = new SnapshotStream(responseStream, place);
-            await new RevisionExport(backend.Client, backend.Frozen, file, isSealed: true)
+            await new RevisionExport(backend.Client, backend.RangeSnapshots, file, isSealed: true)
                 .WriteAsync(new Scan(KeyRange.All) { Mode = backend.Linearizable }, cancellation);
             await file.SealAsync(cancellation);
         });

@@ -11,7 +11,7 @@ namespace Paxi.Node.Etcd;
 internal sealed class Renewals(Func<IReadOnlyList<long>, Task<Reply>> send)
 {
     /// <summary>A partial batch waits while this many commands are in flight.</summary>
-    private const int MaxUnderWay = 2;
+    private const int MaxInFlight = 2;
 
     private readonly Lock _gate = new();
     private Batch? _open;
@@ -40,7 +40,7 @@ internal sealed class Renewals(Func<IReadOnlyList<long>, Task<Reply>> send)
 
     private Batch? TakeDue()
     {
-        if (_open is not { } batch || (_underWay >= MaxUnderWay && batch.Ids.Count < RenewLeases.MaxIds))
+        if (_open is not { } batch || (_underWay >= MaxInFlight && batch.Ids.Count < RenewLeases.MaxIds))
         {
             return null;
         }

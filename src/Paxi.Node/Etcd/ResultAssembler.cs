@@ -11,7 +11,7 @@ namespace Paxi.Node.Etcd;
 /// <param name="whole">The result of the command.</param>
 /// <param name="hasEntries">False if the command was executed without asking for any entries.</param>
 internal sealed class ResultAssembler(
-    Backend backend, ServerCallContext call, LargeResponses.Place place, StoreResult whole, bool hasEntries)
+    Backend backend, ServerCallContext call, LargeResponses.Reservation place, StoreResult whole, bool hasEntries)
 {
     private static readonly Comparer<ReadOnlyMemory<byte>> ByBytes =
         Comparer<ReadOnlyMemory<byte>>.Create(static (left, right) => left.Span.SequenceCompareTo(right.Span));

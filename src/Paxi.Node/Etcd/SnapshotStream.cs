@@ -7,7 +7,7 @@ using Paxi.Node.Export;
 namespace Paxi.Node.Etcd;
 
 /// <summary>Sends its bytes as Snapshot responses, with the checksum that <c>etcdctl snapshot save</c> needs.</summary>
-internal sealed class SnapshotStream(IServerStreamWriter<SnapshotResponse> responses, LargeResponses.Place place) : Stream
+internal sealed class SnapshotStream(IServerStreamWriter<SnapshotResponse> responses, LargeResponses.Reservation place) : Stream
 {
     private const int MaxResponseBytes = 256 << 10;
 

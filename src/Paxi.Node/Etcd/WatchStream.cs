@@ -18,7 +18,7 @@ internal sealed class WatchStream(
     /// <summary>The watch ID of a response that concerns no watcher, or all of them.</summary>
     private const long NoId = -1;
 
-    private static readonly ByteString LeastKey = ByteString.CopyFrom(0);
+    private static readonly ByteString FirstKey = ByteString.CopyFrom(0);
 
     /// <summary>A stream that is not read for this long is reset, if other watchers wait for its memory.</summary>
     private static readonly TimeSpan SendTimeout = TimeSpan.FromSeconds(5);
@@ -33,7 +33,7 @@ internal sealed class WatchStream(
     /// <summary>The highest revision that has been sent in a response.</summary>
     private long _revision;
 
-    public WatchRoom Room { get; } = new(service.Room);
+    public WatchStreamBudget Room { get; } = new(service.Room);
 
     public async Task ServeAsync(IAsyncStreamReader<WatchRequest> requests)
     {
@@ -45,7 +45,7 @@ internal sealed class WatchStream(
                 {
                     WatchRequest.RequestOneofCase.Create => CreateAsync(requests.Current.Create),
                     WatchRequest.RequestOneofCase.Cancel => CancelAsync(requests.Current.Cancel.WatchId),
-                    WatchRequest.RequestOneofCase.Progress => TellProgressAsync(),
+                    WatchRequest.RequestOneofCase.Progress => SendProgressAsync(),
                     _ => Task.CompletedTask,
                 });
             }
@@ -83,7 +83,8 @@ internal sealed class WatchStream(
     }
 
     /// <inheritdoc cref="LargeResponses.EnterAsync"/>
-    public Task<LargeResponses.Place> EnterLargeAsync(CancellationToken end) => backend.Large.EnterAsync(call, end);
+    public Task<LargeResponses.Reservation> EnterLargeAsync(CancellationToken end) =>
+        backend.Large.EnterAsync(call, end);
 
     public void Dispose()
     {
@@ -111,7 +112,7 @@ internal sealed class WatchStream(
 
     private async Task CreateAsync(WatchCreateRequest request)
     {
-        var range = Requests.Range(request.Key.IsEmpty ? LeastKey : request.Key, request.RangeEnd);
+        var range = Requests.Range(request.Key.IsEmpty ? FirstKey : request.Key, request.RangeEnd);
         var (now, isLocal) = request.StartRevision == 0
             ? (await _revisions.ReadLinearizableAsync(_end.Token), false)
             : await _revisions.ReadAsync(_end.Token);
@@ -197,7 +198,7 @@ internal sealed class WatchStream(
     /// Answers a progress request. Clients resume from the reported revision, so it must be neither ahead of nor behind
     /// any watcher. If no revision fits all watchers, each responds separately once it has caught up.
     /// </summary>
-    private async Task TellProgressAsync()
+    private async Task SendProgressAsync()
     {
         var (now, _) = await _revisions.ReadAsync(_end.Token);
         await _writing.WaitAsync(_end.Token);
@@ -212,7 +213,7 @@ internal sealed class WatchStream(
 
             foreach (var (watcher, _) in _watchers.Values)
             {
-                watcher.OweProgress(now);
+                watcher.RequestProgress(now);
             }
         }
         finally

@@ -25,21 +25,21 @@ internal sealed class Watcher(
     private static readonly TimeSpan ProgressAfter = TimeSpan.FromSeconds(4.5);
 
     /// <summary>How often the watcher learns the store's revision while its range does not change.</summary>
-    private static readonly TimeSpan Beat = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(1);
 
     private readonly bool _wantsPuts = !request.Filters.Contains(WatchCreateRequest.Types.Filter.NoPut);
     private readonly bool _wantsDeletes = !request.Filters.Contains(WatchCreateRequest.Types.Filter.NoDelete);
     private readonly TaskCompletionSource _cancelled = new();
     private readonly WatchProgress _progress = new();
-    private long _told = from - 1;
+    private long _sentRevision = from - 1;
     private long _owed = long.MaxValue;
     private long _respondedAt = Stopwatch.GetTimestamp();
 
     /// <summary>The memory reserved while assembling a revision that is larger than a page.</summary>
-    private LargeResponses.Place? _place;
+    private LargeResponses.Reservation? _place;
 
     /// <summary>The memory reserved for any other batch until it is sent, or for one that is read again.</summary>
-    private WatchRoom.Taken? _room;
+    private WatchStreamBudget.Taken? _room;
 
     public long Id => id;
 
@@ -47,10 +47,10 @@ internal sealed class Watcher(
     public bool BeginsLocally { get; init; }
 
     /// <summary>Whether it has sent all events up to that revision, and starts no later than the next one.</summary>
-    public bool IsAt(long revision) => from - 1 <= revision && revision <= Volatile.Read(ref _told);
+    public bool IsAt(long revision) => from - 1 <= revision && revision <= Volatile.Read(ref _sentRevision);
 
     /// <summary>Requests a progress notification once the watcher has reached that revision.</summary>
-    public void OweProgress(long revision)
+    public void RequestProgress(long revision)
     {
         revision = Math.Max(revision, from - 1);
         Interlocked.CompareExchange(ref _owed, revision, long.MaxValue);
@@ -63,7 +63,7 @@ internal sealed class Watcher(
     public async Task RunAsync(KeyRange range)
     {
         using var own = CancellationTokenSource.CreateLinkedTokenSource(end);
-        var telling = TellAsync(range, own.Token);
+        var telling = SendEventsAsync(range, own.Token);
         await Task.WhenAny(telling, _cancelled.Task);
         await own.CancelAsync();
         try
@@ -97,7 +97,7 @@ internal sealed class Watcher(
         return bytes;
     }
 
-    private async Task TellAsync(KeyRange range, CancellationToken cancellation)
+    private async Task SendEventsAsync(KeyRange range, CancellationToken cancellation)
     {
         try
         {
@@ -120,9 +120,9 @@ internal sealed class Watcher(
     {
         var options = new WatchOptions
         {
-            FromRevision = _told + 1,
+            FromRevision = _sentRevision + 1,
             WantsPrevious = request.PrevKv,
-            ProgressInterval = Beat,
+            ProgressInterval = ProgressInterval,
             Progress = _progress,
             BeginsLocally = BeginsLocally,
         };
@@ -200,7 +200,7 @@ internal sealed class Watcher(
 
     private bool TryHold(long bytes)
     {
-        if (!WatchRoom.IsCounted(bytes) || bytes <= _room?.Bytes)
+        if (!WatchStreamBudget.IsCounted(bytes) || bytes <= _room?.Bytes)
         {
             return true;
         }
@@ -228,12 +228,12 @@ internal sealed class Watcher(
 
     private ValueTask AdvanceAsync(long revision)
     {
-        if (revision < _told)
+        if (revision < _sentRevision)
         {
             return default;
         }
 
-        Volatile.Write(ref _told, revision);
+        Volatile.Write(ref _sentRevision, revision);
         var isDue = request.ProgressNotify && Stopwatch.GetElapsedTime(_respondedAt) >= ProgressAfter;
         if (!isDue && revision < Volatile.Read(ref _owed))
         {

@@ -11,16 +11,17 @@ namespace Paxi.Node.Export;
 /// Reads a range from one replica as it is at <paramref name="minRevision"/> or a later one, in at least one page.
 /// </summary>
 /// <exception cref="IOException">No replica sends it, or it ends early.</exception>
-internal delegate IAsyncEnumerable<FrozenPage> FrozenSource(
+internal delegate IAsyncEnumerable<RangeSnapshotPage> RangeSnapshotSource(
     KeyRange range, long minRevision, CancellationToken cancellation);
 
 /// <summary>
 /// Writes the keys of one revision as an <see cref="ExportFile"/>. A range of more than one page comes from a
-/// <see cref="FrozenSource"/>, which needs no history. If that fails, a scan takes over, which works with any replica
-/// for as long as the history has its revision. Without a total order there is only the scan, and the revision is 0.
+/// <see cref="RangeSnapshotSource"/>, which needs no history. If that fails, a scan takes over, which works with any
+/// replica for as long as the history has its revision. Without a total order there is only the scan, and the revision
+/// is 0.
 /// </summary>
 /// <param name="to">Only its asynchronous methods are used.</param>
-internal sealed class RevisionExport(IPaxiClient client, FrozenSource frozen, Stream to, bool isSealed)
+internal sealed class RevisionExport(IPaxiClient client, RangeSnapshotSource snapshots, Stream to, bool isSealed)
 {
     private ExportWriter? _file;
 
@@ -37,7 +38,7 @@ internal sealed class RevisionExport(IPaxiClient client, FrozenSource frozen, St
             await AddAsync(first, cancellation);
             await ScanAsync(scan with { Range = scan.Range.After(first.Entries[^1].Key) }, "", cancellation);
         }
-        else if (await CopyFrozenAsync(scan, first.Revision, cancellation) is var (rest, problem))
+        else if (await CopySnapshotAsync(scan, first.Revision, cancellation) is var (rest, problem))
         {
             await ScanAsync(rest, problem, cancellation);
         }
@@ -68,10 +69,10 @@ internal sealed class RevisionExport(IPaxiClient client, FrozenSource frozen, St
     }
 
     /// <returns>The scan for the keys that are missing, and why they are; null if none are.</returns>
-    private async Task<(Scan Missing, string Problem)?> CopyFrozenAsync(
+    private async Task<(Scan Missing, string Problem)?> CopySnapshotAsync(
         Scan rest, long minRevision, CancellationToken cancellation)
     {
-        await using var pages = frozen(rest.Range, minRevision, cancellation).GetAsyncEnumerator(cancellation);
+        await using var pages = snapshots(rest.Range, minRevision, cancellation).GetAsyncEnumerator(cancellation);
         for (var isInOrder = true; ;)
         {
             try

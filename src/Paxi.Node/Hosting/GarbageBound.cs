@@ -7,7 +7,7 @@ namespace Paxi.Node.Hosting;
 internal static class GarbageBound
 {
     /// <summary>Less garbage than this many bytes is left to the runtime.</summary>
-    private const long Least = 128 << 20;
+    private const long MinBytes = 128 << 20;
 
     /// <summary>Garbage may grow to the size of the live heap divided by this number.</summary>
     private const int Share = 4;
@@ -34,7 +34,7 @@ internal static class GarbageBound
 
     /// <param name="garbage">Bytes that were allocated since the last collection, most of them garbage.</param>
     /// <param name="live">Bytes that the last collection left.</param>
-    internal static bool IsTooMuch(long garbage, long live) => garbage > Math.Max(Least, live / Share);
+    internal static bool IsTooMuch(long garbage, long live) => garbage > Math.Max(MinBytes, live / Share);
 
     /// <summary>The last completed full collection.</summary>
     private static GCMemoryInfo Last()

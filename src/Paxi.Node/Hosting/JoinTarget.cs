@@ -32,7 +32,7 @@ internal sealed class JoinTarget
 
     /// <exception cref="ConfigurationException">The address is wrong, or an empty replica gets no answer.</exception>
     /// <exception cref="Actors.Journal.JournalException">The journal cannot be opened.</exception>
-    public async Task<Arrival> ArriveAsync(
+    public async Task<JoinPlan> ArriveAsync(
         Deployment deployment, ReplicaAddress self, NodeConsole output, CancellationToken cancellation)
     {
         var settings = deployment.Settings;
@@ -47,17 +47,17 @@ internal sealed class JoinTarget
                 ?? AddressOf(
                     (await JoiningNode.AskAsync(_contacts, MachineSettings.Of(settings), cancellation)).ClusterInfo);
             CheckProtocol(seed, self);
-            var (told, cluster) = await Joining.AskEpochAsync(settings, self, seed, cancellation);
+            var (discovered, cluster) = await Joining.AskEpochAsync(settings, self, seed, cancellation);
             var contact = new Contact($"{seed.Protocol}://{seed.System}@", seed.Host, seed.Port!.Value);
             await JoinAccessCheck.RunAsync(settings, [contact], cancellation);
-            return new Arrival(told, [seed], Newcomers(settings, self, told)) { Cluster = cluster };
+            return new JoinPlan(discovered, [seed], Newcomers(settings, self, discovered)) { Cluster = cluster };
         }
 
         // A change that is under way may yet be taken back, and a new voter must then ask again.
         var epoch = stored.IsJoint ? new Epoch(stored.Number - 1, stored.Before) : stored;
         var hint = _address ?? await TryAskAsync(settings, stored, output, cancellation);
         ImmutableArray<Address> seeds = hint?.Protocol == self.Remote.Protocol ? [hint] : [];
-        return new Arrival(epoch, seeds, Newcomers(settings, self, epoch)) { IsHint = true };
+        return new JoinPlan(epoch, seeds, Newcomers(settings, self, epoch)) { IsHint = true };
     }
 
     private static void CheckProtocol(Address join, ReplicaAddress self)
@@ -82,7 +82,7 @@ internal sealed class JoinTarget
         try
         {
             var inquiry = new DiscoveryClient(
-                "--join", _contacts, JoiningNode.RestartPatience, MachineSettings.Of(settings));
+                "--join", _contacts, JoiningNode.RestartTimeout, MachineSettings.Of(settings));
             var (answer, source) = await inquiry.AskAsync(cancellation);
             if (answer.Deployment == 0 || stored.Identity is null || answer.Deployment == stored.Identity.Id)
             {

@@ -16,7 +16,7 @@ namespace Paxi.Node.Hosting;
 internal static class Joining
 {
     /// <summary>Allows for busy replicas and for opening a new connection.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(15);
 
     /// <summary>The epoch that a running replica knows, and its cluster ID or 0.</summary>
     /// <exception cref="ConfigurationException">Nothing answers there.</exception>
@@ -27,7 +27,7 @@ internal static class Joining
         using var system = ActorSystem.Create(ActorNames.JoinSystem, SystemConfiguration.Setup(settings, config));
         try
         {
-            for (var clock = Stopwatch.StartNew(); clock.Elapsed < Patience;)
+            for (var clock = Stopwatch.StartNew(); clock.Elapsed < MaxWait;)
             {
                 if (await VoteRequest.AskEpochAsync(system, join, cancellation) is { } view)
                 {
@@ -45,13 +45,13 @@ internal static class Joining
             await system.Terminate();
         }
 
-        throw new ConfigurationException($"--join {join}: no replica answers there within {Patience.TotalSeconds:0} s");
+        throw new ConfigurationException($"--join {join}: no replica answers there within {MaxWait.TotalSeconds:0} s");
     }
 
     /// <summary>Requests the membership change until this replica is a voter.</summary>
     /// <param name="arrival">The replicas to ask first, and those to add.</param>
     public static async Task AskForVotesAsync(
-        ReplicaNode node, PaxiSettings settings, Arrival arrival, NodeConsole output, CancellationToken cancellation)
+        ReplicaNode node, PaxiSettings settings, JoinPlan arrival, NodeConsole output, CancellationToken cancellation)
     {
         var add = arrival.Newcomers.ToArray();
         output.Line($"{node.Id} has no vote yet in {arrival.Epoch}; asking for votes for {string.Join(", ", add)}");

@@ -26,10 +26,10 @@ namespace Paxi.Node.Hosting;
 internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId> with, MachineSettings own)
 {
     /// <summary>Allows for a cluster that is starting at the same time.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(30);
 
     /// <summary>A restart waits less, because the node has a stored copy, and the others may need its vote.</summary>
-    public static readonly TimeSpan RestartPatience = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan RestartTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>Fetches the configuration, waiting until a replica has started.</summary>
     /// <exception cref="ConfigurationException">No replica answers.</exception>
@@ -39,7 +39,7 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
     {
         try
         {
-            return await new DiscoveryClient("--join", contacts, Patience, own) { Waits = true }.AskAsync(cancellation);
+            return await new DiscoveryClient("--join", contacts, MaxWait, own) { Waits = true }.AskAsync(cancellation);
         }
         catch (NoAnswerException silence) when (silence is not DeniedException)
         {
@@ -62,15 +62,16 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
         }
 
         output.Line($"asking {string.Join(", ", contacts)} for the configuration");
-        var (told, source) = kept is null
+        var (discovered, source) = kept is null
             ? await AskAsync(contacts, own, cancellation)
             : await AskAgainAsync(contacts, kept, output, cancellation) ?? (kept, file.Path);
 
         // The previous address may have been reassigned. A listener that does not identify itself may be the replica,
         // unless this node has already run at its new address.
-        if (told.Find(self.Id) is { } other && !other.Remote.Equals(self.Remote)
+        if (discovered.Find(self.Id) is { } other && !other.Remote.Equals(self.Remote)
             && await Listeners.ListensAsync(other, cancellation) == true
-            && (await IsThereAsync(other, told, cancellation) ?? !self.Remote.Equals(kept?.Find(self.Id)?.Remote)))
+            && (await IsThereAsync(other, discovered, cancellation)
+                ?? !self.Remote.Equals(kept?.Find(self.Id)?.Remote)))
         {
             throw new ConfigurationException(
                 $"--id {self.Id} is taken by the replica at {other.Remote}; choose another ID, "
@@ -78,12 +79,12 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
         }
 
         cancellation.ThrowIfCancellationRequested();
-        var (deployment, arrival) = Plan(told, source, isRestart: kept is not null);
-        if (kept is not null && !GridOf(kept).SequenceEqual(GridOf(told)) && !CanOpenJournal(deployment))
+        var (deployment, arrival) = Plan(discovered, source, isRestart: kept is not null);
+        if (kept is not null && !GridOf(kept).SequenceEqual(GridOf(discovered)) && !CanOpenJournal(deployment))
         {
             // The replica has missed the first placement, and needs its old grid until it has learned that epoch.
-            var settings = told.Settings.RemoveRange(GridOf(told).Select(static pair => pair.Key));
-            (deployment, arrival) = Plan(told with { Settings = settings.AddRange(GridOf(kept)) }, source, true);
+            var settings = discovered.Settings.RemoveRange(GridOf(discovered).Select(static pair => pair.Key));
+            (deployment, arrival) = Plan(discovered with { Settings = settings.AddRange(GridOf(kept)) }, source, true);
         }
 
         if (kept is null)
@@ -95,12 +96,12 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
         return await NodeHost.RunAsync(deployment, [self], arrival, output, cancellation);
     }
 
-    /// <param name="told">The cluster's configuration, which must include an epoch.</param>
+    /// <param name="discovered">The cluster's configuration, which must include an epoch.</param>
     /// <exception cref="ConfigurationException">This node cannot join that cluster. The message says why.</exception>
-    public (Deployment Deployment, Arrival Arrival) Plan(ClusterInfo told, string source, bool isRestart)
+    public (Deployment Deployment, JoinPlan Arrival) Plan(ClusterInfo discovered, string source, bool isRestart)
     {
-        var epoch = told.Epoch!;
-        ReplicaAddress[] others = [.. told.Replicas.Where(replica => replica.Id != self.Id && told.HasVote(replica.Id))];
+        var epoch = discovered.Epoch!;
+        ReplicaAddress[] others = [.. discovered.Replicas.Where(replica => replica.Id != self.Id && discovered.HasVote(replica.Id))];
         if (others.FirstOrDefault(replica => replica.Remote.Equals(self.Remote)) is { } owner)
         {
             throw new ConfigurationException(
@@ -113,8 +114,8 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
                 $"{source} does not know the address of any voter of {epoch}; join through a voter");
         }
 
-        var settings = SharedSettings.Create(source, [.. others, self], told.Settings, own);
-        if (told.ForClient(source).Algorithm is var algorithm && algorithm != settings.Algorithm)
+        var settings = SharedSettings.Create(source, [.. others, self], discovered.Settings, own);
+        if (discovered.ForClient(source).Algorithm is var algorithm && algorithm != settings.Algorithm)
         {
             throw new ConfigurationException(
                 $"{source} runs {algorithm}, not {settings.Algorithm}; do not set an algorithm");
@@ -125,15 +126,16 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
             ? new Epoch(epoch.Number - 1, epoch.Before)
             : epoch;
         ImmutableArray<ReplicaId> newcomers = [.. with.Append(self.Id).Except(first.Voters).Order()];
-        var deployment = told.HasVote(self.Id)
+        var deployment = discovered.HasVote(self.Id)
             ? Deployment.Of(settings, epoch.Voters.Contains(self.Id) ? epoch.Voters : epoch.Before)
             : Widen(settings, [.. epoch.Voters.Concat(newcomers).Order()]);
 
         // One node must form Akka.Cluster after a full restart, even if all nodes with a file have been removed.
-        var founds = isRestart && self.Id == (told.HasVote(told.Founder) ? told.Founder : epoch.Voters[0]);
+        var founds = isRestart
+            && self.Id == (discovered.HasVote(discovered.Founder) ? discovered.Founder : epoch.Voters[0]);
         ImmutableArray<Address> seeds = [.. others.Select(static replica => replica.Remote)];
-        var arrival = new Arrival(first, founds ? [self.Remote, .. seeds] : seeds, newcomers);
-        return (deployment, arrival with { Told = told, Cluster = told.Deployment });
+        var arrival = new JoinPlan(first, founds ? [self.Remote, .. seeds] : seeds, newcomers);
+        return (deployment, arrival with { Discovered = discovered, Cluster = discovered.Deployment });
     }
 
     /// <summary>
@@ -180,7 +182,7 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
     {
         try
         {
-            var (answer, source) = await new DiscoveryClient("--join", contacts, RestartPatience, own)
+            var (answer, source) = await new DiscoveryClient("--join", contacts, RestartTimeout, own)
                 .AskAsync(cancellation);
             if (Merge(kept, answer) is { } merged)
             {
@@ -199,15 +201,16 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
     }
 
     /// <summary>Whether the process at a replica's address is that replica; null if that is unknown.</summary>
-    private async Task<bool?> IsThereAsync(ReplicaAddress replica, ClusterInfo told, CancellationToken cancellation)
+    private async Task<bool?> IsThereAsync(
+        ReplicaAddress replica, ClusterInfo discovered, CancellationToken cancellation)
     {
         try
         {
             var place = new Contact(Contact.RemoteScheme, replica.Remote.Host, replica.Remote.Port!.Value);
-            var (answer, _) = await new DiscoveryClient("--id", [place], Patience, own).AskAsync(cancellation);
+            var (answer, _) = await new DiscoveryClient("--id", [place], MaxWait, own).AskAsync(cancellation);
             return answer.From != replica.Id ? false
                 : answer.Epoch is null ? null
-                : answer.Deployment == told.Deployment;
+                : answer.Deployment == discovered.Deployment;
         }
         catch (Exception fault) when (fault is NoAnswerException or ConfigurationException)
         {

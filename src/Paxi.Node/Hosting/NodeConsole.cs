@@ -35,14 +35,14 @@ public abstract class NodeConsole
     /// <summary>Passes on only the text. A console that shows times and levels overrides this.</summary>
     internal virtual void Write(LogLine line)
     {
-        Action<string> say = line.Kind switch
+        Action<string> log = line.Kind switch
         {
             LineKind.Highlight => Highlight,
             LineKind.Example => Example,
             LineKind.Warning or LineKind.Error => Error,
             _ => Line,
         };
-        say(line.Text);
+        log(line.Text);
     }
 
     private sealed class StandardConsole : NodeConsole

@@ -15,7 +15,7 @@ namespace Paxi.Node.Hosting;
 public static class NodeHost
 {
     /// <summary>A start that takes longer is reported as slow, but continues.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan SlowStartTime = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
@@ -58,7 +58,7 @@ public static class NodeHost
     }
 
     internal static async Task<int> RunAsync(
-        Deployment deployment, IReadOnlyList<ReplicaAddress> replicas, Arrival? arrival, NodeConsole console,
+        Deployment deployment, IReadOnlyList<ReplicaAddress> replicas, JoinPlan? arrival, NodeConsole console,
         CancellationToken cancellation, bool isUp = false)
     {
         // Ctrl-C can cancel a subcommand gracefully only after the subcommand has returned its task.
@@ -103,7 +103,7 @@ public static class NodeHost
             supervisor.Watch(nodes, deployment.Protocol.NeedsLeader);
             // A replica without a vote hears no leader.
             var needsLeader = first is null && deployment.Protocol.NeedsLeader;
-            _ = diagnosis?.WatchAsync(nodes, needsLeader, Patience, starting.Token);
+            _ = diagnosis?.WatchAsync(nodes, needsLeader, SlowStartTime, starting.Token);
             var seen = await UnlessExcludedAsync(nodes, WaitAsync(nodes, needsLeader, cancellation));
             var hasVote = nodes.Exists(static node => node.HasLastingVote);
             announce.Ready(seen, needsLeader && hasVote, hasVote, clock.Elapsed);
@@ -183,7 +183,7 @@ public static class NodeHost
 
         async Task AnnounceMembersAsync()
         {
-            announce.Joined(await Readiness.WaitForMembersAsync(nodes, Patience, cancellation), clock.Elapsed);
+            announce.Joined(await Readiness.WaitForMembersAsync(nodes, SlowStartTime, cancellation), clock.Elapsed);
             _ = Task.Run(HyperionSerializer.CompileAhead, CancellationToken.None);
             _ = StartupMemory.ReturnAsync(cancellation);
             _ = GarbageBound.KeepAsync(cancellation);
@@ -207,7 +207,7 @@ public static class NodeHost
     /// <summary>Waits for readiness. A single replica that awaits its peers or the operator has no timeout.</summary>
     private static async Task<Readiness> WaitAsync(List<ReplicaNode> nodes, bool needsLeader, CancellationToken cancellation)
     {
-        var seen = await Readiness.WaitForLeaderAsync(nodes, needsLeader, Patience, cancellation);
+        var seen = await Readiness.WaitForLeaderAsync(nodes, needsLeader, SlowStartTime, cancellation);
         if (nodes.Count > 1 || seen.Waiting is null)
         {
             return seen;

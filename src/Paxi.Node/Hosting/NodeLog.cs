@@ -20,7 +20,7 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
     private const string Ipv6Host = @"\[[0-9a-fA-F]*:[0-9a-fA-F:.]+(?:%\w+)?\]";
 
     /// <summary>The delay before an unreachable peer is reported, because peers often start a little later.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan WarningDelay = TimeSpan.FromSeconds(5);
 
     /// <summary>A problem that is not logged again for this long counts as resolved.</summary>
     private static readonly TimeSpan Forget = TimeSpan.FromSeconds(15);
@@ -28,7 +28,7 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
     private static readonly TimeSpan Repeat = TimeSpan.FromHours(1);
 
     private readonly Lock _lock = new();
-    private readonly Dictionary<string, Complaint> _complaints = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, RepeatedWarning> _complaints = new(StringComparer.Ordinal);
 
     /// <summary>Whether what Akka and the roles log as information is shown.</summary>
     public bool HasDetails => output.Level <= LogLevel.Debug;
@@ -82,7 +82,7 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
 
         if (!isError && PeerAway().Match(line) is { Success: true } away)
         {
-            Show(Away(away.Groups[1].Value), Patience);
+            Show(Away(away.Groups[1].Value), WarningDelay);
             return;
         }
 
@@ -123,7 +123,7 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
         }
         else if (line.StartsWith("Couldn't join seed nodes", StringComparison.Ordinal))
         {
-            Warn("cannot join Akka.Cluster yet; this replica serves without it", Patience);
+            Warn("cannot join Akka.Cluster yet; this replica serves without it", WarningDelay);
         }
         else if (Buffered().Match(line) is { Success: true } buffered)
         {
@@ -156,23 +156,23 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
         var now = Environment.TickCount64;
         lock (_lock)
         {
-            if (!_complaints.TryGetValue(key ?? line, out var complaint) || now - complaint.Last > Forget.TotalMilliseconds)
+            if (!_complaints.TryGetValue(key ?? line, out var repeated) || now - repeated.Last > Forget.TotalMilliseconds)
             {
                 if (_complaints.Count >= MaxRemembered)
                 {
                     _complaints.Clear();
                 }
 
-                _complaints[key ?? line] = complaint = new Complaint { First = now };
+                _complaints[key ?? line] = repeated = new RepeatedWarning { First = now };
             }
 
-            complaint.Last = now;
-            if (now - complaint.First < after.TotalMilliseconds || (complaint.Shown is { } shown && now - shown < Repeat.TotalMilliseconds))
+            repeated.Last = now;
+            if (now - repeated.First < after.TotalMilliseconds || (repeated.Shown is { } shown && now - shown < Repeat.TotalMilliseconds))
             {
                 return;
             }
 
-            complaint.Shown = now;
+            repeated.Shown = now;
         }
 
         output.Write(LogLine.Now(kind, $"{node} {line}"));
@@ -204,7 +204,7 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
     [GeneratedRegex($@"^(?:refused what (?<who>\S+) sent to the port|Error caught channel \[.*->(?<who>{Ipv6Host}|[^\s\[]+?):\d+\].*DotNetty\.Codecs\.\w*Exception)", RegexOptions.Singleline)]
     private static partial Regex Garbage();
 
-    private sealed class Complaint
+    private sealed class RepeatedWarning
     {
         public long First { get; init; }
 

@@ -17,7 +17,7 @@ internal sealed class QueuedConsole : NodeConsole, IAsyncDisposable
     private const int MaxLength = 8192;
 
     /// <summary>How long disposal waits for the queued lines to be written.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan FlushTimeout = TimeSpan.FromSeconds(1);
 
     private readonly Channel<LogLine> _lines =
         Channel.CreateBounded<LogLine>(new BoundedChannelOptions(MaxLines) { SingleReader = true });
@@ -49,7 +49,7 @@ internal sealed class QueuedConsole : NodeConsole, IAsyncDisposable
         _lines.Writer.TryComplete();
         try
         {
-            await _writing.WaitAsync(Patience);
+            await _writing.WaitAsync(FlushTimeout);
         }
         catch (TimeoutException)
         {
@@ -72,10 +72,10 @@ internal sealed class QueuedConsole : NodeConsole, IAsyncDisposable
         {
             while (_lines.Reader.TryRead(out var line))
             {
-                Say(line);
+                Enqueue(line);
                 if (Interlocked.Exchange(ref _dropped, 0) is > 0 and var dropped)
                 {
-                    Say(LogLine.Now(LineKind.Warning, string.Create(
+                    Enqueue(LogLine.Now(LineKind.Warning, string.Create(
                         CultureInfo.InvariantCulture,
                         $"{dropped} log lines were dropped because the output was too slow")));
                 }
@@ -83,7 +83,7 @@ internal sealed class QueuedConsole : NodeConsole, IAsyncDisposable
         }
     }
 
-    private void Say(LogLine line)
+    private void Enqueue(LogLine line)
     {
         try
         {

@@ -29,13 +29,13 @@ internal sealed record Readiness(int Running, ReplicaId? Leader, Ballot? Ballot,
     /// <summary>Asks until all run, have caught up and agree on a leader, or the time is up.</summary>
     /// <param name="needsLeader">False for a protocol whose replicas all propose.</param>
     public static async Task<Readiness> WaitForLeaderAsync(
-        IReadOnlyList<ReplicaNode> nodes, bool needsLeader, TimeSpan patience, CancellationToken cancellation)
+        IReadOnlyList<ReplicaNode> nodes, bool needsLeader, TimeSpan timeout, CancellationToken cancellation)
     {
         var clock = Stopwatch.StartNew();
         while (true)
         {
             var seen = await AskAsync(nodes, cancellation);
-            if (seen.IsReady(nodes.Count, needsLeader) || clock.Elapsed > patience)
+            if (seen.IsReady(nodes.Count, needsLeader) || clock.Elapsed > timeout)
             {
                 return seen;
             }
@@ -45,13 +45,13 @@ internal sealed record Readiness(int Running, ReplicaId? Leader, Ballot? Ballot,
     }
 
     /// <summary>Waits until all local nodes are in Akka.Cluster, or the timeout. Returns the member count.</summary>
-    public static async Task<int> WaitForMembersAsync(IReadOnlyList<ReplicaNode> nodes, TimeSpan patience, CancellationToken cancellation)
+    public static async Task<int> WaitForMembersAsync(IReadOnlyList<ReplicaNode> nodes, TimeSpan timeout, CancellationToken cancellation)
     {
         var clock = Stopwatch.StartNew();
         while (true)
         {
             var members = await MembersAsync(nodes[0], cancellation);
-            if (nodes.All(node => members.Contains(node.Id)) || clock.Elapsed > patience)
+            if (nodes.All(node => members.Contains(node.Id)) || clock.Elapsed > timeout)
             {
                 return members.Count;
             }

@@ -43,13 +43,13 @@ namespace Paxi.Node.Hosting;
 /// </summary>
 internal sealed class ReplicaNode : IAsyncDisposable
 {
-    private static readonly TimeSpan StatusPatience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>How long to wait for the last actors to stop before their journal is closed.</summary>
-    private static readonly TimeSpan EndPatience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan EndTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>The timeout of a graceful shutdown. The node then stops anyway, which loses no data.</summary>
-    private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
 
     private readonly Deployment _deployment;
     private readonly ReplicaAddress _self;
@@ -73,7 +73,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
     private readonly AddressBook _roster;
     private readonly Action<ClusterInfo> _keep;
     private readonly ImmutableArray<Address> _seeds;
-    private readonly Arrival? _arrival;
+    private readonly JoinPlan? _arrival;
     private readonly Lock _voteGate = new();
     private TaskCompletionSource _lostVote = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private bool _hadVote;
@@ -83,7 +83,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
     /// <param name="arrival">Null for a node that is started without <c>--join</c>.</param>
     /// <param name="budget">Shared by the nodes of this process; null for no limit.</param>
     public ReplicaNode(
-        Deployment deployment, ReplicaAddress self, IJournalStore store, Arrival? arrival, NodeConsole output,
+        Deployment deployment, ReplicaAddress self, IJournalStore store, JoinPlan? arrival, NodeConsole output,
         ConnectionBudget? budget = null)
     {
         _warn = line => output.Warning(self.Id, line);
@@ -100,11 +100,11 @@ internal sealed class ReplicaNode : IAsyncDisposable
         NodeMetrics.Start();
         _requests = new RequestTimes(self.Id);
         var file = new ClusterInfoFile(deployment.Settings, self, output.Warning);
-        _keep = arrival?.Told is null ? file.WriteIfNeeded : file.Write;
-        var told = arrival?.Told ?? file.ReadUnlessCopied(joins: arrival is not null);
+        _keep = arrival?.Discovered is null ? file.WriteIfNeeded : file.Write;
+        var discovered = arrival?.Discovered ?? file.ReadUnlessCopied(joins: arrival is not null);
         _roster = new AddressBook(
-            deployment.Settings, deployment.Protocol, self.Id, told,
-            arrival?.Told?.Founder ?? deployment.Settings.Ids[0]);
+            deployment.Settings, deployment.Protocol, self.Id, discovered,
+            arrival?.Discovered?.Founder ?? deployment.Settings.Ids[0]);
 
         // The cluster may live on at a listed replica that was replaced at another address.
         _seeds = arrival is { IsHint: false } ? arrival.Seeds :
@@ -112,7 +112,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
             .. deployment.Settings.Seeds.Union(_roster.Initial.Select(static replica => replica.Remote))
                 .Union(arrival?.Seeds ?? []),
         ];
-        if (arrival?.Told is { } handed)
+        if (arrival?.Discovered is { } handed)
         {
             // The configuration is stored before the replica becomes a voter, because a quorum may then depend on it.
             _keep(_roster.Now with { Epoch = handed.Epoch, Deployment = handed.Deployment });
@@ -180,7 +180,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
     public Task StartAsync(CancellationToken cancellation) => _host.StartAsync(cancellation);
 
     public Task<ReplicaStatus> StatusAsync(CancellationToken cancellation) =>
-        _replica!.Ask<ReplicaStatus>(StatusRequest.Instance, StatusPatience, cancellation);
+        _replica!.Ask<ReplicaStatus>(StatusRequest.Instance, StatusTimeout, cancellation);
 
     /// <summary>Null if the replica has not started, is stopping, or does not answer in time.</summary>
     public async Task<ReplicaStatus?> TryGetStatusAsync(CancellationToken cancellation)
@@ -196,7 +196,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
     }
 
     public Task<MembershipView> MembersAsync(CancellationToken cancellation) =>
-        _membership!.Ask<MembershipView>(MembershipQuery.Instance, StatusPatience, cancellation);
+        _membership!.Ask<MembershipView>(MembershipQuery.Instance, StatusTimeout, cancellation);
 
     public async Task StopAsync()
     {
@@ -207,10 +207,10 @@ internal sealed class ReplicaNode : IAsyncDisposable
         }
 
         await CheckpointAsync();
-        using var patience = new CancellationTokenSource(StopPatience);
+        using var timeout = new CancellationTokenSource(StopTimeout);
         try
         {
-            await _host.StopAsync(patience.Token);
+            await _host.StopAsync(timeout.Token);
         }
         catch (OperationCanceledException)
         {
@@ -218,7 +218,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         }
 
         // The coordinated shutdown leaves the actor system running (FixedAkkaSettings).
-        await (_system?.Terminate() ?? Task.CompletedTask).WaitAsync(EndPatience)
+        await (_system?.Terminate() ?? Task.CompletedTask).WaitAsync(EndTimeout)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
     }
 
@@ -241,7 +241,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
 
         try
         {
-            await _replica.Ask<CheckpointRequest>(new CheckpointRequest(), StopPatience)
+            await _replica.Ask<CheckpointRequest>(new CheckpointRequest(), StopTimeout)
                 .ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         }
         catch (AskTimeoutException)
@@ -255,7 +255,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         var log = new NodeLog(output, _self.Id.ToString(), Peers());
         builder.Logging.SetMinimumLevel(LogLevel.Warning).AddFilter(nameof(Akka), LogLevel.Information).AddProvider(log);
-        builder.Services.Configure<HostOptions>(static options => options.ShutdownTimeout = StopPatience);
+        builder.Services.Configure<HostOptions>(static options => options.ShutdownTimeout = StopTimeout);
         // The program handles signals and decides when this node stops.
         builder.Services.AddSingleton<IHostLifetime, NoLifetime>();
         builder.Services.AddAkka(PaxiSettings.SystemName, (akka, _) => Configure(akka, log));
@@ -402,8 +402,8 @@ internal sealed class ReplicaNode : IAsyncDisposable
         _rest.ClusterInfo = new ClusterInfoEndpoint(() => _roster.Now);
         var identity = AgreedSettings.Of(_deployment.Protocol, settings.Section).Identity(_self.Id, settings.Algorithm);
         _rest.Journal = new JournalEndpoint(system, _replica, _store, identity);
-        var frozen = new FrozenStore(system, local, () => _usage.Stores);
-        _rest.Frozen = new FrozenEndpoint(frozen.ReadAsync, () => _roster.Now.Deployment);
+        var snapshots = new RangeSnapshotReader(system, local, () => _usage.Stores);
+        _rest.RangeSnapshots = new RangeSnapshotEndpoint(snapshots.ReadAsync, () => _roster.Now.Deployment);
         _rest.Browse = new Live.BrowseEndpoint(access, client.SendAsync);
         _rest.Page = Live.PageEndpoint.Start(
             system, handle, access, () => _roster.Now, local.SendAsync, _deployment.Regions?.Names ?? [],
@@ -411,12 +411,12 @@ internal sealed class ReplicaNode : IAsyncDisposable
         _etcd = _self.Etcd is null ? null : new Backend(
             client, local, access, _deployment, () => _roster.Now, _position, Memory)
         {
-            Frozen = frozen.ReadAsync,
+            RangeSnapshots = snapshots.ReadAsync,
             AskVoters = cancellation => Compactions.AskVotersAsync(
                 _self,
                 _roster.Now.Replicas.IntersectBy(Voters(), static voter => voter.Remote),
                 voter => system.ActorSelection($"{voter.Remote}/user/{ReplicaHandle.ReplicaName}")
-                    .Ask<ReplicaStatus>(StatusRequest.Instance, StatusPatience, cancellation)),
+                    .Ask<ReplicaStatus>(StatusRequest.Instance, StatusTimeout, cancellation)),
             Metrics = metrics,
             MaxResponseBytes = LargeResponses.LimitFor(memoryBytes),
         };

@@ -27,7 +27,7 @@ internal sealed class Supervisor(NodeConsole output) : IAsyncDisposable
     private readonly HashSet<string> _warned = [];
     private CancellationTokenSource? _end;
     private Task _watching = Task.CompletedTask;
-    private string? _told;
+    private string? _reported;
 
     /// <summary>Whether the process is stopping because a replica has failed.</summary>
     public bool HasFailed { get; private set; }
@@ -100,14 +100,14 @@ internal sealed class Supervisor(NodeConsole output) : IAsyncDisposable
 
     private void Notify(string state)
     {
-        if (_socket is null || state == _told)
+        if (_socket is null || state == _reported)
         {
             return;
         }
 
         using var socket = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified) { Blocking = false };
         socket.SendTo(Encoding.UTF8.GetBytes(state), new UnixDomainSocketEndPoint(_socket[0] == '@' ? $"\0{_socket[1..]}" : _socket));
-        _told = state;
+        _reported = state;
     }
 
     /// <summary>A failed notification causes one warning, and never affects a replica.</summary>

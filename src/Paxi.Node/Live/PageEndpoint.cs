@@ -21,10 +21,10 @@ internal sealed class PageEndpoint(IActorRef survey, Func<ReplicaId, Task<AdminE
 {
     private const string Prefix = "_paxi/";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>How long a node has to say if it allows faults. Release 0.1.0 is silent, and gets the fault.</summary>
-    private static readonly TimeSpan FaultsPatience = TimeSpan.FromSeconds(1.5);
+    private static readonly TimeSpan FaultsTimeout = TimeSpan.FromSeconds(1.5);
 
     /// <summary>How long the state is cached for all viewers: a little less than their polling interval.</summary>
     private static readonly TimeSpan StateAge = TimeSpan.FromMilliseconds(800);
@@ -126,7 +126,7 @@ internal sealed class PageEndpoint(IActorRef survey, Func<ReplicaId, Task<AdminE
     {
         try
         {
-            return await reporter.Ask<object>(ReporterActor.FaultsQuestion, FaultsPatience) is ReporterActor.Refused;
+            return await reporter.Ask<object>(ReporterActor.FaultsQuestion, FaultsTimeout) is ReporterActor.Refused;
         }
         catch (AskTimeoutException)
         {
@@ -145,7 +145,7 @@ internal sealed class PageEndpoint(IActorRef survey, Func<ReplicaId, Task<AdminE
         {
             if (_state is null || (_state.IsCompleted && Stopwatch.GetElapsedTime(_asked) > StateAge))
             {
-                (_state, _asked) = (survey.Ask<SurveyActor.Seen>(SurveyActor.Look.Instance, Patience), Stopwatch.GetTimestamp());
+                (_state, _asked) = (survey.Ask<SurveyActor.Seen>(SurveyActor.Look.Instance, RequestTimeout), Stopwatch.GetTimestamp());
             }
 
             return _state;

@@ -18,7 +18,7 @@ internal readonly record struct ProbeResult(TimeSpan SentAt, TimeSpan? RoundTrip
 /// </remarks>
 internal sealed class Probes(ReplicaId self)
 {
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+    public static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(3);
 
     private const int SeriesLength = 4;
 
@@ -41,7 +41,7 @@ internal sealed class Probes(ReplicaId self)
     /// <summary>Returns the peers to probe in this turn, each with the number of its probe.</summary>
     public List<(ReplicaId Peer, long Number)> Turn(IReadOnlyList<LinkTraffic> links, TimeSpan now)
     {
-        foreach (var (number, lost) in _open.Where(open => now - open.Value.SentAt > Patience).ToList())
+        foreach (var (number, lost) in _open.Where(open => now - open.Value.SentAt > StatusTimeout).ToList())
         {
             _open.Remove(number);
             Keep(lost, roundTrip: null);

@@ -7,20 +7,20 @@ namespace Paxi.Node.Live;
 /// <summary>References to replicas' actors by path, without a UID, so they survive restarts. Thread-safe.</summary>
 internal sealed class ReplicaPaths(ActorSystem system)
 {
-    private const int MaxKept = 1024;
+    private const int MaxCached = 1024;
 
-    private readonly ConcurrentDictionary<(Address, string), IActorRef> _kept = new();
+    private readonly ConcurrentDictionary<(Address, string), IActorRef> _cache = new();
 
     /// <param name="replica">Any replica, including this one.</param>
     /// <param name="name">The actor's name under <c>/user</c>.</param>
     public IActorRef Of(ReplicaAddress replica, string name)
     {
-        if (_kept.Count > MaxKept)
+        if (_cache.Count > MaxCached)
         {
-            _kept.Clear();
+            _cache.Clear();
         }
 
-        return _kept.GetOrAdd((replica.Remote, name), Resolve);
+        return _cache.GetOrAdd((replica.Remote, name), Resolve);
     }
 
     private IActorRef Resolve((Address Address, string Name) place) =>

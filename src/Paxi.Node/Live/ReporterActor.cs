@@ -36,7 +36,7 @@ internal sealed class ReporterActor(ReplicaHandle replica, Func<ClusterInfo> ros
     private static readonly TimeSpan ReportAge = TimeSpan.FromMilliseconds(500);
 
     /// <summary>After this time the status request is repeated, because a role that stops may lose it.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1.5);
+    private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(1.5);
 
     /// <summary>Probes wait until all replicas have built their reports, so that this work is not measured.</summary>
     private static readonly TimeSpan ProbeDelay = TimeSpan.FromMilliseconds(400);
@@ -92,7 +92,7 @@ internal sealed class ReporterActor(ReplicaHandle replica, Func<ClusterInfo> ros
             return;
         }
 
-        if (_askers.Count == 0 || Now - _askedAt > Patience)
+        if (_askers.Count == 0 || Now - _askedAt > StatusTimeout)
         {
             _askedAt = Now;
             replica.Replica.Tell(StatusRequest.Instance);

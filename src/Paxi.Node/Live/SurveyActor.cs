@@ -24,7 +24,7 @@ internal sealed class SurveyActor(
     /// <summary>After this long without a viewer, the collected reports are discarded.</summary>
     public static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(400);
+    private static readonly TimeSpan StatusTimeout = TimeSpan.FromMilliseconds(400);
 
     /// <summary>After this silence, the status is requested too: embedded and 0.1.0 replicas send no reports.</summary>
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(1.5);
@@ -114,7 +114,7 @@ internal sealed class SurveyActor(
         }
 
         (_viewer, _lookedAt) = (Sender, now);
-        Timers.StartSingleTimer(Due.Instance, Due.Instance, Patience);
+        Timers.StartSingleTimer(Due.Instance, Due.Instance, StatusTimeout);
     }
 
     private void Finish()

@@ -13,7 +13,7 @@ namespace Paxi.Node.Monitoring;
 /// <param name="journal">The journal's directory; null for a journal in memory.</param>
 internal sealed class ReplicaMetrics(ReplicaAccess access, ProtocolPromises promises, RequestTimes requests, string? journal)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Null without TLS.</summary>
     public TlsFiles? Tls { get; init; }
@@ -140,7 +140,8 @@ internal sealed class ReplicaMetrics(ReplicaAccess access, ProtocolPromises prom
     {
         try
         {
-            return (await access.Replica.Ask<ReplicaStatus>(StatusRequest.Instance, Patience, cancellation)).Parse();
+            return (await access.Replica.Ask<ReplicaStatus>(StatusRequest.Instance, StatusTimeout, cancellation))
+                .Parse();
         }
         catch (AskTimeoutException)
         {

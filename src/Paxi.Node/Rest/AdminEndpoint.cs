@@ -18,7 +18,7 @@ namespace Paxi.Node.Rest;
 /// <param name="send">Sends a command to this replica only, so that the replicas' histories can be compared.</param>
 internal sealed class AdminEndpoint(ReplicaAccess access, SendCommand send)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>Leaves the + of base64 unescaped, which is safe in JSON and matches the original Paxi.</summary>
     private static readonly JsonSerializerOptions AsInPaxi = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
@@ -65,7 +65,7 @@ internal sealed class AdminEndpoint(ReplicaAccess access, SendCommand send)
         {
             foreach (var fault in faults)
             {
-                await access.Replica.Ask<FaultInjected>(new InjectFault(fault), Patience, context.RequestAborted);
+                await access.Replica.Ask<FaultInjected>(new InjectFault(fault), RequestTimeout, context.RequestAborted);
             }
 
             // The body is empty, as in the original Paxi framework.

@@ -19,7 +19,7 @@ internal sealed class MembersEndpoint(ReplicaAccess access, MemberChangeAccess c
 
     public static readonly string WaitUsage = $"use wait=S with 1 to {MaxWaitSeconds} seconds";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>A proxy adds one of these. Its own address says nothing about where the request comes from.</summary>
     private static readonly string[] ProxyHeaders =
@@ -83,7 +83,8 @@ internal sealed class MembersEndpoint(ReplicaAccess access, MemberChangeAccess c
 
             if (!Changes(path))
             {
-                var view = await access.Replica.Ask<EpochView>(EpochRequest.Instance, Patience, context.RequestAborted);
+                var view =
+                    await access.Replica.Ask<EpochView>(EpochRequest.Instance, RequestTimeout, context.RequestAborted);
                 await Answers.TextAsync(context, StatusCodes.Status200OK, MembersLine.Format(view.ToEpoch()));
                 return;
             }
@@ -117,7 +118,7 @@ internal sealed class MembersEndpoint(ReplicaAccess access, MemberChangeAccess c
     private async Task ReportLossAsync(HttpContext context, string text)
     {
         var answer = Number(text, ushort.MaxValue) is { } zone
-            ? await access.Replica.Ask<object>(new LossQuery((ushort)zone), Patience, context.RequestAborted)
+            ? await access.Replica.Ask<object>(new LossQuery((ushort)zone), RequestTimeout, context.RequestAborted)
             : null;
         await (answer switch
         {
@@ -145,7 +146,7 @@ internal sealed class MembersEndpoint(ReplicaAccess access, MemberChangeAccess c
             return;
         }
 
-        if (WaitOf(path, Patience) is not { } timeout)
+        if (WaitOf(path, RequestTimeout) is not { } timeout)
         {
             await Answers.TextAsync(context, StatusCodes.Status400BadRequest, WaitUsage);
             return;

@@ -12,7 +12,7 @@ namespace Paxi.Node.Rest;
 /// </summary>
 internal sealed class OwnerEndpoint(ReplicaAccess access)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(2);
 
     public static bool Serves(string segment) => segment is "owner";
 
@@ -35,7 +35,7 @@ internal sealed class OwnerEndpoint(ReplicaAccess access)
 
         try
         {
-            var answer = await access.Replica.Ask<OwnerAnswer>(new OwnerQuery(new ObjectKey(key!)), Patience, context.RequestAborted);
+            var answer = await access.Replica.Ask<OwnerAnswer>(new OwnerQuery(new ObjectKey(key!)), RequestTimeout, context.RequestAborted);
             context.Response.ContentType = "application/json";
             await JsonSerializer.SerializeAsync(context.Response.Body,
                 new OwnerLine(key!, answer.Owner?.ToString(), answer.Ballot.IsZero ? null : answer.Ballot.ToString()), OwnerLine.Json, context.RequestAborted);

@@ -22,7 +22,7 @@ internal enum Route
     Owner,
     History,
     Keys,
-    Frozen,
+    RangeSnapshot,
     Journal,
     Fault,
 
@@ -43,7 +43,7 @@ internal static class Routes
         : OwnerEndpoint.Serves(path.Segment) ? Route.Owner
         : AdminEndpoint.Serves(path.Segment) ? (AdminEndpoint.Changes(path) ? Route.Fault : Route.History)
         : JournalEndpoint.Serves(path) ? Route.Journal
-        : FrozenEndpoint.Serves(path) ? Route.Frozen
+        : RangeSnapshotEndpoint.Serves(path) ? Route.RangeSnapshot
         : path.Segment == KeysEndpoint.Path ? Route.Keys
         : Route.Key;
 
@@ -74,7 +74,7 @@ internal static class Routes
         Route.Owner or Route.History or Route.PageState => Rights.Read,
         // Every subcommand of paxi begins by asking for the members.
         Route.Members => Rights.All | Rights.Monitor,
-        Route.Keys or Route.Frozen or Route.PageKeys => Rights.Read,
+        Route.Keys or Route.RangeSnapshot or Route.PageKeys => Rights.Read,
         // A journal also has deleted values and the sessions of clients, which only replicas may see.
         Route.Journal => Rights.Replicate,
         Route.ChangeMembers or Route.ChangeQuota => Rights.Members,
@@ -87,7 +87,7 @@ internal static class Routes
     {
         Route.Owner or Route.History when path.Parameter("key") is { } key => KeyRange.Of(key),
         Route.PageKeys when path.Parameter("prefix") is { } prefix => KeyRange.Prefix(prefix),
-        Route.Frozen => FrozenEndpoint.Query(path)?.Range,
+        Route.RangeSnapshot => RangeSnapshotEndpoint.Query(path)?.Range,
         _ => null,
     };
 }

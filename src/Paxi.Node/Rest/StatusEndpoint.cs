@@ -18,7 +18,7 @@ internal sealed class StatusEndpoint(ReplicaAccess access, ReplicaMetrics? metri
 {
     private const string VoterHeader = "Paxi-Voter";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(3);
 
     private static readonly JsonSerializerOptions Json = new()
     {
@@ -79,7 +79,8 @@ internal sealed class StatusEndpoint(ReplicaAccess access, ReplicaMetrics? metri
 
     private async Task HealthAsync(HttpContext context)
     {
-        var replica = await access.Replica.Ask<ReplicaStatus>(StatusRequest.Instance, Patience, context.RequestAborted);
+        var replica =
+            await access.Replica.Ask<ReplicaStatus>(StatusRequest.Instance, StatusTimeout, context.RequestAborted);
         var status = replica.Parse();
         var missing = status.FindProblem(needsLeader: !access.ProposesAnywhere)?.Message;
         if (status.HasVote is { } hasVote)
@@ -99,8 +100,9 @@ internal sealed class StatusEndpoint(ReplicaAccess access, ReplicaMetrics? metri
 
     private async Task<NodeStatus> ReadAsync(CancellationToken cancellation)
     {
-        var replica = await access.Replica.Ask<ReplicaStatus>(StatusRequest.Instance, Patience, cancellation);
-        var members = await access.Membership.Ask<MembershipView>(MembershipQuery.Instance, Patience, cancellation);
+        var replica = await access.Replica.Ask<ReplicaStatus>(StatusRequest.Instance, StatusTimeout, cancellation);
+        var members =
+            await access.Membership.Ask<MembershipView>(MembershipQuery.Instance, StatusTimeout, cancellation);
         return StatusOf(new(access.Algorithm, replica, MemberState.Of(access.Members, members), access.Epoch()));
     }
 

@@ -60,7 +60,7 @@ internal sealed class RestHandler(
     public JournalEndpoint? Journal { get; set; }
 
     /// <summary>Set by a node before the first request.</summary>
-    public FrozenEndpoint? Frozen { get; set; }
+    public RangeSnapshotEndpoint? RangeSnapshots { get; set; }
 
     /// <summary>Set by a node before the first request.</summary>
     public ApiEndpoint? Api { get; set; }
@@ -167,7 +167,7 @@ internal sealed class RestHandler(
             Route.Members or Route.ChangeMembers => members.HandleAsync(context, path),
             Route.ChangeQuota => quota.HandleAsync(context, path),
             Route.Keys => lists.HandleAsync(context, path),
-            Route.Frozen => Frozen!.HandleAsync(context, path),
+            Route.RangeSnapshot => RangeSnapshots!.HandleAsync(context, path),
             Route.Journal => Journal!.HandleAsync(context, path),
             Route.Owner => owner.HandleAsync(context, path),
             Route.History or Route.Fault => admin.HandleAsync(context, path),

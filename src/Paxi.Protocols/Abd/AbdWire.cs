@@ -9,7 +9,7 @@ namespace Paxi.Protocols.Abd;
 internal static class AbdWire
 {
     /// <summary>The minimum size of an encoded register.</summary>
-    private const int LeastBytes = 12;
+    private const int MinRegisterBytes = 12;
 
     public static void Register<T>(WireRegistry registry, byte tag, string role, Func<ReplicaId, long, long, Register[], T> make)
         where T : AbdMessage => registry.Register<T>(tag, role,
@@ -29,11 +29,12 @@ internal static class AbdWire
             },
             (ref WireReader reader, ReplicaId from) =>
             {
-                var (round, generation, registers) = (reader.VarInt(), reader.VarInt(), new Register[reader.Count(LeastBytes)]);
+                var (round, generation, registers) = (reader.VarInt(), reader.VarInt(), new Register[reader.Count(MinRegisterBytes)]);
                 for (var index = 0; index < registers.Length; index++)
                 {
-                    var (key, version, isTold, command) = (new ObjectKey(reader.Bytes().Span), ReadVersion(ref reader), reader.Bool(), reader.Bytes());
-                    registers[index] = new Register(key, version, isTold ? command : default(ReadOnlyMemory<byte>?));
+                    var (key, version, hasCommand, command) = (new ObjectKey(reader.Bytes().Span), ReadVersion(ref reader), reader.Bool(), reader.Bytes());
+                    registers[index] =
+                        new Register(key, version, hasCommand ? command : default(ReadOnlyMemory<byte>?));
                 }
 
                 return make(from, round, generation, registers);

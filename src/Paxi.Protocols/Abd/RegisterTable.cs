@@ -28,7 +28,7 @@ internal sealed class RegisterTable
     private static readonly byte[] GenerationKey = [0];
 
     private readonly Dictionary<ObjectKey, Register> _registers = [];
-    private readonly Dictionary<ObjectKey, RegisterVersion> _underWay = [];
+    private readonly Dictionary<ObjectKey, RegisterVersion> _pending = [];
     private readonly SortedSet<ObjectKey> _deleted = [];
     private readonly IJournalStore _store;
 
@@ -81,14 +81,14 @@ internal sealed class RegisterTable
         }
 
         _registers.Clear();
-        _underWay.Clear();
+        _pending.Clear();
         _deleted.Clear();
         (_next, Generation, Bytes) = (generation, 0, 0);
         return [JournalWrite.DeleteRange(RegisterRows, default, End), JournalWrite.Put(StateRows, GenerationKey, JournalKey.Of(generation))];
     }
 
     /// <summary>Adds a write that advances the generation, if needed. Call <see cref="Reach"/> afterwards.</summary>
-    public void MoveOn(long generation, List<JournalWrite> writes)
+    public void AdvanceGeneration(long generation, List<JournalWrite> writes)
     {
         if (generation > _next && Generation > 0)
         {
@@ -104,7 +104,7 @@ internal sealed class RegisterTable
     /// <returns>The register to pass to <see cref="Set"/> when it is durable; null if nothing was added.</returns>
     public Register? Store(in Register register, List<JournalWrite> writes)
     {
-        if (register.Version <= (_underWay.TryGetValue(register.Object, out var newest) ? newest : Find(register.Object).Version))
+        if (register.Version <= (_pending.TryGetValue(register.Object, out var newest) ? newest : Find(register.Object).Version))
         {
             return null;
         }
@@ -116,7 +116,7 @@ internal sealed class RegisterTable
         var start = row.Length;
         row.Raw(command.Span);
         writes.Add(JournalWrite.Put(RegisterRows, register.Object.Bytes, row.WrittenMemory));
-        _underWay[register.Object] = register.Version;
+        _pending[register.Object] = register.Version;
         return register with { Command = row.WrittenMemory[start..] };
     }
 
@@ -130,9 +130,9 @@ internal sealed class RegisterTable
                 "a register's version never decreases", $"it would fall from {before.Version} to {register.Version}");
         }
 
-        if (_underWay.TryGetValue(register.Object, out var newest) && newest == register.Version)
+        if (_pending.TryGetValue(register.Object, out var newest) && newest == register.Version)
         {
-            _underWay.Remove(register.Object);
+            _pending.Remove(register.Object);
         }
 
         Bytes += register.Size - (isKnown ? before.Size : -RowBytes);
@@ -177,7 +177,7 @@ internal sealed class RegisterTable
         _store.ReadDurable(RegisterRows, after.GetValueOrDefault().Bytes)
             .Select(static row => (Name: new Register(new ObjectKey(row.Key), default, null), Read: row.Key.Length + row.Value.Length)).SkipWhile(row => row.Name.Object == after);
 
-    private bool IsLast(in Register deleted) => Find(deleted.Object) is { IsDeleted: true } last && last.Version == deleted.Version && !_underWay.ContainsKey(deleted.Object);
+    private bool IsLast(in Register deleted) => Find(deleted.Object) is { IsDeleted: true } last && last.Version == deleted.Version && !_pending.ContainsKey(deleted.Object);
 }
 
 /// <summary>Generations. The upper half of a version number is the generation in which it was chosen.</summary>

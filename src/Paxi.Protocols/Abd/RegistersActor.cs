@@ -158,7 +158,7 @@ internal sealed class RegistersActor : RoleActor
         }
 
         var writes = new List<JournalWrite>();
-        _table.MoveOn(ask.Generation, writes);
+        _table.AdvanceGeneration(ask.Generation, writes);
         Persist(writes, ask);
         if (ask.Registers.Count == 0 && ask.From != _context.Self)
         {
@@ -220,7 +220,7 @@ internal sealed class RegistersActor : RoleActor
         }
 
         // Even without writes the answer waits for the journal, because a later version may not be durable yet.
-        _table.MoveOn(generation, writes);
+        _table.AdvanceGeneration(generation, writes);
         Persist(writes, new Storing(store, kept, generation));
     }
 
@@ -246,7 +246,7 @@ internal sealed class RegistersActor : RoleActor
         if (answer.Generation > _table.Generation)
         {
             var writes = new List<JournalWrite>();
-            _table.MoveOn(answer.Generation, writes);
+            _table.AdvanceGeneration(answer.Generation, writes);
             if (writes.Count > 0)
             {
                 Persist(writes, new Entering(answer.Generation));

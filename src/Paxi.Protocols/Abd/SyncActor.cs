@@ -19,7 +19,7 @@ internal sealed class SyncActor : RoleActor
     private readonly AbdOptions _options;
     private readonly RoundTable _rounds;
     private readonly QuorumSystem _old;
-    private bool _hasBegun;
+    private bool _hasStarted;
 
     /// <summary>The last key that was listed; null before the first page.</summary>
     private ObjectKey? _after;
@@ -31,11 +31,12 @@ internal sealed class SyncActor : RoleActor
     {
         (_context, _options, _old) = (context, options, context.OldQuorums);
         _rounds = new RoundTable(context, this, AbdProtocol.Sync, options.RetransmitInterval, options.Patience);
-        _hasBegun = RegisterTable.FindGeneration(context.Store) > 0;
+        _hasStarted = RegisterTable.FindGeneration(context.Store) > 0;
     }
 
     /// <summary>Whether this replica is or becomes a voter. A cluster's first start has nothing to copy.</summary>
-    private bool IsNeeded => _context.Epoch.Voters.Contains(_context.Self) && (_hasBegun || _context.Epoch.Number > 1);
+    private bool IsNeeded =>
+        _context.Epoch.Voters.Contains(_context.Self) && (_hasStarted || _context.Epoch.Number > 1);
 
     public static Props Props(ReplicaContext context, AbdOptions options) => Akka.Actor.Props.Create(() => new SyncActor(context, options));
 
@@ -91,7 +92,7 @@ internal sealed class SyncActor : RoleActor
 
     private void OnListed(ListRound round, Listed listed)
     {
-        if (!_hasBegun && listed.Generation > 0)
+        if (!_hasStarted && listed.Generation > 0)
         {
             Begin(listed.Generation);
         }
@@ -103,7 +104,7 @@ internal sealed class SyncActor : RoleActor
         }
 
         _rounds.End(round);
-        if (!_hasBegun)
+        if (!_hasStarted)
         {
             // No member of the quorum has a generation, so nothing was ever stored.
             Begin(1);
@@ -139,7 +140,7 @@ internal sealed class SyncActor : RoleActor
 
     private void Begin(long generation)
     {
-        _hasBegun = true;
+        _hasStarted = true;
         _context.Role(AbdProtocol.Registers).Tell(new Admit(generation), Self);
     }
 

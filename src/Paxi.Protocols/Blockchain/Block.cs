@@ -29,7 +29,7 @@ internal readonly record struct BlockId(long Height, long Work, UInt128 Hash) : 
 internal sealed record Block(
     BlockId Id, BlockId Parent, ReplicaId Miner, byte Bits, long Nonce, IReadOnlyList<Request> Requests)
 {
-    public const byte MostBits = 16;
+    public const byte MaxBits = 16;
 
     /// <summary>The size in bytes for memory limits. The large overhead also limits the number of blocks.</summary>
     public int Size { get; } = 4096 + Requests.Sum(static request => request.SizeHint);
@@ -60,7 +60,7 @@ internal sealed record Block(
     }
 
     /// <summary>Whether the block's hash, height and work are correct, and its requests are well formed.</summary>
-    public bool IsValid(int leastBits) => Bits >= leastBits && Bits <= MostBits
+    public bool IsValid(int minBits) => Bits >= minBits && Bits <= MaxBits
         && Try(Content(Parent, Miner, Bits, Requests), Nonce, Parent, Bits) == Id
         && Requests.All(static request => BatchReader.TryValidateBlocks(request.Batch, out _));
 

@@ -24,7 +24,7 @@ internal sealed class BlockTree(BlockId root, long orphanBytes)
     public bool IsNew(BlockId id) => id.Height > Root.Height && !Has(id) && !_orphans.ContainsKey(id);
 
     /// <summary>The block and its ancestors, excluding the root; empty if it is on no branch.</summary>
-    public IEnumerable<Block> Down(BlockId id)
+    public IEnumerable<Block> Ancestors(BlockId id)
     {
         for (; _blocks.TryGetValue(id, out var block); id = block.Parent)
         {
@@ -50,7 +50,7 @@ internal sealed class BlockTree(BlockId root, long orphanBytes)
 
     /// <summary>The hashes of the requests on that branch.</summary>
     public HashSet<UInt128> Requests(BlockId tip) =>
-        [.. Down(tip).SelectMany(static block => block.Requests).Select(static request => request.Hash)];
+        [.. Ancestors(tip).SelectMany(static block => block.Requests).Select(static request => request.Hash)];
 
     /// <summary>The highest block of that chain that is not a stored orphan.</summary>
     public BlockId BelowOrphans(BlockId id)
@@ -115,7 +115,7 @@ internal sealed class BlockTree(BlockId root, long orphanBytes)
     /// <returns>The removed blocks, which are those on none of these chains.</returns>
     public List<Block> KeepOnly(IEnumerable<BlockId> tips)
     {
-        var kept = tips.SelectMany(Down).Select(static block => block.Id).ToHashSet();
+        var kept = tips.SelectMany(Ancestors).Select(static block => block.Id).ToHashSet();
         return Remove(block => !kept.Contains(block.Id));
     }
 

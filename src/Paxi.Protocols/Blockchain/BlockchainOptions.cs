@@ -9,7 +9,7 @@ namespace Paxi.Protocols.Blockchain;
 internal sealed record BlockchainOptions : ProtocolOptions
 {
     /// <summary>The most bits that a miner adds to its difficulty while confirmed blocks wait for votes.</summary>
-    public const int MostExtraBits = 4;
+    public const int MaxExtraBits = 4;
 
     private const string Defaults = """
         # A block is deep when it and those on top of it are so many. 1 to 100.
@@ -45,7 +45,7 @@ internal sealed record BlockchainOptions : ProtocolOptions
         Confirmations = Whole(With("confirmations"), Own.PathOf("confirmations"), 1, 100);
         HasVotes = Word(With("finality"), Own.PathOf("finality"), "majority", "depth") == "majority";
         BlockInterval = Span(With("block-interval"), Own.PathOf("block-interval"), 1, 600_000);
-        Difficulty = Whole(With("difficulty"), Own.PathOf("difficulty"), 1, Block.MostBits - MostExtraBits);
+        Difficulty = Whole(With("difficulty"), Own.PathOf("difficulty"), 1, Block.MaxBits - MaxExtraBits);
         Log = LogOptions.Create(paxi, BlockchainProtocol.Log) with { MayFork = !HasVotes };
     }
 

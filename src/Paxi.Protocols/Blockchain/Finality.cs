@@ -46,7 +46,7 @@ internal sealed class Finality(BlockTree tree, QuorumSystem quorums, Votes store
             return;
         }
 
-        var hasWork = Own.Lock != tree.Root || tree.Down(deep).Any(static block => block.Requests.Count > 0);
+        var hasWork = Own.Lock != tree.Root || tree.Ancestors(deep).Any(static block => block.Requests.Count > 0);
         if ((mayOpen && hasWork) || Views.Any(view => view.Votes.Round == Own.Round && view.Votes.Prevote is not null))
         {
             Own = Own with { Prevote = deep.Height > Own.Lock.Height ? deep : Own.Lock };
@@ -117,7 +117,7 @@ internal sealed class Finality(BlockTree tree, QuorumSystem quorums, Votes store
         var (agreed, support) = (tree.Root, new Dictionary<BlockId, VoteSet>());
         for (var member = 0; member < votes.Length; member++)
         {
-            foreach (var block in tree.Down(votes[member] ?? tree.Root))
+            foreach (var block in tree.Ancestors(votes[member] ?? tree.Root))
             {
                 var voters = support[block.Id] = support.GetValueOrDefault(block.Id, VoteSet.Empty).With(member);
                 agreed = block.Id.Height > agreed.Height && quorums.IsPhase2Quorum(voters) ? block.Id : agreed;

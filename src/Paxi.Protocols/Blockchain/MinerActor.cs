@@ -186,7 +186,7 @@ internal sealed class MinerActor : RoleActor
         var blocks = BlockchainJournal.ReadBlocks(_context.Store).ToList();
         blocks.ForEach(_tree.Add);
         _tree.Connect();
-        Store([.. blocks.Where(block => !_tree.Down(block.Id).Any()).Select(BlockchainJournal.Delete)]);
+        Store([.. blocks.Where(block => !_tree.Ancestors(block.Id).Any()).Select(BlockchainJournal.Delete)]);
         _finality.Rebase();
         ChooseTip();
         _publisher.Publish(OwnView);
@@ -301,7 +301,7 @@ internal sealed class MinerActor : RoleActor
         else if (_tree.Has(fetch.Wanted))
         {
             var bytes = LogKeeper.ChunkBytes;
-            var chain = _tree.Down(fetch.Wanted).TakeWhile((block, index) =>
+            var chain = _tree.Ancestors(fetch.Wanted).TakeWhile((block, index) =>
                 ((bytes -= block.Size) >= 0 && !_tree.Extends(fetch.Tip, block.Id)) || index == 0);
             _context.Links.Send(fetch.From, new Blocks(_context.Self, [.. chain.Reverse()]));
         }
@@ -387,7 +387,7 @@ internal sealed class MinerActor : RoleActor
             return;
         }
 
-        foreach (var block in _tree.Down(final).TakeWhile(block => block.Id.Height > _log.Decided).Reverse())
+        foreach (var block in _tree.Ancestors(final).TakeWhile(block => block.Id.Height > _log.Decided).Reverse())
         {
             var entry = new LogEntry(block.Id.Height, new Ballot(1, block.Miner), block.ToBatch());
             var token = new FinalEntry(entry, block.Requests.Any(_pool.IsAsked));

@@ -38,7 +38,7 @@ internal sealed class Mining(
     /// </summary>
     public void Update(BlockId tip)
     {
-        var extraBits = (int)Math.Min(Overdue(tip) / OverduePerBit, BlockchainOptions.MostExtraBits);
+        var extraBits = (int)Math.Min(Overdue(tip) / OverduePerBit, BlockchainOptions.MaxExtraBits);
         if (_extraBits != extraBits && (_extraBits is not null || NextRequests(tip) is not null))
         {
             _extraBits = extraBits;
@@ -61,17 +61,19 @@ internal sealed class Mining(
 
     /// <summary>The deep blocks that wait for votes, from the oldest one with requests on.</summary>
     private long Overdue(BlockId tip) =>
-        tree.Down(tip).LastOrDefault(static block => block.Requests.Count > 0) is { } oldest
+        tree.Ancestors(tip).LastOrDefault(static block => block.Requests.Count > 0) is { } oldest
             ? Math.Max(0, DeepHeight(tip) - oldest.Parent.Height)
             : 0;
 
     /// <summary>The requests of the next block; null if there is nothing to mine or to confirm.</summary>
     private List<Request>? NextRequests(BlockId tip)
     {
-        var hasRoom = Overdue(tip) < MaxOverdue && tree.Down(tip).Sum(static block => (long)block.Size) < MaxOpenBytes;
+        var hasRoom = Overdue(tip) < MaxOverdue
+            && tree.Ancestors(tip).Sum(static block => (long)block.Size) < MaxOpenBytes;
         var requests = hasRoom && pool.Bytes > 0 ? pool.Next(tree.Requests(tip), options.MaxBatchBytes) : [];
         var deep = DeepHeight(tip);
-        return requests.Count > 0 || tree.Down(tip).Any(block => block.Id.Height > deep && block.Requests.Count > 0)
+        return requests.Count > 0
+            || tree.Ancestors(tip).Any(block => block.Id.Height > deep && block.Requests.Count > 0)
             ? requests
             : null;
     }

@@ -6,7 +6,7 @@ namespace Paxi.Protocols.Blockchain;
 /// </summary>
 internal sealed class Pool
 {
-    public const int MostBytes = 16 << 20;
+    public const int MaxBytes = 16 << 20;
 
     private readonly List<Request> _requests = [];
 
@@ -20,7 +20,7 @@ internal sealed class Pool
     {
         if (!_isAsked.TryGetValue(request.Hash, out var wasAsked))
         {
-            if (Bytes + request.SizeHint > MostBytes)
+            if (Bytes + request.SizeHint > MaxBytes)
             {
                 return false;
             }

@@ -31,7 +31,7 @@ internal sealed class ViewPublisher(ReplicaContext context, BlockTree tree)
         }
 
         (LastWritten, _isWriting) = (view, true);
-        var written = new Written(view, [.. tree.Down(view.Votes.Precommit ?? view.Final).Reverse()]);
+        var written = new Written(view, [.. tree.Ancestors(view.Votes.Precommit ?? view.Final).Reverse()]);
         context.Journal.Tell(new Persist([BlockchainJournal.Put(view.Votes)], written));
     }
 

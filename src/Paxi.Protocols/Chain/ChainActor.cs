@@ -114,7 +114,7 @@ internal sealed class ChainActor : RoleActor
     private ReplicaId? Successor => _position < 0 || IsTail ? null : _chain[_position + 1];
 
     /// <summary>Whether the learner has been given every update that was decided before this epoch.</summary>
-    private bool HasBegun => _startSlot > 0 && _log.Decided >= _startSlot;
+    private bool HasStarted => _startSlot > 0 && _log.Decided >= _startSlot;
 
     private IActorRef Gateway => _context.Role(KernelRoles.Gateway);
 
@@ -155,7 +155,7 @@ internal sealed class ChainActor : RoleActor
                 break;
 
             // A server that is left out is always answered: a chain of two may be unable to begin without it.
-            case DecidedQuery query when HasBegun || !_chain.Contains(query.From):
+            case DecidedQuery query when HasStarted || !_chain.Contains(query.From):
                 _context.Links.Send(query.From, new DecidedTo(_self, query.Round, _log.Decided));
                 break;
             case DecidedTo answer:
@@ -374,7 +374,7 @@ internal sealed class ChainActor : RoleActor
     /// </summary>
     private void OnQueries(Batch queries, int hops)
     {
-        if ((IsTail || _craq is not null) && HasBegun && Now < _leaseUntil)
+        if ((IsTail || _craq is not null) && HasStarted && Now < _leaseUntil)
         {
             if (_craq is null || !_craq.Dirty.Touch(queries, _log.Decided))
             {

@@ -58,9 +58,9 @@ public sealed record ChainOptions : ProtocolOptions
     /// <exception cref="ArgumentException">The value is out of range.</exception>
     internal static TimeSpan ReadSilence(Config paxi)
     {
-        const int Least = 100;
+        const int MinMilliseconds = 100;
         var silence = Own.In(paxi).GetTimeSpan("leave-out-after", allowInfinite: false);
-        return silence.TotalMilliseconds >= Least ? silence
-            : throw new ArgumentException($"paxi.{Own.PathOf("leave-out-after")} = {Show(silence)}; it must be at least {Least} ms");
+        return silence.TotalMilliseconds >= MinMilliseconds ? silence
+            : throw new ArgumentException($"paxi.{Own.PathOf("leave-out-after")} = {Show(silence)}; it must be at least {MinMilliseconds} ms");
     }
 }

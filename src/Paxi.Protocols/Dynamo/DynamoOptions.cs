@@ -57,7 +57,7 @@ internal sealed record DynamoOptions : ProtocolOptions
     }
 
     /// <summary>The timeout of a request, or of a step of anti-entropy or hinted handoff.</summary>
-    public static TimeSpan Patience => TimeSpan.FromSeconds(5);
+    public static TimeSpan RequestTimeout => TimeSpan.FromSeconds(5);
 
     public int N { get; }
 

@@ -13,7 +13,7 @@ internal sealed class Peers(ReplicaContext context)
 
     public const int TicksToGiveUp = 5 * TicksToSuspect;
 
-    private const int MostSlack = 3 * TicksToSuspect;
+    private const int MaxSlack = 3 * TicksToSuspect;
 
     /// <summary>
     /// Each member's recent reply time in ticks, which is added to its timeout. Otherwise a distant member would be
@@ -34,7 +34,7 @@ internal sealed class Peers(ReplicaContext context)
 
     public void Answered(int member)
     {
-        _slack[member] = Gone.Contains(member) ? 0 : Math.Clamp(_ticks[member] - 1, _slack[member], MostSlack);
+        _slack[member] = Gone.Contains(member) ? 0 : Math.Clamp(_ticks[member] - 1, _slack[member], MaxSlack);
         (_ticks[member], _owing, Suspected, Gone) = (0, _owing.Without(member), Suspected.Without(member), Gone.Without(member));
     }
 

@@ -22,7 +22,7 @@ internal sealed class ReplicaSynchronizer(
     private readonly VoteSet _members = VoteSet.All(context.Members.Length);
 
     private readonly RoundTable _rounds =
-        new(context, role, DynamoProtocol.Registers, options.RetransmitInterval, DynamoOptions.Patience);
+        new(context, role, DynamoProtocol.Registers, options.RetransmitInterval, DynamoOptions.RequestTimeout);
 
     /// <summary>The <see cref="Push.Covers"/> of the last complete push since this role started.</summary>
     private readonly Dictionary<(int Partition, int Member), long> _pushed = [];

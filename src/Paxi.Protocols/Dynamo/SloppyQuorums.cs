@@ -118,7 +118,7 @@ internal sealed class SloppyQuorums(
         foreach (var request in _requests.Values.OrderBy(static request => request.Number).ToArray())
         {
             var isWaiting = request.State == RequestState.Waiting;
-            var timeout = isWaiting ? DynamoOptions.Patience : options.SuspectAfter;
+            var timeout = isWaiting ? DynamoOptions.RequestTimeout : options.SuspectAfter;
             if (now - context.Saturation.TimeoutStart(request.BeganAt) >= timeout)
             {
                 End(request);

@@ -12,8 +12,8 @@ namespace Paxi.Protocols.Dynamo;
 /// <param name="Writer">The coordinator's ID in the upper half, and its writer number in the lower half.</param>
 internal readonly record struct Dot(long Time, ulong Writer) : IComparable<Dot>
 {
-    public const int LeastBytes = 9;
-    public const int MostBytes = 17;
+    public const int MinBytes = 9;
+    public const int MaxBytes = 17;
 
     /// <summary>The highest valid time, which leaves room to increment it without overflow.</summary>
     private const long LastTime = 1L << 62;
@@ -71,7 +71,7 @@ internal sealed record VersionVector(Dot Floor, Dot[] Entries)
 
     public static VersionVector Read(ref WireReader reader)
     {
-        var (floor, count) = (Dot.Read(ref reader), reader.Count(Dot.LeastBytes));
+        var (floor, count) = (Dot.Read(ref reader), reader.Count(Dot.MinBytes));
         var entries = count == 0 ? [] : new Dot[count];
         for (var index = 0; index < count; index++)
         {

@@ -54,7 +54,7 @@ internal sealed class Versions : IFormattable
     public int CommandBytes { get; }
 
     /// <summary>An upper bound of the encoded size in bytes.</summary>
-    public int Size => CommandBytes + ((Dot.MostBytes + 4) * (1 + Seen.Entries.Length + Siblings.Length));
+    public int Size => CommandBytes + ((Dot.MaxBytes + 4) * (1 + Seen.Entries.Length + Siblings.Length));
 
     /// <summary>The newest sibling's command; empty if it is a deletion, or if there is no sibling.</summary>
     public byte[] Winner => Siblings.Length == 0 ? [] : Siblings[0].Command;
@@ -67,7 +67,7 @@ internal sealed class Versions : IFormattable
 
     public static Versions Read(ref WireReader reader)
     {
-        var (seen, siblings) = (VersionVector.Read(ref reader), new Sibling[reader.Count(Dot.LeastBytes)]);
+        var (seen, siblings) = (VersionVector.Read(ref reader), new Sibling[reader.Count(Dot.MinBytes)]);
         for (var index = 0; index < siblings.Length; index++)
         {
             var dot = Dot.Read(ref reader);

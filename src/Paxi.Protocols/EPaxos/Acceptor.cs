@@ -10,7 +10,7 @@ namespace Paxi.Protocols.EPaxos;
 internal sealed class Acceptor(ReplicaContext context, InstanceTable table, Outbox outbox, Voters voters, ITimeProvider clock)
 {
     /// <summary>The most instances of one owner to compare. Older ones count as conflicts, which is safe.</summary>
-    private const int MostCompared = 4 * EPaxosOptions.Window;
+    private const int MaxCompared = 4 * EPaxosOptions.Window;
 
     private readonly IStateMachine _machine = context.OwnStateMachine;
 
@@ -120,7 +120,7 @@ internal sealed class Acceptor(ReplicaContext context, InstanceTable table, Outb
     {
         for (var index = column.Top; index > known; index--)
         {
-            if (column.Top - index >= MostCompared || column[index]?.Proposal?.Conflicts(proposal, _machine) == true)
+            if (column.Top - index >= MaxCompared || column[index]?.Proposal?.Conflicts(proposal, _machine) == true)
             {
                 return index;
             }

@@ -15,7 +15,7 @@ internal sealed class Agreement
     /// After this many bytes, it accepts instances only from peers that hear it: they may need its votes, and it can
     /// fetch from them.
     /// </summary>
-    private const long MostBytesUnheard = 64 << 20;
+    private const long MaxBytesUnheard = 64 << 20;
 
     private readonly ReplicaContext _context;
     private readonly bool _isMember;
@@ -63,9 +63,9 @@ internal sealed class Agreement
         _bytesUnheard = _context.Quorums.IsPhase1Quorum(_peers.InTouch) ? 0 : _bytesUnheard + message.SizeHint;
         switch (message)
         {
-            case PreAccept preAccept when IsPassedOver(preAccept.Instance.Owner): break;
-            case Accept accept when IsPassedOver(accept.From): break;
-            case Commit commit when IsPassedOver(commit.From): break;
+            case PreAccept preAccept when IsIgnored(preAccept.Instance.Owner): break;
+            case Accept accept when IsIgnored(accept.From): break;
+            case Commit commit when IsIgnored(commit.From): break;
             case PreAccept preAccept: _acceptor.On(preAccept); break;
             case PreAccepted preAccepted: Coordinator.On(preAccepted); break;
             case Accept accept: _acceptor.On(accept); break;
@@ -118,7 +118,7 @@ internal sealed class Agreement
         Coordinator.OnExecuted(replay.Executed);
         var committed = Table.Columns.SelectMany(column => column.Between(replay.Executed[column.Owner], column.Top))
             .Where(static state => state.IsCommitted).OrderBy(static state => state.Value?.Clock).Select(ToExecute).ToList();
-        Outbox.Then(() => committed.ForEach(_committer.Hand));
+        Outbox.Then(() => committed.ForEach(_committer.SendToLearner));
     }
 
     public void OnSnapshot(SnapshotStored snapshot)
@@ -136,7 +136,7 @@ internal sealed class Agreement
         new("waiting", Coordinator.WaitingCommands.ToString(CultureInfo.InvariantCulture)),
         new("fast", Coordinator.Fast.ToString()),
         new("slow", Coordinator.Slow.ToString()),
-        new("recoveries", Recoverer.Begun.ToString()),
+        new("recoveries", Recoverer.Started.ToString()),
     ]);
 
     private void Begin(bool hasAskedMajority)
@@ -148,8 +148,8 @@ internal sealed class Agreement
         }
     }
 
-    private bool IsPassedOver(ReplicaId sender) =>
-        _bytesUnheard > MostBytesUnheard && !_peers.InTouch.Contains(_context.Quorums.IndexOf(sender));
+    private bool IsIgnored(ReplicaId sender) =>
+        _bytesUnheard > MaxBytesUnheard && !_peers.InTouch.Contains(_context.Quorums.IndexOf(sender));
 
     /// <summary>A non-voter gets no broadcasts, so a voter answers each of its heartbeats with its own.</summary>
     private void OnBeat(Beat beat)
@@ -186,7 +186,7 @@ internal sealed class Agreement
     private Execute OnCommitted(InstanceState state)
     {
         Coordinator.OnCommitted(state);
-        Recoverer.LookAtRivals();
+        Recoverer.RecheckWaiting();
         Checkpointer.CutIfReady();
         return ToExecute(state);
     }

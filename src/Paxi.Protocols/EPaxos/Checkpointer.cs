@@ -123,9 +123,9 @@ internal sealed class Checkpointer(
     /// <summary>The index at which to truncate. Each owner keeps an equal share for lagging replicas.</summary>
     private long Retain(Column column, long covered)
     {
-        var least = Math.Max(column.Gone, covered - (options.Snapshots.RetainSlots / context.Members.Length));
+        var min = Math.Max(column.Gone, covered - (options.Snapshots.RetainSlots / context.Members.Length));
         var bytes = options.Snapshots.RetainBytes / context.Members.Length;
-        while (covered > least && (bytes -= column[covered]!.Size) >= 0)
+        while (covered > min && (bytes -= column[covered]!.Size) >= 0)
         {
             covered--;
         }

@@ -35,7 +35,7 @@ internal sealed class Committer(
         var commit = attempt.State.ToCommit(context.Self);
         outbox.Then(() =>
         {
-            Hand(execute);
+            SendToLearner(execute);
             for (var member = 0; member < context.Members.Length; member++)
             {
                 if (context.Members[member] != context.Self)
@@ -61,12 +61,12 @@ internal sealed class Committer(
             return false;
         }
 
-        Hand(Store(state, proposal, commit.Dependencies));
+        SendToLearner(Store(state, proposal, commit.Dependencies));
         return true;
     }
 
     /// <summary>Passes a committed instance to the learner.</summary>
-    public void Hand(Execute execute)
+    public void SendToLearner(Execute execute)
     {
         if (context.Observer.Watches)
         {

@@ -11,10 +11,10 @@ namespace Paxi.Protocols.EPaxos;
 internal static class EPaxosWire
 {
     private const string Role = EPaxosProtocol.Instances;
-    private const int LeastInstanceBytes = 5;
+    private const int MinInstanceBytes = 5;
 
     /// <summary>No valid index or clock reaches this limit, and sums of smaller ones do not overflow.</summary>
-    private const long LargestNumber = 1L << 56;
+    private const long MaxNumber = 1L << 56;
 
     private delegate T ItemReader<T>(ref WireReader reader, ReplicaId from);
 
@@ -79,7 +79,7 @@ internal static class EPaxosWire
 
     public static Frontier ReadFrontier(this ref WireReader reader)
     {
-        var count = reader.Count(LeastInstanceBytes);
+        var count = reader.Count(MinInstanceBytes);
         var lasts = count <= VoteSet.MaxMembers ? stackalloc Instance[count] : new Instance[count];
         for (var next = 0; next < count; next++)
         {
@@ -99,7 +99,7 @@ internal static class EPaxosWire
     private static Proposal? ReadProposalOrNull(this ref WireReader reader) =>
         reader.Bool() ? new Proposal(BatchWire.ReadBatch(ref reader), reader.ReadNumber(), reader.ReadFrontier(), reader.UInt64()) : null;
 
-    private static long ReadNumber(this ref WireReader reader) => reader.VarInt() is > 0 and < LargestNumber and var number
+    private static long ReadNumber(this ref WireReader reader) => reader.VarInt() is > 0 and < MaxNumber and var number
         ? number
         : throw new WireFormatException("an index or a clock is zero, or absurdly high");
 
@@ -190,7 +190,7 @@ internal static class EPaxosWire
 
     private static T[] ReadList<T>(this ref WireReader reader, ReplicaId from, ItemReader<T> read)
     {
-        var items = new T[reader.Count(LeastInstanceBytes)];
+        var items = new T[reader.Count(MinInstanceBytes)];
         for (var next = 0; next < items.Length; next++)
         {
             items[next] = read(ref reader, from);

@@ -12,7 +12,7 @@ namespace Paxi.Protocols.EPaxos;
 internal sealed class Footprint
 {
     /// <summary>Two batches count as conflicting if more pairs of commands than this must be compared.</summary>
-    private const long MostPairs = 4096;
+    private const long MaxPairs = 4096;
 
     private readonly List<Touch> _reads = [];
     private readonly List<Touch> _writes = [];
@@ -44,7 +44,7 @@ internal sealed class Footprint
         _writes.Sort();
     }
 
-    public bool Meets(Footprint other, IStateMachine machine)
+    public bool ConflictsWith(Footprint other, IStateMachine machine)
     {
         var bothWrite = _sessions.Count > 0 && other._sessions.Count > 0;
         if (bothWrite && (_opensSession || other._opensSession || _sessions.Overlaps(other._sessions)))
@@ -102,7 +102,7 @@ internal sealed class Footprint
 
                 for (var next = first; next < right.Count && (takesAllPairs || right[next].Object == one.Object); next++)
                 {
-                    if (++_pairs > MostPairs || Conflict(one.Command.Span, right[next].Command.Span))
+                    if (++_pairs > MaxPairs || Conflict(one.Command.Span, right[next].Command.Span))
                     {
                         return true;
                     }

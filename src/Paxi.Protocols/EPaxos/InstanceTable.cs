@@ -9,10 +9,10 @@ namespace Paxi.Protocols.EPaxos;
 internal sealed class InstanceTable
 {
     /// <summary>The maximum number of instances of one owner. It is reached only if snapshots fail.</summary>
-    private const int MostStates = 1 << 21;
+    private const int MaxStates = 1 << 21;
 
     /// <summary>The most bytes of one owner to hold after a gap. The first two windows are always accepted.</summary>
-    private const long MostBytesAhead = 16 << 20;
+    private const long MaxBytesAhead = 16 << 20;
 
     private readonly Outbox _outbox;
     private readonly List<Column> _columns = [];
@@ -87,12 +87,12 @@ internal sealed class InstanceTable
     public InstanceState? Open(Instance id)
     {
         var column = this[id.Owner];
-        var hasRoom = id.Index <= column.Committed + (2 * EPaxosOptions.Window) || column.BytesAhead < MostBytesAhead;
+        var hasRoom = id.Index <= column.Committed + (2 * EPaxosOptions.Window) || column.BytesAhead < MaxBytesAhead;
         return column[id.Index] ?? (id.Index > column.Cut && hasRoom ? column.Add(new InstanceState(id)) : null);
     }
 
     /// <summary>Whether that owner must stop proposing until some instances are truncated.</summary>
-    public bool IsFull(ReplicaId owner) => this[owner].Count >= MostStates;
+    public bool IsFull(ReplicaId owner) => this[owner].Count >= MaxStates;
 
     /// <summary>Writes a changed state to the journal.</summary>
     /// <param name="proposal">The proposal to store, if the state has none yet.</param>

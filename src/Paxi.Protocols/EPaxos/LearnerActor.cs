@@ -33,7 +33,7 @@ internal sealed class LearnerActor : RoleActor, ILabelledState, IDisposable
     {
         (_context, _options) = (context, new EPaxosOptions(context.Settings));
         _commands = new RoleCounter(EPaxosMetrics.Executed, context.Self);
-        var last = context.KeptFromLastEpoch<Kept>(EPaxosProtocol.Learner);
+        var last = context.KeptFromLastEpoch<RetainedState>(EPaxosProtocol.Learner);
         if (last is null)
         {
             (context.OwnStateMachine as IObjectStateMachine)?.OrderEachObject();
@@ -84,7 +84,7 @@ internal sealed class LearnerActor : RoleActor, ILabelledState, IDisposable
         if (_context.EndsEpoch)
         {
             _snapshots.EndEpoch();
-            _context.KeepForNextEpoch(EPaxosProtocol.Learner, new Kept(_state, _graph.Executed, _snapshots), hasStateMachine: true);
+            _context.KeepForNextEpoch(EPaxosProtocol.Learner, new RetainedState(_state, _graph.Executed, _snapshots), hasStateMachine: true);
         }
 
         Dispose();
@@ -197,5 +197,5 @@ internal sealed class LearnerActor : RoleActor, ILabelledState, IDisposable
         ("snapshot", _stored),
         (StatusKeys.CatchUp, _snapshots.IsDownloading ? StatusValues.Snapshot : StatusValues.None));
 
-    private sealed record Kept(ReplicatedState State, ExecutedSet Executed, LabelledSnapshots Snapshots);
+    private sealed record RetainedState(ReplicatedState State, ExecutedSet Executed, LabelledSnapshots Snapshots);
 }

@@ -13,8 +13,8 @@ namespace Paxi.Protocols.EPaxos;
 /// <param name="self">The actor that passes the journal's replies to <see cref="OnPersisted"/>.</param>
 internal sealed class Outbox(ReplicaContext context, IActorRef self)
 {
-    private const long MostUnwritten = 64 << 20;
-    private const long MostUnflushed = 1 << 20;
+    private const long MaxUnwritten = 64 << 20;
+    private const long MaxUnflushed = 1 << 20;
 
     /// <summary>The approximate memory overhead of a write or a held message, in bytes.</summary>
     private const int Overhead = 128;
@@ -23,10 +23,10 @@ internal sealed class Outbox(ReplicaContext context, IActorRef self)
     private long _unwritten;
 
     /// <summary>Whether the disk is so far behind that the role must accept no more work.</summary>
-    public bool IsFull => _unwritten + _open.Bytes > MostUnwritten;
+    public bool IsFull => _unwritten + _open.Bytes > MaxUnwritten;
 
     /// <summary>Whether <see cref="Flush"/> is due.</summary>
-    public bool IsDue => _open.Afterwards.Count > 0 || _open.Bytes > MostUnflushed;
+    public bool IsDue => _open.Afterwards.Count > 0 || _open.Bytes > MaxUnflushed;
 
     public void Write(JournalWrite write)
     {

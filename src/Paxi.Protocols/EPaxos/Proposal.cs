@@ -18,7 +18,7 @@ internal sealed record Proposal(Batch Batch, long Clock, Frontier After, ulong J
     public int Size => 64 + Batch.Payload.Length + After.Size;
 
     /// <summary>Whether two proposals conflict. The result is symmetric, and equal on all replicas.</summary>
-    public bool Conflicts(Proposal other, IStateMachine machine) => FootprintBy(machine).Meets(other.FootprintBy(machine), machine);
+    public bool Conflicts(Proposal other, IStateMachine machine) => FootprintBy(machine).ConflictsWith(other.FootprintBy(machine), machine);
 
     /// <summary>Frees the cache after execution, when the proposal is rarely compared again.</summary>
     public void DropFootprint() => _footprint = null;

@@ -14,7 +14,7 @@ internal sealed class Recoverer(
     /// <summary>False when no recovery waits for rivals, which spares each commit the search.</summary>
     private bool _mayWait;
 
-    public RoleCounter Begun { get; } = new(EPaxosMetrics.Recoveries, context.Self);
+    public RoleCounter Started { get; } = new(EPaxosMetrics.Recoveries, context.Self);
 
     /// <summary>The instances that are being validated, each with the rivals that it waits for.</summary>
     public IEnumerable<(InstanceState State, IEnumerable<Instance> Rivals)> Validations =>
@@ -23,7 +23,7 @@ internal sealed class Recoverer(
     /// <summary>The ballot is durable before it is used, so it is never used twice.</summary>
     public void Begin(InstanceState state)
     {
-        Begun.Add();
+        Started.Add();
         acceptor.Join(state, state.Promised.Next(context.Self));
         attempts.Begin(new Recovering(state));
     }
@@ -53,7 +53,7 @@ internal sealed class Recoverer(
 
         // With exactly the minimum of votes, a fast quorum must have included every voter outside this quorum. But a
         // rival's coordinator cannot have been in it, because it would have added its own instance as a dependency.
-        var hasNoneToSpare = attempt.Votes == LeastVotes(attempt.Quorum);
+        var hasNoneToSpare = attempt.Votes == MinVotes(attempt.Quorum);
         if (answer.IsRefuted || (hasNoneToSpare && answer.Rivals.Any(rival => !rival.IsOrphan && !Has(attempt.Quorum, rival.Instance.Owner))))
         {
             AcceptNoOp(attempt);
@@ -75,12 +75,12 @@ internal sealed class Recoverer(
         if (table.Open(message.Instance) is { } state)
         {
             state.WaitsWithVotes = Math.Max(state.WaitsWithVotes, message.Votes);
-            LookAtRivals();
+            RecheckWaiting();
         }
     }
 
     /// <summary>Checks the waiting recoveries again, after a commit or a <see cref="Waiting"/> message.</summary>
-    public void LookAtRivals()
+    public void RecheckWaiting()
     {
         if (!_mayWait)
         {
@@ -119,7 +119,7 @@ internal sealed class Recoverer(
     {
         var votes = attempt.Answers.FindAll(answer =>
             Has(voters.Counted, answer.From) && answer.Proposal?.After.Covers(answer.Dependencies) == true);
-        if (votes.Count < LeastVotes(attempt.Answered) || voters.IsOrphan(attempt.State.Id, votes[0].Proposal!))
+        if (votes.Count < MinVotes(attempt.Answered) || voters.IsOrphan(attempt.State.Id, votes[0].Proposal!))
         {
             AcceptNoOp(attempt);
             return;
@@ -138,7 +138,7 @@ internal sealed class Recoverer(
         var rivals = attempt.Rivals.Select(table.Find).ToList();
         if (rivals.Exists(rival => rival is { IsCommitted: true }
             ? !rival.IsNoOp && !rival.Dependencies.Contains(attempt.State.Id)
-            : rival?.WaitsWithVotes > voters.FewestVotes))
+            : rival?.WaitsWithVotes > voters.MinVotes))
         {
             AcceptNoOp(attempt);
             return true;
@@ -156,7 +156,7 @@ internal sealed class Recoverer(
     private void AcceptNoOp(Attempt attempt) => committer.Accept(attempt, null, Frontier.Empty);
 
     /// <summary>The paper's |Q| − e: the minimum overlap of this quorum with any fast quorum.</summary>
-    private int LeastVotes(VoteSet quorum) => quorum.Intersect(voters.Counted).Count - voters.Spared;
+    private int MinVotes(VoteSet quorum) => quorum.Intersect(voters.Counted).Count - voters.Spared;
 
     private bool Has(VoteSet members, ReplicaId replica) => members.Contains(context.Quorums.IndexOf(replica));
 

@@ -11,7 +11,7 @@ namespace Paxi.Protocols.EPaxos;
 internal sealed class RecoveryTimes(
     ReplicaContext context, EPaxosOptions options, InstanceTable table, Peers peers, Attempts attempts, Recoverer recoverer, ITimeProvider clock)
 {
-    private const int MostDoublings = 8;
+    private const int MaxDoublings = 8;
 
     /// <summary>For each owner, an index that is not fully committed, and since when it has been known.</summary>
     private readonly Dictionary<ReplicaId, (long Index, TimeSpan Since)> _open = [];
@@ -84,7 +84,7 @@ internal sealed class RecoveryTimes(
             return true;
         }
 
-        var doubled = options.ElectionTimeout * (1 << (int)Math.Min(state.Promised.Counter, MostDoublings));
+        var doubled = options.ElectionTimeout * (1 << (int)Math.Min(state.Promised.Counter, MaxDoublings));
         var timeout = (doubled < options.RecoveryTimeout ? doubled : options.RecoveryTimeout) + DiskAllowance;
 
         // The replica whose recovery has just failed retries last.

@@ -20,7 +20,7 @@ internal sealed class Voters
         var faults = (voters.Length - 1) / 2;
         Spared = Math.Min(faults, (voters.Length - faults + 1) / 2);
         FastQuorum = context.Epoch.IsJoint ? int.MaxValue : voters.Length - Spared;
-        FewestVotes = voters.Length - faults - Spared;
+        MinVotes = voters.Length - faults - Spared;
         Counted = voters.Aggregate(VoteSet.Empty, (all, voter) => all.With(context.Quorums.IndexOf(voter)));
     }
 
@@ -31,7 +31,7 @@ internal sealed class Voters
     public int FastQuorum { get; }
 
     /// <summary>n − f − e: the minimum overlap of a fast quorum and a majority.</summary>
-    public int FewestVotes { get; }
+    public int MinVotes { get; }
 
     /// <summary>The members that may have formed a fast quorum.</summary>
     public VoteSet Counted { get; }

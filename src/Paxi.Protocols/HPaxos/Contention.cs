@@ -10,7 +10,7 @@ internal sealed class Contention(TimeSpan reopenAfter)
     private const int SlotsThatPay = 8;
 
     /// <summary>The wait doubles with each further failure in a row, up to this many failures.</summary>
-    private const int MostFailures = 6;
+    private const int MaxFailures = 6;
 
     private int _failures;
     private ReplicaId _lastAsked;
@@ -28,5 +28,5 @@ internal sealed class Contention(TimeSpan reopenAfter)
 
     /// <summary>Records that a fast round had to end after this many slots.</summary>
     public void Closed(long slots, TimeSpan now) =>
-        (_metAt, _failures) = (now, slots >= SlotsThatPay ? 0 : Math.Min(_failures + 1, MostFailures));
+        (_metAt, _failures) = (now, slots >= SlotsThatPay ? 0 : Math.Min(_failures + 1, MaxFailures));
 }

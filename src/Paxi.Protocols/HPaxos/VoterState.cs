@@ -56,7 +56,7 @@ internal abstract class VoterState
         {
             var others = VoteSet.All(context.Members.Length).Without(context.Quorums.IndexOf(context.Self));
             var before = now - timeout;
-            for (var slot = 0L; slots.TryFindSilent(slot + 1, before, now, out slot, out var batch, out var votes);)
+            for (var slot = 0L; slots.TryFindOverdue(slot + 1, before, now, out slot, out var batch, out var votes);)
             {
                 var accept = new Accept(context.Self, slots.Ballot, slot, slots.CommitFor(slot), batch);
                 foreach (var member in others.Except(votes))

@@ -148,7 +148,7 @@ internal sealed class Leadership(
         }
 
         var others = VoteSet.All(context.Members.Length).Without(_index);
-        for (var slot = 0L; slots.TryFindSilent(slot + 1, now - timeout, now, out slot, out var batch, out var votes);)
+        for (var slot = 0L; slots.TryFindOverdue(slot + 1, now - timeout, now, out slot, out var batch, out var votes);)
         {
             _retransmittedAt = now;
             var accept = new Accept(_self, Ballot, slot, slots.CommitFor(slot), batch);

@@ -25,7 +25,7 @@ internal sealed class GroupActor : UntypedActor, IWithTimers
     private readonly PaxosOptions _options;
     private readonly byte _number;
     private readonly ImmutableArray<ReplicaId> _replicas;
-    private readonly ReplicaId[] _guests;
+    private readonly ReplicaId[] _nonMembers;
     private readonly bool _isMember;
     private readonly TimeSpan _deference;
     private readonly GroupLinks _links;
@@ -40,7 +40,7 @@ internal sealed class GroupActor : UntypedActor, IWithTimers
         (_outer, _options, _number, _replicas, _deference) = (outer, options, plan.Number, plan.Replicas, plan.Deference);
         _isMember = _replicas.Contains(outer.Self);
         _held = new HeldRequests<(Batch, ReadMode)>(this, Context.System.Scheduler);
-        _guests = [.. outer.Members.Where(member => !_replicas.Contains(member))];
+        _nonMembers = [.. outer.Members.Where(member => !_replicas.Contains(member))];
         _links = new GroupLinks(_number, outer.Self, _replicas, outer.Links);
         var log = plan.Log;
         _roles = outer.WithOwnRoles() with
@@ -127,7 +127,7 @@ internal sealed class GroupActor : UntypedActor, IWithTimers
                 StartRoles();
                 break;
             case ShowDue when _leader == _outer.Self:
-                ShowToGuests();
+                AnnounceLeader();
                 break;
             case LeaderSilent:
                 Follow(null, _ballot);
@@ -158,7 +158,7 @@ internal sealed class GroupActor : UntypedActor, IWithTimers
             _roles.Role(name).Tell(RolesStarted.Instance, Self);
         }
 
-        if (_guests.Length > 0)
+        if (_nonMembers.Length > 0)
         {
             Timers.StartPeriodicTimer(ShowDue.Instance, ShowDue.Instance, _options.ElectionTimeout);
         }
@@ -182,7 +182,7 @@ internal sealed class GroupActor : UntypedActor, IWithTimers
 
         if (leader == _outer.Self && isNews)
         {
-            ShowToGuests();
+            AnnounceLeader();
         }
 
         foreach (var (batch, mode) in _held.TakeAll())
@@ -191,9 +191,9 @@ internal sealed class GroupActor : UntypedActor, IWithTimers
         }
     }
 
-    private void ShowToGuests()
+    private void AnnounceLeader()
     {
-        foreach (var guest in _guests)
+        foreach (var guest in _nonMembers)
         {
             _outer.Links.Send(guest, new GroupLed(_outer.Self, _number, _ballot));
         }

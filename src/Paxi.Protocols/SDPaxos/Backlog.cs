@@ -5,8 +5,8 @@ namespace Paxi.Protocols.SDPaxos;
 internal class Backlog<T>
     where T : class
 {
-    public const int MostItems = 4096;
-    public const long MostBytes = 16 << 20;
+    public const int MaxItems = 4096;
+    public const long MaxBytes = 16 << 20;
 
     private readonly SortedList<long, (T Item, int Bytes)> _items = [];
     private long _bytes;
@@ -23,7 +23,7 @@ internal class Backlog<T>
     {
         _bytes += bytes - (_items.TryGetValue(number, out var before) ? before.Bytes : 0);
         _items[number] = (item, bytes);
-        while (Count > MostItems || _bytes > MostBytes)
+        while (Count > MaxItems || _bytes > MaxBytes)
         {
             RemoveAt(Count - 1);
         }

@@ -17,7 +17,7 @@ internal sealed class CommandOwner(
     bool hasWitnesses, RoleCounter resent, Action<View, int, CAccept> onCommand)
 {
     /// <summary>Leaves room for one more batch in the <see cref="CommandLog"/> that each peer keeps.</summary>
-    private const long MaxOpenBytes = CommandLog.MostBytes / 2;
+    private const long MaxOpenBytes = CommandLog.MaxBytes / 2;
 
     /// <summary>The longest backoff, in retransmit intervals.</summary>
     private const int MaxPause = 4;

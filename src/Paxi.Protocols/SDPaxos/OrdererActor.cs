@@ -517,7 +517,7 @@ internal sealed class OrdererActor : RoleActor, IElectionHost, IHandoverHost
         var chunk = Promise.Read(_log, _self, request.View, request.FirstSlot);
         _context.Links.Send(request.From, new ViewVote(
             _self, request.View, request.FirstSlot, chunk.IsLast, chunk.Truncated, chunk.Decided, chunk.Entries,
-            chunk.IsLast ? _voter.Witness.Testify() : null));
+            chunk.IsLast ? _voter.Witness.CreateReport() : null));
         if (request.View == _answered?.View && request.FirstSlot > _answered.FirstSlot)
         {
             // A candidate that makes progress gets more time.

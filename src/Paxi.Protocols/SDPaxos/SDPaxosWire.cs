@@ -49,16 +49,16 @@ internal static class SDPaxosWire
         HandoverNote.Register(registry, FirstTag + 15, Role);
     }
 
-    public static void WriteWitnessReport(WitnessReport testimony, WireWriter writer)
+    public static void WriteWitnessReport(WitnessReport report, WireWriter writer)
     {
-        Write(writer, testimony.View, testimony.Slot, testimony.Held.Count);
+        Write(writer, report.View, report.Slot, report.Held.Count);
         for (var member = 0; member < Witness.Members; member++)
         {
-            writer.Replica(testimony.Members[member]);
-            writer.VarInt(testimony.Turns[member]);
+            writer.Replica(report.Members[member]);
+            writer.VarInt(report.Turns[member]);
         }
 
-        foreach (var held in testimony.Held)
+        foreach (var held in report.Held)
         {
             writer.Replica(held.Owner);
             writer.VarInt(held.Index);

@@ -17,10 +17,10 @@ internal sealed class Sequencer(
     : OrdererState
 {
     /// <summary>The maximum number of slots that are ordered but not decided.</summary>
-    private const int MaxOpenSlots = Backlog<OAccept>.MostItems;
+    private const int MaxOpenSlots = Backlog<OAccept>.MaxItems;
 
     /// <summary>The number of decided orders to keep. A replica that lacks older ones fetches the log.</summary>
-    private const int OrdersKept = 2048;
+    private const int RetainedOrders = 2048;
 
     /// <summary>The size limit of the answer to one <see cref="Missing"/>.</summary>
     private const int MaxResentBytes = 4 << 20;
@@ -52,7 +52,7 @@ internal sealed class Sequencer(
     {
         var slot = _orders.Last + 1;
         _orders.Set(slot) = (owner, turns);
-        _orders.DropTo(Math.Min(view.Commit, slot) - OrdersKept);
+        _orders.DropTo(Math.Min(view.Commit, slot) - RetainedOrders);
         var carried = owner == _self ? batch : null;
         vote(view, new OAccept(_self, view.Ballot, slot, owner, turns, view.Commit, carried), batch);
     }

@@ -18,7 +18,7 @@ internal sealed class Witness
     /// The limit for each owner, chosen so that the commands of three owners fit a frame with the largest entry. A
     /// command beyond it is decided by ordinary votes.
     /// </summary>
-    public const int MostBytes = 256 << 10;
+    public const int MaxBytes = 256 << 10;
 
     private readonly Queue<HeldCommand>[] _held = [new(), new(), new(), new(), new()];
     private readonly int[] _bytes = new int[Members];
@@ -56,7 +56,7 @@ internal sealed class Witness
     public static List<LogEntry> Infer(IReadOnlyList<ViewVote> votes)
     {
         var testimonies = votes.Select(static vote => vote.Testimony).OfType<WitnessReport>().ToList();
-        var furthest = testimonies.MaxBy(static testimony => (testimony.View, testimony.Slot));
+        var furthest = testimonies.MaxBy(static report => (report.View, report.Slot));
         var absent = furthest?.Members.Where(member => votes.All(vote => vote.From != member)).ToList() ?? [];
         if (furthest is null || !absent.Remove(furthest.View.Owner) || absent is not [var owner])
         {
@@ -64,8 +64,8 @@ internal sealed class Witness
         }
 
         var turn = furthest.Turns[furthest.Members.IndexOf(owner)];
-        return [.. testimonies.Where(testimony => testimony.View == furthest.View)
-            .SelectMany(static testimony => testimony.Held)
+        return [.. testimonies.Where(report => report.View == furthest.View)
+            .SelectMany(static report => report.Held)
             .Where(held => held.Owner == owner && held.Index > turn)
             .DistinctBy(static held => held.Index)
             .OrderBy(static held => held.Index)
@@ -73,7 +73,7 @@ internal sealed class Witness
             .Select(held => new LogEntry(furthest.Slot + (held.Index - turn), furthest.View, held.Batch))];
     }
 
-    public WitnessReport? Testify() => Place is null ? null : Place with { Held = [.. Held] };
+    public WitnessReport? CreateReport() => Place is null ? null : Place with { Held = [.. Held] };
 
     public bool HoldsAny(int owner) => _held[owner].Count > 0;
 
@@ -102,7 +102,7 @@ internal sealed class Witness
     public JournalWrite[]? Hold(int owner, CAccept command)
     {
         var held = new HeldCommand(command.From, command.Index, command.Batch);
-        if (_bytes[owner] + held.Size > MostBytes)
+        if (_bytes[owner] + held.Size > MaxBytes)
         {
             return null;
         }

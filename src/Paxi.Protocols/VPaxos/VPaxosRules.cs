@@ -6,18 +6,18 @@ namespace Paxi.Protocols.VPaxos;
 // Vertical Paxos II [1], for each object separately: a master decides which zone's group serves it in which ballot.
 //
 // At most one ballot is active. A new ballot copies its state from the active one, which has stopped serving (it is
-// "frozen"), and serves only after the master has activated it. Each step below is a command in that group's log. Every
-// replica has the master's log, so its decisions need no further messages.
+// "suspended"), and serves only after the master has activated it. Each step below is a command in that group's log.
+// Every replica has the master's log, so its decisions need no further messages.
 //
 //   Zone 1 (ballot 4)         Master                       Zone 2
 //     | ---------------------> move: 5 is zone 2's           |
-//   release 4: frozen           |                            |
-//     | --------------------- the state, with sessions ---> adopt 5: frozen
+//   release 4: suspended        |                            |
+//     | --------------------- the state, with sessions ---> adopt 5: suspended
 //     |                        complete 5 after 4 <--------- |
 //   forget 4                    |                           activate 5: serves
 //
-// If zone 2 does not finish in time, zone 1 requests ballot 6 for itself, and adopts its own frozen state. The master
-// completes only its highest ballot, so zone 2 never serves the state that it adopted.
+// If zone 2 does not finish in time, zone 1 requests ballot 6 for itself, and adopts its own suspended state. The
+// master completes only its highest ballot, so zone 2 never serves the state that it adopted.
 //
 // [1] Lamport, Malkhi, Zhou: Vertical Paxos and Primary-Backup Replication. PODC 2009.
 
@@ -35,7 +35,7 @@ internal sealed class VPaxosRules(TimeSpan moveTimeout) : ZoneRules
     public const string Activate = "activate";
     public const string Forget = "forget";
 
-    private const int MostFailedMoves = 5;
+    private const int MaxFailedMoves = 5;
 
     /// <summary>The extra time for each failed move, because a transfer may take longer than the timeout.</summary>
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(2);
@@ -59,19 +59,19 @@ internal sealed class VPaxosRules(TimeSpan moveTimeout) : ZoneRules
         {
             Ballot = step.Ballot,
             Zone = row.NextZone,
-            FailedMoves = (byte)(row.NextZone == row.Zone ? Math.Min(row.FailedMoves + 1, MostFailedMoves) : 0),
+            FailedMoves = (byte)(row.NextZone == row.Zone ? Math.Min(row.FailedMoves + 1, MaxFailedMoves) : 0),
         },
 
         // A zone.
-        Release when row.Serves && step.Ballot == row.Ballot => row with { Custody = Custody.Frozen },
+        Release when row.Serves && step.Ballot == row.Ballot => row with { Custody = Custody.Suspended },
         Adopt when step.Ballot > row.NextBallot =>
-            new Row { Custody = Custody.Frozen, Ballot = step.Before, NextBallot = step.Ballot, State = step.State },
+            new Row { Custody = Custody.Suspended, Ballot = step.Before, NextBallot = step.Ballot, State = step.State },
         Activate when Awaits(row, step.Ballot) => row with { Custody = Custody.Serving, Ballot = step.Ballot, NextBallot = step.Ballot },
-        Forget when row.Custody == Custody.Frozen && step.Ballot == row.NextBallot => row with { Custody = Custody.None, State = [] },
+        Forget when row.Custody == Custody.Suspended && step.Ballot == row.NextBallot => row with { Custody = Custody.None, State = [] },
         _ => row,
     };
 
-    public override Errand? Owed(View view)
+    public override Errand? NextStep(View view)
     {
         var (key, here, master, own) = view;
         if (IsArriving(view))
@@ -83,10 +83,10 @@ internal sealed class VPaxosRules(TimeSpan moveTimeout) : ZoneRules
         return own.Custody switch
         {
             Custody.Serving when isLeaving => new Errand(here, new Step(Release, key, own.Ballot)),
-            Custody.Frozen when master.Ballot > own.NextBallot => new Errand(here, new Step(Forget, key, own.NextBallot)),
-            Custody.Frozen when own.IsMoving && own.NextBallot >= master.NextBallot =>
+            Custody.Suspended when master.Ballot > own.NextBallot => new Errand(here, new Step(Forget, key, own.NextBallot)),
+            Custody.Suspended when own.IsMoving && own.NextBallot >= master.NextBallot =>
                 new Errand(Wide, new Step(Complete, key, own.NextBallot) { Before = own.Ballot }),
-            Custody.Frozen when isLeaving =>
+            Custody.Suspended when isLeaving =>
                 new Errand(master.NextZone, new Step(Adopt, key, master.NextBallot) { Before = own.Ballot, State = own.State })
                 {
                     Instead = master.NextZone == here ? null : (moveTimeout + (master.FailedMoves * Grace), MoveTo(view, here)),
@@ -109,7 +109,7 @@ internal sealed class VPaxosRules(TimeSpan moveTimeout) : ZoneRules
 
     /// <summary>Whether a zone has the state that this ballot begins with.</summary>
     private static bool Awaits(Row own, long ballot) =>
-        ballot == 1 ? own.NextBallot == 0 : own is { Custody: Custody.Frozen, IsMoving: true } && own.NextBallot == ballot;
+        ballot == 1 ? own.NextBallot == 0 : own is { Custody: Custody.Suspended, IsMoving: true } && own.NextBallot == ballot;
 
     private static bool IsArriving(View view) => view.Wide.Zone == view.Here && Awaits(view.Local, view.Wide.Ballot);
 
@@ -119,7 +119,7 @@ internal sealed class VPaxosRules(TimeSpan moveTimeout) : ZoneRules
 
     /// <summary>Commands wait where their object arrives, even if it will leave, or they may never reach it.</summary>
     private static int? ZoneOf(View view) =>
-        view.Local.Serves || IsArriving(view) || (view.Local.Custody == Custody.Frozen && view.Local.NextBallot > view.Wide.NextBallot)
+        view.Local.Serves || IsArriving(view) || (view.Local.Custody == Custody.Suspended && view.Local.NextBallot > view.Wide.NextBallot)
             ? view.Here
             : view.Wide.NextBallot > 0 ? view.Wide.NextZone : null;
 }

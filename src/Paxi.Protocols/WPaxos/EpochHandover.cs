@@ -16,20 +16,20 @@ internal static class EpochHandover
     /// <summary>Call this before each role is created. Only the first call has an effect.</summary>
     public static void Prepare(ReplicaContext context)
     {
-        if (KeptTables.Take<LearnerTable>(context) is not { } executed)
+        if (RetainedTables.Take<LearnerTable>(context) is not { } executed)
         {
             return;
         }
 
-        var erased = KeptTables.Find<KeptLearner>(context)!.Erased.ConvertAll(static log => log.Key);
+        var erased = RetainedTables.Find<RetainedLearner>(context)!.Erased.ConvertAll(static log => log.Key);
         erased.ForEach(executed.Remove);
-        var acceptor = KeptTables.Find<KeptAcceptor>(context);
+        var acceptor = RetainedTables.Find<RetainedAcceptor>(context);
         acceptor?.Align(erased, executed.Find, executed.Places(), executed.Slots);
-        if (acceptor is null || !KeptTables.QuorumsRemain(context))
+        if (acceptor is null || !RetainedTables.QuorumsRemain(context))
         {
-            KeptTables.Take<KeptOwners>(context);
+            RetainedTables.Take<RetainedOwners>(context);
         }
-        else if (KeptTables.Find<KeptOwners>(context) is { } owners)
+        else if (RetainedTables.Find<RetainedOwners>(context) is { } owners)
         {
             owners.Leases.Revoke(erased, stream => acceptor.Leases?.LossesOf(context.Self, stream));
             owners.Align(erased, executed.Executed, acceptor.VoteAt);

@@ -106,7 +106,7 @@ internal sealed class GapRepair(ReplicaContext context, WPaxosOptions options, C
             return;
         }
 
-        if (answer.Places.Where(static place => place.Slot <= Validation.LargestSlot).ToList() is [_, ..] places)
+        if (answer.Places.Where(static place => place.Slot <= Validation.MaxSlot).ToList() is [_, ..] places)
         {
             context.Role(WPaxosRoles.Learner).Tell(new Missing(peer.Id, places, IsWaitedFor: true), ActorRefs.NoSender);
         }

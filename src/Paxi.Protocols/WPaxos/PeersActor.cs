@@ -47,29 +47,29 @@ internal sealed class PeersActor : RoleActor
     public PeersActor(ReplicaContext context, WPaxosOptions options)
     {
         (_context, _options) = (context, options);
-        var kept = KeptTables.Take<Kept>(context);
-        _isResumed = kept is not null && KeptTables.QuorumsRemain(context);
+        var retained = RetainedTables.Take<RetainedState>(context);
+        _isResumed = retained is not null && RetainedTables.QuorumsRemain(context);
         _peers = _isResumed
-            ? kept!.Peers
+            ? retained!.Peers
             : [.. context.Members.Select(id => id == context.Self ? null : new Peer(id))];
         _pace = new HeartbeatPace(options);
         _hasCaughtUp = TableKnown.HadCaughtUp(context);
-        _isComplete = _hasCaughtUp && kept is not { IsComplete: false };
+        _isComplete = _hasCaughtUp && retained is not { IsComplete: false };
 
         // At level 0, a peer may run release 0.4.0, which forgets its recent slots with each epoch. A voter that has
         // skipped an epoch or is still fetching has missed more than the recent slots.
         _continuesRepairs = _isResumed && _isComplete && context.Epoch.Level > 0
-            && context.Epoch.Number == kept!.Epoch + 1
+            && context.Epoch.Number == retained!.Epoch + 1
             && context.KeptFromLastEpoch<TableKnown>(nameof(TableKnown)) is { IsFetching: false };
-        _comparisons = _continuesRepairs ? kept!.Comparisons : new ComparisonSchedule(context, options);
-        _gaps = _continuesRepairs ? kept!.Gaps : new GapRepair(context, options, _comparisons);
+        _comparisons = _continuesRepairs ? retained!.Comparisons : new ComparisonSchedule(context, options);
+        _gaps = _continuesRepairs ? retained!.Gaps : new GapRepair(context, options, _comparisons);
         if (_continuesRepairs)
         {
             _comparisons.Resume(context);
             _gaps.Resume(context);
 
             // Heartbeats with empty tables would look equal, and hide for how long the tables have differed.
-            _ownTable = kept!.Own with { Dropped = 0 };
+            _ownTable = retained!.Own with { Dropped = 0 };
         }
     }
 
@@ -133,7 +133,8 @@ internal sealed class PeersActor : RoleActor
     }
 
     protected override void PostStop() =>
-        KeptTables.Keep(_context, new Kept(_context.Epoch.Number, _peers, _isComplete, _comparisons, _gaps, _ownTable));
+        RetainedTables.Keep(
+            _context, new RetainedState(_context.Epoch.Number, _peers, _isComplete, _comparisons, _gaps, _ownTable));
 
     private void OnStarted()
     {
@@ -391,7 +392,7 @@ internal sealed class PeersActor : RoleActor
         ("gap-requests", _gaps.Requests),
         ("refused", _refused));
 
-    private sealed record Kept(
+    private sealed record RetainedState(
         long Epoch, Peer?[] Peers, bool IsComplete, ComparisonSchedule Comparisons, GapRepair Gaps, TableKnown Own);
 
     private sealed class Peer(ReplicaId id)

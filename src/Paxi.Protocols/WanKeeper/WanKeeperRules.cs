@@ -7,16 +7,16 @@ namespace Paxi.Protocols.WanKeeper;
 //
 // The broker starts with all tokens, and receives every command whose zone lacks one. It grants a token to a zone that
 // uses the object several times in a row, and recalls it when another zone does, so contended objects stay at the
-// broker. Each step below is a command in that group's log; a "frozen" object is stored but not served. Every replica
-// has the broker's log, and the upper zone is the zone of the broker's leader.
+// broker. Each step below is a command in that group's log; a "suspended" object is stored but not served. Every
+// replica has the broker's log, and the upper zone is the zone of the broker's leader.
 //
 //   Zone 2                         Broker                        Zone 3
 //     | set k, set k ------------> executes both                   |
-//     |                            grant 1 to zone 2: frozen       |
+//     |                            grant 1 to zone 2: suspended    |
 //   take 1: serves                  |                              |
 //     | the state, later --------> ship 1: a newer copy            | reads it, maybe stale
 //     |                            recall 1 <--------------------- | set k, waits
-//   give-up 1: frozen               |                              |
+//   give-up 1: suspended            |                              |
 //     | the state, with sessions > return 1: serves in 2           |
 //   forget 1                       executes ---------------------> |
 //
@@ -50,24 +50,24 @@ internal sealed class WanKeeperRules(TimeSpan shipAfter) : ZoneRules
 
     private static Row Next(Row row, Step step)
     {
-        var isFrozenInBallot = row.Custody == Custody.Frozen && step.Ballot == row.Ballot;
+        var isSuspendedInBallot = row.Custody == Custody.Suspended && step.Ballot == row.Ballot;
         return step.Verb switch
         {
             // The broker.
-            Grant when row.Serves && step.Ballot == row.Ballot + 1 => new Row { Custody = Custody.Frozen, Ballot = step.Ballot, Zone = step.Zone },
-            Ship when isFrozenInBallot && step.Version > row.Version => row with { Version = step.Version, State = step.State },
-            Recall when isFrozenInBallot && !row.IsMoving => row with { NextBallot = row.Ballot + 1 },
-            Return when isFrozenInBallot => new Row { Custody = Custody.Serving, Ballot = row.Ballot + 1, State = step.State },
+            Grant when row.Serves && step.Ballot == row.Ballot + 1 => new Row { Custody = Custody.Suspended, Ballot = step.Ballot, Zone = step.Zone },
+            Ship when isSuspendedInBallot && step.Version > row.Version => row with { Version = step.Version, State = step.State },
+            Recall when isSuspendedInBallot && !row.IsMoving => row with { NextBallot = row.Ballot + 1 },
+            Return when isSuspendedInBallot => new Row { Custody = Custody.Serving, Ballot = row.Ballot + 1, State = step.State },
 
             // A zone.
             Take when step.Ballot > row.Ballot => new Row { Custody = Custody.Serving, Ballot = step.Ballot, State = step.State },
-            GiveUp when row.Serves && step.Ballot == row.Ballot => row with { Custody = Custody.Frozen },
-            Forget when isFrozenInBallot => new Row { Ballot = row.Ballot },
+            GiveUp when row.Serves && step.Ballot == row.Ballot => row with { Custody = Custody.Suspended },
+            Forget when isSuspendedInBallot => new Row { Ballot = row.Ballot },
             _ => row,
         };
     }
 
-    public override Errand? Owed(View view)
+    public override Errand? NextStep(View view)
     {
         var (key, here, broker, own) = view;
         if (broker.Zone == here && broker.Ballot > own.Ballot)
@@ -85,8 +85,8 @@ internal sealed class WanKeeperRules(TimeSpan shipAfter) : ZoneRules
                     IsCopy = true,
                     Delay = shipAfter,
                 },
-            Custody.Frozen when broker.Ballot > own.Ballot => new Errand(here, new Step(Forget, key, own.Ballot)),
-            Custody.Frozen => new Errand(Wide, new Step(Return, key, own.Ballot) { State = own.State }),
+            Custody.Suspended when broker.Ballot > own.Ballot => new Errand(here, new Step(Forget, key, own.Ballot)),
+            Custody.Suspended => new Errand(Wide, new Step(Return, key, own.Ballot) { State = own.State }),
             _ => null,
         };
     }

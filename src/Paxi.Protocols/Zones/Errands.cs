@@ -45,7 +45,7 @@ internal sealed class Errands(TimeSpan retry)
             _open.Remove(key);
             _byTime.Remove(open);
             open.Window.Waiting.Remove(open);
-            Weigh(open, 0);
+            SetSize(open, 0);
         }
 
         if (errand is not null)
@@ -64,7 +64,7 @@ internal sealed class Errands(TimeSpan retry)
         {
             if (_open.GetValueOrDefault(errand.Step.Object) is { Errand.IsCopy: true, Bytes: > 0 } open)
             {
-                Weigh(open, errand.Step.SizeHint);
+                SetSize(open, errand.Step.SizeHint);
             }
         }
 
@@ -74,7 +74,7 @@ internal sealed class Errands(TimeSpan retry)
             {
                 open.Tries = 0;
                 Move(open, now);
-                Weigh(open, 0);
+                SetSize(open, 0);
             }
         }
     }
@@ -84,13 +84,13 @@ internal sealed class Errands(TimeSpan retry)
     {
         if (_open.GetValueOrDefault(large.Object) is { Errand.IsCopy: true, Bytes: > 0 } open)
         {
-            Weigh(open, 1);
+            SetSize(open, 1);
         }
     }
 
     /// <summary>Retries steps immediately, because a new leader lacks those that were sent to the old one.</summary>
     /// <param name="group">The group whose steps are retried; null for all.</param>
-    public void Hurry(int? group, TimeSpan now)
+    public void RetryNow(int? group, TimeSpan now)
     {
         foreach (var open in _byTime.Where(open => group is null || open.Errand.Group == group).ToArray())
         {
@@ -120,7 +120,7 @@ internal sealed class Errands(TimeSpan retry)
         return due;
     }
 
-    private void Weigh(Open open, int bytes)
+    private void SetSize(Open open, int bytes)
     {
         open.Window.Bytes += bytes - open.Bytes;
         open.Bytes = bytes;

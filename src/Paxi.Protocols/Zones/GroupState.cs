@@ -92,7 +92,7 @@ internal sealed class GroupState(GroupTable table, IObjectStateMachine machine, 
                 {
                     table.Apply(reader.Body);
                 }
-                else if (Has(reader.Body.Span, takesFrozen: batch is StaleReads))
+                else if (Has(reader.Body.Span, allowsSuspended: batch is StaleReads))
                 {
                     table.Run(CollectionsMarshal.AsSpan(_keys), Alone(in reader), machine.IsReadOnly(reader.Body.Span), results);
                 }
@@ -113,7 +113,7 @@ internal sealed class GroupState(GroupTable table, IObjectStateMachine machine, 
         return results?.ToBlocks() ?? [];
     }
 
-    private bool Has(ReadOnlySpan<byte> command, bool takesFrozen)
+    private bool Has(ReadOnlySpan<byte> command, bool allowsSuspended)
     {
         _keys.Clear();
         machine.ListObjects(command, _keys);
@@ -124,7 +124,7 @@ internal sealed class GroupState(GroupTable table, IObjectStateMachine machine, 
 
         foreach (var key in _keys)
         {
-            if (takesFrozen ? table[key].Custody == Custody.None : !table[key].Serves)
+            if (allowsSuspended ? table[key].Custody == Custody.None : !table[key].Serves)
             {
                 return false;
             }
@@ -146,7 +146,7 @@ internal sealed class GroupState(GroupTable table, IObjectStateMachine machine, 
             else if (table[key] is { Serves: true } row && row.Ballot == errand.Step.Ballot)
             {
                 var step = errand.Step with { Version = row.Version, State = table.StateOf(key) };
-                if (table.MayTravel(key, step.State))
+                if (table.IsSmallEnoughToMove(key, step.State))
                 {
                     filled.Add(errand with { Step = step, IsCopy = false });
                     bytes += step.SizeHint;

@@ -87,7 +87,7 @@ internal sealed partial class GroupTable : IPartedStateMachine
 
         var entry = Change(step.Object);
         row = before.Serves ? row with { State = StateOf(step.Object) } : row;
-        if (!MayTravel(step.Object, row.State))
+        if (!IsSmallEnoughToMove(step.Object, row.State))
         {
             return;
         }
@@ -165,7 +165,7 @@ internal sealed partial class GroupTable : IPartedStateMachine
     }
 
     /// <summary>Whether a state is small enough to move. An entry larger than a frame would stop the group.</summary>
-    public bool MayTravel(ObjectKey key, byte[] state)
+    public bool IsSmallEnoughToMove(ObjectKey key, byte[] state)
     {
         if (state.Length > ObjectStates.MaxObjectBytes)
         {

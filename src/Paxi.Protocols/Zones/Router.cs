@@ -24,7 +24,7 @@ internal sealed class Router(
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(10);
 
     /// <summary>A command is dropped after this wait, because its client has retried or given up by then.</summary>
-    private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(2);
 
     private static readonly ObjectKey[] Nameless = [default];
     private static readonly byte[] NoRead = [.. "only a read can be answered outside the log"u8];
@@ -68,7 +68,7 @@ internal sealed class Router(
             }
             else if (waitedIn is null || !isOver)
             {
-                Hold(new Waiter(command, objects, waitedIn is null ? now + LongestWait : until, group.Zone));
+                Hold(new Waiter(command, objects, waitedIn is null ? now + MaxWait : until, group.Zone));
             }
         }
 
@@ -147,7 +147,7 @@ internal sealed class Router(
             else
             {
                 var command = request([(sequence, body)]);
-                Hold(group.IsLedHere ? new Waiter(command, objects, now + LongestWait, group.Zone) : new Waiter(command, objects, now + Pause, null));
+                Hold(group.IsLedHere ? new Waiter(command, objects, now + MaxWait, group.Zone) : new Waiter(command, objects, now + Pause, null));
                 Array.ForEach(objects, review);
             }
         }

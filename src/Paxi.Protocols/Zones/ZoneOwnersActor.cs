@@ -33,7 +33,7 @@ internal sealed class ZoneOwnersActor : RoleActor
     private readonly Router _router;
     private readonly Errands _errands;
     private readonly RoleCounter _refused;
-    private readonly Recent<ObjectKey, bool> _toldTooLarge = new();
+    private readonly Recent<ObjectKey, bool> _reportedTooLarge = new();
     private readonly GroupHandovers _handovers = new();
 
     /// <summary>Tells the gateway when it may serve watches. Null if the replica does not have to catch up.</summary>
@@ -264,16 +264,16 @@ internal sealed class ZoneOwnersActor : RoleActor
 
         if (news.Leader is not null && Own.IsLedHere)
         {
-            _errands.Hurry(group == Own ? null : group.Zone, Now);
+            _errands.RetryNow(group == Own ? null : group.Zone, Now);
         }
     }
 
     private void OnTooLarge(TooLarge large)
     {
         _errands.Take(large);
-        if (!_toldTooLarge.TryGet(large.Object, out _))
+        if (!_reportedTooLarge.TryGet(large.Object, out _))
         {
-            _toldTooLarge.Put(large.Object, true);
+            _reportedTooLarge.Put(large.Object, true);
             Context.GetLogger().Error(
                 "Object {0} has {1} bytes and cannot move to another group; the limit is {2} bytes.",
                 large.Object.ToString().ReplaceLineEndings(" "), large.Bytes, ObjectStates.MaxObjectBytes);
@@ -290,7 +290,7 @@ internal sealed class ZoneOwnersActor : RoleActor
         }
 
         var wait = Own.IsLedHere ? TimeSpan.Zero : TimeoutsUntilFollowersHelp * _options.Paxos.ElectionTimeout;
-        _errands.Set(key, _options.Rules.Owed(view), Now + wait);
+        _errands.Set(key, _options.Rules.NextStep(view), Now + wait);
     }
 
     private void SendWhatIsDue()

@@ -11,7 +11,7 @@ internal enum Custody : byte
     Serving,
 
     /// <summary>The group keeps a state in <see cref="Row.State"/>, but executes no commands on it.</summary>
-    Frozen,
+    Suspended,
 }
 
 /// <summary>A group's record of an object. Its ballots count that object's moves, and never decrease.</summary>
@@ -87,7 +87,7 @@ internal abstract class ZoneRules
     public abstract Row Apply(Row row, Step step);
 
     /// <summary>The next step that this replica's zone must send for the object; null if there is none.</summary>
-    public abstract Errand? Owed(View view);
+    public abstract Errand? NextStep(View view);
 
     /// <summary>The group that is to serve a command on these objects.</summary>
     /// <param name="asked">The zone that the client asked.</param>

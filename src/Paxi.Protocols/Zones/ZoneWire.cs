@@ -10,7 +10,7 @@ namespace Paxi.Protocols.Zones;
 internal static class ZoneWire
 {
     private const byte StepsTag = 34;
-    private const int LeastStepBytes = 7;
+    private const int MinStepBytes = 7;
 
     public static void Register(WireRegistry registry)
     {
@@ -49,7 +49,7 @@ internal static class ZoneWire
 
     public static (ObjectKey Key, Row Row) ReadRow(ref WireReader reader) => (new ObjectKey(reader.Bytes().Span), new Row
     {
-        Custody = (Custody)reader.Byte((byte)Custody.Frozen),
+        Custody = (Custody)reader.Byte((byte)Custody.Suspended),
         Ballot = reader.VarInt(),
         Zone = ReadZone(ref reader),
         NextBallot = reader.VarInt(),
@@ -83,7 +83,7 @@ internal static class ZoneWire
 
     private static Steps ReadSteps(ref WireReader reader, ReplicaId from)
     {
-        var (group, hops, steps) = (ReadZone(ref reader), reader.Byte(), new Step[reader.Count(LeastStepBytes)]);
+        var (group, hops, steps) = (ReadZone(ref reader), reader.Byte(), new Step[reader.Count(MinStepBytes)]);
         for (var index = 0; index < steps.Length; index++)
         {
             steps[index] = ReadStep(ref reader);

@@ -23,7 +23,7 @@ public sealed class DeadlineScheduler : SchedulerBase, IDateTimeOffsetNowTimePro
     /// The operating system's waits pause while the machine is suspended, so one long sleep would overshoot the
     /// deadline. A replica's timers fire more often than this, so the limit only wakes idle clients.
     /// </summary>
-    private const long LongestSleep = TimeSpan.TicksPerSecond / 4;
+    private const long MaxSleep = TimeSpan.TicksPerSecond / 4;
 
     /// <summary>The default heartbeat interval. The intervals of most other timers are multiples of it.</summary>
     private const long Alignment = TimeSpan.TicksPerSecond / 10;
@@ -209,7 +209,7 @@ public sealed class DeadlineScheduler : SchedulerBase, IDateTimeOffsetNowTimePro
                 }
 
                 Monitor.Wait(_gate, _queue.TryPeek(out var next, out _)
-                    ? Milliseconds(Math.Min(next.Due - now, LongestSleep))
+                    ? Milliseconds(Math.Min(next.Due - now, MaxSleep))
                     : Timeout.Infinite);
             }
 

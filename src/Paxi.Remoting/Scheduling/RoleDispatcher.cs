@@ -107,14 +107,14 @@ public sealed class RoleDispatcher : MessageDispatcher, IRunnable
     /// </summary>
     private void Drain(int max)
     {
-        var begun = Environment.TickCount64;
+        var started = Environment.TickCount64;
         for (var done = 0; done < max; done++)
         {
             // The queue is not empty, because a mailbox is enqueued before it is counted.
             _queue.TryDequeue(out var next);
             next!.Run();
-            var took = Environment.TickCount64 - begun;
-            begun += took;
+            var took = Environment.TickCount64 - started;
+            started += took;
             if (took > StallMilliseconds)
             {
                 Stalls.Record(took / 1000.0);

@@ -11,7 +11,7 @@ internal enum AdminOperation : byte
     ReadStatus = 1,
     ReadEpoch = 2,
     ListKeys = 3,
-    ReadFrozen = 4,
+    ReadRangeSnapshot = 4,
     ChangeMembers = 5,
     FinishUpgrade = 6,
     ChangeQuota = 7,
@@ -70,15 +70,16 @@ internal static class AdminWire
     {
         AdminOperation.ReadEpoch => Rights.None,
         AdminOperation.ReadStatus => Rights.Monitor,
-        AdminOperation.ListKeys or AdminOperation.ReadFrozen => Rights.Read,
+        AdminOperation.ListKeys or AdminOperation.ReadRangeSnapshot => Rights.Read,
         AdminOperation.RaiseFloors => Rights.Members,
         _ => IsRestricted(operation) ? Rights.Members : null,
     };
 
-    /// <summary>The keys that a valid <see cref="AdminOperation.ReadFrozen"/> reads; otherwise null.</summary>
+    /// <summary>The keys that a valid <see cref="AdminOperation.ReadRangeSnapshot"/> reads; otherwise null.</summary>
     public static Scan? ScanOf(ReadOnlyMemory<byte> request)
     {
-        if (request.Length is 0 or > MaxRequestBytes || (AdminOperation)request.Span[0] != AdminOperation.ReadFrozen)
+        if (request.Length is 0 or > MaxRequestBytes
+            || (AdminOperation)request.Span[0] != AdminOperation.ReadRangeSnapshot)
         {
             return null;
         }

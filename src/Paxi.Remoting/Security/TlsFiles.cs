@@ -119,8 +119,8 @@ public sealed partial class TlsFiles
     }
 
     /// <summary>The current certificates, or the last usable ones if the files are invalid.</summary>
-    /// <param name="say">Receives the same message as <see cref="Unusable"/>.</param>
-    internal TlsCertificates Current(Action<string>? say = null)
+    /// <param name="log">Receives the same message as <see cref="Unusable"/>.</param>
+    internal TlsCertificates Current(Action<string>? log = null)
     {
         string problem;
         TlsCertificates kept;
@@ -150,7 +150,7 @@ public sealed partial class TlsFiles
             }
         }
 
-        (Unusable + say)?.Invoke($"{problem}; the previously loaded files remain in use");
+        (Unusable + log)?.Invoke($"{problem}; the previously loaded files remain in use");
         return kept;
     }
 

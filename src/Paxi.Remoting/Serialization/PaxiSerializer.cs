@@ -42,7 +42,7 @@ public sealed class PaxiSerializer(ExtendedActorSystem system) : SerializerWithS
     private const string NoReplica = "this actor system hosts no replica, so it accepts no envelopes";
 
     /// <summary>A writer whose buffer has grown beyond this size is not cached.</summary>
-    private const int MaxKeptCapacity = 4 << 20;
+    private const int MaxRetainedCapacity = 4 << 20;
 
     [ThreadStatic]
     private static WireWriter? s_writer;
@@ -77,7 +77,7 @@ public sealed class PaxiSerializer(ExtendedActorSystem system) : SerializerWithS
         Write(obj, writer);
         var bytes = writer.ToArray();
         (obj as Envelope)?.Count?.Add(bytes.Length);
-        if (writer.Capacity <= MaxKeptCapacity)
+        if (writer.Capacity <= MaxRetainedCapacity)
         {
             s_writer = writer;
         }

@@ -15,12 +15,12 @@ namespace Paxi.Actors.Configuration;
 public sealed class TextLines(Stream stream, int longestLine)
 {
     private const int Piece = 1 << 14;
-    private const int LongestMark = 4;
+    private const int MaxMarkLength = 4;
 
     private byte[] _buffer = new byte[4 * Piece];
     private int _start;
     private int _end;
-    private bool _hasBegun;
+    private bool _hasStarted;
     private bool _isDrained;
 
     /// <summary>The decoder and its buffers for UTF-16 or UTF-32; null for other encodings.</summary>
@@ -43,7 +43,7 @@ public sealed class TextLines(Stream stream, int longestLine)
     /// <exception cref="TextException">The input is binary or damaged, or a line is too long.</exception>
     public bool TryRead(out ReadOnlySpan<byte> line)
     {
-        if (!_hasBegun)
+        if (!_hasStarted)
         {
             Begin();
         }
@@ -122,8 +122,8 @@ public sealed class TextLines(Stream stream, int longestLine)
 
     private void Begin()
     {
-        _hasBegun = true;
-        var head = new byte[LongestMark];
+        _hasStarted = true;
+        var head = new byte[MaxMarkLength];
         head = head[..stream.ReadAtLeast(head, head.Length, throwOnEndOfStream: false)];
         (Encoding? Wide, int Mark) form = head switch
         {

@@ -36,7 +36,7 @@ internal abstract class AliasedConnection : AssociationHandle, IHandleEventListe
         : base(connection.LocalAddress, connection.RemoteAddress)
     {
         (_connection, _alias) = (connection, alias);
-        _addresses = (Whole(alias), Whole(claimed));
+        _addresses = (UriOf(alias), UriOf(claimed));
         _ = ReadHandlerSource.Task.ContinueWith(
             task =>
             {
@@ -50,7 +50,7 @@ internal abstract class AliasedConnection : AssociationHandle, IHandleEventListe
     public string? Notice { get; init; }
 
     /// <summary>Formats a transport address as it appears in actor paths.</summary>
-    public static string Whole(Address address) => address.WithProtocol($"akka.{address.Protocol}").ToString();
+    public static string UriOf(Address address) => address.WithProtocol($"akka.{address.Protocol}").ToString();
 
     public override bool Write(ByteString payload) => AkkaMessage.Find(payload.Memory) is { } message
         ? Send(message)

@@ -13,7 +13,7 @@ namespace Paxi.Actors.Remoting;
 internal sealed class ClientConnection(SocketConnection connection, ClientFilter filter, Address alias, Address claimed)
     : AliasedConnection(connection, alias, claimed)
 {
-    private readonly string _own = Whole(connection.LocalAddress);
+    private readonly string _own = UriOf(connection.LocalAddress);
 
     protected override AkkaMessage? Screen(AkkaMessage message)
     {

@@ -94,7 +94,7 @@ internal sealed class FrameReader(int maxFrameBytes)
 /// <summary>Collects frames for sending.</summary>
 internal sealed class FrameBuffer
 {
-    private const int SmallestBytes = 1 << 10;
+    private const int MinBytes = 1 << 10;
 
     private byte[] _buffer = [];
 
@@ -108,7 +108,7 @@ internal sealed class FrameBuffer
         var needed = Length + FrameReader.HeaderBytes + frame.Length;
         if (needed > _buffer.Length)
         {
-            var larger = FrameArrays.Take(Math.Max(SmallestBytes, Math.Max(needed, 2 * _buffer.Length)));
+            var larger = FrameArrays.Take(Math.Max(MinBytes, Math.Max(needed, 2 * _buffer.Length)));
             Written.CopyTo(larger);
             FrameArrays.Release(_buffer);
             _buffer = larger;

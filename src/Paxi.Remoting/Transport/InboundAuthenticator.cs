@@ -102,7 +102,7 @@ internal sealed class InboundAuthenticator(ActorSystem system, TrustPolicy trust
             var certificate = tls?.RemoteCertificate as X509Certificate2;
             if (!trust.Takes(handshake.Origin, certificate))
             {
-                _access.Refused.Report(peer, $"it could not be verified as {ClientConnection.Whole(handshake.Origin)}, "
+                _access.Refused.Report(peer, $"it could not be verified as {ClientConnection.UriOf(handshake.Origin)}, "
                     + "and a client accepts connections only from its replicas");
                 return null;
             }
@@ -244,7 +244,7 @@ internal sealed class InboundAuthenticator(ActorSystem system, TrustPolicy trust
                     && filter.Check(message).Answer is { } denial
                     && AkkaMessage.PathOf(message.Sender) is { Length: > 0 } sender)
                 {
-                    var frame = new AkkaMessage(ClientConnection.Whole(claimed) + sender, denial, "").ToFrame();
+                    var frame = new AkkaMessage(ClientConnection.UriOf(claimed) + sender, denial, "").ToFrame();
                     await WriteFrameAsync(stream, frame, end).ConfigureAwait(false);
                 }
             }

@@ -44,7 +44,7 @@ internal sealed partial class SocketConnection
                     return;
                 }
 
-                if (run == LongestRun)
+                if (run == MaxRun)
                 {
                     run = 0;
                     await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);

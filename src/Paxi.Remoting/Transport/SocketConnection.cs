@@ -33,7 +33,7 @@ internal sealed partial class SocketConnection : AssociationHandle
     /// <summary>
     /// How many reads in a row may complete synchronously before the thread serves other connections.
     /// </summary>
-    private const int LongestRun = 16;
+    private const int MaxRun = 16;
 
     /// <summary>After this many checks in a row without a TCP acknowledgement, the connection is closed.</summary>
     private const int MaxSilentChecks = 4;
@@ -320,7 +320,7 @@ internal sealed partial class SocketConnection : AssociationHandle
     {
         try
         {
-            for (var run = 0; run < LongestRun; run++)
+            for (var run = 0; run < MaxRun; run++)
             {
                 if (NextPause() is { } pause && !IsClosed)
                 {
@@ -389,7 +389,7 @@ internal sealed partial class SocketConnection : AssociationHandle
         {
             if (_listener is FirstEvent first && AnsweredNoFrame is not null)
             {
-                first.IsTold = true;
+                first.IsNotified = true;
                 AnsweredNoFrame();
             }
             else
@@ -523,7 +523,7 @@ internal sealed partial class SocketConnection : AssociationHandle
     /// <summary>Intercepts only the first event, so that later frames have no overhead.</summary>
     private sealed class FirstEvent(SocketConnection connection, IHandleEventListener listener) : IHandleEventListener
     {
-        public bool IsTold { get; set; }
+        public bool IsNotified { get; set; }
 
         public void Notify(IHandleEvent ev)
         {
@@ -532,7 +532,7 @@ internal sealed partial class SocketConnection : AssociationHandle
                 connection._listener = listener;
             }
 
-            if (!IsTold && !connection.Answered!((ev as InboundPayload)?.Payload) && ev is InboundPayload)
+            if (!IsNotified && !connection.Answered!((ev as InboundPayload)?.Payload) && ev is InboundPayload)
             {
                 connection.Close(DisassociateInfo.Unknown);
                 return;

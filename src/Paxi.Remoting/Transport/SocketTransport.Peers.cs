@@ -327,11 +327,11 @@ public sealed partial class SocketTransport
         if (_routes.IsContact(_routes.To(dialled)))
         {
             // The client resolves the contact point again when this connection closes.
-            return Refused.Line($"{peer} now leads to {ClientConnection.Whole(own)}, and the client is reconnecting");
+            return Refused.Line($"{peer} now leads to {ClientConnection.UriOf(own)}, and the client is reconnecting");
         }
 
-        var line = Refused.Line($"{peer} identifies itself as {ClientConnection.Whole(own)} and drops messages for "
-                + $"{ClientConnection.Whole(dialled)}")
+        var line = Refused.Line($"{peer} identifies itself as {ClientConnection.UriOf(own)} and drops messages for "
+                + $"{ClientConnection.UriOf(dialled)}")
             + "; use the same spelling of its address, or wait if DNS is stale: "
             + "the name is resolved again for each attempt";
         _warnings.Warn(line);

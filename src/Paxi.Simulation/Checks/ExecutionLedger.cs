@@ -16,7 +16,7 @@ public sealed class ExecutionLedger
     /// <summary>
     /// A protocol that never reports executed slots is not tracked. This many effects are kept until that is clear.
     /// </summary>
-    private const int LargestPending = 1 << 16;
+    private const int MaxPending = 1 << 16;
 
     private readonly Func<IStateMachine> _machine;
     private readonly SortedDictionary<ReplicaId, ReplicaExecution> _replicas = [];
@@ -327,12 +327,12 @@ public sealed class ExecutionLedger
 
     internal void TakeEffect(ReplicaExecution execution, ReadOnlySpan<byte> body)
     {
-        if (execution.Pending.Count >= LargestPending)
+        if (execution.Pending.Count >= MaxPending)
         {
             if (IsFollowed)
             {
                 throw new InvalidOperationException(
-                    $"more than {LargestPending} commands took effect and no slot was reported as executed");
+                    $"more than {MaxPending} commands took effect and no slot was reported as executed");
             }
 
             execution.Pending.Clear();

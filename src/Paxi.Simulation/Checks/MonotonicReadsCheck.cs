@@ -50,8 +50,8 @@ public sealed class MonotonicReadsCheck(StoreModel model) : Check
 
     private void Read(long client, Operation read)
     {
-        var (least, earlier) = _seen.GetValueOrDefault((client, read.Key));
-        var version = model.VersionOf(read.Key, read.Result, least);
+        var (min, earlier) = _seen.GetValueOrDefault((client, read.Key));
+        var version = model.VersionOf(read.Key, read.Result, min);
         if (version >= 0)
         {
             See(client, read.Key, version, read);
@@ -59,7 +59,7 @@ public sealed class MonotonicReadsCheck(StoreModel model) : Check
         else if (model.VersionOf(read.Key, read.Result, 0) is >= 0 and var old)
         {
             Violate(
-                $"client {client}'s {read.Describe()} is version {old} of the key, older than version {least}, "
+                $"client {client}'s {read.Describe()} is version {old} of the key, older than version {min}, "
                 + $"which it had seen by {earlier.Describe()}");
         }
         else

@@ -51,12 +51,12 @@ internal sealed class ObservedPartedStateMachine(
     /// <summary>Collects the whole snapshot, so that it can be compared with the restored state.</summary>
     private sealed class Target(Action<ReadOnlyMemory<byte>> read) : ISnapshotTarget
     {
-        private readonly ArrayBufferWriter<byte> _whole = new();
+        private readonly ArrayBufferWriter<byte> _buffer = new();
 
-        public void Add(ReadOnlyMemory<byte> part) => _whole.Write(part.Span);
+        public void Add(ReadOnlyMemory<byte> part) => _buffer.Write(part.Span);
 
-        public void Complete() => read(_whole.WrittenMemory);
+        public void Complete() => read(_buffer.WrittenMemory);
 
-        public void Dispose() => _whole.ResetWrittenCount();
+        public void Dispose() => _buffer.ResetWrittenCount();
     }
 }

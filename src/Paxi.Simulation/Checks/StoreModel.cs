@@ -133,14 +133,14 @@ public sealed class StoreModel
             }
         }
 
-        public int Find(string? value, int least)
+        public int Find(string? value, int min)
         {
             if (value is not null)
             {
-                return _byValue.TryGetValue(value, out var version) && version >= least ? version : -1;
+                return _byValue.TryGetValue(value, out var version) && version >= min ? version : -1;
             }
 
-            var index = _absent.BinarySearch(least);
+            var index = _absent.BinarySearch(min);
             index = index >= 0 ? index : ~index;
             return index < _absent.Count ? _absent[index] : -1;
         }

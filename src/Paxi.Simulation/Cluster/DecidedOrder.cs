@@ -190,22 +190,22 @@ internal sealed class ReadPlacement
             .OrderBy(place => _operations[_writes[place]].End).ToArray();
         var endedReads = new PriorityQueue<int, long>();
         var placed = new List<int>[_writes.Count + 1];
-        var (least, next) = (0, 0);
+        var (min, next) = (0, 0);
         foreach (var read in byStart)
         {
             var start = _operations[read].Start;
             for (; next < endedWrites.Length && _operations[_writes[endedWrites[next]]].End < start; next++)
             {
-                least = Math.Max(least, endedWrites[next] + 1);
+                min = Math.Max(min, endedWrites[next] + 1);
             }
 
             while (endedReads.TryPeek(out var earlier, out var end) && end < start)
             {
                 endedReads.Dequeue();
-                least = Math.Max(least, earlier);
+                min = Math.Max(min, earlier);
             }
 
-            if (Find(read, least) is not { } place)
+            if (Find(read, min) is not { } place)
             {
                 return false;
             }
@@ -227,10 +227,10 @@ internal sealed class ReadPlacement
         return true;
     }
 
-    private int? Find(int read, int least)
+    private int? Find(int read, int min)
     {
         var parts = DecidedOrder.PartsOf(_operations[read]);
-        for (var place = least; place <= _writes.Count;)
+        for (var place = min; place <= _writes.Count;)
         {
             var next = place;
             foreach (var part in parts)
@@ -254,19 +254,19 @@ internal sealed class ReadPlacement
         return null;
     }
 
-    /// <summary>The first place, at or after <paramref name="least"/>, where the key has that value.</summary>
-    private int? Next(string key, string? value, int least)
+    /// <summary>The first place, at or after <paramref name="min"/>, where the key has that value.</summary>
+    private int? Next(string key, string? value, int min)
     {
         if (!_versions.TryGetValue(key, out var versions))
         {
-            return value is null ? least : null;
+            return value is null ? min : null;
         }
 
         var (low, high) = (0, versions.Count);
         while (low < high)
         {
             var middle = (low + high) / 2;
-            (low, high) = versions[middle].From <= least ? (middle + 1, high) : (low, middle);
+            (low, high) = versions[middle].From <= min ? (middle + 1, high) : (low, middle);
         }
 
         for (var index = low - 1; index < versions.Count; index++)
@@ -274,7 +274,7 @@ internal sealed class ReadPlacement
             var current = index < 0 ? null : versions[index].Value;
             if (current == value)
             {
-                return index < low ? least : versions[index].From;
+                return index < low ? min : versions[index].From;
             }
         }
 

@@ -106,8 +106,8 @@ public sealed partial class FaultInjector
 
         void Apply()
         {
-            var most = hold.Slow.Count == 0 ? TimeSpan.Zero : hold.Slow.Max();
-            var delay = most == TimeSpan.Zero ? _conditions.DiskDelay : DelayDistribution.Exponential(most, most / 2);
+            var max = hold.Slow.Count == 0 ? TimeSpan.Zero : hold.Slow.Max();
+            var delay = max == TimeSpan.Zero ? _conditions.DiskDelay : DelayDistribution.Exponential(max, max / 2);
             disk.Options = disk.Options with { WriteDelay = delay };
         }
     }

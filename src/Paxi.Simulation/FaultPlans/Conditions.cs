@@ -39,14 +39,14 @@ public sealed record Conditions
     /// <inheritdoc cref="DiskOptions.SkipsEmptySyncs"/>
     internal bool SkipsEmptySyncs { get; init; }
 
-    internal static TimeSpan LongestCalmDelay => TimeSpan.FromMilliseconds(0.6);
+    internal static TimeSpan MaxCalmDelay => TimeSpan.FromMilliseconds(0.6);
 
     internal static TimeSpan CalmSync => TimeSpan.FromMilliseconds(0.1);
 
     /// <summary>The links and disks of a good local network, without faults.</summary>
     public static Conditions Calm { get; } = new()
     {
-        Delay = DelayDistribution.Uniform(TimeSpan.FromMilliseconds(0.2), LongestCalmDelay),
+        Delay = DelayDistribution.Uniform(TimeSpan.FromMilliseconds(0.2), MaxCalmDelay),
         DiskDelay = DelayDistribution.Constant(CalmSync),
     };
 

@@ -371,10 +371,10 @@ internal sealed class FaultPlanGenerator(
             return null;
         }
 
-        var most = FarthestMilliseconds * (0.3 + (0.7 * far.NextDouble()));
+        var max = FarthestMilliseconds * (0.3 + (0.7 * far.NextDouble()));
         if (far.Next(2) == 0)
         {
-            return DelayDistribution.Uniform(Milliseconds(most * 0.9), Milliseconds(most));
+            return DelayDistribution.Uniform(Milliseconds(max * 0.9), Milliseconds(max));
         }
 
         var zones = replicas.Max(static replica => replica.Zone);
@@ -384,7 +384,7 @@ internal sealed class FaultPlanGenerator(
             matrix[from, from] = 0.3;
             for (var to = 0; to < from; to++)
             {
-                matrix[from, to] = matrix[to, from] = far.Next(4) == 0 ? 1 : most * far.NextDouble();
+                matrix[from, to] = matrix[to, from] = far.Next(4) == 0 ? 1 : max * far.NextDouble();
             }
         }
 

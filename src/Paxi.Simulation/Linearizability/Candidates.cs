@@ -11,16 +11,16 @@ internal sealed class Candidates
     private readonly Problem _problem;
     private readonly int[] _class;
     private readonly int[] _bestOfClass;
-    private readonly int[] _classStamp;
-    private readonly int[] _wantedStamp;
+    private readonly int[] _classGeneration;
+    private readonly int[] _wantedGeneration;
     private readonly List<int> _classes = [];
-    private int _stamp;
+    private int _generation;
 
     /// <summary>Groups the problem's operations into classes of interchangeable ones.</summary>
     public Candidates(Problem problem)
     {
         _problem = problem;
-        _wantedStamp = new int[problem.ValueCount];
+        _wantedGeneration = new int[problem.ValueCount];
         _class = new int[problem.Count];
         var numbers = new Dictionary<Step, int>();
         int classes = 0;
@@ -42,7 +42,7 @@ internal sealed class Candidates
         }
 
         _bestOfClass = new int[classes];
-        _classStamp = new int[classes];
+        _classGeneration = new int[classes];
     }
 
     /// <summary>Appends the candidates in the order of trial.</summary>
@@ -51,7 +51,7 @@ internal sealed class Candidates
     /// <param name="choices">The list that receives the candidates.</param>
     public void Collect(int demanded, Search search, List<int> choices)
     {
-        _stamp++;
+        _generation++;
         _classes.Clear();
         bool negatives = MarkWanted(search);
         int first = choices.Count;
@@ -88,7 +88,7 @@ internal sealed class Candidates
                     negatives |= step.IsNegative;
                     if (step.Operand != Step.Nothing)
                     {
-                        _wantedStamp[step.Operand] = _stamp;
+                        _wantedGeneration[step.Operand] = _generation;
                     }
                 }
             }
@@ -106,7 +106,8 @@ internal sealed class Candidates
     private bool IsWorthwhile(int operation, Search search, bool negatives)
     {
         ReadOnlySpan<Step> steps = _problem.StepsOf(operation);
-        if (_problem.IsOptional(operation) && !negatives && steps.Length == 1 && _wantedStamp[steps[0].Write] != _stamp)
+        if (_problem.IsOptional(operation) && !negatives && steps.Length == 1
+            && _wantedGeneration[steps[0].Write] != _generation)
         {
             return false;
         }
@@ -121,9 +122,9 @@ internal sealed class Candidates
     private void Consider(int operation)
     {
         int number = _class[operation];
-        if (_classStamp[number] != _stamp)
+        if (_classGeneration[number] != _generation)
         {
-            _classStamp[number] = _stamp;
+            _classGeneration[number] = _generation;
             _bestOfClass[number] = operation;
             _classes.Add(number);
         }

@@ -8,7 +8,7 @@ internal sealed class PictureScale
 {
     private const double Typical = 36;
     private const double Narrowest = 14;
-    private const double Widest = 130;
+    private const double MaxWidth = 130;
 
     private readonly long[] _times;
     private readonly double[] _pixels;
@@ -24,7 +24,7 @@ internal sealed class PictureScale
         _pixels = new double[_times.Length];
         long[] gaps = [.. _times.Skip(1).Zip(_times, static (later, earlier) => later - earlier)];
         double median = gaps.Length == 0 ? 1 : Math.Max(1, gaps.Order().ElementAt(gaps.Length / 2));
-        double[] widths = Array.ConvertAll(gaps, gap => Math.Clamp(Typical * gap / median, Narrowest, Widest));
+        double[] widths = Array.ConvertAll(gaps, gap => Math.Clamp(Typical * gap / median, Narrowest, MaxWidth));
         foreach ((long from, long to, double pixels) in rooms)
         {
             Span<double> room = widths.AsSpan(Array.BinarySearch(_times, from)..Array.BinarySearch(_times, to));

@@ -28,7 +28,7 @@ internal sealed class Search
     private int _position;
     private int _state;
     private long _reportedBytes;
-    private bool _begun;
+    private bool _started;
 
     /// <summary>Prepares the search of a problem; <see cref="Run()"/> runs it, once.</summary>
     public Search(Problem problem, SearchBudget budget)
@@ -76,9 +76,9 @@ internal sealed class Search
     /// </summary>
     public Verdict Run(long configurations)
     {
-        if (!_begun)
+        if (!_started)
         {
-            _begun = true;
+            _started = true;
             if (_counts.Phantom() >= 0)
             {
                 return Verdict.No;

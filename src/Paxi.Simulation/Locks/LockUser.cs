@@ -22,12 +22,12 @@ internal sealed class LockUser(LockScene scene, LockProcess process, SeededRando
 
     public int LargestValues => 0;
 
-    public void Rest() => process.After(Chance(30) ? TimeSpan.Zero : Part(0.5), Begin);
+    public void Rest() => process.After(Happens(30) ? TimeSpan.Zero : Part(0.5), Begin);
 
-    private bool Chance(int percent) => random.Next(100) < percent;
+    private bool Happens(int percent) => random.Next(100) < percent;
 
     /// <summary>A random duration of up to this multiple of the time to live.</summary>
-    private TimeSpan Part(double most) => scene.TimeToLive * (most * random.NextDouble());
+    private TimeSpan Part(double max) => scene.TimeToLive * (max * random.NextDouble());
 
     private void Count(string what, bool happened = true) => scene.Coverage[what] += happened ? 1 : 0;
 
@@ -39,9 +39,9 @@ internal sealed class LockUser(LockScene scene, LockProcess process, SeededRando
             return;
         }
 
-        var name = Chance(75) ? "lock0" : "lock1";
+        var name = Happens(75) ? "lock0" : "lock1";
         var view = new LockView(new KeyLock(name), process.Clock, _seen.GetValueOrDefault(name));
-        if (Chance(20))
+        if (Happens(20))
         {
             ReadLeader(view);
         }
@@ -64,9 +64,9 @@ internal sealed class LockUser(LockScene scene, LockProcess process, SeededRando
 
     private void Acquire(LockView view)
     {
-        var wait = Chance(70) ? LockWait.UntilAcquired : Chance(50) ? LockWait.ForTheDead : LockWait.Never;
+        var wait = Happens(70) ? LockWait.UntilAcquired : Happens(50) ? LockWait.ForTheDead : LockWait.Never;
         var acquisition = new LockAcquisition(view, random.NextInt64(), scene.TimeToLive, default, wait);
-        var stopsAt = Chance(15) ? process.Clock.Now + Part(0.5).Ticks : long.MaxValue;
+        var stopsAt = Happens(15) ? process.Clock.Now + Part(0.5).Ticks : long.MaxValue;
         var wasHeld = false;
         process.Run(acquisition.Steps(), isComplete =>
         {
@@ -77,7 +77,7 @@ internal sealed class LockUser(LockScene scene, LockProcess process, SeededRando
                 Count("locks taken from dead holders", wasHeld);
                 Hold(new LockHolder(process, scene.Check, number, tenure, acquisition.RenewedAt), random.Next(4));
             }
-            else if (isComplete || Chance(75))
+            else if (isComplete || Happens(75))
             {
                 process.Run(acquisition.Cleanup.Select(LockStep.TrySend), _ => Rest());
             }
@@ -109,11 +109,11 @@ internal sealed class LockUser(LockScene scene, LockProcess process, SeededRando
 
     private void End(LockHolder holder)
     {
-        if (Chance(75))
+        if (Happens(75))
         {
             holder.Release(_ => Rest());
         }
-        else if (Chance(30))
+        else if (Happens(30))
         {
             Die();
         }

@@ -9,7 +9,7 @@ internal static class FailureTrace
 {
     private const int MaxLines = 40;
     private const int MaxLeaders = 8;
-    private const int LongestSubject = 100;
+    private const int MaxSubjectLength = 100;
 
     /// <summary>
     /// For a violation in a slot: who led, voted and decided there, or the messages about it if there are no votes.
@@ -91,9 +91,9 @@ internal static class FailureTrace
     private static string Describe(FilmStep step, IReadOnlyList<string> lanes) => step switch
     {
         { Kind: StepKind.Send } =>
-            $"{lanes[step.Lane]} -> {lanes[step.To]} {Subjects.Shorten(step.Subject!.Text, LongestSubject)}",
+            $"{lanes[step.Lane]} -> {lanes[step.To]} {Subjects.Shorten(step.Subject!.Text, MaxSubjectLength)}",
         { Subject: { Batch: { IsNoOp: false } batch, Text.Length: > 0 } subject } =>
-            $"{step.Text}: {batch} [{Subjects.Shorten(subject.Text, LongestSubject / 2)}]",
+            $"{step.Text}: {batch} [{Subjects.Shorten(subject.Text, MaxSubjectLength / 2)}]",
         { Subject.Batch: { } batch } => $"{step.Text}: {batch}",
         _ => step.Text,
     };

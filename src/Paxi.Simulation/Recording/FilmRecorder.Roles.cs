@@ -122,11 +122,11 @@ internal sealed partial class FilmRecorder
         });
     }
 
-    private void MarkRegister(StepKind kind, ReplicaId replica, string verb, string register, RegisterVersion version)
+    private void MarkRegister(StepKind kind, ReplicaId replica, string action, string register, RegisterVersion version)
     {
         var (subject, number) = (new Subject(), MessageText.Describe(version));
         subject.AddKey(register);
-        Mark(kind, replica, $"{verb} version {number} of {register}", register, null, $"v{number}", subject);
+        Mark(kind, replica, $"{action} version {number} of {register}", register, null, $"v{number}", subject);
     }
 
     private void Mark(

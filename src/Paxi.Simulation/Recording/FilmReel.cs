@@ -12,7 +12,7 @@ namespace Paxi.TestKit.Film;
 internal sealed record FilmHeading(string Title, string Note, string Verdict, IEnumerable<string> Hidden);
 
 /// <summary>A bounded buffer of the steps of a film. It keeps the last ones, where a violation is.</summary>
-internal sealed class FilmReel(int mostSteps = FilmReel.MaxSteps, int mostCharacters = FilmReel.MaxCharacters)
+internal sealed class FilmReel(int maxSteps = FilmReel.MaxSteps, int maxCharacters = FilmReel.MaxCharacters)
 {
     public const int MaxSteps = 500_000;
     public const int MaxCharacters = 32_000_000;
@@ -47,7 +47,7 @@ internal sealed class FilmReel(int mostSteps = FilmReel.MaxSteps, int mostCharac
         step.Characters = step.Name.Length + step.Text.Length + step.Log.Length + (step.Subject?.Characters ?? 0);
         _characters += step.Characters;
         _steps.Enqueue(step);
-        while (_steps.Count > mostSteps || _characters > mostCharacters)
+        while (_steps.Count > maxSteps || _characters > maxCharacters)
         {
             var dropped = _steps.Dequeue();
             _characters -= dropped.Characters;

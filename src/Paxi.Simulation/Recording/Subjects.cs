@@ -19,18 +19,18 @@ namespace Paxi.TestKit.Film;
 /// </summary>
 internal sealed class Subjects
 {
-    private const int LongestText = 400;
-    private const int DeepestField = 6;
+    private const int MaxTextLength = 400;
+    private const int MaxFieldDepth = 6;
     private const int MaxItems = 64;
-    private const int LargestTable = 1 << 16;
+    private const int MaxTableSize = 1 << 16;
 
     private readonly Dictionary<Type, PropertyInfo[]> _fields = [];
     private readonly Dictionary<UInt128, Subject> _batches = [];
     private readonly Dictionary<(ulong Session, long Sequence), Subject> _commands = [];
     private readonly Dictionary<(int From, int To, string Exchange), Subject> _exchanges = [];
 
-    public static string Shorten(string text, int most = LongestText) =>
-        text.Length <= most ? text : $"{text[..most]}…";
+    public static string Shorten(string text, int max = MaxTextLength) =>
+        text.Length <= max ? text : $"{text[..max]}…";
 
     /// <summary>Returns a batch's subject. Its text is empty until the batch's content has been seen.</summary>
     public Subject Of(BatchView view)
@@ -106,14 +106,14 @@ internal sealed class Subjects
             case ClientReplies replies:
                 AddKeys(subject, replies);
                 break;
-            case IEnumerable list when depth < DeepestField:
+            case IEnumerable list when depth < MaxFieldDepth:
                 foreach (var item in list.Cast<object?>().Take(MaxItems))
                 {
                     Walk(item, subject, new StringBuilder(), depth + 1);
                 }
 
                 break;
-            case var record when depth < DeepestField:
+            case var record when depth < MaxFieldDepth:
                 WalkFields(record, subject, exchange, depth);
                 break;
         }
@@ -192,7 +192,7 @@ internal sealed class Subjects
 
     private static void Remember<TKey>(Dictionary<TKey, Subject> table, TKey key, Subject subject) where TKey : notnull
     {
-        if (table.Count >= LargestTable)
+        if (table.Count >= MaxTableSize)
         {
             table.Clear();
         }

@@ -61,8 +61,8 @@ internal sealed class KeyStoreRun(RunContext run, ProbeClients probes)
         }
 
         // Revisions cannot be enabled while a voter is unreachable.
-        if (watches.HaveBegun || (run.Broken.IsEmpty
-            && run.Reach(() => watches.HaveBegun, static () => "a watch has not begun")))
+        if (watches.HaveStarted || (run.Broken.IsEmpty
+            && run.Reach(() => watches.HaveStarted, static () => "a watch has not begun")))
         {
             new KeyWatchTrials(run, probes, watches).Run();
         }
@@ -90,7 +90,7 @@ internal sealed class KeyStoreRun(RunContext run, ProbeClients probes)
 
         var others = TimeSpan.FromSeconds(1.1 + (0.25 * run.Cluster.Nodes.Length));
         var drift = 1 + (run.Cluster.Settings.GetLong("lease.max-drift") / 1e6);
-        var bound = (KeyLeaseHolder.LongestTimeToLive * drift) + others + (2 * (run.World.Now - start));
+        var bound = (KeyLeaseHolder.MaxTimeToLive * drift) + others + (2 * (run.World.Now - start));
         List<string>? left;
         string? late;
         do

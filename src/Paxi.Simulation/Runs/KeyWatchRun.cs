@@ -60,7 +60,7 @@ internal sealed class KeyWatchRun
         Delete,
     }
 
-    public bool HaveBegun => _watchers.TrueForAll(static watcher => watcher.HasBegun);
+    public bool HaveStarted => _watchers.TrueForAll(static watcher => watcher.HasStarted);
 
     /// <summary>Whether the commands of <see cref="Ask"/> are done.</summary>
     public bool IsAnswered => _newest.Count == s_keys.Length;
@@ -190,7 +190,7 @@ internal sealed class KeyWatchRun
             coverage["changes without a revision watched"] += change.Revision == 0 ? 1 : 0;
             if (!_check.IsErasedDelete(watcher, change))
             {
-                _context.Revisions.Saw(change.Key, change.Revision, change.Entry?.Text, least: 0);
+                _context.Revisions.Saw(change.Key, change.Revision, change.Entry?.Text, min: 0);
             }
 
             _check.Received(watcher, change);

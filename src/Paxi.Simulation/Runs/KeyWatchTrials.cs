@@ -77,7 +77,7 @@ internal sealed class KeyWatchTrials(RunContext run, ProbeClients probes, KeyWat
         run.Cluster.Node(replica).Restart();
         others.ForEach(other => run.Cluster.Network.Link(other, replica).Clog(s_catchUpDelay));
         watches.StartWatcher([replica, .. others]);
-        if (run.Reach(() => watches.HaveBegun, static () => "a watch has not begun after a restart"))
+        if (run.Reach(() => watches.HaveStarted, static () => "a watch has not begun after a restart"))
         {
             run.Advance(static () => false, RunContext.CatchUpTime);
             watches.Ask(probes.Add(run.Healthy), KeyWatchRun.Probe.Delete);

@@ -33,7 +33,7 @@ internal sealed class LatencyBounds
         var retransmit = settings.GetTimeSpan("retransmit-interval");
         ElectionTimeout = settings.GetTimeSpan("election-timeout");
         Sync = fault.Sync > 0 ? ElectionTimeout * fault.Sync : Conditions.CalmSync;
-        var delay = run.Plan.Conditions.IsFar ? FaultPlanGenerator.FarthestDelay : Conditions.LongestCalmDelay;
+        var delay = run.Plan.Conditions.IsFar ? FaultPlanGenerator.FarthestDelay : Conditions.MaxCalmDelay;
         Step = Sync + delay;
 
         // A write may also pass through every replica in turn, as in a chain.

@@ -72,18 +72,18 @@ internal sealed class ObjectLogProbe(RunContext run, ProbeClients probes)
     /// </summary>
     public bool VotesStayBounded()
     {
-        var most = 2 * run.Cluster.Settings.GetSize("snapshot.every-bytes");
+        var max = 2 * run.Cluster.Settings.GetSize("snapshot.every-bytes");
         var until = run.World.Now + run.Options.LivenessBound;
         foreach (var replica in run.Cluster.Epochs.Newest.Voters.Except(run.Broken))
         {
-            while (!run.IsOver && VoteBytes(replica) is var held && held > most)
+            while (!run.IsOver && VoteBytes(replica) is var held && held > max)
             {
                 if (run.World.Now > until)
                 {
                     run.Cluster.Checks.Report(
                         SimulationRun.VotesBounded, "docs/protocols/wpaxos.md, Limits", string.Create(
                             CultureInfo.InvariantCulture,
-                            $"{replica} holds {held} bytes of votes at rest, and a checkpoint is due at {most / 2}"));
+                            $"{replica} holds {held} bytes of votes at rest, and a checkpoint is due at {max / 2}"));
                 }
 
                 run.Advance(static () => false, RunContext.CatchUpTime);

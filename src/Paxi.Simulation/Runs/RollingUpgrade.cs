@@ -32,12 +32,12 @@ internal sealed class RollingUpgrade(RunContext run)
         run.World.IsExpected = failure => isExpected(failure) || IsLeftBehind(failure);
     }
 
-    /// <param name="begun">The number of operations that clients have begun.</param>
-    public void UpgradeWhenDue(int begun)
+    /// <param name="started">The number of operations that clients have begun.</param>
+    public void UpgradeWhenDue(int started)
     {
         var replicas = run.Cluster.Replicas.Length;
         if (_outdated.Count > 0
-            && 2L * begun * replicas >= (long)run.Workload.Operations * (replicas - _outdated.Count + 1))
+            && 2L * started * replicas >= (long)run.Workload.Operations * (replicas - _outdated.Count + 1))
         {
             var replica = _outdated.Dequeue();
             run.World.ScheduleOnce(TimeSpan.Zero, () => Upgrade(replica));

@@ -17,7 +17,7 @@ internal sealed class RunClients(RunContext run, RollingUpgrade upgrade)
     public IReadOnlyList<(SimulatedClient Client, int Zone)> Homes => _homes;
 
     /// <summary>The number of operations that clients have begun.</summary>
-    public int Begun { get; private set; }
+    public int Started { get; private set; }
 
     /// <summary>Null unless the run has locks in single keys.</summary>
     public LockWorkload? Locks { get; private set; }
@@ -77,9 +77,9 @@ internal sealed class RunClients(RunContext run, RollingUpgrade upgrade)
 
     public bool MayBegin()
     {
-        var isLeft = Begun < Math.Min(run.Workload.Operations, run.Options.StopAfter ?? int.MaxValue);
-        Begun += isLeft ? 1 : 0;
-        upgrade.UpgradeWhenDue(Begun);
+        var isLeft = Started < Math.Min(run.Workload.Operations, run.Options.StopAfter ?? int.MaxValue);
+        Started += isLeft ? 1 : 0;
+        upgrade.UpgradeWhenDue(Started);
         return isLeft;
     }
 

@@ -246,11 +246,11 @@ public sealed record RunOptions
                 + $"and {nameof(Invariant)} and {nameof(UpgradeFrom)} need them");
     }
 
-    private static void Check(string name, int value, int least, int most)
+    private static void Check(string name, int value, int min, int max)
     {
-        if (value < least || value > most)
+        if (value < min || value > max)
         {
-            throw new ArgumentException($"{name} is {value}; it must be from {least} to {most}");
+            throw new ArgumentException($"{name} is {value}; it must be from {min} to {max}");
         }
     }
 }

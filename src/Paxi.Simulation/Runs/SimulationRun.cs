@@ -211,7 +211,7 @@ public sealed class SimulationRun : IDisposable
             Undecided = _verdict.Undecided ?? _cluster.UncheckedInvariant,
             Weaker = RunReport.WhatIsWeaker(_cluster.Protocol),
             SkippedChecks = _cluster.Checks.Skipped,
-            Operations = _clients.Begun,
+            Operations = _clients.Started,
             Messages = _cluster.Network.Counters.Messages,
             Virtual = World.Now,
             Steps = World.Steps,

@@ -35,7 +35,7 @@ internal sealed class StoreRun(RunContext run, ProbeClients probes)
     public bool LeasesExpire()
     {
         // Revisions cannot be enabled while a voter is unreachable.
-        if (run.Cluster.StoreCheck is not { } check || !(check.State.HasBegun || run.Broken.IsEmpty))
+        if (run.Cluster.StoreCheck is not { } check || !(check.State.HasRevisions || run.Broken.IsEmpty))
         {
             return true;
         }
@@ -72,7 +72,7 @@ internal sealed class StoreRun(RunContext run, ProbeClients probes)
         {
             run.Cluster.Coverage["revisions"] += check.State.Revision;
             run.Cluster.Coverage["keys older than revisions"] +=
-                check.State.HasBegun ? check.State.At(1).Keys.Count : 0;
+                check.State.HasRevisions ? check.State.At(1).Keys.Count : 0;
             run.Cluster.Coverage["leases that ran out"] += check.Expired;
             run.Cluster.Coverage["compactions by the bound"] += check.Trimmed;
         }

@@ -87,7 +87,7 @@ internal sealed class KeyHistory
     private static (long Revision, string? Value) StateIn(KeyValueStore store, string name)
     {
         var key = new ObjectKey(name);
-        var facts = store.RevisionOf(key);
-        return (facts.Mod, facts.Version == 0 ? null : Encoding.UTF8.GetString(store.VersionsOf(key).Newest));
+        var metadata = store.RevisionOf(key);
+        return (metadata.Mod, metadata.Version == 0 ? null : Encoding.UTF8.GetString(store.VersionsOf(key).Newest));
     }
 }

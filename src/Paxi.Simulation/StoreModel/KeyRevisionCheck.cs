@@ -30,12 +30,12 @@ internal sealed class KeyRevisionCheck : Check
 
     /// <summary>Checks a reply that showed the key at this revision.</summary>
     /// <param name="value">Null if it was absent.</param>
-    /// <param name="least">The lowest valid revision; 0 for a read that may be stale.</param>
-    public void Saw(string key, long revision, string? value, long least)
+    /// <param name="min">The lowest valid revision; 0 for a read that may be stale.</param>
+    public void Saw(string key, long revision, string? value, long min)
     {
-        if (revision < least && !(revision == 0 && value is null && least <= _erased.GetValueOrDefault(key)))
+        if (revision < min && !(revision == 0 && value is null && min <= _erased.GetValueOrDefault(key)))
         {
-            Violate($"{key} is at revision {revision} in an answer that must show {least} or later");
+            Violate($"{key} is at revision {revision} in an answer that must show {min} or later");
         }
 
         if (revision == 0)

@@ -30,7 +30,7 @@ internal sealed record ModelState
 
     public long Revision => Past.Count;
 
-    public bool HasBegun => Revision > 0;
+    public bool HasRevisions => Revision > 0;
 
     public ModelRevision At(long revision) => Past[(int)revision - 1];
 

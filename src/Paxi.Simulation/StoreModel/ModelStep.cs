@@ -29,7 +29,8 @@ internal sealed class ModelStep
         var reply = command switch
         {
             not StoreCommand => step.Plain(command),
-            _ when state.HasBegun || command is GetStoreStatus => Done() with { Store = step.Run(command, chosenId) },
+            _ when state.HasRevisions || command is GetStoreStatus =>
+                Done() with { Store = step.Run(command, chosenId) },
             _ => Done() with { Store = step.Refuse(StoreFault.NotBegun) },
         };
         if (step._fault is { } fault)
@@ -42,13 +43,13 @@ internal sealed class ModelStep
         after = step._changes.Count == 0
             ? after
             : after with { Past = after.Past.Add(new ModelRevision(after.Keys, step._changes)) };
-        return (after, reply.Store is { } result ? reply with { Store = Stamped(result, after.Revision) } : reply);
+        return (after, reply.Store is { } result ? reply with { Store = WithRevision(result, after.Revision) } : reply);
     }
 
     private static Reply Done() => new() { Outcome = Outcome.Done };
 
-    private static StoreResult Stamped(StoreResult result, long revision) => result is ConditionalResult all
-        ? all with { Revision = revision, Results = [.. all.Results.Select(part => Stamped(part, revision))] }
+    private static StoreResult WithRevision(StoreResult result, long revision) => result is ConditionalResult all
+        ? all with { Revision = revision, Results = [.. all.Results.Select(part => WithRevision(part, revision))] }
         : result with { Revision = revision };
 
     private static bool IsIn(KeyRange range, string key)
@@ -184,8 +185,8 @@ internal sealed class ModelStep
         var hasMore = scan.Limit > 0 && chosen.Length > scan.Limit;
         return new ScanResult(hasMore ? chosen[..(int)scan.Limit] : chosen, all.Count, hasMore);
 
-        static bool IsWithin(long revision, long least, long most) =>
-            revision >= least && (most == 0 || revision <= most);
+        static bool IsWithin(long revision, long min, long max) =>
+            revision >= min && (max == 0 || revision <= max);
     }
 
     /// <summary>As in etcd, the conditions of a nested transaction see the store before the outer one.</summary>
@@ -266,7 +267,7 @@ internal sealed class ModelStep
     private void Write(string key, ReadOnlyMemory<byte> value, long lease)
     {
         var (found, revision) = (_state.Keys.GetValueOrDefault(key), _state.Revision + 1);
-        var version = _state.HasBegun ? (found?.Version ?? 0) + 1 : 1;
+        var version = _state.HasRevisions ? (found?.Version ?? 0) + 1 : 1;
         Change(key, new StoreEntry(key, value, found?.CreateRevision ?? revision, revision, version, lease));
     }
 
@@ -274,7 +275,7 @@ internal sealed class ModelStep
 
     private void Change(string key, StoreEntry? entry)
     {
-        if (_state.HasBegun)
+        if (_state.HasRevisions)
         {
             _changes.Add(new KeyChange(key, _state.Revision + 1, entry, _state.Keys.GetValueOrDefault(key)));
         }

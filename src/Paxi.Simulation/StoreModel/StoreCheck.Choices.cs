@@ -64,7 +64,7 @@ internal sealed partial class StoreCheck
         switch (StoreBodies.CodeOf(body))
         {
             case StoreCode.MarkedBegin:
-                return state.HasBegun ? state : state.Begin();
+                return state.HasRevisions ? state : state.Begin();
             case StoreCode.Tick:
                 return ExpireLeases(state);
             default:

@@ -20,7 +20,7 @@ namespace Paxi.TestKit.Transcripts;
 /// <param name="find">Finds a protocol by name, or throws <see cref="ArgumentException"/>.</param>
 internal sealed class TranscriptInterpreter(Func<string, IProtocol> find) : IDisposable
 {
-    private const int LargestRound = 10_000;
+    private const int MaxRound = 10_000;
 
     /// <summary>Hidden messages take up to this long while time passes.</summary>
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(5);
@@ -119,7 +119,7 @@ internal sealed class TranscriptInterpreter(Func<string, IProtocol> find) : IDis
     {
         switch (words[0])
         {
-            case var verb when TranscriptRequest.IsCommandName(verb):
+            case var action when TranscriptRequest.IsCommandName(action):
                 Request(words);
                 break;
             case "join" or "leave":
@@ -280,7 +280,7 @@ internal sealed class TranscriptInterpreter(Func<string, IProtocol> find) : IDis
     {
         for (var round = 0; ReplicaLinks().Any(link => link.HeldCount > 0); round++)
         {
-            if (round == LargestRound)
+            if (round == MaxRound)
             {
                 throw new ArgumentException("the replicas never stop sending messages");
             }
@@ -374,7 +374,7 @@ internal sealed class TranscriptInterpreter(Func<string, IProtocol> find) : IDis
     /// <summary>Delivers all waiting messages of the types that <c>hide</c> has named.</summary>
     private void PassHidden()
     {
-        for (var round = 0; round < LargestRound; round++)
+        for (var round = 0; round < MaxRound; round++)
         {
             var passed = false;
             foreach (var link in ReplicaLinks())

@@ -53,7 +53,7 @@ internal sealed class Contender(StoreContext context, SimulatedClient client, Se
             }
         }
 
-        yield return Chance(50) ? new RevokeLease(lease.Id) : new DeleteRange(KeyRange.Of(key));
+        yield return Happens(50) ? new RevokeLease(lease.Id) : new DeleteRange(KeyRange.Of(key));
     }
 
     private StoreEntry? Holder() =>
@@ -65,7 +65,7 @@ internal sealed class Contender(StoreContext context, SimulatedClient client, Se
     {
         Count("locks taken");
         Context.Locks.Holds(name, Number, own.CreateRevision, Result!.Revision);
-        var stallsAt = Chance(Context.Mix.Stalls) ? Random.Next(2) : -1;
+        var stallsAt = Happens(Context.Mix.Stalls) ? Random.Next(2) : -1;
         for (var write = 0; write < 2; write++)
         {
             if (write == stallsAt)

@@ -15,7 +15,7 @@ namespace Paxi.TestKit.StoreRuns;
 internal sealed class KeyLeaseHolder(
     KeyStoreContext context, IReadOnlyList<SimulatedClient> clients, SeededRandom random, int number) : IRunClient
 {
-    public static readonly TimeSpan LongestTimeToLive = TimeSpan.FromSeconds(2);
+    public static readonly TimeSpan MaxTimeToLive = TimeSpan.FromSeconds(2);
 
     private SimulatedClient _client = clients[0];
     private string _key = "";
@@ -39,7 +39,7 @@ internal sealed class KeyLeaseHolder(
     public void Start()
     {
         _key = string.Create(CultureInfo.InvariantCulture, $"ttl{number}.{++_keys}");
-        _lease = KeyLeases.NewId(LongestTimeToLive / (1 + random.Next(2)), random.NextInt64());
+        _lease = KeyLeases.NewId(MaxTimeToLive / (1 + random.Next(2)), random.NextInt64());
         context.Expiry.Keys.Add(_key);
         var at = Now > context.BeginsAt ? Now + TimeSpan.FromMilliseconds(20) : context.BeginsAt;
         Send(at, KeyLeases.Starting(new Put(_key, "up"u8.ToArray()), _lease), (result, sentAt) =>

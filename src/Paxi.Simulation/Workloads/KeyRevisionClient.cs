@@ -148,10 +148,10 @@ internal sealed class KeyRevisionClient(
         }
     }
 
-    private void Saw(string key, long revision, ReadOnlyMemory<byte>? value, long least)
+    private void Saw(string key, long revision, ReadOnlyMemory<byte>? value, long min)
     {
         _seen[key] = (revision, value);
-        Check.Saw(key, revision, HistoryCommands.Text(value), least);
+        Check.Saw(key, revision, HistoryCommands.Text(value), min);
         context.Cluster.Coverage["revisions of keys seen"] += revision > 0 ? 1 : 0;
     }
 }

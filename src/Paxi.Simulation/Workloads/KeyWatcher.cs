@@ -17,7 +17,7 @@ internal sealed class KeyWatcher(
 
     public KeyRange Range => range;
 
-    public bool HasBegun => _cursor.HasBegun;
+    public bool HasStarted => _cursor.HasStarted;
 
     public bool IsStopped { get; set; }
 
@@ -43,10 +43,10 @@ internal sealed class KeyWatcher(
             if (command is ReadChanges { FromRevision: 0 } && reply.Store is not null)
             {
                 Replica = reply.Outcome == Outcome.Done ? reply.Leader : null;
-                (HasBegun ? null : Starting)?.Invoke();
+                (HasStarted ? null : Starting)?.Invoke();
             }
 
-            if (HasBegun && Misread is not null && reply.Store is { } result)
+            if (HasStarted && Misread is not null && reply.Store is { } result)
             {
                 reply = reply with { Store = Misread(result) };
             }

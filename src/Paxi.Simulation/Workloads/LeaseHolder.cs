@@ -13,7 +13,7 @@ internal sealed class LeaseHolder(StoreContext context, SimulatedClient client, 
     protected override IEnumerable<Command> Round()
     {
         // The ID that it chooses is the same each time, so its previous lease may still have it.
-        yield return new GrantLease(TimeToLive()) { Id = Chance(25) ? -Number : 0 };
+        yield return new GrantLease(TimeToLive()) { Id = Happens(25) ? -Number : 0 };
         if (Result is not LeaseResult lease)
         {
             yield break;
@@ -21,7 +21,7 @@ internal sealed class LeaseHolder(StoreContext context, SimulatedClient client, 
 
         for (var keys = Random.Next(4); keys > 0; keys--)
         {
-            var key = Chance(30) ? Key() : string.Create(CultureInfo.InvariantCulture, $"service/{Number}/{keys}");
+            var key = Happens(30) ? Key() : string.Create(CultureInfo.InvariantCulture, $"service/{Number}/{keys}");
             yield return new Put(key, Value()) { Lease = lease.Id };
         }
 
@@ -29,8 +29,8 @@ internal sealed class LeaseHolder(StoreContext context, SimulatedClient client, 
         {
             // A late renewal races with the expiry.
             Wait(lease.TimeToLive
-                * (Chance(Context.Mix.Stalls / 2) ? 0.9 + (Random.NextDouble() / 2) : Random.NextDouble() / 3));
-            yield return new RenewLeases(Chance(20) ? [Pick<long>(Context.Leases), lease.Id] : [lease.Id]);
+                * (Happens(Context.Mix.Stalls / 2) ? 0.9 + (Random.NextDouble() / 2) : Random.NextDouble() / 3));
+            yield return new RenewLeases(Happens(20) ? [Pick<long>(Context.Leases), lease.Id] : [lease.Id]);
             if (Result is RenewResult { TimesToLive: [.., { Ticks: 0 }] })
             {
                 Count("renewals that came too late");
@@ -38,7 +38,7 @@ internal sealed class LeaseHolder(StoreContext context, SimulatedClient client, 
             }
         }
 
-        yield return Chance(Context.Mix.Stalls)
+        yield return Happens(Context.Mix.Stalls)
             ? new GetLease(lease.Id) { WantsKeys = true, Mode = Mode() }
             : new RevokeLease(lease.Id);
     }

@@ -76,7 +76,7 @@ internal abstract class StoreClient(StoreContext context, SimulatedClient client
     /// <summary>The pause before the next command, instead of a random one.</summary>
     protected void Wait(TimeSpan pause) => _pause = pause;
 
-    protected bool Chance(int percent) => random.Next(100) < percent;
+    protected bool Happens(int percent) => random.Next(100) < percent;
 
     protected T Pick<T>(params IReadOnlyList<T> values) => values[random.Next(values.Count)];
 
@@ -90,7 +90,7 @@ internal abstract class StoreClient(StoreContext context, SimulatedClient client
     protected TimeSpan TimeToLive() =>
         TimeSpan.FromMilliseconds((long)(context.Mix.TimeToLive.TotalMilliseconds * (0.5 + random.NextDouble())));
 
-    protected string Key() => Chance(20)
+    protected string Key() => Happens(20)
         ? Pick(s_oddKeys)
         : string.Create(CultureInfo.InvariantCulture, $"k{random.Next(context.Workload.Keys)}");
 
@@ -100,7 +100,7 @@ internal abstract class StoreClient(StoreContext context, SimulatedClient client
         0 or 1 => KeyRange.Of(Key()),
         2 => KeyRange.Prefix("k"),
         3 => KeyRange.Prefix(Key()),
-        _ => KeyRange.Between(Key(), Chance(50) ? Key() : "l"),
+        _ => KeyRange.Between(Key(), Happens(50) ? Key() : "l"),
     };
 
     /// <summary>A range that may also cover the keys of leases and locks.</summary>
@@ -116,12 +116,12 @@ internal abstract class StoreClient(StoreContext context, SimulatedClient client
     {
         var text = string.Create(CultureInfo.InvariantCulture, $"{number}.{++_written}");
         var large = context.Workload.LargeValue;
-        return Encoding.UTF8.GetBytes(large > 0 && Chance(10) ? text.PadRight(random.Next(large), '-') : text);
+        return Encoding.UTF8.GetBytes(large > 0 && Happens(10) ? text.PadRight(random.Next(large), '-') : text);
     }
 
     /// <summary>A plain command, which works without revisions.</summary>
     protected Command Plain() =>
-        Chance(15) ? new Transact([.. Enumerable.Range(0, 2 + random.Next(3)).Select(_ => Part())])
+        Happens(15) ? new Transact([.. Enumerable.Range(0, 2 + random.Next(3)).Select(_ => Part())])
             : Part() is var part && part is Get ? part with { Mode = Mode() }
             : part;
 
@@ -161,7 +161,7 @@ internal abstract class StoreClient(StoreContext context, SimulatedClient client
         _work!.MoveNext();
         var command = _work.Current;
         var pause = _pause
-            ?? (Chance(context.Workload.Bursts)
+            ?? (Happens(context.Workload.Bursts)
                 ? TimeSpan.Zero
                 : context.Workload.Think * -Math.Log(1.0 - random.NextDouble()));
         _pause = null;

@@ -32,14 +32,14 @@ internal sealed class Watcher(StoreContext context, SimulatedClient client, Seed
         }
 
         // The second range lies in the first, and must not duplicate a change.
-        KeyRange[] ranges = first.Entries.Count > 0 && Chance(30)
+        KeyRange[] ranges = first.Entries.Count > 0 && Happens(30)
             ? [range, KeyRange.Of(Pick(first.Entries).Key)]
             : [range];
-        var poll = new ReadChanges(ranges, first.Revision + 1) { WantsPrevious = Chance(50) };
-        var isHeld = Chance(60);
+        var poll = new ReadChanges(ranges, first.Revision + 1) { WantsPrevious = Happens(50) };
+        var isHeld = Happens(60);
         for (var polls = Random.Next(MaxPolls); polls >= 0; polls--)
         {
-            if (Chance(5))
+            if (Happens(5))
             {
                 Wait(Context.Mix.TimeToLive);
             }
@@ -68,7 +68,7 @@ internal sealed class Watcher(StoreContext context, SimulatedClient client, Seed
 
     private void Follow(ReadChanges poll, ChangesResult page)
     {
-        var least = poll.FromRevision;
+        var min = poll.FromRevision;
         foreach (var change in page.Changes)
         {
             var before = _copy.GetValueOrDefault(change.Key);
@@ -76,13 +76,13 @@ internal sealed class Watcher(StoreContext context, SimulatedClient client, Seed
 
             // The first revision may be the compacted one. StoreCheck verifies that against the model.
             var isCompacted = change.Previous is null && change.Revision == page.Changes[0].Revision;
-            if (change.Revision < least || !follows
+            if (change.Revision < min || !follows
                 || (poll.WantsPrevious && !isCompacted && StoreText.Of(change.Previous) != StoreText.Of(before)))
             {
-                Violate($"is at revision {least} with {StoreText.Of(before)}, and receives {StoreText.Of(change)}");
+                Violate($"is at revision {min} with {StoreText.Of(before)}, and receives {StoreText.Of(change)}");
             }
 
-            least = change.Revision;
+            min = change.Revision;
             Count("changes watched");
             if (change.Entry is null)
             {

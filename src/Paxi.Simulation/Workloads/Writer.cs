@@ -14,11 +14,11 @@ internal sealed class Writer(StoreContext context, SimulatedClient client, Seede
     private readonly Dictionary<string, StoreEntry> _seen = [];
 
     protected override IEnumerable<Command> Round() =>
-        Chance(Context.Mix.Compactions) ? [new Compact(Past())] : Random.Next(20) switch
+        Happens(Context.Mix.Compactions) ? [new Compact(Past())] : Random.Next(20) switch
         {
             < 4 => [Plain()],
             < 8 => [RandomPut(Key())],
-            8 => [new DeleteRange(Range()) { WantsPrevious = Chance(50) }],
+            8 => [new DeleteRange(Range()) { WantsPrevious = Happens(50) }],
             < 11 => [RandomScan() with { Mode = Mode() }],
             < 13 => Pages(),
             < 19 => [RandomConditional()],
@@ -41,7 +41,7 @@ internal sealed class Writer(StoreContext context, SimulatedClient client, Seede
     private IEnumerable<Command> Pages()
     {
         var scan =
-            new Scan(WideRange()) { Limit = 1 + Random.Next(6), Revision = Chance(30) ? Past() : 0, Mode = Mode() };
+            new Scan(WideRange()) { Limit = 1 + Random.Next(6), Revision = Happens(30) ? Past() : 0, Mode = Mode() };
         for (var pages = 0; pages < MaxPages; pages++)
         {
             yield return scan;
@@ -71,26 +71,26 @@ internal sealed class Writer(StoreContext context, SimulatedClient client, Seede
 
     private Put RandomPut(string key) => Random.Next(12) switch
     {
-        0 => new Put(key, default) { KeepsValue = true, Lease = Chance(50) ? Lease() : 0 },
+        0 => new Put(key, default) { KeepsValue = true, Lease = Happens(50) ? Lease() : 0 },
         1 => new Put(key, Value()) { KeepsLease = true },
         2 or 3 => new Put(key, Value()) { Lease = Lease() },
         _ => new Put(key, Value()),
     } with
-    { WantsPrevious = Chance(50) };
+    { WantsPrevious = Happens(50) };
 
     private Scan RandomScan() => new(WideRange())
     {
-        Revision = Chance(40) ? Past() : 0,
-        Limit = Chance(50) ? Random.Next(5) : 0,
-        KeysOnly = Chance(20),
-        CountOnly = Chance(10),
-        SortBy = Chance(50) ? EntryField.Key
+        Revision = Happens(40) ? Past() : 0,
+        Limit = Happens(50) ? Random.Next(5) : 0,
+        KeysOnly = Happens(20),
+        CountOnly = Happens(10),
+        SortBy = Happens(50) ? EntryField.Key
             : Pick(EntryField.Version, EntryField.CreateRevision, EntryField.ModRevision, EntryField.Value),
-        Descending = Chance(30),
-        MinModRevision = Chance(10) ? Past() : 0,
-        MaxModRevision = Chance(10) ? Past() : 0,
-        MinCreateRevision = Chance(10) ? Past() : 0,
-        MaxCreateRevision = Chance(10) ? Past() : 0,
+        Descending = Happens(30),
+        MinModRevision = Happens(10) ? Past() : 0,
+        MaxModRevision = Happens(10) ? Past() : 0,
+        MinCreateRevision = Happens(10) ? Past() : 0,
+        MaxCreateRevision = Happens(10) ? Past() : 0,
     };
 
     private Conditional RandomConditional() =>
@@ -105,7 +105,7 @@ internal sealed class Writer(StoreContext context, SimulatedClient client, Seede
             operations.Add(Random.Next(10) switch
             {
                 < 5 => RandomPut(key),
-                5 => new DeleteRange(Chance(70) ? KeyRange.Of(key) : Range()) { WantsPrevious = Chance(50) },
+                5 => new DeleteRange(Happens(70) ? KeyRange.Of(key) : Range()) { WantsPrevious = Happens(50) },
                 6 => new Conditional([RandomCondition()], [RandomPut(key)], [new Scan(KeyRange.Of(key))]),
                 _ => RandomScan(),
             });
@@ -121,7 +121,7 @@ internal sealed class Writer(StoreContext context, SimulatedClient client, Seede
         var seen = _seen.GetValueOrDefault(key);
         var field = Pick(
             EntryField.Version, EntryField.CreateRevision, EntryField.ModRevision, EntryField.Value, EntryField.Lease);
-        return new Condition(Chance(80) ? KeyRange.Of(key) : Range(), field, Pick(Enum.GetValues<Relation>()))
+        return new Condition(Happens(80) ? KeyRange.Of(key) : Range(), field, Pick(Enum.GetValues<Relation>()))
         {
             Value = field == EntryField.Value ? seen?.Value ?? ValueOf(key) ?? default : default,
             Number = field switch

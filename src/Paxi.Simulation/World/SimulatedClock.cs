@@ -17,7 +17,7 @@ public sealed class SimulatedClock
     private long _trueBase;
     private long _localBase;
     private long _step;
-    private long _stoodStill;
+    private long _pausedTicks;
     private bool _standsStill;
 
     /// <summary>Parts per million by which the clock is fast (positive) or slow (negative).</summary>
@@ -62,7 +62,7 @@ public sealed class SimulatedClock
     }
 
     /// <summary>The total true time for which the clock has been suspended. Suspensions delay its timers.</summary>
-    internal long StoodStill(long trueTicks) => _stoodStill + (_standsStill ? trueTicks - _trueBase : 0);
+    internal long PausedTicks(long trueTicks) => _pausedTicks + (_standsStill ? trueTicks - _trueBase : 0);
 
     internal void StandStill(long trueTicks, bool value)
     {
@@ -78,7 +78,7 @@ public sealed class SimulatedClock
     private void Rebase(long trueTicks)
     {
         _localBase = Monotonic(trueTicks);
-        _stoodStill = StoodStill(trueTicks);
+        _pausedTicks = PausedTicks(trueTicks);
         _trueBase = trueTicks;
     }
 }

@@ -14,7 +14,7 @@ namespace Paxi.TestKit.World;
 /// </summary>
 public sealed partial class SimulatedNetwork
 {
-    private const int LargestClientTable = 1 << 16;
+    private const int MaxClientTableSize = 1 << 16;
 
     private readonly SeededRandom _random;
     private readonly List<NetworkEndpoint> _endpoints = [];
@@ -134,7 +134,7 @@ public sealed partial class SimulatedNetwork
 
     private void RememberClient(IActorRef client, NetworkEndpoint endpoint)
     {
-        if (_byClient.Count >= LargestClientTable)
+        if (_byClient.Count >= MaxClientTableSize)
         {
             _byClient.Clear();
         }

@@ -6,7 +6,7 @@ namespace Paxi.TestKit.World;
 /// <content>Records a run's trace and failures, and detects work that arrives from other threads.</content>
 public sealed partial class SimulatedWorld
 {
-    private const int LargestEscapeReport = 2_000;
+    private const int MaxEscapeReportLength = 2_000;
 
     private readonly List<WorldFailure> _failures = [];
     private readonly List<string> _watched = [];
@@ -114,7 +114,7 @@ public sealed partial class SimulatedWorld
     /// <summary>
     /// Records up to this many of the next messages to actors, in the form <c>replica-1-1/user/replica/leader Tick</c>.
     /// </summary>
-    internal void WatchMessages(int most) => _watchLeft = most;
+    internal void WatchMessages(int max) => _watchLeft = max;
 
     /// <summary>What was noted since <see cref="WatchMessages"/>.</summary>
     internal IReadOnlyList<string> Watched => _watched;
@@ -198,7 +198,7 @@ public sealed partial class SimulatedWorld
         return $"{what} came from thread {Environment.CurrentManagedThreadId}, "
             + "which does not run the world (Ask timeout, "
             + "PipeTo, Task and real input and output are forbidden in the simulation):\n"
-            + trace[..Math.Min(trace.Length, LargestEscapeReport)];
+            + trace[..Math.Min(trace.Length, MaxEscapeReportLength)];
     }
 
     private void EnterRun()

@@ -20,16 +20,16 @@ internal struct TimerWork
     /// <summary>
     /// For how long the owner's clock had stood still when the timer was set; see <see cref="Since"/>.
     /// </summary>
-    public long StoodStill;
+    public long PausedTicks;
 
     /// <summary>
     /// The scheduled <paramref name="time"/>, plus the time for which the owner was suspended since the timer was set.
     /// </summary>
     public readonly long Due(long time, long now) =>
-        Owner is null ? time : time + Owner.Clock.StoodStill(now) - StoodStill;
+        Owner is null ? time : time + Owner.Clock.PausedTicks(now) - PausedTicks;
 
     /// <summary>A copy that counts suspensions of the owner's clock only from now on.</summary>
-    public readonly TimerWork Since(long now) => this with { StoodStill = Owner?.Clock.StoodStill(now) ?? 0 };
+    public readonly TimerWork Since(long now) => this with { PausedTicks = Owner?.Clock.PausedTicks(now) ?? 0 };
 
     public readonly bool IsDone => Cancelable is { IsCancellationRequested: true } || Owner is { IsDead: true };
 }
@@ -43,14 +43,14 @@ internal sealed class TimerQueue(int bound)
 {
     private readonly record struct Key(long Time, long Sequence, int Slot);
 
-    private const int SmallestSweep = 1024;
+    private const int MinSweepSize = 1024;
 
     private Key[] _heap = new Key[64];
     private TimerWork[] _slots = new TimerWork[64];
     private int[] _free = new int[64];
     private int _freeCount;
     private int _slotCount;
-    private int _sweepAt = SmallestSweep;
+    private int _sweepAt = MinSweepSize;
     private long _sequence;
 
     public int Count { get; private set; }
@@ -153,7 +153,7 @@ internal sealed class TimerQueue(int bound)
                 $"the world holds {Count} timers, which is the limit; check for a role that sets timers endlessly");
         }
 
-        _sweepAt = Math.Max(SmallestSweep, Count * 2);
+        _sweepAt = Math.Max(MinSweepSize, Count * 2);
     }
 
     private static bool Precedes(in Key left, in Key right) =>

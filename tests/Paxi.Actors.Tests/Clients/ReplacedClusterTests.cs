@@ -22,12 +22,12 @@ public sealed class ReplacedClusterTests
         session.Add(read);
         session.Flush(0);
 
-        for (var step = 1; step < 600 && !read.IsOver; step++)
+        for (var step = 1; step < 600 && !read.HasEnded; step++)
         {
             session.Sweep(TimeSpan.FromMilliseconds(100 * step).Ticks);
         }
 
-        Assert.True(read.IsOver);
+        Assert.True(read.HasEnded);
         Assert.Contains("lead to another cluster", (await reply.Task).Error, StringComparison.Ordinal);
         Assert.Equal(settings.Replicas.Length, sink.Asked.Count);
     }

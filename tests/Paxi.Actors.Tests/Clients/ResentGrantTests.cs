@@ -14,7 +14,7 @@ public sealed class ResentGrantTests
     {
         var write = ExpiringWrite.Of(new Put("k", "v") { TimeToLive = TimeSpan.FromSeconds(5) }, new Random(1))!;
         var grant = PendingCommand.Of(write.Next, new TaskCompletionSource<Reply>());
-        (grant.Copies, grant.WasSentUnlike) = (2, true);
+        (grant.SentAttempts, grant.AttemptsDiffer) = (2, true);
 
         var refusal = Replies.Of(
             grant, CommandStatus.Invalid, StoreRefusals.Body(StoreFault.NoOrder, "wpaxos has no total order"),

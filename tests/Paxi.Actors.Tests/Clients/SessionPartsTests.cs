@@ -90,7 +90,7 @@ public sealed class SessionPartsTests
         session.OnReplies(Results(session, 1, (1, CommandStatus.Done, 0)), 0);
         Assert.Throws<WireFormatException>(
             () => session.OnReplies(Results(session, 2, (2, CommandStatus.SessionExpired, sizeof(ulong))), 0));
-        Assert.True(command.IsOver);
+        Assert.True(command.HasEnded);
         Assert.Equal([Outcome.Unknown], _sink.Outcomes);
     }
 

@@ -265,7 +265,7 @@ public sealed class DivergenceGuardTests
     private static bool Send(Replica from, Replica to)
     {
         var bytes = from.Guard.StampFor(to.Id, TimeSpan.Zero, isUrgent: true)!.ToBytes();
-        return to.Guard.Check(from.Id, Stamp.TryRead(bytes)!, TimeSpan.Zero).Accepts;
+        return to.Guard.Check(from.Id, EnvelopeStamp.TryRead(bytes)!, TimeSpan.Zero).Accepts;
     }
 
     /// <summary>Three replicas that have stored each other's positions.</summary>

@@ -76,18 +76,18 @@ public sealed class PeerAddressesTests
     {
         var empty = Add(new JournalLineage(2, 0, [], 0));
         Restart();
-        Assert.Equal(Origin.Other, Hear(empty));
+        Assert.Equal(SenderProcess.Other, Hear(empty));
         Assert.Empty(_addresses.Duplicates(_now));
         Pass(seconds: 5, voterRuns: true);
-        Assert.Equal(Origin.Other, Hear(empty));
+        Assert.Equal(SenderProcess.Other, Hear(empty));
         Assert.Equal([(s_peer, empty.Address)], _addresses.Duplicates(_now));
 
         _now += TimeSpan.FromSeconds(TimeoutSeconds + 1);
-        Assert.Equal(Origin.Peer, Hear(empty));
+        Assert.Equal(SenderProcess.Peer, Hear(empty));
         Assert.Equal(empty.Address, _address);
         Assert.Empty(_addresses.Duplicates(_now));
 
-        Assert.Equal(Origin.Peer, Hear(_voter));
+        Assert.Equal(SenderProcess.Peer, Hear(_voter));
         Assert.Equal(_voter.Address, _address);
     }
 
@@ -97,7 +97,7 @@ public sealed class PeerAddressesTests
         var next = Add(new JournalLineage(2, 0, [], 0));
         next.Epoch = _epoch.Number + 4;
 
-        Assert.Equal(Origin.Peer, Hear(next));
+        Assert.Equal(SenderProcess.Peer, Hear(next));
         Assert.Equal(next.Address, _address);
     }
 
@@ -107,8 +107,8 @@ public sealed class PeerAddressesTests
         var old = _voter;
         Replace();
 
-        Assert.Equal(Origin.Replaced, Hear(old));
-        Assert.Equal(Origin.Other, _addresses.Check(s_peer, old.Address, stamp: null, old.Epoch, _now));
+        Assert.Equal(SenderProcess.Replaced, Hear(old));
+        Assert.Equal(SenderProcess.Other, _addresses.Check(s_peer, old.Address, stamp: null, old.Epoch, _now));
         Assert.Equal([(s_peer, old.Address)], _addresses.Duplicates(_now));
         Assert.Empty(_addresses.Duplicates(_now + TimeSpan.FromMinutes(1)));
     }
@@ -118,9 +118,9 @@ public sealed class PeerAddressesTests
     {
         var copy = Add(_voter.Lineage);
         _now += TimeSpan.FromMinutes(1);
-        var probe = new Stamp(Cluster, StampFlags.IsMoving, copy.Lineage with { Journal = 0 }, null, []);
+        var probe = new EnvelopeStamp(Cluster, StampFlags.IsMoving, copy.Lineage with { Journal = 0 }, null, []);
 
-        Assert.Equal(Origin.Other, _addresses.Check(s_peer, copy.Address, probe, epoch: 0, _now));
+        Assert.Equal(SenderProcess.Other, _addresses.Check(s_peer, copy.Address, probe, epoch: 0, _now));
         Assert.Equal(_voter.Address, _address);
         Pass(seconds: 1, voterRuns: true);
         Assert.Empty(_addresses.Duplicates(_now));
@@ -203,19 +203,20 @@ public sealed class PeerAddressesTests
             {
                 machine.Lineage = machine.Lineage with { Commits = machine.Lineage.Commits + 1 };
                 var origin = Hear(machine);
-                Assert.True(!_namesSender || (origin == Origin.Peer) == (machine == _voter), $"{machine.Address}");
+                Assert.True(
+                    !_namesSender || (origin == SenderProcess.Peer) == (machine == _voter), $"{machine.Address}");
             }
         }
     }
 
     /// <summary>Records the position of the listed journal, as the guard does.</summary>
-    private Origin Hear(Machine machine)
+    private SenderProcess Hear(Machine machine)
     {
         var flags = StampFlags.ReportsContact | (machine.Address == _address ? StampFlags.Hears : StampFlags.None);
-        var stamp = new Stamp(machine.Epoch > 0 ? Cluster : 0, flags, machine.Lineage, null, []);
+        var stamp = new EnvelopeStamp(machine.Epoch > 0 ? Cluster : 0, flags, machine.Lineage, null, []);
         var origin = _addresses.Check(
             s_peer, _namesSender ? machine.Address : null, stamp, machine.IsLoading ? 0 : machine.Epoch, _now);
-        if (origin == Origin.Peer && !stamp.IsOfOldCopy(_known)
+        if (origin == SenderProcess.Peer && !stamp.IsOfOldCopy(_known)
             && stamp.Lineage.Journal == _epoch.Identity!.JournalOf(s_peer))
         {
             _known = stamp.Lineage.Position;

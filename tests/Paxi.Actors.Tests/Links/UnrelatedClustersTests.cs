@@ -14,15 +14,15 @@ public sealed class UnrelatedClustersTests() : Akka.TestKit.Xunit2.TestKit(Refer
 {
     private const string Ours = "1.1@a 1.2@b 1.3@c";
 
-    private static readonly Stamp s_stamp = new(9, StampFlags.None, new(1, 1, [new(1, 0)], 0), null, []);
+    private static readonly EnvelopeStamp s_stamp = new(9, StampFlags.None, new(1, 1, [new(1, 0)], 0), null, []);
 
     [Fact]
     public void The_addresses_follow_the_fields_that_earlier_releases_read() => Gen.ULong.Array.ForAll(100, addresses =>
     {
         var bytes = (s_stamp with { Addresses = addresses }).ToBytes();
         Assert.True(bytes.Span.StartsWith(s_stamp.ToBytes().Span));
-        Assert.Equal(addresses, Stamp.TryRead(bytes)!.Addresses);
-        Assert.Null(Stamp.TryRead(bytes[..^1]));
+        Assert.Equal(addresses, EnvelopeStamp.TryRead(bytes)!.Addresses);
+        Assert.Null(EnvelopeStamp.TryRead(bytes[..^1]));
     });
 
     [Theory]

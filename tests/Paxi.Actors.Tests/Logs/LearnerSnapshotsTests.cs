@@ -27,7 +27,7 @@ public sealed class LearnerSnapshotsTests
     public void The_proposer_is_told_once_that_the_state_is_lost_and_once_that_it_is_back()
     {
         using var learner = new TestLearner(A);
-        learner.Parts.Snapshots.Store.Lose(2);
+        learner.Parts.Snapshots.Store.MarkLost(2);
         for (var slot = 1; slot <= 3; slot++)
         {
             learner.Parts.Snapshots.ReportAvailability();

@@ -128,7 +128,7 @@ internal sealed class TestLearner : IRoleHost, ILinks, IDisposable
         }
 
         Parts.Dispose();
-        Context = Context.WithKept(Context.WithOwnRoles());
+        Context = Context.WithRetainedState(Context.WithOwnRoles());
         Outbox.Clear();
         Start();
     }

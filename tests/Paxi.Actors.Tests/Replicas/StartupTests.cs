@@ -66,7 +66,7 @@ public sealed class StartupTests
     private static ReplicaId[] Ids(string digits) =>
         [.. digits.Select(static digit => ReplicaId.Parse($"1.{digit}"))];
 
-    private static StartupFacts Facts(string configured) =>
+    private static StartupInputs Facts(string configured) =>
         new(new ReplicaId(1, 1), new Epoch(1, [.. Ids(configured)]), [.. Ids(configured)]) { JournalId = 1 };
 
     /// <param name="withJournals">The voters that have joined; null for an epoch without a cluster ID.</param>

@@ -12,13 +12,13 @@ public sealed class KeyDeadlinesTests
     public void Another_thread_never_finds_it_empty_while_its_only_key_is_renewed()
     {
         var (deadlines, key) = (new KeyDeadlines(maxDrift: 0), new ObjectKey("k"));
-        var facts = new KeyFacts(2, 2, 1, KeyLeases.NewId(TimeSpan.FromSeconds(1), 7));
-        deadlines.Note(key, new KeyRecord(facts), null, TimeSpan.Zero, TimeSpan.Zero);
+        var facts = new KeyMetadata(2, 2, 1, KeyLeases.NewId(TimeSpan.FromSeconds(1), 7));
+        deadlines.Track(key, new KeyRecord(facts), null, TimeSpan.Zero, TimeSpan.Zero);
         var renewer = new Thread(() =>
         {
             for (var renewals = 1; renewals <= 100_000; renewals++)
             {
-                deadlines.Note(key, new KeyRecord(facts, renewals), null, TimeSpan.Zero, TimeSpan.Zero);
+                deadlines.Track(key, new KeyRecord(facts, renewals), null, TimeSpan.Zero, TimeSpan.Zero);
             }
         });
 

@@ -42,7 +42,7 @@ public sealed class KeyRevisionsTests
         Execute(new Set("k", Value));
         _store.ReadObject(Key, Convert.FromHexString(state));
 
-        Assert.Equal(new KeyFacts(create, mod, version, 0), _store.RevisionOf(Key));
+        Assert.Equal(new KeyMetadata(create, mod, version, 0), _store.RevisionOf(Key));
         Assert.Equal(state, State());
         Assert.Equal(mod == 0, _store.HeldBytes == _store.ContentBytes);
     }

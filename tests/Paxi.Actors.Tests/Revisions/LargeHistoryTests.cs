@@ -29,9 +29,9 @@ public sealed class LargeHistoryTests
         for (var revision = 2; revision < 400; revision++)
         {
             var (key, value) = (Bytes($"k{revision}"), Value(random));
-            var after = random.Next(6) == 0 ? default : new KeyState(new KeyFacts(1, revision, 2, 0), value);
+            var after = random.Next(6) == 0 ? default : new KeyState(new KeyMetadata(1, revision, 2, 0), value);
             var replaced = random.Next(2) == 0 ? last : Value(random);
-            var before = random.Next(4) == 0 ? default : new KeyState(KeyFacts.First, replaced);
+            var before = random.Next(4) == 0 ? default : new KeyState(KeyMetadata.First, replaced);
             var encoded = new WireWriter();
             encoded.VarInt(revision);
             encoded.Bytes(key);
@@ -51,7 +51,7 @@ public sealed class LargeHistoryTests
                     log.Forget(random.NextInt64(log.First, log.End + 1));
                     break;
                 case 4:
-                    log.Drop(random.NextInt64(log.Kept, log.First + 1));
+                    log.Drop(random.NextInt64(log.FirstRetained, log.First + 1));
                     break;
                 case < 8:
                     AssertHolds(log, expected);
@@ -115,7 +115,7 @@ public sealed class LargeHistoryTests
         static WeakReference Append(ChangeLog log)
         {
             var array = new byte[ValueBytes];
-            log.Append(2, "k"u8, new KeyState(KeyFacts.First, array) { Array = array }, default, 0);
+            log.Append(2, "k"u8, new KeyState(KeyMetadata.First, array) { Array = array }, default, 0);
             return new WeakReference(array);
         }
     }

@@ -18,7 +18,7 @@ public sealed class ManyKeysTests
         {
             var before = new WireWriter();
             keys.Write(before);
-            using var frozen = keys.Freeze();
+            using var frozen = keys.Capture();
             var (first, step, adds) = (random.Next(3000, 9000), random.Next(-2, 4) | 1, random.Next(5) < 3);
             foreach (var key in Enumerable.Range(0, random.Next(1500)).Select(index => $"{first + (index * step):D5}"))
             {
@@ -87,12 +87,12 @@ public sealed class ManyKeysTests
 
         for (var write = 0; history.Deleted.Count > 0; write++)
         {
-            var held = changes.BytesFrom(changes.Kept);
+            var held = changes.BytesFrom(changes.FirstRetained);
             Put($"large{write}", 10_000);
-            Assert.True(history.Deleted.Count == 0 || changes.BytesFrom(changes.Kept) <= held);
+            Assert.True(history.Deleted.Count == 0 || changes.BytesFrom(changes.FirstRetained) <= held);
         }
 
-        Assert.Equal(changes.First, changes.Kept);
+        Assert.Equal(changes.First, changes.FirstRetained);
 
         void Put(string key, int bytes)
         {

@@ -54,8 +54,8 @@ internal sealed class RandomCommands(Random random, RevisionsModel model, int ke
         var record = store.RecordOf(new ObjectKey(key));
         var command = random.Next(6) switch
         {
-            0 => new Put(key, Value()) { Lease = Coin() ? record.Facts.Lease : -random.NextInt64() },
-            1 => new ExpireKey(new ObjectKey(key), record.Facts.Mod, record.Renewals),
+            0 => new Put(key, Value()) { Lease = Coin() ? record.Metadata.Lease : -random.NextInt64() },
+            1 => new ExpireKey(new ObjectKey(key), record.Metadata.Mod, record.Renewals),
             2 => new Conditional([], [Operation(3), Operation(3)], []),
             3 => Operation(0),
             _ => Plain(),

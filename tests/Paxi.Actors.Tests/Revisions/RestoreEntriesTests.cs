@@ -58,7 +58,7 @@ public sealed class RestoreEntriesTests
         store.Put("a", lease: 4);
         store.Put("b");
         store.Do<DeleteResult>(new DeleteRange(KeyRange.Between("b", "c")));
-        using var frozen = store.Freeze(KeyRange.All, 1 << 20)!;
+        using var frozen = store.SnapshotRange(KeyRange.All, 1 << 20)!;
 
         Assert.Equal(105, store.Do<StoreResult>(new RestoreEntries(9, Two)).Revision);
         Assert.True(store.Do<StoreRefusal>(new ReadChanges([KeyRange.All], 104)).IsReset);

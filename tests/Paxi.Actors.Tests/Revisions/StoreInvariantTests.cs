@@ -27,7 +27,7 @@ public sealed class StoreInvariantTests
 
     private MvccStore Mvcc => FieldOf<MvccStore>(_store);
 
-    private ref KeyFacts Metadata => ref Mvcc.Slots[Mvcc.Keys.Find("k"u8, out _)].Written;
+    private ref KeyMetadata Metadata => ref Mvcc.Slots[Mvcc.Keys.Find("k"u8, out _)].Written;
 
     [Theory]
     [InlineData(2, 4)]
@@ -92,7 +92,7 @@ public sealed class StoreInvariantTests
         var store = new KeyValueStore();
         store.OrderEachObject();
         store.Send(isPresent ? new Set("k", "v") : new Get("k"));
-        FieldOf<KeyRevisions>(store).Replace(Stores.Bytes("k"), new(new KeyFacts(1, 2, isPresent ? 0 : 1, 0)));
+        FieldOf<KeyRevisions>(store).Replace(Stores.Bytes("k"), new(new KeyMetadata(1, 2, isPresent ? 0 : 1, 0)));
 
         AssertViolates("a key has a value unless", () => store.Send(new Set("k", "v")));
         AssertViolates("a key has a value unless", () => store.WriteObject(new ObjectKey("k"), new WireWriter()));

@@ -98,7 +98,7 @@ public sealed class RunFolderTests : IDisposable
             },
             Arguments = ["local", "--clients", "4"],
             Configuration = "paxi {}",
-            Host = HostFacts.Gather(),
+            Host = HostInfo.Gather(),
             Latencies = latencies,
             Seconds = [new SecondSample(0, 2, 0, 0, 1.5, 2), new SecondSample(1, 1, 1, 0, 3, 3)],
             Faults = [new FaultMark(0.5, 1, "kill 1.1", 2.5, 0, 1.2)],

@@ -97,8 +97,8 @@ public sealed class WorkloadTests
     [InlineData(50, 0.954)]
     public void Locality_and_sigma_are_those_of_the_paper(double sigma, double locality)
     {
-        Assert.Equal(locality, NormalLaw.LocalityOf(sigma, 200), 3);
-        Assert.Equal(sigma, new WorkloadSettings().WithLocality(NormalLaw.LocalityOf(sigma, 200), 5).Sigma, 3);
+        Assert.Equal(locality, NormalDistribution.LocalityOf(sigma, 200), 3);
+        Assert.Equal(sigma, new WorkloadSettings().WithLocality(NormalDistribution.LocalityOf(sigma, 200), 5).Sigma, 3);
     }
 
     [Fact]

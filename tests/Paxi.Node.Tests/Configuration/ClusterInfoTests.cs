@@ -204,7 +204,7 @@ public sealed class ClusterInfoTests : ConfigurationFiles
     private static void AssertRefused(string part, Action start) =>
         Assert.Contains(part, Assert.Throws<ConfigurationException>(start).Message, StringComparison.Ordinal);
 
-    private static (Deployment Deployment, Arrival Arrival) Plan(
+    private static (Deployment Deployment, JoinPlan Arrival) Plan(
         ClusterInfo told, string id = "2.1", int port = 1, string with = "", string? config = null) =>
         new JoiningNode(new ReplicaAddress(ReplicaId.Parse(id), At(port), null), Ids(with),
             MachineSettings.Load(config, SettingsOverrides.None))

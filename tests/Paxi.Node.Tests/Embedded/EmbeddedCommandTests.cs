@@ -85,7 +85,8 @@ public sealed class EmbeddedCommandTests : CommandLineSpec
         await using var access = Open(shop);
         List<int> read = [];
 
-        await foreach (var page in new FrozenDownload(access, shop.Client, null).ReadAsync(KeyRange.All, 1, default))
+        await foreach (var page in new RangeSnapshotDownload(access, shop.Client, null)
+            .ReadAsync(KeyRange.All, 1, default))
         {
             if (read.Count == 0)
             {
@@ -107,7 +108,7 @@ public sealed class EmbeddedCommandTests : CommandLineSpec
         await shop.Client.SendAsync(new Scan(KeyRange.All));
         await SetAsync(shop, "shop/cart", "tea");
         await using var access = Open(shop);
-        var download = new FrozenDownload(access, shop.Client, null);
+        var download = new RangeSnapshotDownload(access, shop.Client, null);
         for (var exports = 0; exports < 4; exports++)
         {
             // The replica keeps the range open, because the next page is not requested.
@@ -160,7 +161,7 @@ public sealed class EmbeddedCommandTests : CommandLineSpec
         await using var access = ClusterAccess.Load(
             Write("shop.hocon", shop.Hocon), new SettingsOverrides { TokenFile = Write("tenant", "tenant") });
         var replica = await access.Admin!.ConnectAsync(access.Settings.Replicas[0], s_timeout, default);
-        var own = new FrozenRequest("shop/"u8.ToArray(), "shop0"u8.ToArray(), 1, Cursor: null);
+        var own = new RangeSnapshotRequest("shop/"u8.ToArray(), "shop0"u8.ToArray(), 1, Cursor: null);
 
         var first = await ReadAsync(own);
 
@@ -169,8 +170,8 @@ public sealed class EmbeddedCommandTests : CommandLineSpec
         await ExpectFailureAsync("tenant lacks the permission read", new { own.Start });
         await ExpectFailureAsync("closed", own with { Start = "shop/a"u8.ToArray(), Cursor = first.Cursor });
 
-        Task<FrozenChunk> ReadAsync(object request) =>
-            replica.AskAsync<FrozenChunk>(AdminOperation.ReadFrozen, request, s_timeout, default);
+        Task<RangeSnapshotChunk> ReadAsync(object request) =>
+            replica.AskAsync<RangeSnapshotChunk>(AdminOperation.ReadRangeSnapshot, request, s_timeout, default);
 
         async Task ExpectFailureAsync(string reason, object request) => Assert.Contains(
             reason, (await Assert.ThrowsAnyAsync<IOException>(() => ReadAsync(request))).Message,
@@ -187,7 +188,7 @@ public sealed class EmbeddedCommandTests : CommandLineSpec
                 AdminOperation.ReadStatus => Route.Status,
                 AdminOperation.ReadEpoch => Route.Members,
                 AdminOperation.ListKeys => Route.Keys,
-                AdminOperation.ReadFrozen => Route.Frozen,
+                AdminOperation.ReadRangeSnapshot => Route.RangeSnapshot,
                 AdminOperation.ChangeQuota => Route.ChangeQuota,
                 _ => Route.ChangeMembers,
             };

@@ -211,10 +211,11 @@ public sealed class BackupTests
         var client = await ownAccess.ConnectAsync(null, CancellationToken.None);
         await client.PutAsync(new Put("k", "own"u8.ToArray()));
 
-        var page = await new FrozenDownload(ownAccess, client, null).ReadAsync(KeyRange.All, 1, default).SingleAsync();
+        var page =
+            await new RangeSnapshotDownload(ownAccess, client, null).ReadAsync(KeyRange.All, 1, default).SingleAsync();
         Assert.Equal("own"u8.ToArray(), Assert.Single(page.Entries).Value.ToArray());
         var refusal = await Assert.ThrowsAsync<IOException>(
-            async () => await new FrozenDownload(otherAccess, client, null)
+            async () => await new RangeSnapshotDownload(otherAccess, client, null)
                 .ReadAsync(KeyRange.All, 1, default).SingleAsync());
         Assert.StartsWith("1.1: cluster ID mismatch", refusal.Message, StringComparison.Ordinal);
     }

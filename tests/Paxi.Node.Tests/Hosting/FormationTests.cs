@@ -41,7 +41,7 @@ public sealed class FormationTests
             cluster.ConfigurationFile, text.Replace($":{old}\"", $":{port}\"", StringComparison.Ordinal));
         var settings = PaxiSettings.Load(cluster.ConfigurationFile, SettingsOverrides.None);
         var self = settings.Replicas[0];
-        var alone = new Arrival(new(1, settings.Ids), Seeds: [self.Remote], Newcomers: []);
+        var alone = new JoinPlan(new(1, settings.Ids), Seeds: [self.Remote], Newcomers: []);
         using var stop = new CancellationTokenSource();
 
         var run = NodeHost.RunAsync(

@@ -44,7 +44,7 @@ public sealed class RestartedJoinTests
         var (voter, self) = (cluster.Settings.Replicas[0], cluster.Settings.Replicas[1]);
         var before = new Epoch(1, [voter.Id]);
         Store(deployment, self, before.ToJoint([voter.Id, self.Id]));
-        var arrival = new Arrival(before, Seeds: [self.Remote], Newcomers: [self.Id]);
+        var arrival = new JoinPlan(before, Seeds: [self.Remote], Newcomers: [self.Id]);
         using var stop = new CancellationTokenSource();
 
         var run = NodeHost.RunAsync(deployment, [self], arrival, cluster.Console, stop.Token);

@@ -50,10 +50,10 @@ public sealed class RevisionExportTests(CoordinationVerbTests.OneReplica replica
         Assert.Throws<InvalidDataException>(new ExportReader(file).Check);
     }
 
-    private static FrozenPage FirstKey(long revision, bool isInOrder) =>
-        new(revision, [new FrozenEntry(Keys[0], new byte[ValueBytes], 0)], isInOrder);
+    private static RangeSnapshotPage FirstKey(long revision, bool isInOrder) =>
+        new(revision, [new RangeSnapshotEntry(Keys[0], new byte[ValueBytes], 0)], isInOrder);
 
-    private static async IAsyncEnumerable<FrozenPage> FailAfter(params FrozenPage[] pages)
+    private static async IAsyncEnumerable<RangeSnapshotPage> FailAfter(params RangeSnapshotPage[] pages)
     {
         foreach (var page in pages)
         {
@@ -63,7 +63,7 @@ public sealed class RevisionExportTests(CoordinationVerbTests.OneReplica replica
         await Task.FromException(new IOException("1.1: refused"));
     }
 
-    private Task<ExportSummary> ExportAsync(Stream file, FrozenSource frozen) =>
+    private Task<ExportSummary> ExportAsync(Stream file, RangeSnapshotSource frozen) =>
         new RevisionExport(Client, frozen, file, isSealed: false)
             .WriteAsync(new Scan(KeyRange.All), CancellationToken.None);
 }

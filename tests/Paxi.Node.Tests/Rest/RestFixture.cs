@@ -124,8 +124,8 @@ public sealed class RestFixture : IAsyncLifetime
             Browse = new BrowseEndpoint(access with { Algorithm = "paxos" }, async (_, cancellation) =>
                 await client(new Get("k"), cancellation) with { Store = new ScanResult([], 0, HasMore: false) }),
             Journal = new JournalEndpoint(_system, _replica!, new MemoryJournalStore(), new(access.Self, "paxos")),
-            Frozen = new FrozenEndpoint(
-                static (_, revision, _) => new[] { new FrozenPage(revision, [], true) }.ToAsyncEnumerable(),
+            RangeSnapshots = new RangeSnapshotEndpoint(
+                static (_, revision, _) => new[] { new RangeSnapshotPage(revision, [], true) }.ToAsyncEnumerable(),
                 static () => 1),
         };
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());

@@ -60,7 +60,7 @@ internal static class TransactionBugs
         private readonly Random _random = context.Random("cramped");
 
         protected override void OnReceive(object message) =>
-            Pass(message is StatesQuery query && _random.Next(4) == 0 ? query with { MostBytes = 0 } : message);
+            Pass(message is StatesQuery query && _random.Next(4) == 0 ? query with { MaxBytes = 0 } : message);
     }
 
     private sealed class HastyStates(ObjectStates right) : ObjectStates

@@ -33,7 +33,7 @@ internal static class ZoneBugs
                 Applies = (row, step) => right.Apply(row, step) is var next && step.Verb == VPaxosRules.Adopt && next != row
                     ? next with { Custody = Custody.Serving }
                     : step.Verb == VPaxosRules.Activate && row.Serves && row.NextBallot == step.Ballot ? row with { Ballot = step.Ballot } : next,
-                Owes = view => right.Owed(view.Local is { Serves: true, IsMoving: true } own ? view with { Local = own with { Custody = Custody.Frozen } } : view),
+                Owes = view => right.NextStep(view.Local is { Serves: true, IsMoving: true } own ? view with { Local = own with { Custody = Custody.Suspended } } : view),
             }),
         Bug(new VPaxosProtocol(), "release not in the log", "the old zone sends its state, and nothing in its log stops it", Vertical,
             static right => new Changed(right)
@@ -43,7 +43,7 @@ internal static class ZoneBugs
                     : step),
 
                 // A copy is made for the ballot that serves, so the two ballots travel the other way round.
-                Owes = view => right.Owed(view) is var owed && owed?.Step.Verb == VPaxosRules.Release
+                Owes = view => right.NextStep(view) is var owed && owed?.Step.Verb == VPaxosRules.Release
                     ? new Errand(view.Wide.NextZone, owed.Step with { Verb = VPaxosRules.Adopt, Before = view.Wide.NextBallot }) { IsCopy = true }
                     : owed,
             }),
@@ -51,7 +51,7 @@ internal static class ZoneBugs
             static right => new Changed(right)
             {
                 Applies = (row, step) => step.Verb == VPaxosRules.Complete ? row with { Ballot = step.Ballot, Zone = step.Zone } : right.Apply(row, step),
-                Owes = view => right.Owed(view) is var owed && owed?.Step.Verb == VPaxosRules.Complete
+                Owes = view => right.NextStep(view) is var owed && owed?.Step.Verb == VPaxosRules.Complete
                     ? owed with { Step = owed.Step with { Zone = view.Here } }
                     : owed,
             }) with { Checks = [.. Forked, CheckNames.Liveness] },
@@ -61,12 +61,12 @@ internal static class ZoneBugs
             static right => new Changed(right)
             {
                 Applies = (row, step) => right.Apply(step.Verb == WanKeeperRules.Take ? Row.Unknown : row, step),
-                Owes = view => right.Owed(view.Wide.Zone == view.Here && !view.Local.Serves ? view with { Local = Row.Unknown } : view),
+                Owes = view => right.NextStep(view.Wide.Zone == view.Here && !view.Local.Serves ? view with { Local = Row.Unknown } : view),
             }),
         Bug(new WanKeeperProtocol(), "return before give up", "a zone returns a token that its log still holds", Tokens,
             static right => new Changed(right)
             {
-                Owes = view => right.Owed(view) is var owed && owed?.Step.Verb == WanKeeperRules.GiveUp
+                Owes = view => right.NextStep(view) is var owed && owed?.Step.Verb == WanKeeperRules.GiveUp
                     ? new Errand(ZoneRules.Wide, owed.Step with { Verb = WanKeeperRules.Return }) { IsCopy = true }
                     : owed,
             }),
@@ -110,7 +110,7 @@ internal static class ZoneBugs
 
         public override Row Apply(Row row, Step step) => (Applies ?? right.Apply)(row, step);
 
-        public override Errand? Owed(View view) => (Owes ?? right.Owed)(view);
+        public override Errand? NextStep(View view) => (Owes ?? right.NextStep)(view);
 
         public override int GroupFor(IReadOnlyList<View> views, int asked) => right.GroupFor(views, asked);
 

@@ -71,7 +71,7 @@ public sealed class FiveReplicasTests : IDisposable
     [Fact]
     public void A_command_that_is_too_long_to_be_held_waits_for_a_third_vote()
     {
-        var value = new string('v', Witness.MostBytes);
+        var value = new string('v', Witness.MaxBytes);
         Assert.True(IsAnswered(_owner, value));
         _cluster.Network.CutOneWay(["1.1"], s_witnesses);
         Assert.False(IsAnswered(_owner, value));

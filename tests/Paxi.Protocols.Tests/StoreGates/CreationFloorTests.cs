@@ -48,7 +48,7 @@ public sealed class CreationFloorTests
         _floors = new(200, 0);
         Execute(new Transact([new Set("old", default), new Set("new", default)]));
         Assert.Equal(102, _store.RevisionOf(new ObjectKey("old")).Mod);
-        Assert.Equal(new KeyFacts(201, 201, 1, 0), _store.RevisionOf(new ObjectKey("new")));
+        Assert.Equal(new KeyMetadata(201, 201, 1, 0), _store.RevisionOf(new ObjectKey("new")));
     }
 
     [Fact]
@@ -112,7 +112,7 @@ public sealed class CreationFloorTests
         KeyChange[] absent = [new("k", 0, null, null)];
 
         Assert.Null(keys.Take(absent, areCurrent: false));
-        Assert.Contains("k", keys.Doubts);
+        Assert.Contains("k", keys.UncertainKeys);
         Assert.True(keys.Take(absent, areCurrent: true)?.Changes is [{ Revision: 6, Entry: null, HasGap: true }]);
         Assert.Null(keys.Take(absent, areCurrent: true));
     }

@@ -26,7 +26,7 @@ public sealed class FailureKindTests
         var from = new ClientReplies(1, default, 0, Ballot.Zero, 0, 0, default);
         foreach (var (copies, outcome) in new[] { (1, Outcome.Failed), (2, Outcome.Unknown) })
         {
-            (command.Copies, command.WasSentUnlike) = (copies, copies > 1);
+            (command.SentAttempts, command.AttemptsDiffer) = (copies, copies > 1);
             var reply = Replies.Of(command, status, Encoding.UTF8.GetBytes(text), from) with { Error = "reworded" };
             Assert.Equal((outcome, kind), (reply.Outcome, StoreClient.Fault(reply).FailureKind));
         }

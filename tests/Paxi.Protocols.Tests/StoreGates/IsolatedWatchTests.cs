@@ -64,7 +64,7 @@ public sealed class IsolatedWatchTests : IDisposable
         Write("b/k");
         client.RunUntil(() => own.TrueForAll(static heard => heard.Contains("b/k")));
         Assert.All(own, static heard => Assert.Equal("ready b/k", string.Join(' ', heard)));
-        Assert.InRange(client.LongestOwnRead, 0, 2 * WatchHold.Longest.TotalSeconds);
+        Assert.InRange(client.LongestOwnRead, 0, 2 * WatchHold.MaxDuration.TotalSeconds);
 
         // The other watches continue as soon as the client reaches a replica that serves them.
         if (isClientCutOff)

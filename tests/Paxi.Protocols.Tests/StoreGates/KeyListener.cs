@@ -31,7 +31,7 @@ internal sealed class KeyListener
 
     public HashSet<ReplicaId?> Replicas { get; } = [];
 
-    public bool HasBegun => _cursor.HasBegun;
+    public bool HasBegun => _cursor.HasStarted;
 
     public Reply? Failure { get; private set; }
 

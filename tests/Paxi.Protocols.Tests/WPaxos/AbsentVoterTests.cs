@@ -192,7 +192,7 @@ public sealed class AbsentVoterTests : SweepScenario
         var watcher = new TestKit.StoreRuns.KeyWatcher(
             Cluster, Cluster.ClientAt("2.1"), KeyRange.Prefix("k"), (_, batch) => batches.Add(batch));
         watcher.Continue();
-        Until(() => watcher.HasBegun);
+        Until(() => watcher.HasStarted);
         Done(client.Execute(new Set("k", Value())));
         Do("1.1", new Set("k/.lock/state", LockRecord.AtFloor(7).ToBytes()));
         Until(() => Sweeps == 1);

@@ -15,7 +15,7 @@ namespace Paxi.Protocols.Tests.WPaxos;
 /// </summary>
 public sealed class ChunkTests : RoleSpec
 {
-    private const int HoldBytes = WPaxosWire.LargestPart - 2_000;
+    private const int HoldBytes = WPaxosWire.MaxPartBytes - 2_000;
     private static readonly ObjectKey s_key = new("y");
     private static readonly Ballot s_ballot = Ballot(1, Second);
     private static readonly Place[] s_places = [new(new ObjectKey("x"), s_ballot, 9), new(s_key, s_ballot, 4)];

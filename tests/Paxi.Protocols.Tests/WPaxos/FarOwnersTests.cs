@@ -34,9 +34,9 @@ public sealed class FarOwnersTests
         var keys = new KeyQuorums(QuorumSystem.Majority([self, other]));
         var neighbours = new Neighbours(self, keys, TimeSpan.FromMilliseconds(500), isThrifty: false);
         neighbours.Measure(other, TimeSpan.FromMinutes(1));
-        Assert.Equal(500, neighbours.LongestRoundTrip.TotalMilliseconds);
+        Assert.Equal(500, neighbours.MaxRoundTrip.TotalMilliseconds);
         neighbours.Measure(other, TimeSpan.FromMilliseconds(2));
-        Assert.Equal(2, neighbours.LongestRoundTrip.TotalMilliseconds);
+        Assert.Equal(2, neighbours.MaxRoundTrip.TotalMilliseconds);
     }
 
     [Fact]

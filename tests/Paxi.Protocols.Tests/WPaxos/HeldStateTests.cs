@@ -24,7 +24,7 @@ public sealed class HeldStateTests : ReplicaSpec
     /// <summary>The proposer had dropped the result of the delete, so the transaction fitted there.</summary>
     [Theory]
     [InlineData(1_000, 201_000, 202_000)]
-    [InlineData(WPaxosWire.LargestPart - 1_000, WPaxosWire.LargestPart - 1_000, WPaxosWire.LargestPart)]
+    [InlineData(WPaxosWire.MaxPartBytes - 1_000, WPaxosWire.MaxPartBytes - 1_000, WPaxosWire.MaxPartBytes)]
     public void Its_results_are_dropped_only_if_it_would_not_fit_a_frame(int holdBytes, int least, int most)
     {
         Place[] places = [Slot(1) with { Object = new ObjectKey("home") }, Slot(3)];

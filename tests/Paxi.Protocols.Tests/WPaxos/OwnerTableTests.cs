@@ -59,13 +59,13 @@ public sealed class OwnerTableTests
         Use("again");
         Use("once");
         Use("again");
-        Assert.Equal("once", _table.LongestUnused?.Key.ToString());
-        _table.Postpone(_table.LongestUnused!, TimeSpan.FromSeconds(++_now));
-        Assert.Equal("again", _table.LongestUnused?.Key.ToString());
-        _table.Remove(_table.LongestUnused!);
-        Assert.Equal("once", _table.LongestUnused?.Key.ToString());
-        _table.Remove(_table.LongestUnused!);
-        Assert.Null(_table.LongestUnused);
+        Assert.Equal("once", _table.MaxIdleTime?.Key.ToString());
+        _table.Postpone(_table.MaxIdleTime!, TimeSpan.FromSeconds(++_now));
+        Assert.Equal("again", _table.MaxIdleTime?.Key.ToString());
+        _table.Remove(_table.MaxIdleTime!);
+        Assert.Equal("once", _table.MaxIdleTime?.Key.ToString());
+        _table.Remove(_table.MaxIdleTime!);
+        Assert.Null(_table.MaxIdleTime);
     }
 
     private void Use(string name)
@@ -79,7 +79,7 @@ public sealed class OwnerTableTests
         }
 
         _table.Add(new ActiveOwner(key, ActorRefs.Nobody) { UsedAt = now });
-        if (_table.TooMany(Most) is { } oldest)
+        if (_table.NextToEvict(Most) is { } oldest)
         {
             _table.Remove(oldest);
         }

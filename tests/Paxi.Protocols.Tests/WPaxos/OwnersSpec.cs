@@ -167,7 +167,7 @@ public abstract class OwnersSpec : ReplicaSpec
             case StatesQuery query:
                 ReadOnlyMemory<byte>[] before = [.. query.Places.Select(place => StateOf(place.Object))];
                 ReadOnlyMemory<byte>[]? after = query.Tried is null ? null : [.. query.Places.Select(place => StateAfter(place.Object))];
-                sender.Tell(new StatesKnown(query.Number, before.Sum(static state => state.Length) > query.MostBytes ? null : before, after));
+                sender.Tell(new StatesKnown(query.Number, before.Sum(static state => state.Length) > query.MaxBytes ? null : before, after));
                 break;
             case ExecuteDecided learn:
                 foreach (var proposal in learn.Proposals)

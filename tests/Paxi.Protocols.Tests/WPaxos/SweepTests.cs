@@ -347,7 +347,7 @@ public sealed class SweepTests : SweepScenario
         var (client, changes) = (Cluster.ClientAt("2.1"), new List<KeyChange>());
         var watcher = new KeyWatcher(Cluster, client, KeyRange.All, (_, batch) => changes.AddRange(batch.Changes));
         watcher.Continue();
-        Until(() => watcher.HasBegun);
+        Until(() => watcher.HasStarted);
         Cluster.Network.CutOneWay(["2.1"], [client.Name]);
         Bury("k");
         Until(() => Sweeps == 1);

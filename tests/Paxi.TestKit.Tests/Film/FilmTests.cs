@@ -58,7 +58,7 @@ public sealed class FilmTests
     [Fact]
     public void A_full_reel_keeps_who_still_leads()
     {
-        var reel = new FilmReel(mostSteps: 1);
+        var reel = new FilmReel(maxSteps: 1);
         for (var lane = 0; lane < 4; lane++)
         {
             reel.Add(new FilmStep(StepKind.Lead, lane) { Log = $"log {lane}", Ballot = "1.1.1" }, 0);

@@ -120,10 +120,10 @@ public sealed class HashTests
         var state = new ReplicatedState(machine, new SessionLimits()) { Yielding = machine.BeginSnapshot() };
         using (state.BeginSnapshot())
         {
-            Assert.True(state.IsFrozen);
+            Assert.True(state.IsCaptured);
         }
 
-        Assert.False(state.IsFrozen || machine.IsFrozen);
+        Assert.False(state.IsCaptured || machine.IsFrozen);
     }
 
     [Fact]

@@ -68,7 +68,7 @@ internal sealed class PlantedKeyStore(KeyValueStore store, KeyBug bug) : IObject
         return StoreBodies.Keyed(body.WrittenSpan);
     }
 
-    private void Replace(ObjectKey key, KeyFacts facts)
+    private void Replace(ObjectKey key, KeyMetadata facts)
     {
         var (state, changed) = (new ArrayBufferWriter<byte>(), new ArrayBufferWriter<byte>());
         store.WriteObject(key, state);

@@ -54,10 +54,10 @@ internal sealed class MachineActor : UntypedActor, IWithTimers
         switch (message)
         {
             case RolesStarted:
-                Timers.StartPeriodicTimer(BeatDue.Instance, BeatDue.Instance, HeartbeatInterval);
+                Timers.StartPeriodicTimer(HeartbeatDue.Instance, HeartbeatDue.Instance, HeartbeatInterval);
                 SendHeartbeat(_peers, asks: true);
                 break;
-            case BeatDue:
+            case HeartbeatDue:
                 // A non-voter gets no heartbeats unless it asks for them.
                 SendHeartbeat(_peers, asks: _peers.Length == _context.Epoch.Members.Length);
                 break;
@@ -145,8 +145,8 @@ internal sealed class MachineActor : UntypedActor, IWithTimers
         static string Show(int? version) => version?.ToString(CultureInfo.InvariantCulture) ?? "unknown";
     }
 
-    private sealed record BeatDue : INoSerializationVerificationNeeded
+    private sealed record HeartbeatDue : INoSerializationVerificationNeeded
     {
-        public static readonly BeatDue Instance = new();
+        public static readonly HeartbeatDue Instance = new();
     }
 }

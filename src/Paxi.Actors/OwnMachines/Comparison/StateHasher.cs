@@ -148,7 +148,7 @@ public sealed class StateHasher : IDisposable
 
     private void Begin()
     {
-        if (IsPaused || _hashing is not null || _monitor.Now < _notBefore || _state.IsFrozen)
+        if (IsPaused || _hashing is not null || _monitor.Now < _notBefore || _state.IsCaptured)
         {
             return;
         }

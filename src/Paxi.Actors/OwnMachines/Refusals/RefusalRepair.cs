@@ -249,7 +249,7 @@ internal sealed class RefusalRepair(
     private void Report(RefusalQuery query)
     {
         _queries.Remove(query.From);
-        Send(query.From, _refusals.Book.Report(context.Self, query, learner.Executed, IsDiverged));
+        Send(query.From, _refusals.History.Report(context.Self, query, learner.Executed, IsDiverged));
     }
 
     private void Hold(HeldAnswers held, Executed results)

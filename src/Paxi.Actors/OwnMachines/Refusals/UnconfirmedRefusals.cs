@@ -42,7 +42,7 @@ internal sealed class UnconfirmedRefusals(MachineMonitor monitor, long begin, Re
     private readonly Dictionary<ReplicaId, PeerState> _peers = [];
     private int _commands;
 
-    public RefusalHistory Book { get; } = new(
+    public RefusalHistory History { get; } = new(
         monitor.Start ^ unchecked((ulong)begin * 0x9E37_79B9_7F4A_7C15), begin, source);
 
     public DisputedCommands Disputed { get; } = new();
@@ -77,7 +77,7 @@ internal sealed class UnconfirmedRefusals(MachineMonitor monitor, long begin, Re
             }
         }
 
-        Book.Add(new SlotRefusals(entry.Slot, bits));
+        History.Add(new SlotRefusals(entry.Slot, bits));
         if (Diverged is null && _commands < MaxCommands)
         {
             var open = new OpenSlot(entry.Slot, commands, now);
@@ -97,10 +97,10 @@ internal sealed class UnconfirmedRefusals(MachineMonitor monitor, long begin, Re
         foreach (var peer in Diverged is null ? context.Members : [])
         {
             if (peer != context.Self && !monitor.NeverReports(peer, context.Epoch) && StateOf(peer) is var peerState
-                && peerState.Compared < Book.Last && !(now - peerState.AskedAt < timeout))
+                && peerState.Compared < History.Last && !(now - peerState.AskedAt < timeout))
             {
-                (peerState.AskedAt, peerState.Asked) = (now, Book.Last);
-                var query = new RefusalQuery(context.Self, context.LogName, peerState.Compared, Book.Last);
+                (peerState.AskedAt, peerState.Asked) = (now, History.Last);
+                var query = new RefusalQuery(context.Self, context.LogName, peerState.Compared, History.Last);
                 monitor.Role.Tell(new ToPeer(peer, query), null);
             }
         }
@@ -110,20 +110,20 @@ internal sealed class UnconfirmedRefusals(MachineMonitor monitor, long begin, Re
     public void OnReport(RefusalReport report)
     {
         var peerState = StateOf(report.From);
-        if (peerState.Book != report.Book && peerState.Book is not null)
+        if (peerState.History != report.Book && peerState.History is not null)
         {
-            _peers[report.From] = peerState = new PeerState { Compared = Math.Min(Book.Since, First - 1) };
+            _peers[report.From] = peerState = new PeerState { Compared = Math.Min(History.Since, First - 1) };
         }
 
-        (peerState.Book, peerState.IsDiverged) = (report.Book, report.IsDiverged);
-        var last = Math.Min(report.Last, Book.Last);
+        (peerState.History, peerState.IsDiverged) = (report.Book, report.IsDiverged);
+        var last = Math.Min(report.Last, History.Last);
         if (report.After != peerState.Compared || last <= peerState.Compared)
         {
             return;
         }
 
         var theirs = report.Slots.ToDictionary(static one => one.Slot, static one => one.Bits);
-        peerState.RefusedFirst ??= RefusedFirst(theirs, Math.Max(report.Since, Book.Since), last);
+        peerState.RefusedFirst ??= RefusedFirst(theirs, Math.Max(report.Since, History.Since), last);
         foreach (var open in _open.SkipWhile(open => open.Slot <= report.After).TakeWhile(open => open.Slot <= last))
         {
             if (open.Slot > report.Since)
@@ -243,7 +243,7 @@ internal sealed class UnconfirmedRefusals(MachineMonitor monitor, long begin, Re
     /// </summary>
     private bool? RefusedFirst(Dictionary<long, byte[]> theirs, long after, long last)
     {
-        var own = Book.Between(after, last).ToDictionary(static one => one.Slot, static one => one.Bits);
+        var own = History.Between(after, last).ToDictionary(static one => one.Slot, static one => one.Bits);
         foreach (var slot in own.Keys.Union(theirs.Keys.Where(slot => slot > after && slot <= last)).Order())
         {
             var bits = theirs.GetValueOrDefault(slot, []);
@@ -257,7 +257,8 @@ internal sealed class UnconfirmedRefusals(MachineMonitor monitor, long begin, Re
     }
 
     private PeerState StateOf(ReplicaId peer) =>
-        _peers.GetValueOrDefault(peer) ?? (_peers[peer] = new PeerState { Compared = Math.Min(Book.Since, First - 1) });
+        _peers.GetValueOrDefault(peer)
+            ?? (_peers[peer] = new PeerState { Compared = Math.Min(History.Since, First - 1) });
 
     /// <param name="Place">The command's index in the decided batch.</param>
     private readonly record struct Refused(ulong Session, long Sequence, int Place);
@@ -282,7 +283,7 @@ internal sealed class UnconfirmedRefusals(MachineMonitor monitor, long begin, Re
     /// </summary>
     private sealed class PeerState
     {
-        public ulong? Book { get; set; }
+        public ulong? History { get; set; }
 
         /// <summary>The last slot that the voter's reports have covered.</summary>
         public long Compared { get; set; }

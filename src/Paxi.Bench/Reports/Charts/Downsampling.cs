@@ -20,7 +20,7 @@ internal static class Downsampling
     public const int MaxPoints = 400;
 
     /// <summary>The shortest fraction of a second that gives a meaningful rate.</summary>
-    private const double Least = 0.5;
+    private const double MinFraction = 0.5;
 
     /// <summary>
     /// Merges seconds until the points fit. A partial last second is scaled to a full one. If it is under half a
@@ -30,7 +30,7 @@ internal static class Downsampling
     public static IReadOnlyList<Stretch> Join(IReadOnlyList<SecondSample> seconds, double length, int maxPoints = MaxPoints)
     {
         var whole = seconds.Where(sample => sample.Second < length).OrderBy(static sample => sample.Second).ToList();
-        SecondSample[] rest = whole.Count > 1 && length - whole[^1].Second < Least ? [whole[^1]] : [];
+        SecondSample[] rest = whole.Count > 1 && length - whole[^1].Second < MinFraction ? [whole[^1]] : [];
         whole.RemoveRange(whole.Count - rest.Length, rest.Length);
         var size = Math.Max(1, (whole.Count + maxPoints - 1) / maxPoints);
         SecondSample[][] chunks = [.. whole.Chunk(size)];
@@ -42,7 +42,7 @@ internal static class Downsampling
         double Part(SecondSample sample) => Math.Clamp(length - sample.Second, 1e-3, 1);
         var parts = chunk.Sum(Part);
         var busy = chunk.Where(static sample => sample.Operations > 0 && sample.P50 > 0).ToArray();
-        double[] rates = [.. chunk.Where(sample => sample == chunk[0] || Part(sample) >= Least).Select(sample => sample.Operations / Part(sample))];
+        double[] rates = [.. chunk.Where(sample => sample == chunk[0] || Part(sample) >= MinFraction).Select(sample => sample.Operations / Part(sample))];
         return new Stretch(
             chunk[0].Second + (parts / 2),
             chunk.Sum(static sample => sample.Operations) / parts,

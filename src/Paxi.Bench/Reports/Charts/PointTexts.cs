@@ -6,7 +6,7 @@ namespace Paxi.Bench.Reports.Charts;
 /// <param name="lines">All lines of the chart, in the units of the axes.</param>
 internal sealed class PointTexts(Chart chart, IEnumerable<IReadOnlyList<(double X, double Y)>> lines)
 {
-    private const double Aside = 5;
+    private const double Offset = 5;
 
     /// <summary>The space between labels, so that two numbers are not read as one.</summary>
     private const double Gap = 6;
@@ -28,7 +28,7 @@ internal sealed class PointTexts(Chart chart, IEnumerable<IReadOnlyList<(double 
         var (at, width) = (chart.PixelOf(x, y), ChartFont.Width(text));
         foreach (var (alignment, right, up) in Places)
         {
-            var left = at.X + (right > 0 ? Aside : -Aside - width);
+            var left = at.X + (right > 0 ? Offset : -Offset - width);
             var bottom = at.Y + (up > 0 ? Above : -Above - LineHeight);
             var box = new Box(left, bottom, left + width, bottom + LineHeight);
             if (left < 0 || bottom < 0 || _taken.Exists(box.Meets) || Array.Exists(_parts, part => box.IsCrossedBy(part.From, part.To)))
@@ -37,7 +37,7 @@ internal sealed class PointTexts(Chart chart, IEnumerable<IReadOnlyList<(double 
             }
 
             _taken.Add(box with { Left = left - Gap, Right = box.Right + Gap });
-            chart.AddLabel(text, x, y, ink, alignment, right * Aside, -up * Above);
+            chart.AddLabel(text, x, y, ink, alignment, right * Offset, -up * Above);
             return true;
         }
 

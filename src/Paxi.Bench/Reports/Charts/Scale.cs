@@ -13,10 +13,10 @@ internal sealed record Scale(string Label, double From, double To, IReadOnlyList
     private static readonly double[] Steps = [1, 2, 5, 10];
 
     /// <summary>A linear scale. By default it ends at a round number at or above <paramref name="to"/>.</summary>
-    public static Scale Linear(string label, double from, double to, int ticks = 6, bool isWhole = false, bool isRound = true)
+    public static Scale Linear(string label, double from, double to, int ticks = 6, bool isInteger = false, bool isRound = true)
     {
         var span = to - from > 0 && double.IsFinite(to - from) ? to - from : 1;
-        var step = Step(span / ticks, isWhole);
+        var step = Step(span / ticks, isInteger);
         var end = isRound ? Math.Ceiling(((from + span) / step) - 1e-9) * step : from + span;
         var names = new List<(double, string)>();
         var first = Math.Ceiling((from / step) - 1e-9);
@@ -107,10 +107,10 @@ internal sealed record Scale(string Label, double From, double To, IReadOnlyList
             : (value / divisor).ToString(size is > 0 and < 0.001 ? "0.######" : "0.###", CultureInfo.InvariantCulture) + unit;
     }
 
-    private static double Step(double wanted, bool isWhole)
+    private static double Step(double wanted, bool isInteger)
     {
         var power = Math.Pow(10, Math.Floor(Math.Log10(wanted)));
         var step = Steps.First(candidate => candidate * power >= wanted * 0.999) * power;
-        return isWhole ? Math.Max(1, Math.Round(step)) : step;
+        return isInteger ? Math.Max(1, Math.Round(step)) : step;
     }
 }

@@ -22,7 +22,7 @@ internal static class BackupSubcommands
     private const int WritesAtOnce = 256;
     private const int BytesAtOnce = 4 << 20;
 
-    public static Verb Backup(CliContext context)
+    public static Subcommand Backup(CliContext context)
     {
         var file = Inputs.Text(
             "FILE", "the file to write, or - for standard output; an existing file is replaced only on success");
@@ -30,7 +30,8 @@ internal static class BackupSubcommands
         var data = Inputs.Word(
             "--data", "DIR", "save the data of a stopped replica from its directory, which is not changed");
         var common = new CommonOptions();
-        var verb = new Verb("backup", VerbGroup.Run, "Back up all keys of a running cluster", "paxi backup keys.backup")
+        var subcommand =
+            new Subcommand("backup", HelpGroup.Run, "Back up all keys of a running cluster", "paxi backup keys.backup")
         {
             InShell = false,
             Notes =
@@ -44,15 +45,16 @@ internal static class BackupSubcommands
                 "Exit status: 0 success, 1 failed, 3 timed out.",
             ],
         };
-        verb.Add(file);
-        common.AddTo(verb, read, data);
-        verb.RunsOnCluster(context, common.Config, (parsed, cluster, cancellation) => parsed.GetValue(read) is null
-            ? StoreCall.RunAsync(context, common, parsed, cluster,
-                call => BackupAsync(context, call, cluster, common.IdOf(parsed), Target(parsed), cancellation),
-                cancellation)
-            : OfReplica(parsed, cancellation).FromRunningAsync(cluster, common.FirstOf(parsed, cluster)));
-        var onCluster = (AsynchronousCommandLineAction)verb.Action!;
-        verb.SetAction((parsed, cancellation) =>
+        subcommand.Add(file);
+        common.AddTo(subcommand, read, data);
+        subcommand.RunsOnCluster(
+            context, common.Config, (parsed, cluster, cancellation) => parsed.GetValue(read) is null
+                ? StoreCall.RunAsync(context, common, parsed, cluster,
+                    call => BackupAsync(context, call, cluster, common.IdOf(parsed), Target(parsed), cancellation),
+                    cancellation)
+                : OfReplica(parsed, cancellation).FromRunningAsync(cluster, common.FirstOf(parsed, cluster)));
+        var onCluster = (AsynchronousCommandLineAction)subcommand.Action!;
+        subcommand.SetAction((parsed, cancellation) =>
         {
             var path = parsed.GetRequiredValue(file);
             if (!Files.IsStandardOutput(path is "" ? throw new UsageException("FILE must not be empty") : path))
@@ -76,7 +78,7 @@ internal static class BackupSubcommands
                     "--read is for a running replica and --data for a stopped one; use only one of them"),
             };
         });
-        return verb;
+        return subcommand;
 
         BackupFile Target(ParseResult parsed) => new(context, parsed.GetRequiredValue(file));
 
@@ -84,7 +86,7 @@ internal static class BackupSubcommands
             new(context, StoreCall.Create(context, common, parsed, cancellation), Target(parsed), cancellation);
     }
 
-    public static Verb Restore(CliContext context)
+    public static Subcommand Restore(CliContext context)
     {
         var file = Inputs.Text(
             "FILE",
@@ -96,7 +98,8 @@ internal static class BackupSubcommands
         };
         var verify = new Option<bool>("--verify") { Description = "only check the file; this needs no cluster" };
         var common = new CommonOptions();
-        var verb = new Verb("restore", VerbGroup.Run, "Restore a backup into a new cluster", "paxi restore keys.backup")
+        var subcommand =
+            new Subcommand("restore", HelpGroup.Run, "Restore a backup into a new cluster", "paxi restore keys.backup")
         {
             InShell = false,
             Notes =
@@ -112,9 +115,9 @@ internal static class BackupSubcommands
                 + "3 unknown whether the last keys were written.",
             ],
         };
-        verb.Add(file);
-        common.AddTo(verb, overwrite, verify);
-        verb.RunsOnCluster(context, common.Config, async (parsed, cluster, cancellation) =>
+        subcommand.Add(file);
+        common.AddTo(subcommand, overwrite, verify);
+        subcommand.RunsOnCluster(context, common.Config, async (parsed, cluster, cancellation) =>
         {
             var path = parsed.GetRequiredValue(file);
             try
@@ -137,13 +140,13 @@ internal static class BackupSubcommands
                 throw Refusal(path, problem);
             }
         });
-        var onCluster = (AsynchronousCommandLineAction)verb.Action!;
-        verb.SetAction((parsed, cancellation) => !parsed.GetValue(verify)
+        var onCluster = (AsynchronousCommandLineAction)subcommand.Action!;
+        subcommand.SetAction((parsed, cancellation) => !parsed.GetValue(verify)
             ? onCluster.InvokeAsync(parsed, cancellation)
             : VerifyAsync(
                 context, StoreCall.Create(context, common, parsed, cancellation), parsed.GetRequiredValue(file),
                 cancellation));
-        return verb;
+        return subcommand;
     }
 
     /// <summary>Checks the whole file, and returns the function that writes it to a cluster.</summary>
@@ -216,9 +219,10 @@ internal static class BackupSubcommands
             using var listed = await ListUnlessScannedAsync(call, cluster, cancellation);
             hasQuorum = listed is null;
             var scan = new Scan(KeyRange.All) { Timeout = call.Timeout };
-            var frozen = new FrozenDownload(cluster, call.Client, first);
+            var snapshots = new RangeSnapshotDownload(cluster, call.Client, first);
             var summary = await target.WriteAsync(file => listed is null
-                ? new RevisionExport(call.Client, frozen.ReadAsync, file, isSealed: true).WriteAsync(scan, cancellation)
+                ? new RevisionExport(call.Client, snapshots.ReadAsync, file, isSealed: true)
+                    .WriteAsync(scan, cancellation)
                 : ExportFile.WriteAsync(
                     listed.ReadAsync(call.Client, call.Timeout, cancellation), revision: 0, file, isSealed: true,
                     () => OriginAsync(listed.HighestRevision), cancellation),

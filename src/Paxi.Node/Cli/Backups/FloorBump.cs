@@ -90,8 +90,8 @@ internal sealed class FloorBump(
     private async Task RaiseAsync(KeyLock keys, LockFloor floor)
     {
         var record = await SendAsync(keys.ReadState(ReadMode.Log));
-        var least = floor.Of(record?.Fence ?? 0, DateTimeOffset.UtcNow);
-        for (var writes = 0; record?.Fence <= least; writes++)
+        var min = floor.Of(record?.Fence ?? 0, DateTimeOffset.UtcNow);
+        for (var writes = 0; record?.Fence <= min; writes++)
         {
             if (writes == MaxWrites)
             {
@@ -99,7 +99,7 @@ internal sealed class FloorBump(
                     $"the lock {keys.Name} keeps changing, so a client is still running"));
             }
 
-            record = await SendAsync(keys.Replace(record, record.Above(least)));
+            record = await SendAsync(keys.Replace(record, record.Above(min)));
         }
     }
 

@@ -9,13 +9,14 @@ namespace Paxi.Node.Cli.Backups;
 /// <summary><c>paxi import</c>: writes the keys of an export file to the cluster.</summary>
 internal static class ImportSubcommand
 {
-    public static Verb Create(CliContext context)
+    public static Subcommand Create(CliContext context)
     {
         var file = Inputs.Text("FILE",
             "a file from paxi export, or a snapshot of a Paxi cluster from etcdctl snapshot save; "
             + "it may be gzipped; - reads standard input");
         var common = new CommonOptions();
-        var verb = new Verb("import", VerbGroup.Store, "Import the keys of an export file", "paxi import keys.jsonl")
+        var subcommand =
+            new Subcommand("import", HelpGroup.Store, "Import the keys of an export file", "paxi import keys.jsonl")
         {
             Notes =
             [
@@ -28,9 +29,9 @@ internal static class ImportSubcommand
                 + "were written.",
             ],
         };
-        verb.Add(file);
-        common.AddTo(verb);
-        verb.RunsOnCluster(context, common.Config, async (parsed, cluster, cancellation) =>
+        subcommand.Add(file);
+        common.AddTo(subcommand);
+        subcommand.RunsOnCluster(context, common.Config, async (parsed, cluster, cancellation) =>
         {
             var path = parsed.GetRequiredValue(file);
             try
@@ -46,7 +47,7 @@ internal static class ImportSubcommand
                 throw ExportSubcommands.Refusal(path, problem);
             }
         });
-        return verb;
+        return subcommand;
     }
 
     private static async Task<int> ImportAsync(

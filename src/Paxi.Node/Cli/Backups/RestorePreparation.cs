@@ -171,10 +171,10 @@ internal sealed class RestorePreparation(
         try
         {
             var status = await ClusterStatus.ReadAsync(cluster.Settings, cluster.Rest, cancellation);
-            if (ReplicaQuota.All(status).MinBy(static one => one.Quota) is { } least && needs.Bytes > least.Quota)
+            if (ReplicaQuota.All(status).MinBy(static one => one.Quota) is { } min && needs.Bytes > min.Quota)
             {
                 throw Failed($"the keys and values of the file have {StoreQuota.Format(needs.Bytes)}, and the quota "
-                    + $"of {least.Id} is {StoreQuota.Format(least.Quota)}; raise it with `paxi quota SIZE`");
+                    + $"of {min.Id} is {StoreQuota.Format(min.Quota)}; raise it with `paxi quota SIZE`");
             }
         }
         catch (DeniedException)

@@ -14,14 +14,14 @@ namespace Paxi.Node.Backups;
 /// </summary>
 internal static class RevisionBump
 {
-    public static Verb Create(CliContext context)
+    public static Subcommand Create(CliContext context)
     {
         var above =
             StoreInputs.Number("--above", "R",
                 "the highest revision or fencing token that clients saw; use it if this machine's clock may be behind");
         var common = new CommonOptions();
-        var verb = new Verb(
-            "bump-revision", VerbGroup.Run, "Raise revisions after restoring a cold copy", "paxi bump-revision")
+        var subcommand = new Subcommand(
+            "bump-revision", HelpGroup.Run, "Raise revisions after restoring a cold copy", "paxi bump-revision")
         {
             InShell = false,
             Notes =
@@ -35,8 +35,8 @@ internal static class RevisionBump
                 StoreSubcommands.Outcomes,
             ],
         };
-        common.AddTo(verb, above);
-        verb.RunsOnCluster(context, common.Config, (parsed, cluster, cancellation) => StoreCall.RunAsync(
+        common.AddTo(subcommand, above);
+        subcommand.RunsOnCluster(context, common.Config, (parsed, cluster, cancellation) => StoreCall.RunAsync(
             context, common, parsed, cluster,
             async call =>
             {
@@ -57,7 +57,7 @@ internal static class RevisionBump
                     json => json.WriteNumber("revision", revision));
             },
             cancellation));
-        return verb;
+        return subcommand;
     }
 
     /// <summary>If the cluster stores no floors, only a setting can keep the revisions of its keys rising.</summary>

@@ -6,16 +6,17 @@ namespace Paxi.Node.Cli;
 /// <summary><c>simulate</c> and <c>check</c>.</summary>
 internal static class CheckSubcommands
 {
-    public static IEnumerable<Verb> Create(CliContext context) => [SimulateSubcommand.Create(context), Check(context)];
+    public static IEnumerable<Subcommand> Create(CliContext context) =>
+        [SimulateSubcommand.Create(context), Check(context)];
 
-    private static Verb Check(CliContext context)
+    private static Subcommand Check(CliContext context)
     {
         var (file, json) =
             (Inputs.Text("FILE",
                 "the history, as JSON Lines or in the original Paxi's CSV format "
                 + "(key,input,output,start,end)"), Inputs.Json());
-        var verb = new Verb(
-            "check", VerbGroup.Break, "Check whether a history is linearizable", "paxi check history.jsonl")
+        var subcommand = new Subcommand(
+            "check", HelpGroup.Break, "Check whether a history is linearizable", "paxi check history.jsonl")
         {
             InShell = false,
             // The checker heeds only its own limits and has nothing to clean up, so a signal ends the process
@@ -29,7 +30,7 @@ internal static class CheckSubcommands
                 + "3 undecided because a limit was reached or the operations have no keys.",
             ],
         };
-        verb.Add(file);
+        subcommand.Add(file);
         var oneKey = new Option<bool>("--one-key")
         {
             Description =
@@ -37,9 +38,9 @@ internal static class CheckSubcommands
                 + "history.csv",
             Arity = ArgumentArity.Zero,
         };
-        verb.Add(oneKey);
-        verb.Add(json);
-        verb.SetAction((parsed, _) => Task.Run(() =>
+        subcommand.Add(oneKey);
+        subcommand.Add(json);
+        subcommand.SetAction((parsed, _) => Task.Run(() =>
         {
             using var report = new StringWriter { NewLine = "\n" };
             var status = CheckCommand.Run(
@@ -47,6 +48,6 @@ internal static class CheckSubcommands
             context.Out.Write(parsed.GetValue(json) ? JsonLine.Split(report.ToString()).Json : report.ToString());
             return status;
         }));
-        return verb;
+        return subcommand;
     }
 }

@@ -21,15 +21,15 @@ internal static class HistorySubcommands
 
     private static readonly TimeSpan BetweenReadings = TimeSpan.FromMilliseconds(300);
 
-    public static IEnumerable<Verb> Create(CliContext context) => [History(context), Consensus(context)];
+    public static IEnumerable<Subcommand> Create(CliContext context) => [History(context), Consensus(context)];
 
-    private static Verb History(CliContext context)
+    private static Subcommand History(CliContext context)
     {
         var key = Inputs.Key();
         var (id, config, json) =
             (Inputs.Id("the replica to ask (default: the first that answers)"), Inputs.Config(), Inputs.Json());
-        var verb = new Verb(
-            "history", VerbGroup.Inspect, "Show the versions of a key on one replica", "paxi history 42 --id 1.2")
+        var subcommand = new Subcommand(
+            "history", HelpGroup.Inspect, "Show the versions of a key on one replica", "paxi history 42 --id 1.2")
         {
             Notes =
             [
@@ -38,14 +38,14 @@ internal static class HistorySubcommands
                 "Exit status: 0 success, 1 the replica did not answer.",
             ],
         };
-        verb.Add(key);
-        verb.Add(Inputs.Escaped());
+        subcommand.Add(key);
+        subcommand.Add(Inputs.Escaped());
         foreach (var option in (Option[])[id, config, json])
         {
-            verb.Add(option);
+            subcommand.Add(option);
         }
 
-        verb.RunsOnReplicas(context, config, async (parsed, cluster, cancellation) =>
+        subcommand.RunsOnReplicas(context, config, async (parsed, cluster, cancellation) =>
         {
             var name = parsed.GetRequiredValue(key);
             var replicas = parsed.GetValue(id) is { } one ? [cluster.Settings.Find(one)] : cluster.Settings.Replicas;
@@ -63,14 +63,14 @@ internal static class HistorySubcommands
 
             return ExitStatus.Failed;
         });
-        return verb;
+        return subcommand;
     }
 
-    private static Verb Consensus(CliContext context)
+    private static Subcommand Consensus(CliContext context)
     {
         var (key, config, json) = (Inputs.Key(), Inputs.Config(), Inputs.Json());
-        var verb = new Verb(
-            "consensus", VerbGroup.Inspect, "Compare a key's versions across replicas", "paxi consensus 42")
+        var subcommand = new Subcommand(
+            "consensus", HelpGroup.Inspect, "Compare a key's versions across replicas", "paxi consensus 42")
         {
             Notes =
             [
@@ -81,11 +81,11 @@ internal static class HistorySubcommands
                 + "versions, 3 undecided.",
             ],
         };
-        verb.Add(key);
-        verb.Add(Inputs.Escaped());
-        verb.Add(config);
-        verb.Add(json);
-        verb.RunsOnReplicas(context, config, async (parsed, cluster, cancellation) =>
+        subcommand.Add(key);
+        subcommand.Add(Inputs.Escaped());
+        subcommand.Add(config);
+        subcommand.Add(json);
+        subcommand.RunsOnReplicas(context, config, async (parsed, cluster, cancellation) =>
         {
             var name = parsed.GetRequiredValue(key);
             var (compared, silent) = await ReadAllAsync(cluster, name, cancellation);
@@ -105,7 +105,7 @@ internal static class HistorySubcommands
                 _ => ExitStatus.Good,
             };
         });
-        return verb;
+        return subcommand;
     }
 
     private static async Task<(ImmutableArray<ComparedVersions> Compared, ImmutableArray<RestAnswer> Silent)>

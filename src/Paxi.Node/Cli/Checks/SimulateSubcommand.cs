@@ -20,7 +20,7 @@ internal static class SimulateSubcommand
     /// <summary>The interval between progress lines when there is no terminal.</summary>
     private static readonly TimeSpan LineInterval = TimeSpan.FromSeconds(10);
 
-    public static Verb Create(CliContext context)
+    public static Subcommand Create(CliContext context)
     {
         var protocol = new ProtocolSelection(RunSubcommands.Algorithm("the protocol"));
         var algorithm = protocol.Algorithm;
@@ -49,7 +49,7 @@ internal static class SimulateSubcommand
             "--transcript", "FILE",
             "animate this transcript instead of a seed; it needs --film and takes no other simulation options");
         var json = Inputs.Json();
-        var verb = new Verb("simulate", VerbGroup.Break, "Test a protocol under simulated faults",
+        var subcommand = new Subcommand("simulate", HelpGroup.Break, "Test a protocol under simulated faults",
             "paxi simulate --algorithm paxos --seeds 1..100")
         {
             InShell = false,
@@ -67,10 +67,10 @@ internal static class SimulateSubcommand
         ];
         foreach (var option in all)
         {
-            verb.Add(option);
+            subcommand.Add(option);
         }
 
-        verb.SetAction((parsed, cancellation) =>
+        subcommand.SetAction((parsed, cancellation) =>
         {
             var page = parsed.GetValue(film);
             if (page is not null)
@@ -115,7 +115,7 @@ internal static class SimulateSubcommand
             };
             return Task.Run(() => Run(context, options, cancellation), CancellationToken.None);
         });
-        return verb;
+        return subcommand;
     }
 
     /// <summary>Parses <c>--nodes</c>; empty if it is not given.</summary>

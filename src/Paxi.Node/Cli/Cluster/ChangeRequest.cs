@@ -12,12 +12,12 @@ internal sealed record ChangeResult(ChangeOutcome Outcome, string Text)
     /// <summary>Prints the result, and returns the exit status.</summary>
     /// <param name="advice">What the user can do about an unknown outcome.</param>
     /// <param name="parse">Reads the response of a change that is done. It returns null for an invalid one.</param>
-    public int Report<T>(CliContext context, string verb, string advice, Func<string, T?> parse, Action<T> print)
+    public int Report<T>(CliContext context, string subcommand, string advice, Func<string, T?> parse, Action<T> print)
         where T : class
     {
         if (Outcome == ChangeOutcome.Refused)
         {
-            context.Error.WriteLine($"{context.NameOf(verb)}: {Text}");
+            context.Error.WriteLine($"{context.NameOf(subcommand)}: {Text}");
             return ExitStatus.Failed;
         }
 
@@ -28,7 +28,7 @@ internal sealed record ChangeResult(ChangeOutcome Outcome, string Text)
         }
 
         var reason = Outcome == ChangeOutcome.Done ? "the answer cannot be read" : Text;
-        context.Error.WriteLine($"{context.NameOf(verb)}: {reason}; the change may still complete; {advice}");
+        context.Error.WriteLine($"{context.NameOf(subcommand)}: {reason}; the change may still complete; {advice}");
         return ExitStatus.Undecided;
     }
 }

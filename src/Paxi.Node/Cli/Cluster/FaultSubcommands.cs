@@ -20,66 +20,66 @@ internal static class FaultSubcommands
         "The cluster must run with paxi.admin = on, as the sample cluster.hocon does. "
         + "A fault affects only the protocol, not Akka.Cluster.";
 
-    public static IEnumerable<Verb> Create(CliContext context) =>
+    public static IEnumerable<Subcommand> Create(CliContext context) =>
         [Crash(context), Drop(context), Slow(context), Flaky(context), Partition(context), Heal(context)];
 
-    private static Verb Crash(CliContext context)
+    private static Subcommand Crash(CliContext context)
     {
         var (id, seconds) = (Inputs.Replica("ID", "the replica"), Inputs.FaultTime());
-        var verb = New("crash", "Stop a replica, then restart it from its journal", "paxi crash 1.1 5", Restarts);
-        verb.Add(id);
-        verb.Add(seconds);
-        return Runs(context, verb, parsed => new Request(
+        var subcommand = New("crash", "Stop a replica, then restart it from its journal", "paxi crash 1.1 5", Restarts);
+        subcommand.Add(id);
+        subcommand.Add(seconds);
+        return Runs(context, subcommand, parsed => new Request(
             [parsed.GetRequiredValue(id)], parsed.GetRequiredValue(seconds), "",
             $"{parsed.GetRequiredValue(id)} is down"));
     }
 
-    private static Verb Drop(CliContext context)
+    private static Subcommand Drop(CliContext context)
     {
         var (from, to, seconds) = Link();
-        var verb = New("drop", "Drop all messages from one replica to another", "paxi drop 1.1 1.2 5");
-        verb.Add(from);
-        verb.Add(to);
-        verb.Add(seconds);
-        return Runs(context, verb, parsed => OnLink(parsed, from, to, seconds, "", "all messages are dropped"));
+        var subcommand = New("drop", "Drop all messages from one replica to another", "paxi drop 1.1 1.2 5");
+        subcommand.Add(from);
+        subcommand.Add(to);
+        subcommand.Add(seconds);
+        return Runs(context, subcommand, parsed => OnLink(parsed, from, to, seconds, "", "all messages are dropped"));
     }
 
-    private static Verb Slow(CliContext context)
+    private static Subcommand Slow(CliContext context)
     {
         var (from, to, seconds) = Link();
         var delay = Inputs.Milliseconds();
-        var verb = New("slow", "Delay messages from one replica to another", "paxi slow 1.1 1.2 50 5");
-        verb.Add(from);
-        verb.Add(to);
-        verb.Add(delay);
-        verb.Add(seconds);
-        return Runs(context, verb, parsed =>
+        var subcommand = New("slow", "Delay messages from one replica to another", "paxi slow 1.1 1.2 50 5");
+        subcommand.Add(from);
+        subcommand.Add(to);
+        subcommand.Add(delay);
+        subcommand.Add(seconds);
+        return Runs(context, subcommand, parsed =>
             OnLink(parsed, from, to, seconds, $"&ms={Number(parsed.GetRequiredValue(delay))}",
                 $"messages are delayed by {Number(parsed.GetRequiredValue(delay))} ms"));
     }
 
-    private static Verb Flaky(CliContext context)
+    private static Subcommand Flaky(CliContext context)
     {
         var (from, to, seconds) = Link();
         var probability = Inputs.Probability();
-        var verb = New("flaky", "Drop messages between two replicas at random", "paxi flaky 1.1 1.2 0.3 5");
-        verb.Add(from);
-        verb.Add(to);
-        verb.Add(probability);
-        verb.Add(seconds);
-        return Runs(context, verb, parsed =>
+        var subcommand = New("flaky", "Drop messages between two replicas at random", "paxi flaky 1.1 1.2 0.3 5");
+        subcommand.Add(from);
+        subcommand.Add(to);
+        subcommand.Add(probability);
+        subcommand.Add(seconds);
+        return Runs(context, subcommand, parsed =>
             OnLink(parsed, from, to, seconds, $"&p={Number(parsed.GetRequiredValue(probability))}",
                 $"messages are dropped with probability {Number(parsed.GetRequiredValue(probability))}"));
     }
 
-    private static Verb Partition(CliContext context)
+    private static Subcommand Partition(CliContext context)
     {
         var (seconds, ids) =
             (Inputs.FaultTime(), Inputs.Replicas("ID", "the replicas on one side; all others are on the other"));
-        var verb = New("partition", "Isolate some replicas from all others", "paxi partition 5 1.1 1.2");
-        verb.Add(seconds);
-        verb.Add(ids);
-        return Runs(context, verb, parsed =>
+        var subcommand = New("partition", "Isolate some replicas from all others", "paxi partition 5 1.1 1.2");
+        subcommand.Add(seconds);
+        subcommand.Add(ids);
+        return Runs(context, subcommand, parsed =>
         {
             var side = parsed.GetRequiredValue(ids);
             return new Request([], parsed.GetRequiredValue(seconds), $"&ids={string.Join(',', side)}",
@@ -92,7 +92,7 @@ internal static class FaultSubcommands
         });
     }
 
-    private static Verb Heal(CliContext context) => Runs(
+    private static Subcommand Heal(CliContext context) => Runs(
         context,
         New("heal", "End all injected network faults", "paxi heal",
             "This ends every drop, slow, flaky and partition. It does not restart a replica after paxi crash."),
@@ -101,8 +101,8 @@ internal static class FaultSubcommands
             Asked = null,
         });
 
-    private static Verb New(string name, string description, string example, string note = Ends) =>
-        new(name, VerbGroup.Break, description, example) { Notes = [note, Switch] };
+    private static Subcommand New(string name, string description, string example, string note = Ends) =>
+        new(name, HelpGroup.Break, description, example) { Notes = [note, Switch] };
 
     private static (Argument<ReplicaId> From, Argument<ReplicaId> To, Argument<double> Seconds) Link() =>
         (Inputs.Replica("FROM", "the sending replica"), Inputs.Replica("TO", "the receiving replica"),
@@ -120,12 +120,12 @@ internal static class FaultSubcommands
             : throw new UsageException($"FROM and TO must be different replicas; both are {sender}");
     }
 
-    private static Verb Runs(CliContext context, Verb verb, Func<ParseResult, Request> read)
+    private static Subcommand Runs(CliContext context, Subcommand subcommand, Func<ParseResult, Request> read)
     {
         var (config, json) = (Inputs.Config(), Inputs.Json());
-        verb.Add(config);
-        verb.Add(json);
-        verb.RunsOnCluster(context, config, async (parsed, cluster, cancellation) =>
+        subcommand.Add(config);
+        subcommand.Add(json);
+        subcommand.RunsOnCluster(context, config, async (parsed, cluster, cancellation) =>
         {
             var request = read(parsed);
             var replicas = await FindReplicasAsync(cluster, request, cancellation);
@@ -138,7 +138,7 @@ internal static class FaultSubcommands
             if (ReplicaId.TryParse(request.FirstWord, out var first) && ids.Contains(first))
             {
                 throw new UsageException(
-                    $"S, the time in seconds, comes first, as in {verb.Example}; {first} is a replica");
+                    $"S, the time in seconds, comes first, as in {subcommand.Example}; {first} is a replica");
             }
 
             if (request.Side.Length == ids.Length)
@@ -152,19 +152,19 @@ internal static class FaultSubcommands
             try
             {
                 var path = request.Seconds is { } seconds
-                    ? $"/{verb.Name}?t={Number(seconds)}{request.Query}"
+                    ? $"/{subcommand.Name}?t={Number(seconds)}{request.Query}"
                     : request.Query;
-                return Finish(context, verb.Name, request,
+                return Finish(context, subcommand.Name, request,
                     await cluster.Rest.GetAllAsync(asked, _ => path, cancellation), parsed.GetValue(json));
             }
             catch (OperationCanceledException)
             {
                 context.Error.WriteLine(
-                    $"{context.NameOf(verb.Name)}: interrupted; the fault may or may not be active");
+                    $"{context.NameOf(subcommand.Name)}: interrupted; the fault may or may not be active");
                 return ExitStatus.Undecided;
             }
         });
-        return verb;
+        return subcommand;
     }
 
     /// <summary>The configured replicas, and the voters that joined later if the request can concern them.</summary>
@@ -191,7 +191,7 @@ internal static class FaultSubcommands
     }
 
     private static int Finish(
-        CliContext context, string verb, Request request, ImmutableArray<RestAnswer> answers, bool json)
+        CliContext context, string subcommand, Request request, ImmutableArray<RestAnswer> answers, bool json)
     {
         var failed = answers.Where(answer => answer.Problem is not null).ToImmutableArray();
         if (failed.Length < answers.Length && !json)
@@ -201,21 +201,21 @@ internal static class FaultSubcommands
                 null when failed.IsEmpty => request.What,
                 null => $"{request.What} at {answers.Length - failed.Length} of {answers.Length} replicas",
                 > 0 and var seconds => $"{request.What}, for {Number(seconds)} s",
-                _ when verb == "crash" => $"{request.What}, until you repeat the command with a short duration",
+                _ when subcommand == "crash" => $"{request.What}, until you repeat the command with a short duration",
                 _ => $"{request.What}, until you run {context.NameOf("heal")}",
             });
         }
 
         foreach (var answer in failed)
         {
-            context.Error.WriteLine($"{context.NameOf(verb)}: {answer.Id}: {answer.Problem}");
+            context.Error.WriteLine($"{context.NameOf(subcommand)}: {answer.Id}: {answer.Problem}");
         }
 
         if (json)
         {
             JsonLine.Print(context.Out, writer =>
             {
-                writer.WriteString("fault", verb);
+                writer.WriteString("fault", subcommand);
                 if (request.Seconds is { } seconds)
                 {
                     writer.WriteNumber("seconds", seconds);

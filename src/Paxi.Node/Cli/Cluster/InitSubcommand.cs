@@ -8,18 +8,18 @@ internal static class InitSubcommand
 {
     private const string DefaultData = "data";
 
-    public static Verb Create(CliContext context)
+    public static Subcommand Create(CliContext context)
     {
         var config = Inputs.Word("--config", "F", $"the file to write (default: {PaxiSettings.DefaultFile})");
         var json = Inputs.Json();
-        var verb = new Verb("init", VerbGroup.Run, "Write a starter configuration file", "paxi init")
+        var subcommand = new Subcommand("init", HelpGroup.Run, "Write a starter configuration file", "paxi init")
         {
             InShell = false,
             Notes = ["The file defines three paxos replicas on this machine. An existing file is never overwritten."],
         };
-        verb.Add(config);
-        verb.Add(json);
-        verb.SetAction(parsed =>
+        subcommand.Add(config);
+        subcommand.Add(json);
+        subcommand.SetAction(parsed =>
         {
             var (path, data) = (parsed.GetValue(config) ?? PaxiSettings.DefaultFile, UnusedDataDirectory());
             WriteNew(path, Text(data));
@@ -40,7 +40,7 @@ internal static class InitSubcommand
 
             return ExitStatus.Good;
         });
-        return verb;
+        return subcommand;
     }
 
     /// <summary>An earlier <c>paxi up</c> may have left journals, which belong to its protocol and voters.</summary>

@@ -24,15 +24,17 @@ internal static class MemberSubcommands
         + "out or was interrupted.",
     ];
 
-    public static IEnumerable<Verb> Create(CliContext context) => [Members(context), Leave(context), Remove(context)];
+    public static IEnumerable<Subcommand> Create(CliContext context) =>
+        [Members(context), Leave(context), Remove(context)];
 
-    private static Verb Members(CliContext context)
+    private static Subcommand Members(CliContext context)
     {
         var (config, json) = (Inputs.Config(), Inputs.Json());
-        var verb = new Verb("members", VerbGroup.Inspect, "Show the voters and the current epoch", "paxi members");
-        verb.Add(config);
-        verb.Add(json);
-        verb.RunsOnReplicas(context, config, async (parsed, cluster, cancellation) =>
+        var subcommand =
+            new Subcommand("members", HelpGroup.Inspect, "Show the voters and the current epoch", "paxi members");
+        subcommand.Add(config);
+        subcommand.Add(json);
+        subcommand.RunsOnReplicas(context, config, async (parsed, cluster, cancellation) =>
         {
             var answers = await cluster.Rest.GetAllAsync(
                 cluster.Settings.Replicas, static _ => "/members", cancellation);
@@ -46,10 +48,10 @@ internal static class MemberSubcommands
             Print(context, newest, parsed.GetValue(json));
             return ExitStatus.Good;
         });
-        return verb;
+        return subcommand;
     }
 
-    private static Verb Leave(CliContext context)
+    private static Subcommand Leave(CliContext context)
     {
         var zone = Inputs.Zone();
         var acceptLoss = new Option<bool>("--accept-loss")
@@ -64,14 +66,15 @@ internal static class MemberSubcommands
             $"a number of seconds, 0 to {RemoveLostZone.MaxSeconds}, or a duration such as 2m",
             static (string text, out double seconds) =>
                 Durations.TryParse(text, 0, RemoveLostZone.MaxSeconds, out seconds));
-        var verb = new Verb("leave", VerbGroup.Run, "Remove all replicas of a zone from the voters", "paxi leave 4")
+        var subcommand =
+            new Subcommand("leave", HelpGroup.Run, "Remove all replicas of a zone from the voters", "paxi leave 4")
         {
             Notes = ["If the zone is lost, run the command without --accept-loss to see what may be lost.", .. s_notes],
         };
-        verb.Add(zone);
-        verb.Add(acceptLoss);
-        verb.Add(lockTtl);
-        return Changes(context, verb, async (parsed, found, cancellation) =>
+        subcommand.Add(zone);
+        subcommand.Add(acceptLoss);
+        subcommand.Add(lockTtl);
+        return Changes(context, subcommand, async (parsed, found, cancellation) =>
         {
             var (left, voters) = (parsed.GetRequiredValue(zone), found.Epoch.Members);
             ReplicaId[] members = [.. voters.Where(voter => voter.Zone == left)];
@@ -90,7 +93,7 @@ internal static class MemberSubcommands
                     : "--lock-ttl needs --accept-loss");
             }
 
-            var status = await RemoveAsync(context, verb, found, members, cancellation);
+            var status = await RemoveAsync(context, subcommand, found, members, cancellation);
             if (status != ExitStatus.Good && !cancellation.IsCancellationRequested)
             {
                 await lost.SuggestAsync(cancellation);
@@ -100,47 +103,48 @@ internal static class MemberSubcommands
         });
     }
 
-    private static Verb Remove(CliContext context)
+    private static Subcommand Remove(CliContext context)
     {
         var id = Inputs.Replica("ID", "the replica to remove; it does not have to be running");
-        var verb = new Verb("remove", VerbGroup.Run, "Remove one replica from the voters", "paxi remove 4.1")
+        var subcommand =
+            new Subcommand("remove", HelpGroup.Run, "Remove one replica from the voters", "paxi remove 4.1")
         {
             Notes = s_notes,
         };
-        verb.Add(id);
-        return Changes(context, verb, (parsed, found, cancellation) =>
+        subcommand.Add(id);
+        return Changes(context, subcommand, (parsed, found, cancellation) =>
         {
             var (removed, voters) = (parsed.GetRequiredValue(id), found.Epoch.Members);
             return voters.Contains(removed)
-                ? RemoveAsync(context, verb, found, [removed], cancellation)
+                ? RemoveAsync(context, subcommand, found, [removed], cancellation)
                 : throw new UsageException($"{removed} is not a voter; the voters are {string.Join(", ", voters)}");
         });
     }
 
-    private static Verb Changes(
-        CliContext context, Verb verb, Func<ParseResult, Survey, CancellationToken, Task<int>> change)
+    private static Subcommand Changes(
+        CliContext context, Subcommand subcommand, Func<ParseResult, Survey, CancellationToken, Task<int>> change)
     {
         var (config, json) = (Inputs.Config(), Inputs.Json());
-        verb.Add(config);
-        verb.Add(json);
-        verb.RunsOnReplicas(context, config, async (parsed, cluster, cancellation) =>
+        subcommand.Add(config);
+        subcommand.Add(json);
+        subcommand.RunsOnReplicas(context, config, async (parsed, cluster, cancellation) =>
         {
             var answers = await cluster.Rest.GetAllAsync(
                 cluster.Settings.Replicas, static _ => "/members", cancellation);
             ReplicaApi.RequireSupport(answers);
             if (Newest(answers) is not { } before)
             {
-                context.Error.WriteLine($"{context.NameOf(verb.Name)}: no replica answers");
+                context.Error.WriteLine($"{context.NameOf(subcommand.Name)}: no replica answers");
                 return ExitStatus.Failed;
             }
 
             return await change(parsed, new Survey(cluster, answers, before, parsed.GetValue(json)), cancellation);
         });
-        return verb;
+        return subcommand;
     }
 
     private static async Task<int> RemoveAsync(
-        CliContext context, Verb verb, Survey found, ReplicaId[] removed, CancellationToken cancellation)
+        CliContext context, Subcommand subcommand, Survey found, ReplicaId[] removed, CancellationToken cancellation)
     {
         var (cluster, answers, before, isJson) = found;
         if (!before.Members.Except(removed).Any())
@@ -154,13 +158,13 @@ internal static class MemberSubcommands
             .Select(static answer => answer.Id).Except(removed).ToArray();
         if (staying.Length == 0)
         {
-            context.Error.WriteLine($"{context.NameOf(verb.Name)}: none of the remaining voters answers");
+            context.Error.WriteLine($"{context.NameOf(subcommand.Name)}: none of the remaining voters answers");
             return ExitStatus.Failed;
         }
 
         var request = new ChangeRequest(cluster, $"remove={string.Join(',', removed)}") { Removed = removed };
         return (await request.SendAsync(staying, cancellation)).Report(
-            context, verb.Name, "run `paxi members` to check", MembersLine.Parse,
+            context, subcommand.Name, "run `paxi members` to check", MembersLine.Parse,
             epoch => Print(context, epoch, isJson));
     }
 

@@ -14,7 +14,7 @@ internal static class QuotaSubcommand
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
-    public static Verb Create(CliContext context)
+    public static Subcommand Create(CliContext context)
     {
         var size = Inputs.OptionalText(
             "SIZE",
@@ -22,7 +22,8 @@ internal static class QuotaSubcommand
             + "replica to its configured or automatic quota");
         var unit = Inputs.OptionalText("UNIT", "the unit of SIZE, if a space separates them");
         var (config, json) = (Inputs.Config(), Inputs.Json());
-        var verb = new Verb(Name, VerbGroup.Inspect, "Show or set the size limit of the store", "paxi quota")
+        var subcommand =
+            new Subcommand(Name, HelpGroup.Inspect, "Show or set the size limit of the store", "paxi quota")
         {
             Notes =
             [
@@ -31,11 +32,11 @@ internal static class QuotaSubcommand
                 "Exit status: 0 success, 1 not changed, 3 unknown whether the change will complete.",
             ],
         };
-        verb.Add(size);
-        verb.Add(unit);
-        verb.Add(config);
-        verb.Add(json);
-        verb.RunsOnReplicas(context, config, async (parsed, cluster, cancellation) =>
+        subcommand.Add(size);
+        subcommand.Add(unit);
+        subcommand.Add(config);
+        subcommand.Add(json);
+        subcommand.RunsOnReplicas(context, config, async (parsed, cluster, cancellation) =>
         {
             var wanted = ReadSize(parsed.GetValue(size), parsed.GetValue(unit));
             var status = await ClusterStatus.ReadAsync(cluster.Settings, cluster.Rest, cancellation);
@@ -43,7 +44,7 @@ internal static class QuotaSubcommand
                 ? await ChangeAsync(context, cluster, status, bytes, parsed.GetValue(json), cancellation)
                 : Print(context, status, parsed.GetValue(json));
         });
-        return verb;
+        return subcommand;
     }
 
     private static long? ReadSize(string? size, string? unit) =>
@@ -105,10 +106,10 @@ internal static class QuotaSubcommand
 
     private static void WarnAboveDefault(CliContext context, ClusterStatus status)
     {
-        if (ReplicaQuota.All(status).MinBy(static replica => replica.Default) is { } least && least.Set > least.Default)
+        if (ReplicaQuota.All(status).MinBy(static replica => replica.Default) is { } min && min.Set > min.Default)
         {
             context.Error.WriteLine(
-                $"warning: the default of replica {least.Id} is {StoreQuota.Format(least.Default)}; "
+                $"warning: the default of replica {min.Id} is {StoreQuota.Format(min.Default)}; "
                 + "make sure that it has the memory for more");
         }
     }
@@ -116,11 +117,11 @@ internal static class QuotaSubcommand
     /// <summary>A forgotten unit, as in <c>paxi quota 20</c>, must not stop all writes silently.</summary>
     private static void WarnIfFull(CliContext context, ClusterStatus status)
     {
-        if (ReplicaQuota.All(status).MaxBy(static replica => replica.Used) is { Set: > 0 } most
-            && most.Set - most.Used < MinFreeBytes)
+        if (ReplicaQuota.All(status).MaxBy(static replica => replica.Used) is { Set: > 0 } max
+            && max.Set - max.Used < MinFreeBytes)
         {
             context.Error.WriteLine(
-                $"warning: a quota of {StoreQuota.Format(most.Set)} leaves no room for writes; "
+                $"warning: a quota of {StoreQuota.Format(max.Set)} leaves no room for writes; "
                 + "a SIZE without a unit, such as m or g, is in bytes");
         }
     }

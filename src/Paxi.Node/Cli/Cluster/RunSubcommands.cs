@@ -16,7 +16,7 @@ internal static class RunSubcommands
     /// <summary>The protocol of <c>up</c> if no file names one. It is that of the sample configuration.</summary>
     private const string WithoutFile = "wpaxos";
 
-    public static IEnumerable<Verb> Create(CliContext context) =>
+    public static IEnumerable<Subcommand> Create(CliContext context) =>
         [Up(context), Server(context), InitSubcommand.Create(context)];
 
     public static Option<string?> Algorithm(string help) =>
@@ -24,7 +24,7 @@ internal static class RunSubcommands
 
     private static string[] AlgorithmNames => [.. ProtocolList.All.Select(protocol => protocol.Name)];
 
-    private static Verb Up(CliContext context)
+    private static Subcommand Up(CliContext context)
     {
         var shared = new SharedOptions();
         var zones = Inputs.Number(
@@ -38,7 +38,7 @@ internal static class RunSubcommands
             "serve the etcd API: the first replica uses this port, and the others use the following "
             + "ones",
             1, ushort.MaxValue);
-        var verb = new Verb("up", VerbGroup.Run, "Run all replicas in this process", "paxi up")
+        var subcommand = new Subcommand("up", HelpGroup.Run, "Run all replicas in this process", "paxi up")
         {
             InShell = false,
             Notes =
@@ -47,8 +47,8 @@ internal static class RunSubcommands
                 + "which the other commands find automatically. paxi init writes a file for three paxos replicas.",
             ],
         };
-        shared.AddTo(verb, zones, nodes, regionList, etcd);
-        verb.SetAction(async (parsed, cancellation) =>
+        shared.AddTo(subcommand, zones, nodes, regionList, etcd);
+        subcommand.SetAction(async (parsed, cancellation) =>
         {
             var written = shared.Read(parsed);
             var config = parsed.GetValue(shared.Config);
@@ -70,7 +70,7 @@ internal static class RunSubcommands
             return await Hangup.StopsAsync(
                 output, stop => NodeHost.RunUpAsync(settings, regions, output, stop), cancellation);
         });
-        return verb;
+        return subcommand;
     }
 
     /// <summary>The regions give the number of zones, unless the addresses come from a file.</summary>
@@ -89,20 +89,21 @@ internal static class RunSubcommands
             : given with { Zones = regions.Count, Nodes = given.Nodes ?? NodesInRegion };
     }
 
-    private static Verb Server(CliContext context)
+    private static Subcommand Server(CliContext context)
     {
         var shared = new SharedOptions();
         var id = Inputs.RequiredId("the ID of the replica to run, as zone.node, such as 1.1");
         var join = new JoinOptions();
-        var verb = new Verb("server", VerbGroup.Run, "Run one replica in this process", "paxi server --id 1.1")
+        var subcommand =
+            new Subcommand("server", HelpGroup.Run, "Run one replica in this process", "paxi server --id 1.1")
         {
             InShell = false,
             Notes = JoinOptions.Notes,
         };
-        verb.Add(id);
+        subcommand.Add(id);
         var credentials = new CredentialOptions();
-        shared.AddTo(verb, [.. join.All, .. credentials.All]);
-        verb.SetAction((parsed, cancellation) =>
+        shared.AddTo(subcommand, [.. join.All, .. credentials.All]);
+        subcommand.SetAction((parsed, cancellation) =>
         {
             var (self, config) = (parsed.GetRequiredValue(id), parsed.GetValue(shared.Config));
             var overrides = credentials.Read(parsed, shared.Read(parsed));
@@ -110,7 +111,7 @@ internal static class RunSubcommands
             return Hangup.StopsAsync(
                 output, stop => join.RunAsync(parsed, self, config, overrides, output, stop), cancellation);
         });
-        return verb;
+        return subcommand;
     }
 
     private sealed class SharedOptions
@@ -131,13 +132,13 @@ internal static class RunSubcommands
 
         public LogOptions Log { get; } = new();
 
-        public void AddTo(Verb verb, params Option[] own)
+        public void AddTo(Subcommand subcommand, params Option[] own)
         {
             Option[] options =
                 [Config, _protocol.Algorithm, _protocol.File, .. own, _journal, _data, _bootstrap, .. Log.All];
             foreach (var option in options)
             {
-                verb.Add(option);
+                subcommand.Add(option);
             }
         }
 

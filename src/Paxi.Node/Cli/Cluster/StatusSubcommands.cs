@@ -12,9 +12,9 @@ namespace Paxi.Node.Cli;
 /// <summary><c>status</c> and <c>owner</c>: query all replicas concurrently for their state and their leader.</summary>
 internal static class StatusSubcommands
 {
-    public static IEnumerable<Verb> Create(CliContext context) => [Status(context), Owner(context)];
+    public static IEnumerable<Subcommand> Create(CliContext context) => [Status(context), Owner(context)];
 
-    private static Verb Status(CliContext context)
+    private static Subcommand Status(CliContext context)
     {
         var id = Inputs.Id("show only this replica, with the details of each of its roles");
         var (config, json) = (Inputs.Config(), Inputs.Json());
@@ -24,7 +24,8 @@ internal static class StatusSubcommands
             Description = "fail unless enough voters are running and connected to read and write every key",
             Arity = ArgumentArity.Zero,
         };
-        var verb = new Verb("status", VerbGroup.Inspect, "Show the state, role and lag of each replica", "paxi status")
+        var subcommand =
+            new Subcommand("status", HelpGroup.Inspect, "Show the state, role and lag of each replica", "paxi status")
         {
             Notes =
             [
@@ -40,10 +41,10 @@ internal static class StatusSubcommands
         };
         foreach (var option in (Option[])[id, check, timeout, config, json])
         {
-            verb.Add(option);
+            subcommand.Add(option);
         }
 
-        verb.RunsOnCluster(context, config, async (parsed, cluster, cancellation) =>
+        subcommand.RunsOnCluster(context, config, async (parsed, cluster, cancellation) =>
         {
             var only = parsed.GetValue(id);
             using var rest = parsed.GetValue(timeout) is { } limit ? cluster.CreateRest(limit) : null;
@@ -98,7 +99,7 @@ internal static class StatusSubcommands
 
             if (quorum.HasQuorum != true)
             {
-                context.Error.WriteLine($"{context.NameOf(verb.Name)}: {quorum.Summary}");
+                context.Error.WriteLine($"{context.NameOf(subcommand.Name)}: {quorum.Summary}");
             }
             else if (!parsed.GetValue(json))
             {
@@ -110,14 +111,14 @@ internal static class StatusSubcommands
                     is { } problem)
             {
                 context.Error.WriteLine(
-                    $"{context.NameOf(verb.Name)}: replica {only} is not healthy: {ValueText.Escape(problem)}");
+                    $"{context.NameOf(subcommand.Name)}: replica {only} is not healthy: {ValueText.Escape(problem)}");
                 return ExitStatus.Failed;
             }
 
             // A rolling restart asks with --id whether a replica serves, which it does with its previous rules.
             if (only is null && all.Replicas.Where(AccessCheck.HasFailedReload).ToArray() is [_, ..] stale)
             {
-                context.Error.WriteLine($"{context.NameOf(verb.Name)}: the access rules cannot be reloaded at "
+                context.Error.WriteLine($"{context.NameOf(subcommand.Name)}: the access rules cannot be reloaded at "
                     + $"{string.Join(", ", stale.Select(static line => line.Id))}; see the log there for the reason");
                 return ExitStatus.Failed;
             }
@@ -129,7 +130,7 @@ internal static class StatusSubcommands
                 null => ExitStatus.Undecided,
             };
         });
-        return verb;
+        return subcommand;
     }
 
     /// <summary>Prints the problems that the table of replicas does not show.</summary>
@@ -145,10 +146,11 @@ internal static class StatusSubcommands
         }
     }
 
-    private static Verb Owner(CliContext context)
+    private static Subcommand Owner(CliContext context)
     {
         var (key, config, json) = (Inputs.Key(), Inputs.Config(), Inputs.Json());
-        var verb = new Verb("owner", VerbGroup.Inspect, "Show which replica is the leader for a key", "paxi owner 42")
+        var subcommand =
+            new Subcommand("owner", HelpGroup.Inspect, "Show which replica is the leader for a key", "paxi owner 42")
         {
             Notes =
             [
@@ -159,10 +161,10 @@ internal static class StatusSubcommands
                 + "or no replica answers.",
             ],
         };
-        verb.Add(key);
-        verb.Add(config);
-        verb.Add(json);
-        verb.RunsOnReplicas(context, config, async (parsed, cluster, cancellation) =>
+        subcommand.Add(key);
+        subcommand.Add(config);
+        subcommand.Add(json);
+        subcommand.RunsOnReplicas(context, config, async (parsed, cluster, cancellation) =>
         {
             var name = parsed.GetRequiredValue(key);
             var status = await ClusterStatus.ReadAsync(cluster.Settings, cluster.Rest, cancellation);
@@ -206,7 +208,7 @@ internal static class StatusSubcommands
 
             return owner is null && !isNobody ? ExitStatus.Failed : ExitStatus.Good;
         });
-        return verb;
+        return subcommand;
     }
 
     /// <summary>

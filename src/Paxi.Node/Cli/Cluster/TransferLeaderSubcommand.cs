@@ -11,11 +11,11 @@ internal static class TransferLeaderSubcommand
     private const string Name = "transfer-leader";
     private const string Check = "run `paxi status` to check";
 
-    public static Verb Create(CliContext context)
+    public static Subcommand Create(CliContext context)
     {
         var id = Inputs.Replica("ID", "the voter that becomes the leader");
         var (config, json) = (Inputs.Config(), Inputs.Json());
-        var verb = new Verb(Name, VerbGroup.Run, "Make another voter the leader", $"paxi {Name} 1.2")
+        var subcommand = new Subcommand(Name, HelpGroup.Run, "Make another voter the leader", $"paxi {Name} 1.2")
         {
             Notes =
             [
@@ -26,10 +26,10 @@ internal static class TransferLeaderSubcommand
                 + "whether the transfer will complete.",
             ],
         };
-        verb.Add(id);
-        verb.Add(config);
-        verb.Add(json);
-        verb.RunsOnReplicas(context, config, async (parsed, cluster, cancellation) =>
+        subcommand.Add(id);
+        subcommand.Add(config);
+        subcommand.Add(json);
+        subcommand.RunsOnReplicas(context, config, async (parsed, cluster, cancellation) =>
         {
             var target = parsed.GetRequiredValue(id);
             var status = await ClusterStatus.ReadAsync(cluster.Settings, cluster.Rest, cancellation);
@@ -63,7 +63,7 @@ internal static class TransferLeaderSubcommand
                 return Fail(context, ExitStatus.Undecided, $"interrupted; the transfer may still complete; {Check}");
             }
         });
-        return verb;
+        return subcommand;
     }
 
     private static void RequireVoter(ClusterStatus status, ReplicaId target)

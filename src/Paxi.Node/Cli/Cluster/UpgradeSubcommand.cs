@@ -10,12 +10,12 @@ internal static class UpgradeSubcommand
     private const string Name = "upgrade";
     private const string Finish = "finish";
 
-    public static Verb Create(CliContext context)
+    public static Subcommand Create(CliContext context)
     {
         var action = Inputs.OptionalText("ACTION", "finish; without it, the command only shows what is left to do");
         action.CompletionSources.Add(Finish);
         var (config, json) = (Inputs.Config(), Inputs.Json());
-        var verb = new Verb(Name, VerbGroup.Run, "Finish a rolling upgrade", $"paxi {Name} {Finish}")
+        var subcommand = new Subcommand(Name, HelpGroup.Run, "Finish a rolling upgrade", $"paxi {Name} {Finish}")
         {
             Notes =
             [
@@ -28,7 +28,7 @@ internal static class UpgradeSubcommand
             Arguments = { action },
             Options = { config, json },
         };
-        verb.RunsOnReplicas(context, config, async (parsed, cluster, cancellation) =>
+        subcommand.RunsOnReplicas(context, config, async (parsed, cluster, cancellation) =>
         {
             var word = parsed.GetValue(action);
             if (word is not (null or Finish))
@@ -41,7 +41,7 @@ internal static class UpgradeSubcommand
                 context, Name, "run the command again", static text => text,
                 text => Print(context, text, parsed.GetValue(json)));
         });
-        return verb;
+        return subcommand;
     }
 
     private static async Task<ChangeResult> RunAsync(

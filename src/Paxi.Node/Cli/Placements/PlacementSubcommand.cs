@@ -19,7 +19,7 @@ internal static class PlacementSubcommand
         "Exit status: 0 success, 1 not changed, 2 the file is invalid, 3 unknown whether the change will complete.",
     ];
 
-    public static Verb Create(CliContext context)
+    public static Subcommand Create(CliContext context)
     {
         var action = Inputs.OptionalText("ACTION", "apply; without it, the command shows the rules");
         action.CompletionSources.Add(Apply);
@@ -27,13 +27,14 @@ internal static class PlacementSubcommand
         var dryRun = Flag("--dry-run", "check the file and show the result, but change nothing");
         var weaker = Flag(PlacementApply.WeakerOption, "allow a lower fz for a prefix whose rule or fz the file omits");
         var (config, json) = (Inputs.Config(), Inputs.Json());
-        var verb = new Verb(Name, VerbGroup.Inspect, "Show or set which zones vote on which keys", "paxi placement")
+        var subcommand =
+            new Subcommand(Name, HelpGroup.Inspect, "Show or set which zones vote on which keys", "paxi placement")
         {
             Notes = s_notes,
             Arguments = { action, file },
             Options = { dryRun, weaker, config, json },
         };
-        verb.RunsOnReplicas(context, config, async (parsed, cluster, cancellation) =>
+        subcommand.RunsOnReplicas(context, config, async (parsed, cluster, cancellation) =>
         {
             if (parsed.GetValue(action) is not { } word)
             {
@@ -53,7 +54,7 @@ internal static class PlacementSubcommand
             };
             return await apply.RunAsync(cancellation);
         });
-        return verb;
+        return subcommand;
     }
 
     private static Option<bool> Flag(string name, string description) =>

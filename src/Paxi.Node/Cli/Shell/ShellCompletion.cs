@@ -16,8 +16,8 @@ internal sealed class ShellCompletion(RootCommand root, PaxiSettings settings)
     /// <summary>Remembers the key that a command line names.</summary>
     public void Remember(IReadOnlyList<string> words)
     {
-        var verb = words.Count > 1 ? Find(words[0]) : null;
-        if (verb?.Arguments.FirstOrDefault()?.Name != "KEY" || words[1].StartsWith('-'))
+        var command = words.Count > 1 ? Find(words[0]) : null;
+        if (command?.Arguments.FirstOrDefault()?.Name != "KEY" || words[1].StartsWith('-'))
         {
             return;
         }
@@ -57,39 +57,41 @@ internal sealed class ShellCompletion(RootCommand root, PaxiSettings settings)
     {
         if (before.Count == 0 || (before.Count == 1 && before[0] == "help"))
         {
-            return Verbs.Select(verb => verb.Name).Concat(before.Count == 0 ? OwnWords : []);
+            return Subcommands.Select(command => command.Name).Concat(before.Count == 0 ? OwnWords : []);
         }
 
-        if (Find(before[0]) is not { } verb)
+        if (Find(before[0]) is not { } command)
         {
             return [];
         }
 
-        if (verb.Options.FirstOrDefault(option => option.Name == before[^1] && option.Arity.MaximumNumberOfValues > 0) is { } valued)
+        if (command.Options.FirstOrDefault(option => option.Name == before[^1] && option.Arity.MaximumNumberOfValues > 0) is { } valued)
         {
             return ValuesOf(valued);
         }
 
         if (typed.StartsWith('-'))
         {
-            return verb.Options.Where(option => !option.Hidden && !before.Contains(option.Name)
+            return command.Options.Where(option => !option.Hidden && !before.Contains(option.Name)
                 && option.Name is not ("--config" or AtOption.Name)).Select(option => option.Name).Append("--help");
         }
 
-        return ValuesOf(ArgumentAt(verb, Positional(verb, before)));
+        return ValuesOf(ArgumentAt(command, Positional(command, before)));
     }
 
-    private IEnumerable<Verb> Verbs => root.Subcommands.OfType<Verb>().Where(verb => verb.InShell);
+    private IEnumerable<Subcommand> Subcommands =>
+        root.Subcommands.OfType<Subcommand>().Where(command => command.InShell);
 
-    private Verb? Find(string name) => Verbs.FirstOrDefault(verb => verb.Name == name || verb.Aliases.Contains(name));
+    private Subcommand? Find(string name) =>
+        Subcommands.FirstOrDefault(command => command.Name == name || command.Aliases.Contains(name));
 
     /// <summary>Counts the positional arguments before the cursor.</summary>
-    private static int Positional(Verb verb, IReadOnlyList<string> before)
+    private static int Positional(Subcommand command, IReadOnlyList<string> before)
     {
         var count = 0;
         for (var index = 1; index < before.Count; index++)
         {
-            if (verb.Options.FirstOrDefault(option => option.Name == before[index]) is { } option)
+            if (command.Options.FirstOrDefault(option => option.Name == before[index]) is { } option)
             {
                 index += option.Arity.MaximumNumberOfValues > 0 ? 1 : 0;
             }
@@ -102,9 +104,9 @@ internal sealed class ShellCompletion(RootCommand root, PaxiSettings settings)
         return count;
     }
 
-    private static Argument? ArgumentAt(Verb verb, int index) =>
-        index < verb.Arguments.Count ? verb.Arguments[index]
-        : verb.Arguments.Count > 0 && verb.Arguments[^1].Arity.MaximumNumberOfValues > 1 ? verb.Arguments[^1]
+    private static Argument? ArgumentAt(Subcommand command, int index) =>
+        index < command.Arguments.Count ? command.Arguments[index]
+        : command.Arguments.Count > 0 && command.Arguments[^1].Arity.MaximumNumberOfValues > 1 ? command.Arguments[^1]
         : null;
 
     private IEnumerable<string> ValuesOf(Symbol? symbol) => symbol switch

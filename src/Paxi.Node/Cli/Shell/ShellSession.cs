@@ -20,7 +20,7 @@ internal sealed class ShellSession
     private readonly ShellCompletion _completion;
 
     /// <summary>The number of commands that have been started.</summary>
-    private long _begun;
+    private long _started;
 
     /// <param name="outer">Where the shell itself reads and prints.</param>
     /// <param name="cluster">The connection that all commands of the session share.</param>
@@ -52,9 +52,9 @@ internal sealed class ShellSession
         {
             return await RunAllLinesAsync(running.Token);
         }
-        catch (OperationCanceledException) when (_begun > 0)
+        catch (OperationCanceledException) when (_started > 0)
         {
-            _context.Error.WriteLine($"paxi shell: interrupted; the lines after command {_begun} were not run");
+            _context.Error.WriteLine($"paxi shell: interrupted; the lines after command {_started} were not run");
             return ExitStatus.Undecided;
         }
     }
@@ -155,7 +155,7 @@ internal sealed class ShellSession
         }
 
         _completion.Remember(words);
-        _begun++;
+        _started++;
         return await _commands.RunAsync(_root, words, _context, cancellation);
     }
 
@@ -173,12 +173,12 @@ internal sealed class ShellSession
 
     private static bool IsExit(string line) => line.Trim() is "exit" or "quit";
 
-    private KeptCluster OpenCluster(string? config) => config is null
-        ? new KeptCluster(_cluster)
+    private SharedCluster OpenCluster(string? config) => config is null
+        ? new SharedCluster(_cluster)
         : throw new UsageException("pass --config to paxi shell itself; a session uses only one cluster");
 
     /// <summary>Lends the session's connection to one command. Disposing of it leaves the connection open.</summary>
-    private sealed class KeptCluster(IClusterAccess cluster) : IClusterAccess
+    private sealed class SharedCluster(IClusterAccess cluster) : IClusterAccess
     {
         public PaxiSettings Settings => cluster.Settings;
 

@@ -11,13 +11,13 @@ internal static class ExportSubcommands
     public const int KeysOfBatch = 128;
     private const int BytesOfBatch = 512 << 10;
 
-    public static Verb Export(CliContext context)
+    public static Subcommand Export(CliContext context)
     {
         var file = Inputs.OptionalText("FILE", "the file to write, or - for standard output (default: -)");
         var prefix = Inputs.Word("--prefix", "P", "export only the keys with this prefix");
         var common = new CommonOptions();
-        var verb = new Verb(
-            "export", VerbGroup.Store, "Export the keys of one revision to a file", "paxi export keys.jsonl")
+        var subcommand = new Subcommand(
+            "export", HelpGroup.Store, "Export the keys of one revision to a file", "paxi export keys.jsonl")
         {
             Notes =
             [
@@ -28,9 +28,9 @@ internal static class ExportSubcommands
                 "An existing FILE is replaced only on success. Exit status: 0 success, 1 failed, 3 timed out.",
             ],
         };
-        verb.Add(file);
-        common.AddTo(verb, prefix);
-        verb.RunsOnCluster(context, common.Config, (parsed, cluster, cancellation) =>
+        subcommand.Add(file);
+        common.AddTo(subcommand, prefix);
+        subcommand.RunsOnCluster(context, common.Config, (parsed, cluster, cancellation) =>
         {
             var given = parsed.GetValue(file) ?? "-";
             var path = given == "" || !Files.IsStandardOutput(given) ? given : null;
@@ -50,11 +50,12 @@ internal static class ExportSubcommands
             var range = KeyRange.Prefix(parsed.GetValue(prefix) ?? "");
             return StoreCall.RunAsync(context, common, parsed, cluster, call =>
             {
-                var frozen = new FrozenDownload(cluster, call.Client, common.IdOf(parsed));
-                return ExportAsync(context, call, frozen.ReadAsync, range, path, isNamed: given != "-", cancellation);
+                var snapshots = new RangeSnapshotDownload(cluster, call.Client, common.IdOf(parsed));
+                return ExportAsync(
+                    context, call, snapshots.ReadAsync, range, path, isNamed: given != "-", cancellation);
             }, cancellation);
         });
-        return verb;
+        return subcommand;
     }
 
     /// <summary>Asks the cluster, because the configuration of the command may name another protocol.</summary>
@@ -71,14 +72,14 @@ internal static class ExportSubcommands
     /// <param name="path">Null for standard output.</param>
     /// <param name="isNamed">Whether a file was named. Only otherwise may a reader stop early, as head does.</param>
     private static async Task<int> ExportAsync(
-        CliContext context, StoreCall call, FrozenSource frozen, KeyRange range, string? path, bool isNamed,
+        CliContext context, StoreCall call, RangeSnapshotSource snapshots, KeyRange range, string? path, bool isNamed,
         CancellationToken cancellation)
     {
         try
         {
             using var file = path is null ? null : await Files.LoadAsync(() => new ReplacedFile(path), cancellation);
             var target = file?.Stream ?? (isNamed ? context.StrictBytes() : context.Bytes);
-            var summary = await new RevisionExport(call.Client, frozen, target, isSealed: false)
+            var summary = await new RevisionExport(call.Client, snapshots, target, isSealed: false)
                 .WriteAsync(new Scan(range) { Timeout = call.Timeout }, cancellation);
             file?.Commit();
             var leased = summary.Leased == 0
@@ -105,13 +106,13 @@ internal static class ExportSubcommands
     /// Batches are keyed, because a transaction cannot write a key twice. In an edited file, the later line wins.
     /// </summary>
     public static IEnumerable<ExportedKey[]> Batches(
-        IEnumerable<ExportedKey> entries, int mostKeys = KeysOfBatch, int mostBytes = BytesOfBatch)
+        IEnumerable<ExportedKey> entries, int maxKeys = KeysOfBatch, int maxBytes = BytesOfBatch)
     {
         var batch = new OrderedDictionary<string, ExportedKey>(StringComparer.Ordinal);
         var bytes = 0;
         foreach (var entry in entries)
         {
-            if (batch.Count == mostKeys || (batch.Count > 0 && bytes + entry.Value.Length > mostBytes))
+            if (batch.Count == maxKeys || (batch.Count > 0 && bytes + entry.Value.Length > maxBytes))
             {
                 yield return [.. batch.Values];
                 batch.Clear();

@@ -13,7 +13,7 @@ internal static class LeaseSubcommand
 {
     private static readonly string[] Actions = ["grant", "renew", "revoke", "show", "list"];
 
-    public static Verb Create(CliContext context)
+    public static Subcommand Create(CliContext context)
     {
         var action = Inputs.Text("ACTION", Inputs.OneOf(Actions));
         action.CompletionSources.Add(static _ => Actions.Select(static word => new CompletionItem(word)));
@@ -22,7 +22,8 @@ internal static class LeaseSubcommand
         var key = Inputs.Word(
             "--key", "KEY", "for renew and revoke in a per-object protocol, such as wpaxos: the key of the lease");
         var common = new CommonOptions();
-        var verb = new Verb("lease", VerbGroup.Store, "Manage leases, which make keys expire", "paxi lease grant 60")
+        var subcommand =
+            new Subcommand("lease", HelpGroup.Store, "Manage leases, which make keys expire", "paxi lease grant 60")
         {
             Notes =
             [
@@ -34,14 +35,14 @@ internal static class LeaseSubcommand
                 StoreSubcommands.Outcomes,
             ],
         };
-        verb.Add(action);
-        verb.Add(what);
-        common.AddTo(verb, key);
-        verb.RunsOnCluster(context, common.Config, (parsed, cluster, cancellation) =>
+        subcommand.Add(action);
+        subcommand.Add(what);
+        common.AddTo(subcommand, key);
+        subcommand.RunsOnCluster(context, common.Config, (parsed, cluster, cancellation) =>
             StoreCall.RunAsync(
                 context, common, parsed, cluster,
                 Choose(parsed.GetRequiredValue(action), parsed.GetValue(what), parsed.GetValue(key)), cancellation));
-        return verb;
+        return subcommand;
     }
 
     public static async Task<int> PutAsync(StoreCall call, Put put)

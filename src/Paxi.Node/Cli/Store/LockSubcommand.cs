@@ -9,7 +9,7 @@ namespace Paxi.Node.Cli.Coordination;
 /// <summary><c>paxi lock</c>: acquires a distributed lock and holds it while a command runs.</summary>
 internal static class LockSubcommand
 {
-    public static Verb Create(CliContext context)
+    public static Subcommand Create(CliContext context)
     {
         var name = Inputs.Text("NAME", "the name of the lock; its keys have the prefix NAME/");
         var command = new Argument<string[]>("COMMAND")
@@ -23,7 +23,8 @@ internal static class LockSubcommand
             "--value", "V", "a value that other clients can read while this process holds the lock");
         var once = StoreInputs.Flag("--try", "fail instead of waiting if the lock is already held");
         var common = new CommonOptions("how long to wait for the lock, in seconds (default: no limit)");
-        var verb = new Verb("lock", VerbGroup.Store, "Run a command while holding a lock", "paxi lock nightly -- date")
+        var subcommand =
+            new Subcommand("lock", HelpGroup.Store, "Run a command while holding a lock", "paxi lock nightly -- date")
         {
             KeepsInterrupts = true,
             Notes =
@@ -38,10 +39,10 @@ internal static class LockSubcommand
                 + "2 the command cannot be started, 3 the lock was lost, 130 interrupted while waiting.",
             ],
         };
-        verb.Add(name);
-        verb.Add(command);
-        common.AddTo(verb, timeToLive, value, once);
-        verb.RunsOnCluster(context, common.Config, (parsed, cluster, cancellation) =>
+        subcommand.Add(name);
+        subcommand.Add(command);
+        common.AddTo(subcommand, timeToLive, value, once);
+        subcommand.RunsOnCluster(context, common.Config, (parsed, cluster, cancellation) =>
         {
             var (wanted, words) = (parsed.GetRequiredValue(name), parsed.GetValue(command) ?? []);
             if (wanted.Length == 0 || words is ["", ..])
@@ -59,7 +60,7 @@ internal static class LockSubcommand
                 return await RunAsync(call, wanted, options, parsed.GetValue(once), words, locked);
             }
         });
-        return verb;
+        return subcommand;
     }
 
     private static async Task<int> RunAsync(

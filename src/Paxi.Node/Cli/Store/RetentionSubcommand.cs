@@ -9,7 +9,7 @@ namespace Paxi.Node.Cli.Coordination;
 /// <summary><c>retention</c> shows and changes how much history and how many old versions the store keeps.</summary>
 internal static class RetentionSubcommand
 {
-    public static Verb Create(CliContext context)
+    public static Subcommand Create(CliContext context)
     {
         var history = Size("--history",
             "the maximum size of the revision history, which serves watches and reads of earlier revisions");
@@ -18,7 +18,8 @@ internal static class RetentionSubcommand
                 "the number of versions to keep for each key, including the current one", 1, 10_000);
         var old = Size("--old-versions", "the maximum total size of the old versions of all keys");
         var common = new CommonOptions();
-        var verb = new Verb("retention", VerbGroup.Store, "Show or set how much history is kept", "paxi retention")
+        var subcommand =
+            new Subcommand("retention", HelpGroup.Store, "Show or set how much history is kept", "paxi retention")
         {
             Notes =
             [
@@ -28,8 +29,8 @@ internal static class RetentionSubcommand
                 StoreSubcommands.Outcomes,
             ],
         };
-        common.AddTo(verb, history, versions, old);
-        verb.RunsOnCluster(context, common.Config, (parsed, cluster, cancellation) => StoreCall.RunAsync(
+        common.AddTo(subcommand, history, versions, old);
+        subcommand.RunsOnCluster(context, common.Config, (parsed, cluster, cancellation) => StoreCall.RunAsync(
             context, common, parsed, cluster,
             async call =>
             {
@@ -44,7 +45,7 @@ internal static class RetentionSubcommand
                 return call.Done(Show(result), json => Write(json, result));
             },
             cancellation));
-        return verb;
+        return subcommand;
     }
 
     private static Option<long?> Size(string name, string help) => Inputs.Optional<long>(
@@ -55,7 +56,7 @@ internal static class RetentionSubcommand
     {
         var history = result.HistoryBytes is { } bytes
             ? StoreQuota.Format(bytes) : "none, because revisions are not enabled";
-        var limit = result.MaxOldVersionBytes is { } most ? $" of {StoreQuota.Format(most)}" : ", no limit set";
+        var limit = result.MaxOldVersionBytes is { } max ? $" of {StoreQuota.Format(max)}" : ", no limit set";
         return $"history: {history}\nmax versions: {result.MaxVersions}\n"
             + $"old versions: {StoreQuota.Format(result.OldVersionBytes)}{limit}"
             + (result.IsTrimming ? ", being trimmed" : "");

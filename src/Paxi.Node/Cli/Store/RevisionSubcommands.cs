@@ -8,7 +8,7 @@ namespace Paxi.Node.Cli.Coordination;
 /// <summary><c>watch</c> and <c>compact</c>.</summary>
 internal static class RevisionSubcommands
 {
-    public static Verb Watch(CliContext context)
+    public static Subcommand Watch(CliContext context)
     {
         var key = Inputs.Key();
         var prefix = StoreInputs.Flag("--prefix", "watch all keys with the prefix KEY, which may be empty ('')");
@@ -16,7 +16,8 @@ internal static class RevisionSubcommands
             "--from", "R", "start with the changes of this revision (default: the next revision)");
         var limit = StoreInputs.Number("--limit", "N", "exit after this many changes");
         var common = new CommonOptions("how long to wait for the watch to start, in seconds (default: 10)");
-        var verb = new Verb("watch", VerbGroup.Store, "Print changes as they happen", "paxi watch jobs/ --prefix")
+        var subcommand =
+            new Subcommand("watch", HelpGroup.Store, "Print changes as they happen", "paxi watch jobs/ --prefix")
         {
             Notes =
             [
@@ -27,24 +28,25 @@ internal static class RevisionSubcommands
                 + "or the store was reset; 3 it did not start in time, or the cluster was replaced; 130 Ctrl-C.",
             ],
         };
-        verb.Add(key);
-        verb.Add(Inputs.Escaped());
-        common.AddTo(verb, prefix, from, limit);
-        verb.RunsOnCluster(context, common.Config, (parsed, cluster, cancellation) => StoreCall.RunAsync(
+        subcommand.Add(key);
+        subcommand.Add(Inputs.Escaped());
+        common.AddTo(subcommand, prefix, from, limit);
+        subcommand.RunsOnCluster(context, common.Config, (parsed, cluster, cancellation) => StoreCall.RunAsync(
             context, common, parsed, cluster,
             call => WatchAsync(
                 context, call, StoreInputs.Range(parsed.GetRequiredValue(key), parsed.GetValue(prefix)),
                 parsed.GetValue(from) ?? 0,
                 parsed.GetValue(limit) ?? long.MaxValue, cancellation),
             cancellation));
-        return verb;
+        return subcommand;
     }
 
-    public static Verb Compact(CliContext context)
+    public static Subcommand Compact(CliContext context)
     {
         var revision = StoreInputs.Revision("the oldest revision to keep for reads and watches");
         var common = new CommonOptions();
-        var verb = new Verb("compact", VerbGroup.Store, "Discard the history before a revision", "paxi compact 1000")
+        var subcommand =
+            new Subcommand("compact", HelpGroup.Store, "Discard the history before a revision", "paxi compact 1000")
         {
             Notes =
             [
@@ -52,9 +54,9 @@ internal static class RevisionSubcommands
                 StoreSubcommands.Outcomes,
             ],
         };
-        verb.Add(revision);
-        common.AddTo(verb);
-        verb.RunsOnCluster(context, common.Config, (parsed, cluster, cancellation) => StoreCall.RunAsync(
+        subcommand.Add(revision);
+        common.AddTo(subcommand);
+        subcommand.RunsOnCluster(context, common.Config, (parsed, cluster, cancellation) => StoreCall.RunAsync(
             context, common, parsed, cluster,
             async call =>
             {
@@ -63,7 +65,7 @@ internal static class RevisionSubcommands
                 return call.Done("ok", json => json.WriteNumber("revision", result.Revision));
             },
             cancellation));
-        return verb;
+        return subcommand;
     }
 
     private static async Task<int> WatchAsync(

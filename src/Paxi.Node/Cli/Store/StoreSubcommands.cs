@@ -19,7 +19,7 @@ internal static class StoreSubcommands
         "Exit status: 0 success, 1 failed without effect, 3 unknown outcome (the command may have taken effect, "
         + "or may still do so).";
 
-    public static IEnumerable<Verb> Create(CliContext context) =>
+    public static IEnumerable<Subcommand> Create(CliContext context) =>
     [
         Get(context), Put(context), Delete(context), Cas(context), RevisionSubcommands.Watch(context),
         LeaseSubcommand.Create(context),
@@ -31,7 +31,7 @@ internal static class StoreSubcommands
     public static bool Has(string word) => word is "get" or "put" or "set" or "delete" or "del" or "cas" or "watch"
         or "lease" or "lock" or "compact" or "retention" or "export";
 
-    private static Verb Get(CliContext context)
+    private static Subcommand Get(CliContext context)
     {
         var key = Inputs.Key();
         var mode = Inputs.ReadMode();
@@ -39,7 +39,7 @@ internal static class StoreSubcommands
             "--file", "F", "write the exact bytes of the value to this file, or to standard output with -");
         var scans = new ScanOptions();
         var common = new CommonOptions();
-        var verb = new Verb("get", VerbGroup.Store, "Read a key, or all keys with a prefix", "paxi get 42")
+        var subcommand = new Subcommand("get", HelpGroup.Store, "Read a key, or all keys with a prefix", "paxi get 42")
         {
             Notes =
             [
@@ -52,10 +52,10 @@ internal static class StoreSubcommands
                 "Exit status: 0 success, 1 failed, 3 timed out.",
             ],
         };
-        verb.Add(key);
-        verb.Add(Inputs.Escaped());
-        common.AddTo(verb, [mode, file, .. scans.All]);
-        verb.RunsOnCluster(context, common.Config, async (parsed, cluster, cancellation) =>
+        subcommand.Add(key);
+        subcommand.Add(Inputs.Escaped());
+        common.AddTo(subcommand, [mode, file, .. scans.All]);
+        subcommand.RunsOnCluster(context, common.Config, async (parsed, cluster, cancellation) =>
         {
             var name = parsed.GetRequiredValue(key);
             if (parsed.GetValue(file) is { } path and not "-")
@@ -82,7 +82,7 @@ internal static class StoreSubcommands
 
             return common.Finish(context, parsed, "get", name, reply, "value", ExitStatus.Good);
         });
-        return verb;
+        return subcommand;
     }
 
     private static async Task<int> GetEarlierAsync(
@@ -102,7 +102,7 @@ internal static class StoreSubcommands
         });
     }
 
-    private static Verb Put(CliContext context)
+    private static Subcommand Put(CliContext context)
     {
         var key = Inputs.Key();
         var value = Inputs.OptionalText("VALUE", "the value as text; - reads it from standard input");
@@ -110,13 +110,14 @@ internal static class StoreSubcommands
         var lease = StoreInputs.Lease("attach the key to this lease, so that it expires with the lease");
         var timeToLive = StoreInputs.TimeToLive("make the key expire after this time, such as 20s, using a new lease");
         var common = new CommonOptions();
-        var verb = new Verb("put", VerbGroup.Store, "Write a key", "paxi put 42 hello") { Notes = [Outcomes] };
-        verb.Aliases.Add("set");
-        verb.Add(key);
-        verb.Add(Inputs.Escaped());
-        verb.Add(value);
-        common.AddTo(verb, file, lease, timeToLive);
-        verb.RunsOnCluster(context, common.Config, async (parsed, cluster, cancellation) =>
+        var subcommand =
+            new Subcommand("put", HelpGroup.Store, "Write a key", "paxi put 42 hello") { Notes = [Outcomes] };
+        subcommand.Aliases.Add("set");
+        subcommand.Add(key);
+        subcommand.Add(Inputs.Escaped());
+        subcommand.Add(value);
+        common.AddTo(subcommand, file, lease, timeToLive);
+        subcommand.RunsOnCluster(context, common.Config, async (parsed, cluster, cancellation) =>
         {
             var name = parsed.GetRequiredValue(key);
             StoreInputs.CheckApart(parsed, lease, timeToLive);
@@ -136,10 +137,10 @@ internal static class StoreSubcommands
 
             return common.Finish(context, parsed, "put", name, reply, "previous", ExitStatus.Good);
         });
-        return verb;
+        return subcommand;
     }
 
-    private static Verb Delete(CliContext context)
+    private static Subcommand Delete(CliContext context)
     {
         var key = Inputs.Key();
         var prefix =
@@ -148,15 +149,16 @@ internal static class StoreSubcommands
                 + "and runs in batches above that");
         var all = StoreInputs.Flag("--all", "with --prefix: allow an empty KEY (''), which deletes every key");
         var common = new CommonOptions();
-        var verb = new Verb("delete", VerbGroup.Store, "Delete a key, or all keys with a prefix", "paxi delete 42")
+        var subcommand =
+            new Subcommand("delete", HelpGroup.Store, "Delete a key, or all keys with a prefix", "paxi delete 42")
         {
             Notes = [Outcomes],
         };
-        verb.Aliases.Add("del");
-        verb.Add(key);
-        verb.Add(Inputs.Escaped());
-        common.AddTo(verb, prefix, all);
-        verb.RunsOnCluster(context, common.Config, async (parsed, cluster, cancellation) =>
+        subcommand.Aliases.Add("del");
+        subcommand.Add(key);
+        subcommand.Add(Inputs.Escaped());
+        common.AddTo(subcommand, prefix, all);
+        subcommand.RunsOnCluster(context, common.Config, async (parsed, cluster, cancellation) =>
         {
             var name = parsed.GetRequiredValue(key);
             StoreInputs.CheckNeeded(parsed, prefix, all);
@@ -178,10 +180,10 @@ internal static class StoreSubcommands
 
             return common.Finish(context, parsed, "delete", name, reply, "previous", ExitStatus.Good);
         });
-        return verb;
+        return subcommand;
     }
 
-    private static Verb Cas(CliContext context)
+    private static Subcommand Cas(CliContext context)
     {
         var key = Inputs.Key();
         var expected = Inputs.Text("EXPECTED", "the value that the key must have; omit it with --absent");
@@ -192,8 +194,8 @@ internal static class StoreSubcommands
             Arity = ArgumentArity.Zero,
         };
         var common = new CommonOptions();
-        var verb = new Verb(
-            "cas", VerbGroup.Store, "Write a key if it has the expected value", "paxi cas 42 hello world")
+        var subcommand = new Subcommand(
+            "cas", HelpGroup.Store, "Write a key if it has the expected value", "paxi cas 42 hello world")
         {
             Notes =
             [
@@ -201,12 +203,12 @@ internal static class StoreSubcommands
                 + "3 unknown outcome.",
             ],
         };
-        verb.Add(key);
-        verb.Add(Inputs.Escaped());
-        verb.Add(expected);
-        verb.Add(value);
-        common.AddTo(verb, absent);
-        verb.RunsOnCluster(context, common.Config, async (parsed, cluster, cancellation) =>
+        subcommand.Add(key);
+        subcommand.Add(Inputs.Escaped());
+        subcommand.Add(expected);
+        subcommand.Add(value);
+        common.AddTo(subcommand, absent);
+        subcommand.RunsOnCluster(context, common.Config, async (parsed, cluster, cancellation) =>
         {
             var name = parsed.GetRequiredValue(key);
             var (old, wanted) = (parsed.GetRequiredValue(expected), parsed.GetValue(value));
@@ -229,7 +231,7 @@ internal static class StoreSubcommands
             return common.Finish(
                 context, parsed, "cas", name, reply, "previous", reply.Swapped ? ExitStatus.Good : ExitStatus.Failed);
         });
-        return verb;
+        return subcommand;
     }
 
     private static string Found(ReadOnlyMemory<byte>? value) =>

@@ -164,12 +164,12 @@ internal static class EtcdJson
             ?? throw Wrong(field, $"one of {string.Join(", ", values.Select(static value => value.Name))}");
     }
 
-    private static decimal ReadInteger(JsonElement json, FieldDescriptor field, decimal least, decimal most) =>
+    private static decimal ReadInteger(JsonElement json, FieldDescriptor field, decimal min, decimal max) =>
         json.ValueKind is JsonValueKind.Number or JsonValueKind.String
         && decimal.TryParse(json.ToString(), NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
-        && decimal.IsInteger(number) && number >= least && number <= most
+        && decimal.IsInteger(number) && number >= min && number <= max
             ? number
-            : throw Wrong(field, string.Create(CultureInfo.InvariantCulture, $"an integer from {least} to {most}"));
+            : throw Wrong(field, string.Create(CultureInfo.InvariantCulture, $"an integer from {min} to {max}"));
 
     private static RpcException Wrong(FieldDescriptor field, string expected) =>
         Errors.Invalid($"paxi: the field {NameOf(field)} must be {expected}");

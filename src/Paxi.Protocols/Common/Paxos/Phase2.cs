@@ -131,7 +131,7 @@ internal sealed class Phase2
     /// Finds an open slot at or above <paramref name="from"/> that was last sent at or before
     /// <paramref name="before"/>.
     /// </summary>
-    public bool TryFindSilent(
+    public bool TryFindOverdue(
         long from, TimeSpan before, TimeSpan now, out long slot, out Batch batch, out VoteSet votes)
     {
         for (slot = Math.Max(from, Decided + 1); slot <= Last; slot++)

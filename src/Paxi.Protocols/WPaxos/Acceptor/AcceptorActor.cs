@@ -44,13 +44,13 @@ internal sealed class AcceptorActor : RoleActor
     {
         _context = context;
         var (clock, log) = (Context.System.Scheduler, Context.GetLogger());
-        var kept = KeptTables.Find<KeptAcceptor>(context);
-        _table = kept?.Table ?? new AcceptorTable();
+        var retained = RetainedTables.Find<RetainedAcceptor>(context);
+        _table = retained?.Table ?? new AcceptorTable();
         _announcements = new AnnouncementCheck(context);
         _undecided = new UndecidedVotes(context, options, _table, this, clock);
         _reader = new TableReader(context, _table);
         _leases = options.HasLeasesIn(context.Epoch) ? new GrantedLeases(context, options.LeaseDuration, Now) : null;
-        _leases = KeptTables.QuorumsRemain(context) ? kept?.Leases ?? _leases : _leases;
+        _leases = RetainedTables.QuorumsRemain(context) ? retained?.Leases ?? _leases : _leases;
         _sweep = new AcceptorSweep(context, _table, _leases);
         _storage = new AcceptorStorage(context, _table, _undecided, _leases, Self);
         _limit = new VoteLimit(context, options, _table, clock, log);
@@ -64,7 +64,7 @@ internal sealed class AcceptorActor : RoleActor
 
     protected override void PreStart() => _storage.Load();
 
-    protected override void PostStop() => KeptTables.Keep(_context, new KeptAcceptor(_table, _leases));
+    protected override void PostStop() => RetainedTables.Keep(_context, new RetainedAcceptor(_table, _leases));
 
     protected override void OnReceive(object message)
     {

@@ -19,13 +19,13 @@ internal sealed class AcceptorStorage(
 
     public void Load()
     {
-        if (KeptTables.Take<KeptAcceptor>(context) is not { } kept)
+        if (RetainedTables.Take<RetainedAcceptor>(context) is not { } retained)
         {
             ReadJournal();
             return;
         }
 
-        Persist(kept.Writes);
+        Persist(retained.Writes);
         foreach (var key in table.Voted)
         {
             undecided.Track(ref table.Row(key), key);

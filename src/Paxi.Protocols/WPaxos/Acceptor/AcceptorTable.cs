@@ -33,10 +33,10 @@ internal sealed class AcceptorTable
     public long Bytes { get; private set; }
 
     /// <summary>The number of votes in decided slots, which a checkpoint of their objects removes.</summary>
-    public long Settled { get; private set; }
+    public long DecidedVotes { get; private set; }
 
     /// <summary>The size of the votes in decided slots.</summary>
-    public long SettledBytes { get; private set; }
+    public long DecidedBytes { get; private set; }
 
     /// <summary>The approximate memory of the objects without a decided slot. The learner counts the others.</summary>
     public long UndecidedRowBytes { get; private set; }
@@ -80,7 +80,7 @@ internal sealed class AcceptorTable
         Truncate(ref row, checkpoint.Object, checkpoint.Slot, writes);
         for (var index = (row.Votes?.CountUpTo(row.Decided) ?? 0) - 1; index >= 0; index--)
         {
-            (Settled, SettledBytes) = (Settled - 1, SettledBytes - row.Votes![index].Proposal.Size);
+            (DecidedVotes, DecidedBytes) = (DecidedVotes - 1, DecidedBytes - row.Votes![index].Proposal.Size);
         }
 
         if (row.Decided > 0 && row.Truncated == 0)
@@ -96,7 +96,7 @@ internal sealed class AcceptorTable
     {
         if (_rows.Find(key) is >= 0 and var number)
         {
-            Truncate(ref _rows[number], key, Validation.LargestSlot, writes: []);
+            Truncate(ref _rows[number], key, Validation.MaxSlot, writes: []);
             _rows.Remove(key);
         }
     }
@@ -179,7 +179,7 @@ internal sealed class AcceptorTable
         (Votes, Bytes) = (Votes + more, Bytes + bytes);
         if (place.Slot <= row.Decided)
         {
-            (Settled, SettledBytes) = (Settled + more, SettledBytes + bytes);
+            (DecidedVotes, DecidedBytes) = (DecidedVotes + more, DecidedBytes + bytes);
         }
     }
 
@@ -199,8 +199,8 @@ internal sealed class AcceptorTable
             var end = votes.CountUpTo(slot);
             for (var index = votes.CountUpTo(row.Decided); index < end; index++)
             {
-                Settled++;
-                SettledBytes += votes[index].Proposal.Size;
+                DecidedVotes++;
+                DecidedBytes += votes[index].Proposal.Size;
             }
         }
 
@@ -249,11 +249,11 @@ internal sealed class AcceptorTable
         for (var index = 0; index < count; index++)
         {
             Bytes -= votes[index].Proposal.Size;
-            SettledBytes -= votes[index].Proposal.Size;
+            DecidedBytes -= votes[index].Proposal.Size;
         }
 
         Votes -= count;
-        Settled -= count;
+        DecidedVotes -= count;
         votes.DropFirst(count);
         if (count > 0 && votes.Count == 0)
         {

@@ -49,7 +49,7 @@ internal sealed class UndecidedVotes(
     {
         var unsettled = new List<(ObjectKey, Ballot)>();
         var overlooked = new List<(ObjectKey, Ballot)>();
-        var voteBytes = (table.Bytes - table.SettledBytes) / Math.Max(1, table.Votes - table.Settled);
+        var voteBytes = (table.Bytes - table.DecidedBytes) / Math.Max(1, table.Votes - table.DecidedVotes);
         var max = Math.Max(MaxUnsettled, MaxUnsettledBytes / (BytesPerObject + voteBytes));
         for (var left = _tracked.Count;
             left > 0 && unsettled.Count + overlooked.Count < max
@@ -97,7 +97,7 @@ internal sealed class UndecidedVotes(
     /// get decided. Stealing the object from that owner is worthwhile only if such votes use much memory.
     /// </summary>
     private bool IsOverlooked(in AcceptorRow row, TimeSpan since) =>
-        table.Bytes - table.SettledBytes >= options.SnapshotEveryBytes && Now - since > 8 * options.ElectionTimeout
+        table.Bytes - table.DecidedBytes >= options.SnapshotEveryBytes && Now - since > 8 * options.ElectionTimeout
         && row.TryGetVote(row.Last, out var vote) && vote.Ballot < row.Ballot;
 
     internal sealed record CheckDue : INoSerializationVerificationNeeded

@@ -46,7 +46,7 @@ internal sealed class VoteLimit(
         }
 
         var max = MaxBacklog * options.SnapshotEveryBytes;
-        if ((table.SettledBytes < max && table.Bytes < Math.Max(max, MinVoteRoom)) || slot < row.Last)
+        if ((table.DecidedBytes < max && table.Bytes < Math.Max(max, MinVoteRoom)) || slot < row.Last)
         {
             return true;
         }
@@ -69,7 +69,7 @@ internal sealed class VoteLimit(
     /// </summary>
     public void RequestCheckpointIfDue(IActorRef self)
     {
-        if ((table.SettledBytes >= options.SnapshotEveryBytes || table.Settled >= options.SnapshotEverySlots)
+        if ((table.DecidedBytes >= options.SnapshotEveryBytes || table.DecidedVotes >= options.SnapshotEverySlots)
             && clock.MonotonicClock >= _nextRequestAt)
         {
             _nextRequestAt = clock.MonotonicClock + options.ElectionTimeout;

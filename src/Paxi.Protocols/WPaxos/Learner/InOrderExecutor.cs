@@ -112,7 +112,7 @@ internal sealed class InOrderExecutor(
     private bool TryRestore(ObjectState state)
     {
         var place = state.Place;
-        var isValid = place.Slot is >= 1 and <= Validation.LargestSlot;
+        var isValid = place.Slot is >= 1 and <= Validation.MaxSlot;
         if (!isValid || place.Slot <= table.Executed(place.Object))
         {
             return isValid;

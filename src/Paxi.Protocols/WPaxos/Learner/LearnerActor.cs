@@ -41,23 +41,23 @@ internal sealed class LearnerActor : RoleActor
     {
         _context = context;
         var clock = Context.System.Scheduler;
-        var kept = KeptTables.Find<KeptLearner>(context);
-        _table = kept?.Table ?? new LearnerTable();
-        var states = kept?.States
+        var retained = RetainedTables.Find<RetainedLearner>(context);
+        _table = retained?.Table ?? new LearnerTable();
+        var states = retained?.States
             ?? context.ObjectStates((IObjectStateMachine)context.OwnStateMachine, options.Sessions);
         states.LimitErasedFences(context.Epoch.Generation, clock);
         _changes = new ObjectChanges(context, context.OwnStateMachine);
         var fetch = new StateFetch(context, options.RetransmitInterval);
         var bulk = new BulkFetch(context, options, _table, fetch);
         _comparer = new TableComparer(context, options, _table, bulk, clock);
-        _recent = KeptTables.Take<RecentObjects>(context) is { } recent && KeptTables.QuorumsRemain(context)
+        _recent = RetainedTables.Take<RecentObjects>(context) is { } recent && RetainedTables.QuorumsRemain(context)
             ? recent
             : new RecentObjects(context, _table);
         var recovered = new RecoveredVotes(context, options, _table);
         _ties = new Ties(context, options, _table, this, clock);
         _checkpointer = new Checkpointer(context, options, _table, states, _ties, Self);
-        _retained = new ObjectResults(context, options, states, _checkpointer, this, clock, kept?.Expiry);
-        var dead = kept?.DeadKeys ?? new DeadKeys(options, states);
+        _retained = new ObjectResults(context, options, states, _checkpointer, this, clock, retained?.Expiry);
+        var dead = retained?.DeadKeys ?? new DeadKeys(options, states);
         _sweep = new LearnerSweep(context, states, _table, _ties, dead);
         _catchUp = new LearnerCatchUp(options, _table, fetch, bulk, _comparer, this, Tick.Instance, clock);
         _states = new LearnerStates(context, _table, states, _changes, _ties, _checkpointer, _retained, _recent, dead,
@@ -76,9 +76,9 @@ internal sealed class LearnerActor : RoleActor
 
     protected override void PreStart()
     {
-        if (KeptTables.Take<KeptLearner>(_context) is { } kept)
+        if (RetainedTables.Take<RetainedLearner>(_context) is { } retained)
         {
-            _sweep.Resume(kept, _changes);
+            _sweep.Resume(retained, _changes);
         }
         else
         {
@@ -214,10 +214,10 @@ internal sealed class LearnerActor : RoleActor
             return;
         }
 
-        if (KeptTables.AreWanted(_context))
+        if (RetainedTables.AreWanted(_context))
         {
             _readiness.HasCaughtUp &= _sweep.TryKeep(_checkpointer, _retained.Expiry);
-            KeptTables.Keep(_context, _recent);
+            RetainedTables.Keep(_context, _recent);
         }
         else if (_context.NextEpoch is { } next
             && (next.Placement is not null || next.Voters.SequenceEqual(_context.Epoch.Before)))

@@ -99,7 +99,7 @@ internal sealed class LearnerStates(
 
             table.Advance(place, isDirty: false);
             ObserveRestored(place);
-            retained.Note(place.Object);
+            retained.Track(place.Object);
             states.ReportDecided(place.Object, state: null, place.Ballot.Owner, clock.MonotonicClock);
             dead.Note(place.Object, clock.MonotonicClock);
             retained.Limit();
@@ -125,7 +125,7 @@ internal sealed class LearnerStates(
         var now = clock.MonotonicClock;
         checkpointer.OnExecuted(place, bytes, now);
         changes.After(place.Object);
-        retained.Note(place.Object);
+        retained.Track(place.Object);
         states.ReportDecided(place.Object, state: null, place.Ballot.Owner, now);
         recent.Add(place, now);
         dead.Note(place.Object, now);

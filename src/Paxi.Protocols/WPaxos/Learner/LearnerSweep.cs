@@ -8,7 +8,7 @@ namespace Paxi.Protocols.WPaxos.Learner;
 
 /// <summary>The state that a learner passes in memory to the learner of the next epoch.</summary>
 /// <param name="HasMissedChanges">Whether it had not executed all slots of the erased keys.</param>
-internal sealed record KeptLearner(
+internal sealed record RetainedLearner(
     ObjectStates States, LearnerTable Table, Ties Ties, ResultExpiry Expiry, DeadKeys DeadKeys,
     List<FrozenLog> Erased, bool HasMissedChanges);
 
@@ -60,18 +60,18 @@ internal sealed class LearnerSweep(
 
         var hasMissed = erased.Exists(log => table.Executed(log.Key) != log.Last)
             || context.NextEpoch.Generation.Number > context.Epoch.Generation.Number + 1;
-        KeptTables.Permit(context);
-        KeptTables.Keep(context, table);
-        KeptTables.Keep(context, new KeptLearner(states, table, ties, expiry, dead, erased, hasMissed));
+        RetainedTables.Permit(context);
+        RetainedTables.Keep(context, table);
+        RetainedTables.Keep(context, new RetainedLearner(states, table, ties, expiry, dead, erased, hasMissed));
         return true;
     }
 
     /// <summary>Continues with the kept states, without those of the erased keys.</summary>
-    public void Resume(KeptLearner kept, ObjectChanges changes)
+    public void Resume(RetainedLearner retained, ObjectChanges changes)
     {
-        foreach (var (key, _, _) in kept.Erased)
+        foreach (var (key, _, _) in retained.Erased)
         {
-            if (!kept.HasMissedChanges)
+            if (!retained.HasMissedChanges)
             {
                 changes.Before(key);
             }
@@ -79,18 +79,18 @@ internal sealed class LearnerSweep(
             states.Erase(key);
             changes.After(key);
             dead.Remove(key);
-            kept.Expiry.Note(key, 0);
+            retained.Expiry.Note(key, 0);
         }
 
-        if (kept.HasMissedChanges)
+        if (retained.HasMissedChanges)
         {
             changes.ReportGap();
         }
 
         // A replica that lags may have had a tie in an erased key.
-        foreach (var key in kept.Ties.Objects.Where(key => table.Executed(key) > 0))
+        foreach (var key in retained.Ties.Objects.Where(key => table.Executed(key) > 0))
         {
-            ties.Set(key, kept.Ties.Of(key));
+            ties.Set(key, retained.Ties.Of(key));
         }
     }
 

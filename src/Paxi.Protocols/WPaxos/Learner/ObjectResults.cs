@@ -15,15 +15,15 @@ internal sealed class ObjectResults
     private readonly ITimeProvider _clock;
     private readonly TimeSpan _firstDelay;
 
-    /// <param name="kept">The expiry schedule of the previous epoch, if its states were kept in memory.</param>
+    /// <param name="retained">The expiry schedule of the previous epoch, if its states were kept in memory.</param>
     public ObjectResults(ReplicaContext context, WPaxosOptions options, ObjectStates states, Checkpointer checkpointer,
-        IWithTimers role, ITimeProvider clock, ResultExpiry? kept)
+        IWithTimers role, ITimeProvider clock, ResultExpiry? retained)
     {
         (_context, _retention, _states) = (context, options.ResultRetention, states);
         (_checkpointer, _role, _clock) = (checkpointer, role, clock);
-        Expiry = kept ?? new ResultExpiry(_retention, () => clock.MonotonicClock, Expire);
+        Expiry = retained ?? new ResultExpiry(_retention, () => clock.MonotonicClock, Expire);
         Expiry.Expire = Expire;
-        _firstDelay = kept is null ? _retention : ResultExpiry.IntervalOf(_retention);
+        _firstDelay = retained is null ? _retention : ResultExpiry.IntervalOf(_retention);
     }
 
     public ResultExpiry Expiry { get; }
@@ -31,7 +31,7 @@ internal sealed class ObjectResults
     public void Start() => _role.Timers.StartSingleTimer(ExpiryDue.Instance, ExpiryDue.Instance, _firstDelay);
 
     /// <summary>Call this after each change of the object's state.</summary>
-    public void Note(ObjectKey key) => Expiry.Note(key, _states.ResultBytes(key));
+    public void Track(ObjectKey key) => Expiry.Note(key, _states.ResultBytes(key));
 
     public void OnExpiryDue()
     {

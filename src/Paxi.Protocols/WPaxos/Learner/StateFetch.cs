@@ -31,14 +31,14 @@ internal sealed class StateFetch(ReplicaContext context, TimeSpan timeout)
 
     public int Count => _wanted.Count;
 
-    public int UnderWay { get; private set; }
+    public int InFlight { get; private set; }
 
     /// <summary>
     /// Whether to request more immediately. Half of the last answers suffice, so that an unanswered object does not
     /// delay the others. Scanning all objects after every answer would cost too much.
     /// </summary>
     public bool ShouldRequestMore =>
-        Count > 0 && (UnderWay == 0 || 2 * _last.Answered >= Math.Max(_last.Asked, MaxPerRequest));
+        Count > 0 && (InFlight == 0 || 2 * _last.Answered >= Math.Max(_last.Asked, MaxPerRequest));
 
     /// <summary>The number of objects for which the queue had no room, or which no replica sent.</summary>
     public long Dropped { get; private set; }
@@ -102,7 +102,7 @@ internal sealed class StateFetch(ReplicaContext context, TimeSpan timeout)
     public void Ask(TimeSpan now, LearnerTable table)
     {
         var requests = new List<Place>?[context.Members.Length];
-        var kept = 0;
+        var retained = 0;
         _last = default;
         for (var index = 0; index < _order.Count; index++)
         {
@@ -114,11 +114,11 @@ internal sealed class StateFetch(ReplicaContext context, TimeSpan timeout)
 
             if (!wanted.IsRemoved)
             {
-                _order[kept++] = wanted;
+                _order[retained++] = wanted;
             }
         }
 
-        _order.RemoveRange(kept, _order.Count - kept);
+        _order.RemoveRange(retained, _order.Count - retained);
         for (var member = 0; member < requests.Length; member++)
         {
             if (requests[member] is { Count: > 0 } places)
@@ -133,7 +133,7 @@ internal sealed class StateFetch(ReplicaContext context, TimeSpan timeout)
         if (wanted.IsInFlight)
         {
             wanted.IsInFlight = false;
-            UnderWay--;
+            InFlight--;
             wanted.Peer = Next(wanted.Peer);
             wanted.FailedRequests++;
             if (wanted.FailedRequests >= MaxRounds * _peerCount)
@@ -152,13 +152,13 @@ internal sealed class StateFetch(ReplicaContext context, TimeSpan timeout)
 
         var request = requests[wanted.Peer] ??= [];
         var place = table.Find(wanted.Object);
-        if (UnderWay < MaxInFlight && request.Count < MaxPerRequest
+        if (InFlight < MaxInFlight && request.Count < MaxPerRequest
             && (request.Count == 0 || WPaxosWire.SizeOf(request) + WPaxosWire.SizeOf(place) <= MaxRequestBytes))
         {
             request.Add(place);
             wanted.IsInFlight = true;
             wanted.Due = now + timeout;
-            UnderWay++;
+            InFlight++;
             _last.Asked++;
         }
     }
@@ -173,7 +173,7 @@ internal sealed class StateFetch(ReplicaContext context, TimeSpan timeout)
         if (wanted.IsInFlight)
         {
             wanted.IsInFlight = false;
-            UnderWay--;
+            InFlight--;
         }
     }
 

@@ -54,7 +54,7 @@ internal sealed class StateReader(
     {
         var writer = new WireWriter();
         WPaxosWire.WriteTied(key, states, ties.Of(key), writer);
-        if (writer.Length > WPaxosWire.LargestPart)
+        if (writer.Length > WPaxosWire.MaxPartBytes)
         {
             // The transaction's proposer checked the size on its own replica, where more results may have expired.
             results.ExpireAll(key);
@@ -86,7 +86,7 @@ internal sealed class StateReader(
         }
 
         ObjectKey[] objects = [.. query.Places.Select(static place => place.Object)];
-        var room = query.MostBytes;
+        var room = query.MaxBytes;
         ReadOnlyMemory<byte>[] before =
             [.. objects.Select(executor.StateOf).TakeWhile(state => (room -= state.Length) >= 0)];
         ReadOnlyMemory<byte>[]? after = null;

@@ -109,7 +109,7 @@ internal sealed class TableComparer(
         }
 
         var missing = entries.Places
-            .Where(place => place.Slot <= Validation.LargestSlot && place.Slot > table.Executed(place.Object)).ToList();
+            .Where(place => place.Slot <= Validation.MaxSlot && place.Slot > table.Executed(place.Object)).ToList();
         fetch.Want(entries.From, missing, Now);
         missing.ForEach(comparison.Missing.Enqueue);
         comparison.Asked.Remove(entries.Bucket);

@@ -91,11 +91,12 @@ internal sealed record OfferRead(Place Place, OwnedRequest Request, bool HasNewS
     : INoSerializationVerificationNeeded;
 
 /// <summary>Router → owner: a quorum has voted for the proposal in that slot.</summary>
-/// <param name="Told">The members that were asked for a vote.</param>
-internal sealed record SlotDecided(Ballot Ballot, long Slot, VoteSet Told) : INoSerializationVerificationNeeded;
+/// <param name="Notified">The members that were asked for a vote.</param>
+internal sealed record SlotDecided(Ballot Ballot, long Slot, VoteSet Notified) : INoSerializationVerificationNeeded;
 
 /// <summary>Owner → router: this slot and all earlier ones are decided.</summary>
-internal sealed record DecidedInOrder(Proposal Proposal, bool IsOwn, VoteSet Told) : INoSerializationVerificationNeeded;
+internal sealed record DecidedInOrder(Proposal Proposal, bool IsOwn, VoteSet Notified)
+    : INoSerializationVerificationNeeded;
 
 /// <summary>
 /// Owner → router: this replica does not own the object. The waiting requests are returned, for the owner to serve.

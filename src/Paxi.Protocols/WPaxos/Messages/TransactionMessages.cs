@@ -60,7 +60,7 @@ internal sealed record TieKnown(ObjectKey Object, long Executed, Share? Tie, Bal
 /// at its slot.
 /// </summary>
 /// <param name="Tried">A command to execute on those states as a dry run, or null.</param>
-internal sealed record StatesQuery(long Number, IReadOnlyList<Place> Places, int MostBytes, Batch? Tried)
+internal sealed record StatesQuery(long Number, IReadOnlyList<Place> Places, int MaxBytes, Batch? Tried)
     : INoSerializationVerificationNeeded;
 
 /// <summary>The answer to a <see cref="StatesQuery"/>.</summary>

@@ -6,12 +6,12 @@ namespace Paxi.Protocols.WPaxos;
 internal static class Validation
 {
     /// <summary>An upper bound for valid slots, far above the length of any real log.</summary>
-    public const long LargestSlot = 1L << 56;
+    public const long MaxSlot = 1L << 56;
 
     /// <summary>Whether the sender may propose in this place.</summary>
     public static bool IsPlace(Place place, ReplicaId from) =>
         place.Ballot.Owner == from && place.Ballot.Counter is > 0 and < Ballot.LargestCounter
-        && place.Slot is > 0 and <= LargestSlot;
+        && place.Slot is > 0 and <= MaxSlot;
 
     public static bool IsValid(Prepare prepare) =>
         IsPlace(new Place(prepare.Object, prepare.Ballot, prepare.FirstSlot), prepare.From);
@@ -35,7 +35,7 @@ internal static class Validation
         foreach (var holding in holdings.Objects)
         {
             var last = holding.Truncated;
-            if (last is < 0 or > LargestSlot || holding.Ballot.Counter >= Ballot.LargestCounter)
+            if (last is < 0 or > MaxSlot || holding.Ballot.Counter >= Ballot.LargestCounter)
             {
                 return false;
             }

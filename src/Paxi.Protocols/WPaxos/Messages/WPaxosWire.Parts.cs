@@ -13,7 +13,7 @@ internal static partial class WPaxosWire
     private delegate T ItemReader<out T>(ref WireReader reader);
 
     /// <summary>Returns the proposal with its encoding cached, if it is small.</summary>
-    public static Proposal Formed(Proposal proposal)
+    public static Proposal WithCachedEncoding(Proposal proposal)
     {
         if (proposal.Size > MaxCachedBytes)
         {

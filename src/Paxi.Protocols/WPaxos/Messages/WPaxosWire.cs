@@ -18,7 +18,7 @@ internal static partial class WPaxosWire
     /// The size limit in bytes for what cannot be split across messages: a proposal, or an object's state with its tie.
     /// The rest of a frame is reserved for the other fields of a message and the network headers.
     /// </summary>
-    public const int LargestPart = SystemConfiguration.MaxFrameBytes - (16 << 10);
+    public const int MaxPartBytes = SystemConfiguration.MaxFrameBytes - (16 << 10);
 
     private const byte FirstTag = 64;
 

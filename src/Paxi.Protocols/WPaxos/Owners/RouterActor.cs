@@ -54,8 +54,8 @@ internal sealed class RouterActor : RoleActor
         _sweepFilter = new SweepFilter(context);
         _splitter = new ObjectSplitter(context, (IObjectStateMachine)context.OwnStateMachine, Route);
         var hasFixedOwners = map is not null;
-        var kept = KeptTables.Take<KeptOwners>(context);
-        _owners = new OwnerPool(_router, Context, hasFixedOwners) { Table = kept?.Table ?? new() };
+        var retained = RetainedTables.Take<RetainedOwners>(context);
+        _owners = new OwnerPool(_router, Context, hasFixedOwners) { Table = retained?.Table ?? new() };
         _quorumFilter = new QuorumFilter(_router, _owners);
         _announcer = new Announcer(_router);
         _leases = new OwnerLeases(_router, _owners);
@@ -67,12 +67,12 @@ internal sealed class RouterActor : RoleActor
         _stop = new OrderlyStop(_router, _owners, _coordinator, _votes, _announcer, hasFixedOwners);
         _inheritance = map is null ? new Inheritance(_router, _owners) : null;
         _changes = new OwnershipChanges(_router, _owners, _routes, _coordinator, _stop, _inheritance);
-        if (kept is not null)
+        if (retained is not null)
         {
-            _router.LastRound = kept.LastRound;
-            _neighbours.Resume(kept.Neighbours);
-            _leases.Resume(kept.Leases);
-            _inheritance?.IsComplete = kept.HasInherited;
+            _router.LastRound = retained.LastRound;
+            _neighbours.Resume(retained.Neighbours);
+            _leases.Resume(retained.Leases);
+            _inheritance?.IsComplete = retained.HasInherited;
         }
     }
 
@@ -216,8 +216,9 @@ internal sealed class RouterActor : RoleActor
     protected override void PostStop()
     {
         _router.Counts.ShowOwned(0);
-        var kept = new KeptOwners(_owners.Table, _neighbours, _leases, _router.LastRound, _announcer.Unexecuted());
-        KeptTables.Keep(_context, kept with { HasInherited = _inheritance is { IsComplete: true } });
+        var retained =
+            new RetainedOwners(_owners.Table, _neighbours, _leases, _router.LastRound, _announcer.Unexecuted());
+        RetainedTables.Keep(_context, retained with { HasInherited = _inheritance is { IsComplete: true } });
     }
 
     private void OnPropose(Propose propose)
@@ -298,7 +299,7 @@ internal sealed class RouterActor : RoleActor
         _announcer.TellOwnRoles();
         _reads.TellLearner();
         _coordinator.AskLearner();
-        _routes.SendPassedOn();
+        _routes.SendForwarded();
     }
 
     private void OnDemand(Demand demand)
@@ -317,8 +318,8 @@ internal sealed class RouterActor : RoleActor
         }
 
         _neighbours.ChooseTargets();
-        _votes.SendAgain();
-        _reads.AskAgain();
+        _votes.Retransmit();
+        _reads.Retransmit();
         _leases.OnTick();
         _announcer.OnTick();
         _coordinator.OnTick();

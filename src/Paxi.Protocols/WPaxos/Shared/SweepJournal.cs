@@ -109,7 +109,7 @@ internal static class SweepJournal
 
         var sessions = Find(store, s_next, ErasedSessions.Read)
             ?? throw new JournalException($"the sweep of epoch {swept} in the journal lacks its sessions");
-        writes.AddRange(next.SweepId == 0 ? [] : Kept(new(swept, applied, parts[0].Value)));
+        writes.AddRange(next.SweepId == 0 ? [] : AddToHistory(new(swept, applied, parts[0].Value)));
         writes.AddRange([Sessions(sessions), StillSynced(store, [swept]), .. Applied(swept)]);
         return writes;
     }

@@ -66,8 +66,8 @@ internal sealed class SweeperActor : RoleActor
                 $"its last sweep is that of epoch {swept} instead of {context.Epoch.Generation.SweptEpoch}");
         }
 
-        _failures = context.KeptFromLastEpoch<Failures>(WPaxosRoles.Sweeper) is { } kept && kept.Swept == swept
-            ? kept.Count
+        _failures = context.KeptFromLastEpoch<Failures>(WPaxosRoles.Sweeper) is { } retained && retained.Swept == swept
+            ? retained.Count
             : 0;
         var sessions = SweepJournal.ReadSessions(context.Store, context.Epoch);
         _sessions = sessions ?? ErasedSessions.None;

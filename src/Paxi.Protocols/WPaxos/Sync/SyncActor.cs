@@ -111,15 +111,16 @@ internal sealed class SyncActor : RoleActor
         }
     }
 
-    protected override void PostStop() => KeptTables.Keep(_context, new Progress(_done));
+    protected override void PostStop() => RetainedTables.Keep(_context, new Progress(_done));
 
     private void OnStarted()
     {
         var synced = WPaxosJournal.ReadSynced(_context.Store);
-        if (KeptTables.Take<Progress>(_context) is { } kept && KeptTables.QuorumsRemain(_context) && !IsNeeded)
+        if (RetainedTables.Take<Progress>(_context) is { } retained && RetainedTables.QuorumsRemain(_context)
+            && !IsNeeded)
         {
             // Tables that were copied under the same quorums need not be copied again.
-            _done = kept.Done;
+            _done = retained.Done;
             if (synced == _context.Epoch.Number - 2)
             {
                 _context.Journal.Tell(new Persist([WPaxosJournal.Synced(++synced)], this), Self);

@@ -67,7 +67,7 @@ internal sealed class ObjectPhase1
     }
 
     /// <summary>The replica that reported <see cref="Base"/>; null if the local acceptor did before phase 1.</summary>
-    public ReplicaId? Knows => Base > _covered ? _decidedBy : _coveredBy;
+    public ReplicaId? StateSource => Base > _covered ? _decidedBy : _coveredBy;
 
     /// <summary>The last slot that has a vote or is decided.</summary>
     public long Last => Math.Max(_lastLive is { } last ? last : _votes.Last, Decided);
@@ -191,7 +191,7 @@ internal sealed class ObjectPhase1
             last = place.Slot;
         }
 
-        return promise.Truncated is >= 0 and <= Validation.LargestSlot && promise.Decided >= promise.Truncated
+        return promise.Truncated is >= 0 and <= Validation.MaxSlot && promise.Decided >= promise.Truncated
             && (promise.IsLast || promise.Votes.Count > 0);
     }
 }

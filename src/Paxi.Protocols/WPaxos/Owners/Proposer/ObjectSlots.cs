@@ -59,12 +59,12 @@ internal sealed class ObjectSlots(Ballot ballot, long decided)
         Open == 0 ? [] : [.. Enumerable.Range(1, Open).Select(index => _open[Decided + index].Proposal!)];
 
     /// <summary>Records that a quorum has voted for the proposal in that slot.</summary>
-    public void Decide(long slot, VoteSet told)
+    public void Decide(long slot, VoteSet notified)
     {
         if (_open.Contains(slot))
         {
             ref var entry = ref _open[slot];
-            (entry.IsDecided, entry.Told) = (true, told);
+            (entry.IsDecided, entry.Notified) = (true, notified);
         }
     }
 
@@ -80,7 +80,7 @@ internal sealed class ObjectSlots(Ballot ballot, long decided)
         _open.DropTo(slot);
         Decided = slot;
         Bytes -= proposal.Size;
-        return new DecidedInOrder(proposal, entry.IsOwn, entry.Told);
+        return new DecidedInOrder(proposal, entry.IsOwn, entry.Notified);
     }
 
     /// <summary>
@@ -102,7 +102,7 @@ internal sealed class ObjectSlots(Ballot ballot, long decided)
     {
         public Proposal? Proposal;
         public OwnedRequest[]? Requests;
-        public VoteSet Told;
+        public VoteSet Notified;
         public bool IsDecided;
         public bool IsOwn;
     }

@@ -321,7 +321,7 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
         Timers.CancelAll();
         var (promises, lease, covered) = (preparing.Promises, preparing.Lease, preparing.Promises.Base);
         lease.OnWon();
-        TellRouter(new Won(Key, promises.Ballot, covered, promises.Knows, preparing.Previous));
+        TellRouter(new Won(Key, promises.Ballot, covered, promises.StateSource, preparing.Previous));
         if (covered == 0)
         {
             BeginPhase2OrWait(new AwaitingLease(this, promises, lease, covered, new(Key, Executed: 0, Tie: null)));

@@ -142,7 +142,7 @@ internal sealed class Ownership : OwnerState
         }
 
         var count = 0;
-        Slots.Decide(decided.Slot, decided.Told);
+        Slots.Decide(decided.Slot, decided.Notified);
         for (; Slots.TakeDecided() is { } next; count++)
         {
             _host.TellRouter(next);
@@ -230,7 +230,8 @@ internal sealed class Ownership : OwnerState
     private void Propose(Batch batch, Share? share, OwnedRequest[] requests, bool isOwn, long decided = 0)
     {
         var place = new Place(Key, Slots.Ballot, Slots.Last + 1);
-        var proposal = WPaxosWire.Formed(new Proposal(place, batch, share, Math.Max(decided, Slots.Decided)));
+        var proposal =
+            WPaxosWire.WithCachedEncoding(new Proposal(place, batch, share, Math.Max(decided, Slots.Decided)));
         Slots.Add(proposal, requests, isOwn);
         _host.TellRouter(new Offer(proposal, requests.Length > 0));
     }

@@ -20,7 +20,7 @@ namespace Paxi.Protocols.WPaxos.Owners;
 internal sealed class AbsenceRounds(RouterContext router, OwnerPool owners, Action<ObjectKey, OwnedRequest> route)
 {
     private readonly OpenRounds<ReadRound> _rounds = new(router.Replica);
-    private readonly RoundQueue<(Place Place, OwnedRequest Request)> _reads = ReadRound.CreateQueue(router);
+    private readonly RoundBatcher<(Place Place, OwnedRequest Request)> _reads = ReadRound.CreateQueue(router);
     private readonly int _self = router.Quorums.IndexOf(router.Self);
 
     /// <summary>The members that have ever answered. Releases up to 0.3.0 ignore the zero ballot.</summary>
@@ -88,7 +88,7 @@ internal sealed class AbsenceRounds(RouterContext router, OwnerPool owners, Acti
     }
 
     /// <summary>Retransmits to all members, or falls back to phase 1 if too many may run 0.3.0 or earlier.</summary>
-    public void AskAgain()
+    public void Retransmit()
     {
         var now = router.Now;
 

@@ -34,7 +34,7 @@ namespace Paxi.Protocols.WPaxos.Owners;
 internal sealed class QuorumReads(RouterContext router, OwnerPool owners, Action<ObjectKey, OwnedRequest> route)
 {
     private readonly OpenRounds<ReadRound> _rounds = new(router.Replica);
-    private readonly RoundQueue<(Place Place, OwnedRequest Request)> _reads = ReadRound.CreateQueue(router);
+    private readonly RoundBatcher<(Place Place, OwnedRequest Request)> _reads = ReadRound.CreateQueue(router);
     private readonly List<(ObjectKey Object, OwnedRequest Request)> _arrived = [];
     private readonly bool _hasLeases = router.Options.HasLeasesIn(router.Replica.Epoch);
 

@@ -35,12 +35,12 @@ internal sealed class ReadRound : Round
     /// <summary>The places of the reads that were not taken yet.</summary>
     public IEnumerable<Place> Remaining => Places.Where((_, index) => _requests[index] is not null);
 
-    public static RoundQueue<(Place Place, OwnedRequest Request)> CreateQueue(RouterContext router) =>
+    public static RoundBatcher<(Place Place, OwnedRequest Request)> CreateQueue(RouterContext router) =>
         new(router, static read => WPaxosWire.SizeOf(read.Place));
 
     /// <summary>The next round of the queue; null if that is empty.</summary>
     public static ReadRound? TakeNext(
-        RoundQueue<(Place Place, OwnedRequest Request)> queue, RouterContext router, OwnerPool owners)
+        RoundBatcher<(Place Place, OwnedRequest Request)> queue, RouterContext router, OwnerPool owners)
     {
         if (!queue.TryTake(out var voters, out var reads))
         {

@@ -15,7 +15,7 @@ internal sealed class ReadRounds(
     RouterContext router, OwnerPool owners, OwnerLeases leases, Action<ObjectKey, OwnedRequest, bool> reroute)
 {
     private readonly OpenRounds<ReadRound> _rounds = new(router.Replica);
-    private readonly RoundQueue<(Place Place, OwnedRequest Request)> _reads = ReadRound.CreateQueue(router);
+    private readonly RoundBatcher<(Place Place, OwnedRequest Request)> _reads = ReadRound.CreateQueue(router);
 
     // The confirmed reads of each mode, until the next flush.
     private readonly List<(Place Place, Batch Reads)> _logReads = [];
@@ -90,7 +90,7 @@ internal sealed class ReadRounds(
     }
 
     /// <summary>Retransmits to all members, for as long as a client may be waiting.</summary>
-    public void AskAgain()
+    public void Retransmit()
     {
         foreach (var round in _rounds.GiveUp(round => round.IsOverdue(router)))
         {
@@ -98,7 +98,7 @@ internal sealed class ReadRounds(
         }
 
         Retransmissions.AskAgain();
-        Absence.AskAgain();
+        Absence.Retransmit();
         Quorum.GiveUpOverdue();
     }
 

@@ -48,7 +48,7 @@ internal sealed class Announcer(RouterContext router)
     {
         _decided.Add((decided.Proposal, decided.IsOwn));
         router.Flusher.Queue();
-        var asked = decided.Told;
+        var asked = decided.Notified;
         var pending = CollectionsMarshal.GetValueRefOrAddDefault(_announcements, asked, out _) ??= new(new(), new());
         pending.Local.Add(decided.Proposal, toOthers: !OwnZone.Except(asked).IsEmpty);
         pending.Remote.Add(decided.Proposal, toOthers: !OtherZones.Except(asked).IsEmpty);

@@ -31,7 +31,7 @@ internal sealed class VoteRound(Accepts accepts, IActorRef[] owners, KeyVoters v
     public int Resent { get; set; }
 
     /// <summary>The number of undecided proposals.</summary>
-    public int Left { get; private set; } = owners.Length;
+    public int Undecided { get; private set; } = owners.Length;
 
     /// <summary>The delay before the next retransmission.</summary>
     public TimeSpan Pause(TimeSpan interval) =>
@@ -71,7 +71,7 @@ internal sealed class VoteRound(Accepts accepts, IActorRef[] owners, KeyVoters v
             if (!_isDecided[index] && (_refused is null || quorums.IsPhase2Quorum(VotesFor(index))))
             {
                 _isDecided[index] = true;
-                Left--;
+                Undecided--;
                 var place = Accepts.Proposals[index].Place;
                 owners[index].Tell(new SlotDecided(place.Ballot, place.Slot, Targets), ActorRefs.NoSender);
             }

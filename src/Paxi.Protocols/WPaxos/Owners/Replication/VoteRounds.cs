@@ -22,7 +22,7 @@ internal sealed class VoteRounds(
     private const int MaxProbeBytes = 64 << 10;
 
     private readonly OpenRounds<VoteRound> _rounds = new(router.Replica);
-    private readonly RoundQueue<(Proposal Proposal, IActorRef Owner)> _offers =
+    private readonly RoundBatcher<(Proposal Proposal, IActorRef Owner)> _offers =
         new(router, static offer => offer.Proposal.Size);
 
     /// <summary>The number of rounds in flight.</summary>
@@ -67,7 +67,7 @@ internal sealed class VoteRounds(
 
         var targets = bytes > MaxProbeBytes ? voters.Targets : voters.TargetsWithProbe(router.Now);
         Proposed += count;
-        var piggybacked = announcer.TakePiggybacked(targets, WPaxosWire.LargestPart - bytes);
+        var piggybacked = announcer.TakePiggybacked(targets, WPaxosWire.MaxPartBytes - bytes);
         var accepts = new Accepts(router.Self, router.Start, router.NextRound(), proposals, piggybacked);
         var round = new VoteRound(accepts, proposers, voters, targets) { SentAt = router.Now };
         _rounds.Add(round);
@@ -97,7 +97,7 @@ internal sealed class VoteRounds(
         }
 
         round.Decide();
-        if (round.Left == 0)
+        if (round.Undecided == 0)
         {
             _rounds.End(round);
             onDecided(round);
@@ -111,7 +111,7 @@ internal sealed class VoteRounds(
     /// <summary>
     /// Retransmits to every acceptor that has not voted, including those that were not asked at first.
     /// </summary>
-    public void SendAgain()
+    public void Retransmit()
     {
         var now = router.Now;
         _rounds.GiveUp(round => now - round.SentAt >= PauseOf(round) && !round.IsWanted(owners.Table));

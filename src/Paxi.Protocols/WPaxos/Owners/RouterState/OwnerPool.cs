@@ -49,7 +49,7 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool
         };
         var added = new ActiveOwner(key, ActorFor(start)) { UsedAt = _activatedAt = now, Stopped = start.Stopped };
         Table.Add(added);
-        if (Table.TooMany(router.Options.MaxOwners) is { } oldest)
+        if (Table.NextToEvict(router.Options.MaxOwners) is { } oldest)
         {
             RequestRetirement(oldest, now);
         }
@@ -98,7 +98,7 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool
         owner.IsPreparing |= mode != ServeMode.IfOwned && !Table[key].IsOwned;
         owner.Waiting += request.Batch.Count;
         Waiting += request.Batch.Count;
-        owner.Actor.Tell(new Serve(request, mode, router.Neighbours.LongestRoundTrip), router.Actor);
+        owner.Actor.Tell(new Serve(request, mode, router.Neighbours.MaxRoundTrip), router.Actor);
     }
 
     /// <summary>The owner actor, which runs phase 1 for its next message unless the object is owned here.</summary>
@@ -148,7 +148,7 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool
     {
         var now = router.Now;
         for (var left = Table.Active;
-            left > 0 && Table.LongestUnused is { } owner && now - owner.UsedAt >= router.Options.OwnerIdle;
+            left > 0 && Table.MaxIdleTime is { } owner && now - owner.UsedAt >= router.Options.OwnerIdle;
             left--)
         {
             RequestRetirement(owner, now);

@@ -135,7 +135,7 @@ internal sealed class OwnerTable
     /// <summary>The proposals that the last epoch has left open, until their objects have actors again.</summary>
     public Dictionary<ObjectKey, Proposal[]> Interrupted { get; } = [];
 
-    public ActiveOwner? LongestUnused => (_usedOnce.First?.Value, _usedAgain.First?.Value) switch
+    public ActiveOwner? MaxIdleTime => (_usedOnce.First?.Value, _usedAgain.First?.Value) switch
     {
         ({ } once, { } again) => once.UsedAt <= again.UsedAt ? once : again,
         var (once, again) => once ?? again,
@@ -234,7 +234,7 @@ internal sealed class OwnerTable
 
     /// <summary>The actor to evict if there are too many; otherwise null.</summary>
     /// <param name="max">The limit for all actors. The limit for those used once is a sixteenth of it.</param>
-    public ActiveOwner? TooMany(int max) =>
+    public ActiveOwner? NextToEvict(int max) =>
         _usedOnce.Count > max / OnceShare ? _usedOnce.First!.Value
         : _usedAgain.Count > max - (max / OnceShare) ? _usedAgain.First!.Value
         : null;

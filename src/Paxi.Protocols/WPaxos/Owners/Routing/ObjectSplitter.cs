@@ -14,13 +14,13 @@ internal sealed class ObjectSplitter(
     : BatchSplitter(context, machine)
 {
     /// <summary>The size limit for the commands of a request that may be forwarded.</summary>
-    public const long MaxPassedBytes = 1 << 20;
+    public const long MaxForwardedBytes = 1 << 20;
 
     /// <summary>
     /// The limit for a command plus twice the names of its objects. The rest is reserved for the other fields of a
     /// proposal.
     /// </summary>
-    private const int MaxCommandBytes = WPaxosWire.LargestPart - 1024;
+    private const int MaxCommandBytes = WPaxosWire.MaxPartBytes - 1024;
 
     private static readonly byte[] s_tooLarge = Encoding.UTF8.GetBytes(
         string.Create(
@@ -82,7 +82,7 @@ internal sealed class ObjectSplitter(
             var part = _parts[index];
             if (part.Object == key && part.Transaction is null)
             {
-                if (part.Bytes + body.Length > MaxPassedBytes)
+                if (part.Bytes + body.Length > MaxForwardedBytes)
                 {
                     break;
                 }

@@ -48,17 +48,17 @@ internal sealed class Routes(
             return;
         }
 
-        if (Home(key) is { } fixedOwner)
+        if (FixedOwnerOf(key) is { } fixedOwner)
         {
             if (mayForward && fixedOwner != router.Self)
             {
-                PassOn(fixedOwner, request);
+                Forward(fixedOwner, request);
             }
             else if (mayForward && owners.Table[key].Ballot is var ballot
                 && MayServe(voters, ballot, isPreferred: false))
             {
                 // Phase 1 has no quorum, so only the substitute that owns the object now can serve it.
-                PassOn(ballot.Owner, request);
+                Forward(ballot.Owner, request);
             }
             else
             {
@@ -70,7 +70,7 @@ internal sealed class Routes(
 
         if (mayForward && Successor(key) is { } successor)
         {
-            PassOn(successor, request);
+            Forward(successor, request);
             return;
         }
 
@@ -80,7 +80,7 @@ internal sealed class Routes(
         if (mayForward && moves.TargetOf(key, row.Ballot) is { } to && !voters.IsGone(to))
         {
             // A handover to that replica is in progress.
-            PassOn(to, request);
+            Forward(to, request);
         }
         else if (row.IsOwned && !voters.CanCommit && router.Neighbours.Groups.Length > 1)
         {
@@ -94,14 +94,14 @@ internal sealed class Routes(
         else if (active is not { IsPreparing: true } && mayForward
             && MayServe(voters, row.Ballot, hasLost || router.Options.IsAdaptive || request.KeepsOwner || IsNew(row)))
         {
-            PassOn(row.Ballot.Owner, request);
+            Forward(row.Ballot.Owner, request);
             CorrectRoute(key, row.Ballot.Owner, request);
         }
         else if (active is not { IsPreparing: true } && request is { KeepsOwner: true, Hops: 0 }
             && voters.RemoteSubstitute(row.Ballot) is { } substitute)
         {
             // The owner has failed, but the client that holds the lock or expiring key is probably still in its zone.
-            PassOn(substitute, request);
+            Forward(substitute, request);
         }
         else if (!mayForward && MayServe(voters, row.Ballot, isPreferred: false))
         {
@@ -190,7 +190,7 @@ internal sealed class Routes(
             return null;
         }
 
-        if (router.Neighbours.IsStopping && Home(key) is { } fixedOwner)
+        if (router.Neighbours.IsStopping && FixedOwnerOf(key) is { } fixedOwner)
         {
             return fixedOwner;
         }
@@ -200,29 +200,29 @@ internal sealed class Routes(
             return owner;
         }
 
-        return router.Neighbours.IsStopping ? voters.Heir : voters.FallbackOwner(key);
+        return router.Neighbours.IsStopping ? voters.Successor : voters.FallbackOwner(key);
     }
 
     /// <summary>The owner that the <see cref="PartitionMap"/> assigns; null if owners are not fixed.</summary>
-    public ReplicaId? Home(ObjectKey key) => map?.Home(key, router.VotersOf(key).IsGone);
+    public ReplicaId? FixedOwnerOf(ObjectKey key) => map?.Home(key, router.VotersOf(key).IsGone);
 
     public OwnerAnswer OwnerOf(ObjectKey key)
     {
         var ballot = owners.Table[key].Ballot;
-        return new OwnerAnswer(Home(key) ?? (ballot.IsZero ? null : ballot.Owner), ballot);
+        return new OwnerAnswer(FixedOwnerOf(key) ?? (ballot.IsZero ? null : ballot.Owner), ballot);
     }
 
     /// <summary>
     /// The replica that should get the object's open slots decided: the ballot's owner or a substitute.
     /// </summary>
     public ReplicaId Settler(ObjectKey key, Ballot ballot) =>
-        Home(key)
+        FixedOwnerOf(key)
         ?? (ballot.IsZero || router.VotersOf(key).IsGone(ballot.Owner)
             ? router.VotersOf(key).FallbackOwner(key) ?? router.Self
             : ballot.Owner);
 
     /// <summary>Forwards a request at the next flush, together with others for the same replica and gateway.</summary>
-    public void PassOn(ReplicaId to, OwnedRequest request)
+    public void Forward(ReplicaId to, OwnedRequest request)
     {
         router.Counts.PassedOn.Add(request.Batch.Count);
         router.Flusher.Queue();
@@ -230,7 +230,7 @@ internal sealed class Routes(
         {
             if (forward.To == to && forward.Asked == request.Asked && forward.Hops == request.Hops
                 && forward.Mode == request.Mode
-                && forward.Bytes + request.Batch.Payload.Length <= ObjectSplitter.MaxPassedBytes)
+                && forward.Bytes + request.Batch.Payload.Length <= ObjectSplitter.MaxForwardedBytes)
             {
                 forward.Add(request.Batch);
                 return;
@@ -242,7 +242,7 @@ internal sealed class Routes(
         _forwards.Add(added);
     }
 
-    public void SendPassedOn()
+    public void SendForwarded()
     {
         foreach (var forward in _forwards)
         {

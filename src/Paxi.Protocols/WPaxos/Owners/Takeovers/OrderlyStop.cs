@@ -20,7 +20,9 @@ internal sealed class OrderlyStop(
     /// <summary>The limit for the objects that are handed over. The others move when they are requested.</summary>
     public const int MaxObjects = OwnerTable.MaxRecentReads;
 
-    /// <summary>Limits concurrent handovers, which delay other requests at the <see cref="KeyVoters.Heir"/>.</summary>
+    /// <summary>
+    /// Limits concurrent handovers, which delay other requests at the <see cref="KeyVoters.Successor"/>.
+    /// </summary>
     private const int MaxMoving = 128;
 
     private static readonly TimeSpan s_pollInterval = TimeSpan.FromMilliseconds(2);
@@ -77,14 +79,16 @@ internal sealed class OrderlyStop(
     public void Advance()
     {
         var groups = router.Neighbours.Groups;
-        var hasHeir = router.Quorums.IndexOf(router.Self) >= 0 && groups.Any(static voters => voters.Heir is not null);
+        var hasSuccessor = router.Quorums.IndexOf(router.Self) >= 0
+            && groups.Any(static voters => voters.Successor is not null);
 
         // The heir of each rule's keys; null where phase 1 is impossible.
-        var heirs = Array.ConvertAll(groups, static voters => voters.CanPrepare ? voters.Heir : null);
+        var successors = Array.ConvertAll(groups, static voters => voters.CanPrepare ? voters.Successor : null);
         var elapsed = router.Now - _beganAt;
 
         // The second half of the time is reserved for the announcement and the last requests.
-        var mayHandOver = hasHeir && heirs.Any(static heir => heir is not null) && elapsed < HandOver.Timeout / 2;
+        var mayHandOver = hasSuccessor && successors.Any(static successor => successor is not null)
+            && elapsed < HandOver.Timeout / 2;
         if (_step == Step.EndingTransactions && (coordinator.IsIdle || !mayHandOver))
         {
             _step = Step.HandingOver;
@@ -96,12 +100,12 @@ internal sealed class OrderlyStop(
         }
 
         if (_step == Step.HandingOver
-            && !(mayHandOver && SendHandovers(key => heirs[router.VotersOf(key).Group.Index])))
+            && !(mayHandOver && SendHandovers(key => successors[router.VotersOf(key).Group.Index])))
         {
             Announce();
         }
 
-        if (_step == Step.Draining && (!hasHeir || IsDrained() || elapsed >= HandOver.Timeout))
+        if (_step == Step.Draining && (!hasSuccessor || IsDrained() || elapsed >= HandOver.Timeout))
         {
             _step = Step.Done;
             router.Timers.Cancel(Poll.Instance);
@@ -140,34 +144,35 @@ internal sealed class OrderlyStop(
     }
 
     /// <returns>Whether any handover is still in progress.</returns>
-    private bool SendHandovers(Func<ObjectKey, ReplicaId?> heirOf)
+    private bool SendHandovers(Func<ObjectKey, ReplicaId?> successorOf)
     {
-        _moving.RemoveAll(moving => !owners.Table[moving.Object].IsOwned || heirOf(moving.Object) is null);
+        _moving.RemoveAll(moving => !owners.Table[moving.Object].IsOwned || successorOf(moving.Object) is null);
         for (var index = 0; index < _moving.Count; index++)
         {
             var (key, to, sentAt) = _moving[index];
-            if (heirOf(key) is { } heir && (to != heir || router.Now - sentAt >= router.Options.RetransmitInterval))
+            if (successorOf(key) is { } successor
+                && (to != successor || router.Now - sentAt >= router.Options.RetransmitInterval))
             {
-                _moving[index] = Send(key, heir);
+                _moving[index] = Send(key, successor);
             }
         }
 
         while (_moving.Count < MaxMoving && _busy.TryDequeue(out var key))
         {
-            if (owners.Table[key].IsOwned && heirOf(key) is { } heir)
+            if (owners.Table[key].IsOwned && successorOf(key) is { } successor)
             {
                 router.Counts.Handovers.Add();
-                _moving.Add(Send(key, heir));
+                _moving.Add(Send(key, successor));
             }
         }
 
         return _moving.Count > 0;
     }
 
-    private (ObjectKey, ReplicaId, TimeSpan) Send(ObjectKey key, ReplicaId heir)
+    private (ObjectKey, ReplicaId, TimeSpan) Send(ObjectKey key, ReplicaId successor)
     {
-        router.Replica.Links.Send(heir, new Handover(router.Self, key, owners.Table[key].Ballot));
-        return (key, heir, router.Now);
+        router.Replica.Links.Send(successor, new Handover(router.Self, key, owners.Table[key].Ballot));
+        return (key, successor, router.Now);
     }
 
     /// <summary>Whether the peers' last requests have had time to arrive, and nothing waits here.</summary>

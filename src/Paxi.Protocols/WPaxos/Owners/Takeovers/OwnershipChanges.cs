@@ -162,7 +162,7 @@ internal sealed class OwnershipChanges(
         var now = router.Now;
         owner.Losses = now > owner.RememberedUntil ? 1 : owner.Losses + 1;
         var unit = Math.Max(router.Options.HeartbeatInterval.Ticks, router.Options.RetransmitInterval.Ticks / 2);
-        var longest = Neighbours.MaxBackOff(owner.Losses, TimeSpan.FromTicks(unit), router.Neighbours.LongestRoundTrip);
+        var longest = Neighbours.MaxBackOff(owner.Losses, TimeSpan.FromTicks(unit), router.Neighbours.MaxRoundTrip);
         owner.BackOffUntil = now + TimeSpan.FromTicks(router.Random.NextInt64(longest.Ticks));
 
         // The actor is not passivated before then, so that the next loss finds this one.
@@ -191,7 +191,7 @@ internal sealed class OwnershipChanges(
         else if (router.IsFromMember(handover.From) && (row.IsOwned || voters.CanPrepare)
             && (row.IsOwned
                 || (row.Ballot <= handover.Ballot && !voters.ExcludesSelf
-                    && (routes.Home(handover.Object) ?? router.Self) == router.Self)))
+                    && (routes.FixedOwnerOf(handover.Object) ?? router.Self) == router.Self)))
         {
             owners.TakeOver(handover.Object);
         }

@@ -68,7 +68,7 @@ internal sealed class KeyVoters(ReplicaId self, KeyGroup group, Neighbours neigh
     /// The replica that takes this one's objects when it stops: the next live one of its zone, or else one of the
     /// nearest zone. A single heir keeps the objects of transactions together. Null if all others are gone.
     /// </summary>
-    public ReplicaId? Heir => Quorums.Members
+    public ReplicaId? Successor => Quorums.Members
         .Where(member => member != self && !IsGone(member))
         .OrderBy(member => neighbours.Late.Contains(Quorums.IndexOf(member)))
         .ThenBy(member => neighbours.DistanceTo(member.Zone))

@@ -77,7 +77,7 @@ internal sealed class Neighbours
     {
         before._roundTrips.CopyTo(_roundTrips, 0);
         (Suspected, Late, Slow) = (before.Suspected, before.Late, before.Slow);
-        LongestRoundTrip = before.LongestRoundTrip;
+        MaxRoundTrip = before.MaxRoundTrip;
         ChooseTargets();
     }
 
@@ -127,7 +127,7 @@ internal sealed class Neighbours
             _roundTrips[zone] += weight * (ticks - _roundTrips[zone]);
         }
 
-        LongestRoundTrip = TimeSpan.FromTicks((long)_roundTrips.Where(static ticks => ticks < double.MaxValue).Max());
+        MaxRoundTrip = TimeSpan.FromTicks((long)_roundTrips.Where(static ticks => ticks < double.MaxValue).Max());
     }
 
     /// <summary>
@@ -143,14 +143,14 @@ internal sealed class Neighbours
     }
 
     /// <summary>
-    /// Like <see cref="LongestRoundTrip"/>, including the estimates. Do not use it for backoffs, which last many round
+    /// Like <see cref="MaxRoundTrip"/>, including the estimates. Do not use it for backoffs, which last many round
     /// trips.
     /// </summary>
     public TimeSpan EstimatedRoundTrip
     {
         get
         {
-            var ticks = LongestRoundTrip.Ticks;
+            var ticks = MaxRoundTrip.Ticks;
             for (var zone = 0; zone < _zones.Length; zone++)
             {
                 ticks = _roundTrips[zone] == double.MaxValue ? Math.Max(ticks, _estimates[zone]) : ticks;
@@ -161,7 +161,7 @@ internal sealed class Neighbours
     }
 
     /// <summary>The round-trip time to the farthest zone that has answered; zero before any has.</summary>
-    public TimeSpan LongestRoundTrip { get; private set; }
+    public TimeSpan MaxRoundTrip { get; private set; }
 
     /// <summary>
     /// The maximum backoff after losing a ballot to a competing proposer. It doubles with each loss, and gives the

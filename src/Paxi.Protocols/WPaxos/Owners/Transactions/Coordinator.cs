@@ -130,12 +130,12 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
         // otherwise undo the previous one.
         var (row, voters) = (owners.Table[objects[0]], router.VotersOf(objects[0]));
         var isPreferred = router.Options.IsAdaptive || routes.IsNew(row, objects.Length);
-        var owner = routes.Successor(objects[0]) ?? routes.Home(objects[0])
+        var owner = routes.Successor(objects[0]) ?? routes.FixedOwnerOf(objects[0])
             ?? (routes.MayServe(voters, row.Ballot, isPreferred) ? row.Ballot.Owner : router.Self);
         if (owner != router.Self && request.Hops < GatewayActor.MaxHops
             && (!voters.IsGone(owner) || !voters.CanPrepare))
         {
-            routes.PassOn(owner, request);
+            routes.Forward(owner, request);
             routes.CorrectRoute(objects[0], owner, request);
         }
         else if (_running.Count >= MaxTransactions || !MayReserve(objects))
@@ -628,7 +628,7 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
     private void RetryLater(Transaction transaction)
     {
         _backingOff.Add(transaction);
-        var meanwhile = RoundTrips * router.Neighbours.LongestRoundTrip;
+        var meanwhile = RoundTrips * router.Neighbours.MaxRoundTrip;
         var longest = Neighbours.MaxBackOff(
             Math.Min(transaction.Failures + 1, MaxDoublings), router.Options.HeartbeatInterval, meanwhile);
         var retry = new Retry(transaction);

@@ -16,7 +16,7 @@ internal sealed class TransactionShares(TransactionId id, Batch command, Place[]
     /// The limit for the command, the names and states of all its objects, and two more names for the enclosing
     /// message. A held object has that size when it is copied to another replica, and no proposal is larger.
     /// </summary>
-    private const int MaxShareBytes = WPaxosWire.LargestPart - 1024;
+    private const int MaxShareBytes = WPaxosWire.MaxPartBytes - 1024;
 
     private readonly Share _template = new(ShareKind.Commit, id, places, Batch.NoOp, known.Before ?? []);
     private readonly int _nameBytes = 2 * places.Max(static place => place.Object.Length);

@@ -5,16 +5,17 @@ using Paxi.Actors.Store;
 namespace Paxi.Actors.Administration;
 
 /// <summary>
-/// Keeps snapshots of key ranges open between the requests for their pages. <see cref="FrozenStore"/> limits their
-/// number, and one that is not read for <see cref="FrozenStore.PageTimeout"/> is closed. Thread-safe.
+/// Keeps snapshots of key ranges open between the requests for their pages. <see cref="RangeSnapshotReader"/> limits
+/// their number, and one that is not read for <see cref="RangeSnapshotReader.PageTimeout"/> is closed. Thread-safe.
 /// </summary>
-internal sealed class FrozenCursors(FrozenStore store)
+internal sealed class RangeSnapshotCursors(RangeSnapshotReader store)
 {
     /// <summary>A cursor is valid only with its range, because the transport checks the range of a request.</summary>
-    private readonly ConcurrentDictionary<(Guid Cursor, KeyRange Range), IAsyncEnumerator<FrozenPage>> _open = new();
+    private readonly ConcurrentDictionary<(Guid Cursor, KeyRange Range), IAsyncEnumerator<RangeSnapshotPage>> _open =
+        new();
 
     /// <exception cref="IOException">The snapshot cannot be taken, or has been closed.</exception>
-    public async Task<FrozenChunk> ReadAsync(FrozenRequest request)
+    public async Task<RangeSnapshotChunk> ReadAsync(RangeSnapshotRequest request)
     {
         var range = new KeyRange(request.Start, request.End);
         var pages = request.Cursor is not { } cursor
@@ -25,21 +26,22 @@ internal sealed class FrozenCursors(FrozenStore store)
         // An enumerator that ends or throws has released the range.
         if (!await pages.MoveNextAsync().ConfigureAwait(false))
         {
-            return new FrozenChunk(Cursor: null, Revision: 0, [], IsInOrder: true);
+            return new RangeSnapshotChunk(Cursor: null, Revision: 0, [], IsInOrder: true);
         }
 
         var (page, next) = (pages.Current, Guid.NewGuid());
         _open[(next, range)] = pages;
         _ = CloseIfUnusedAsync(next, range);
-        return new FrozenChunk(
+        return new RangeSnapshotChunk(
             next, page.Revision,
-            [.. page.Entries.Select(static one => new FrozenKey(KeyEncoding.GetBytes(one.Key), one.Value, one.Lease))],
+            [.. page.Entries.Select(
+                static one => new RangeSnapshotKey(KeyEncoding.GetBytes(one.Key), one.Value, one.Lease))],
             page.IsInOrder);
     }
 
     private async Task CloseIfUnusedAsync(Guid cursor, KeyRange range)
     {
-        await Task.Delay(FrozenStore.PageTimeout).ConfigureAwait(false);
+        await Task.Delay(RangeSnapshotReader.PageTimeout).ConfigureAwait(false);
         if (_open.TryRemove((cursor, range), out var pages))
         {
             await pages.DisposeAsync().ConfigureAwait(false);

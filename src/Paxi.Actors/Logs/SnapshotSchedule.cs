@@ -7,7 +7,7 @@ namespace Paxi.Actors.Logs;
 /// the same time.
 /// </summary>
 /// <param name="isOnDisk">Whether the log is on disk, so that it can grow without using memory.</param>
-internal sealed class SnapshotDue(LogOptions options, int place, int members, bool isOnDisk)
+internal sealed class SnapshotSchedule(LogOptions options, int place, int members, bool isOnDisk)
 {
     /// <summary>The log must grow by the size of the last snapshot divided by this number.</summary>
     private const int SizeRatio = 4;
@@ -80,7 +80,7 @@ internal sealed class SnapshotDue(LogOptions options, int place, int members, bo
     public void Add(LogGrowth growth) => _log = _log.Plus(growth);
 
     /// <summary>Continues with the counters of the previous epoch.</summary>
-    public void Follow(SnapshotDue last) =>
+    public void Follow(SnapshotSchedule last) =>
         (_log, _isFirst, _failedSlot, _nextFactor) = (last._log, last._isFirst, last._failedSlot, last._nextFactor);
 
     /// <summary>

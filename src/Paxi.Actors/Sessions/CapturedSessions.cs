@@ -6,9 +6,9 @@ namespace Paxi.Actors.StateMachines;
 /// A point-in-time view of the session table that can be read while commands execute. It holds the table's order in an
 /// array, and copies a session just before it changes, so its cost is bounded by the sessions that are used meanwhile.
 /// </summary>
-internal sealed class FrozenSessions : ISnapshotParts
+internal sealed class CapturedSessions : ISnapshotParts
 {
-    private Action? _thaw;
+    private Action? _release;
     private readonly ulong _floor;
 
     /// <summary>Each item is a <see cref="Session"/>, a saved copy of its bytes, or null once written.</summary>
@@ -19,15 +19,15 @@ internal sealed class FrozenSessions : ISnapshotParts
 
     /// <param name="sessions">The least recently used first.</param>
     /// <param name="floor">The smallest id that may be opened.</param>
-    /// <param name="thaw">Called when sessions no longer need to be copied.</param>
-    public FrozenSessions(LinkedList<Session> sessions, ulong floor, Action thaw)
+    /// <param name="release">Called when sessions no longer need to be copied.</param>
+    public CapturedSessions(LinkedList<Session> sessions, ulong floor, Action release)
     {
-        (_floor, _thaw) = (floor, thaw);
+        (_floor, _release) = (floor, release);
         _order = new object?[sessions.Count];
         var index = 0;
         for (var node = sessions.First; node is not null; node = node.Next)
         {
-            node.Value.FrozenAt = index;
+            node.Value.CapturedIndex = index;
             _order[index++] = node.Value;
         }
     }
@@ -35,7 +35,7 @@ internal sealed class FrozenSessions : ISnapshotParts
     /// <summary>Copies a session that is about to change.</summary>
     public void Save(Session session)
     {
-        var index = session.FrozenAt;
+        var index = session.CapturedIndex;
         if (index < _order.Length && ReferenceEquals(_order[index], session))
         {
             var bytes = new ArrayBufferWriter<byte>(SessionCodec.MaxBytes(session, 0));
@@ -76,7 +76,7 @@ internal sealed class FrozenSessions : ISnapshotParts
     public void Dispose()
     {
         _order = [];
-        _thaw?.Invoke();
-        _thaw = null;
+        _release?.Invoke();
+        _release = null;
     }
 }

@@ -8,7 +8,7 @@ namespace Paxi.Protocols.WPaxos.Owners;
 /// there, so its objects stay available even if a zone that phase 1 needs is down.
 /// </summary>
 /// <param name="Unexecuted">The decisions that may not have reached the learner.</param>
-internal sealed record KeptOwners(
+internal sealed record RetainedOwners(
     OwnerTable Table, Neighbours Neighbours, OwnerLeases Leases, long LastRound, Proposal[] Unexecuted)
 {
     /// <summary>The last value of <see cref="Inheritance.IsComplete"/>.</summary>

@@ -4,20 +4,20 @@ using Paxi.Actors.Store;
 namespace Paxi.Actors.Revisions;
 
 /// <summary>A key with its newest value, and its lease or 0.</summary>
-internal readonly record struct FrozenEntry(string Key, ReadOnlyMemory<byte> Value, long Lease);
+internal readonly record struct RangeSnapshotEntry(string Key, ReadOnlyMemory<byte> Value, long Lease);
 
-/// <summary>Some keys of a <see cref="FrozenRange"/>. A page may be empty.</summary>
+/// <summary>Some keys of a <see cref="RangeSnapshot"/>. A page may be empty.</summary>
 /// <param name="Revision">The same for all pages of a range.</param>
 /// <param name="Entries">Keys that no other page has.</param>
 /// <param name="IsInOrder">False if later pages may have smaller keys.</param>
-internal sealed record FrozenPage(long Revision, IReadOnlyList<FrozenEntry> Entries, bool IsInOrder);
+internal sealed record RangeSnapshotPage(long Revision, IReadOnlyList<RangeSnapshotEntry> Entries, bool IsInOrder);
 
 /// <summary>
 /// A point-in-time view of a key range, which a backup reads once while commands execute. It does not use the history:
 /// before an unread key changes for the first time, its value is copied. It is not part of the replicated state, and
 /// does not delay the replica's snapshots. Use it only on the thread that executes commands.
 /// </summary>
-internal sealed class FrozenRange : IDisposable
+internal sealed class RangeSnapshot : IDisposable
 {
     /// <summary>The memory that a copy takes in addition to its key and value.</summary>
     private const int CopyOverhead = 96;
@@ -34,13 +34,13 @@ internal sealed class FrozenRange : IDisposable
     private long _left;
     private string? _failure;
 
-    internal FrozenRange(MvccStore store, KeyRange range)
+    internal RangeSnapshot(MvccStore store, KeyRange range)
     {
         (_store, _unread) = (store, range);
         (Revision, _left) = (store.Revision, RangeWalk.Count(store.Keys, range));
     }
 
-    /// <summary>The revision at which the range was frozen.</summary>
+    /// <summary>The revision at which the range was captured.</summary>
     public long Revision { get; }
 
     /// <summary>Whether keys are left to read.</summary>
@@ -54,14 +54,14 @@ internal sealed class FrozenRange : IDisposable
     /// <summary>Reads the next page.</summary>
     /// <param name="bytes">The approximate size of the page; at least 1.</param>
     /// <exception cref="IOException">The copies exceeded their limit, or a command failed midway.</exception>
-    public FrozenPage Read(int bytes)
+    public RangeSnapshotPage Read(int bytes)
     {
         if (_failure is not null || _store.IsWritten)
         {
             throw new IOException(_failure ?? "the replica failed during a write");
         }
 
-        var (entries, isInOrder) = (new List<FrozenEntry>(), CopiedBytes <= MaxOrderedBytes);
+        var (entries, isInOrder) = (new List<RangeSnapshotEntry>(), CopiedBytes <= MaxOrderedBytes);
         if (isInOrder)
         {
             ReadInOrder(entries, bytes);
@@ -75,7 +75,7 @@ internal sealed class FrozenRange : IDisposable
         }
 
         _left -= entries.Count;
-        return new FrozenPage(Revision, entries, isInOrder);
+        return new RangeSnapshotPage(Revision, entries, isInOrder);
     }
 
     /// <summary>Frees the copies, and stops making more.</summary>
@@ -86,14 +86,14 @@ internal sealed class FrozenRange : IDisposable
         (_failure, CopiedBytes) = (_failure ?? reason, 0);
         _copies.Clear();
         _uncommitted.Clear();
-        _store.Frozen.Remove(this);
+        _store.RangeSnapshots.Remove(this);
     }
 
     internal void BeforeChange(ReadOnlySpan<byte> key, in KeyState state)
     {
-        if (state.Facts.Mod <= Revision && _unread.Contains(key))
+        if (state.Metadata.Mod <= Revision && _unread.Contains(key))
         {
-            _uncommitted.Add(new Copy(new ObjectKey(key.ToArray()), state.Value.ToArray(), state.Facts.Lease));
+            _uncommitted.Add(new Copy(new ObjectKey(key.ToArray()), state.Value.ToArray(), state.Metadata.Lease));
             CopiedBytes += _uncommitted[^1].Bytes;
         }
     }
@@ -116,7 +116,7 @@ internal sealed class FrozenRange : IDisposable
     }
 
     /// <summary>Merges the copies with the keys that have not changed.</summary>
-    private void ReadInOrder(List<FrozenEntry> entries, long bytes)
+    private void ReadInOrder(List<RangeSnapshotEntry> entries, long bytes)
     {
         var walk = new RangeWalk(_store, _unread, RangeWalk.Now);
         var hasCurrent = walk.TryNext(out var current);
@@ -133,9 +133,10 @@ internal sealed class FrozenRange : IDisposable
             }
 
             last = hasCurrent ? current.KeyIn(_store) : throw new IOException("a key of its revision is missing");
-            if (current.StateIn(_store) is var state && state.Facts.Mod <= Revision)
+            if (current.StateIn(_store) is var state && state.Metadata.Mod <= Revision)
             {
-                entries.Add(new FrozenEntry(KeyEncoding.GetString(last), state.Value.ToArray(), state.Facts.Lease));
+                entries.Add(
+                    new RangeSnapshotEntry(KeyEncoding.GetString(last), state.Value.ToArray(), state.Metadata.Lease));
                 bytes -= last.Length + state.Value.Length;
             }
 
@@ -146,11 +147,11 @@ internal sealed class FrozenRange : IDisposable
         _unread = new KeyRange(next, _unread.IsSingle ? next : _unread.End);
     }
 
-    private FrozenEntry TakeCopy()
+    private RangeSnapshotEntry TakeCopy()
     {
         var copy = _copies.Dequeue();
         CopiedBytes -= copy.Bytes;
-        return new FrozenEntry(KeyEncoding.GetString(copy.Key.Span), copy.Value, copy.Lease);
+        return new RangeSnapshotEntry(KeyEncoding.GetString(copy.Key.Span), copy.Value, copy.Lease);
     }
 
     private readonly record struct Copy(ObjectKey Key, byte[] Value, long Lease)

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Paxi.Protocols.Tests.Paxos;
 
-public sealed class SnapshotDueTests
+public sealed class SnapshotScheduleTests
 {
     private const int Mebibyte = 1 << 20;
 
@@ -20,7 +20,7 @@ public sealed class SnapshotDueTests
         long snapshotMebibytes, bool isOnDisk, int logMebibytes)
     {
         var options = LogOptions.Create(Reference.Whole.GetConfig("paxi"), new LogRoles(Keeper: "keeper"));
-        var due = new SnapshotDue(options, 0, 3, isOnDisk);
+        var due = new SnapshotSchedule(options, 0, 3, isOnDisk);
         var batch = new Batch(4000, new byte[Mebibyte - LogEntry.Overhead]);
         Assert.Equal(logMebibytes, Enumerable.Range(1, 1000).First(slot => due.IsDue(new LogEntry(slot, default, batch), 0, snapshotMebibytes * Mebibyte)));
     }
@@ -38,7 +38,7 @@ public sealed class SnapshotDueTests
         long finalMebibytes, int writesInMebibyte, int place, bool isOnDisk, int logMebibytes)
     {
         var options = LogOptions.Create(Reference.Whole.GetConfig("paxi"), new LogRoles(Keeper: "keeper"));
-        var due = new SnapshotDue(options, place, 3, isOnDisk);
+        var due = new SnapshotSchedule(options, place, 3, isOnDisk);
         var batch = new Batch(10, new byte[Mebibyte - LogEntry.Overhead]);
         Assert.Equal(logMebibytes, Enumerable.Range(1, 3000).First(slot => due.IsDue(
             new LogEntry(slot, default, batch), 0, 0,
@@ -52,7 +52,7 @@ public sealed class SnapshotDueTests
     public void Replicas_that_end_a_postponement_together_do_not_stay_together(int place, int logMebibytes)
     {
         var options = LogOptions.Create(Reference.Whole.GetConfig("paxi"), new LogRoles(Keeper: "keeper"));
-        var due = new SnapshotDue(options, place, 3, isOnDisk: true);
+        var due = new SnapshotSchedule(options, place, 3, isOnDisk: true);
         var entry = new LogEntry(1, default, new Batch(10, new byte[Mebibyte - LogEntry.Overhead]));
         Assert.DoesNotContain(Enumerable.Range(1, 100), _ => due.IsDue(entry, 0, 0, stateBytes: 300 * Mebibyte));
         Assert.True(due.IsDue(entry, 0, 0, stateBytes: Mebibyte));
@@ -73,7 +73,7 @@ public sealed class SnapshotDueTests
         long snapshotMebibytes, int commandsInMebibyte, bool isOnDisk, bool keepsOlderLog, int logMebibytes)
     {
         var options = LogOptions.Create(Reference.Whole.GetConfig("paxi"), new LogRoles(Keeper: "keeper"));
-        var due = new SnapshotDue(options, 0, 3, isOnDisk);
+        var due = new SnapshotSchedule(options, 0, 3, isOnDisk);
         var batch = new Batch(commandsInMebibyte, new byte[Mebibyte - LogEntry.Overhead]);
         for (var round = 0; round < 2; round++, due.Begin())
         {

@@ -7,7 +7,7 @@ namespace Paxi.Node.Etcd;
 /// One watch stream's share of the node's memory budget for events that have been read but not yet sent.
 /// </summary>
 /// <param name="node">The units of <see cref="NodeMemory.Events"/>.</param>
-internal sealed class WatchRoom(ConcurrencyLimiter node) : IDisposable
+internal sealed class WatchStreamBudget(ConcurrencyLimiter node) : IDisposable
 {
     /// <summary>Batches below one unit are not counted, because a watcher itself takes about as much memory.</summary>
     private const int UnitBytes = MemoryBudget.UnitBytes;

@@ -2,22 +2,22 @@ using Paxi.Actors.Store;
 
 namespace Paxi.Actors.Revisions;
 
-/// <summary>A store's open point-in-time views (<see cref="FrozenRange"/>), which share one memory limit.</summary>
-internal sealed class FrozenRanges(MvccStore store)
+/// <summary>A store's open point-in-time views (<see cref="RangeSnapshot"/>), which share one memory limit.</summary>
+internal sealed class RangeSnapshots(MvccStore store)
 {
     private const long MaxOrderedBytes = 32 << 20;
 
-    private readonly List<FrozenRange> _open = [];
+    private readonly List<RangeSnapshot> _open = [];
     private long _maxBytes;
 
-    public FrozenRange Open(KeyRange range, long maxBytes)
+    public RangeSnapshot Open(KeyRange range, long maxBytes)
     {
         _maxBytes = maxBytes;
-        _open.Add(new FrozenRange(store, range) { MaxOrderedBytes = Math.Min(MaxOrderedBytes, maxBytes / 4) });
+        _open.Add(new RangeSnapshot(store, range) { MaxOrderedBytes = Math.Min(MaxOrderedBytes, maxBytes / 4) });
         return _open[^1];
     }
 
-    public void Remove(FrozenRange range) => _open.Remove(range);
+    public void Remove(RangeSnapshot range) => _open.Remove(range);
 
     public void FailAll(string reason) => _open.ToList().ForEach(range => range.Fail(reason));
 

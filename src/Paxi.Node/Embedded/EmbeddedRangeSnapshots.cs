@@ -11,29 +11,32 @@ namespace Paxi.Node.Embedded;
 /// <summary>Reads the keys of one revision from the first embedded replica that sends them.</summary>
 /// <param name="replicas">In the order in which they are asked.</param>
 /// <param name="clusterId">The ID that the replica must have; null if it is not known.</param>
-internal sealed class EmbeddedFrozenState(AdminChannel channel, IEnumerable<ReplicaAddress> replicas, string? clusterId)
+internal sealed class EmbeddedRangeSnapshots(
+    AdminChannel channel, IEnumerable<ReplicaAddress> replicas, string? clusterId)
 {
     /// <exception cref="IOException">No replica sends the range, or it ends early.</exception>
-    public async IAsyncEnumerable<FrozenPage> ReadAsync(
+    public async IAsyncEnumerable<RangeSnapshotPage> ReadAsync(
         KeyRange range, long minRevision, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        var request = new FrozenRequest(range.Start.ToArray(), range.End.ToArray(), minRevision, Cursor: null);
+        var request = new RangeSnapshotRequest(range.Start.ToArray(), range.End.ToArray(), minRevision, Cursor: null);
         var (connection, chunk) = await OpenAsync(request, cancellation);
         while (chunk.Cursor is { } cursor)
         {
-            yield return new FrozenPage(chunk.Revision, Array.ConvertAll(chunk.Keys, EntryOf), chunk.IsInOrder);
+            yield return new RangeSnapshotPage(chunk.Revision, Array.ConvertAll(chunk.Keys, EntryOf), chunk.IsInOrder);
             chunk = await AskAsync(connection, request with { Cursor = cursor }, cancellation);
         }
     }
 
-    private static FrozenEntry EntryOf(FrozenKey key) => new(KeyEncoding.GetString(key.Key), key.Value, key.Lease);
+    private static RangeSnapshotEntry EntryOf(RangeSnapshotKey key) =>
+        new(KeyEncoding.GetString(key.Key), key.Value, key.Lease);
 
-    private static Task<FrozenChunk> AskAsync(
-        AdminConnection connection, FrozenRequest request, CancellationToken cancellation) =>
-        connection.AskAsync<FrozenChunk>(AdminOperation.ReadFrozen, request, FrozenStore.PageTimeout, cancellation);
+    private static Task<RangeSnapshotChunk> AskAsync(
+        AdminConnection connection, RangeSnapshotRequest request, CancellationToken cancellation) =>
+        connection.AskAsync<RangeSnapshotChunk>(
+            AdminOperation.ReadRangeSnapshot, request, RangeSnapshotReader.PageTimeout, cancellation);
 
-    private async Task<(AdminConnection Connection, FrozenChunk First)> OpenAsync(
-        FrozenRequest request, CancellationToken cancellation)
+    private async Task<(AdminConnection Connection, RangeSnapshotChunk First)> OpenAsync(
+        RangeSnapshotRequest request, CancellationToken cancellation)
     {
         var problems = new List<string>();
         foreach (var replica in replicas)

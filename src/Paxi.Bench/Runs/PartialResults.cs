@@ -5,7 +5,7 @@ using Paxi.Bench.Processes;
 namespace Paxi.Bench.Runs;
 
 /// <summary>Saves the reason and the partial results when a load fails or is interrupted.</summary>
-internal static class Unfinished
+internal static class PartialResults
 {
     /// <param name="meter">Returns the load's meter, or null before the load has begun.</param>
     /// <param name="leave">Saves the partial results, given a one-line reason why the run is invalid.</param>
@@ -20,16 +20,16 @@ internal static class Unfinished
         catch (BenchException fault)
         {
             folder.WriteText(RunFolder.InvalidName, fault.Message + "\n");
-            throw new BenchException($"{fault.Message}\n  {Leave(folder, meter(), leave, fault.Message.Split('\n')[0])}", fault);
+            throw new BenchException($"{fault.Message}\n  {Save(folder, meter(), leave, fault.Message.Split('\n')[0])}", fault);
         }
         catch (OperationCanceledException end)
         {
             folder.WriteText(RunFolder.InvalidName, "interrupted\n");
-            throw new InterruptedException($"interrupted; {Leave(folder, meter(), leave, "interrupted")}", end);
+            throw new InterruptedException($"interrupted; {Save(folder, meter(), leave, "interrupted")}", end);
         }
     }
 
-    private static string Leave(RunFolder folder, LoadMeter? meter, Action<string> leave, string why)
+    private static string Save(RunFolder folder, LoadMeter? meter, Action<string> leave, string why)
     {
         if (meter is null or { From: long.MaxValue })
         {

@@ -5,10 +5,10 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Actors.Revisions;
 
 /// <summary>The metadata of a key. All fields are 0 for an absent key.</summary>
-internal readonly record struct KeyFacts(long Create, long Mod, long Version, long Lease)
+internal readonly record struct KeyMetadata(long Create, long Mod, long Version, long Lease)
 {
     /// <summary>The metadata of a key that was last written before revisions were enabled.</summary>
-    public static KeyFacts First => new(1, 1, 1, 0);
+    public static KeyMetadata First => new(1, 1, 1, 0);
 
     /// <summary>How many bytes <see cref="Write"/> writes.</summary>
     public int Size => SizeOf(Create) + SizeOf(Mod) + SizeOf(Version) + SizeOf(Lease);
@@ -32,19 +32,19 @@ internal readonly record struct KeyFacts(long Create, long Mod, long Version, lo
 /// <summary>
 /// The metadata and value of a key, valid until the next change. The default value stands for an absent key.
 /// </summary>
-internal readonly ref struct KeyState(KeyFacts facts, ReadOnlySpan<byte> value)
+internal readonly ref struct KeyState(KeyMetadata metadata, ReadOnlySpan<byte> value)
 {
-    public KeyFacts Facts { get; } = facts;
+    public KeyMetadata Metadata { get; } = metadata;
 
     public ReadOnlySpan<byte> Value { get; } = value;
 
     /// <summary>An array that holds exactly the value and never changes, if there is one. It may be kept.</summary>
     public byte[]? Array { get; init; }
 
-    public bool IsAbsent => Facts.Version == 0;
+    public bool IsAbsent => Metadata.Version == 0;
 
     /// <summary>How many bytes <see cref="Put"/> takes.</summary>
-    public int Size => IsAbsent ? 1 : 1 + Facts.Size + BufferWriting.SizeOfBytes(Value.Length);
+    public int Size => IsAbsent ? 1 : 1 + Metadata.Size + BufferWriting.SizeOfBytes(Value.Length);
 
     /// <summary>
     /// Writes 0 for an absent key, and otherwise 1, the metadata and the value. Returns the number of bytes written.
@@ -59,7 +59,7 @@ internal readonly ref struct KeyState(KeyFacts facts, ReadOnlySpan<byte> value)
             return 1;
         }
 
-        var length = 1 + Facts.Put(to[1..]);
+        var length = 1 + Metadata.Put(to[1..]);
         return length + (omitsValue
             ? BufferWriting.PutVarUInt(to[length..], (ulong)Value.Length)
             : PackedVersions.Put(to[length..], Value));
@@ -72,7 +72,7 @@ internal readonly ref struct KeyState(KeyFacts facts, ReadOnlySpan<byte> value)
 internal struct KeySlot
 {
     /// <summary>The default value if the key was not written since revisions were enabled.</summary>
-    public KeyFacts Written;
+    public KeyMetadata Written;
 
     /// <summary>
     /// The number of the key's last change in the <see cref="ChangeLog"/>, or 0 for none. It may have been compacted.
@@ -83,5 +83,5 @@ internal struct KeySlot
     public int Next;
     public int Previous;
 
-    public readonly KeyFacts Facts => Written.Version == 0 ? KeyFacts.First : Written;
+    public readonly KeyMetadata Metadata => Written.Version == 0 ? KeyMetadata.First : Written;
 }

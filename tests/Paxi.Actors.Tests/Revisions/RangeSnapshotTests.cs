@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Paxi.Actors.Tests.Revisions;
 
-public sealed class FrozenRangeTests
+public sealed class RangeSnapshotTests
 {
     [Fact]
     public void Frozen_ranges_keep_their_revisions_under_any_commands_without_a_history()
@@ -49,10 +49,10 @@ public sealed class FrozenRangeTests
         const int limit = 20_000;
         var store = Stores.Begun(historyBytes: 0);
         Enumerable.Range(0, keys).ToList().ForEach(n => store.Put($"k{n:000}", valueBytes: 100));
-        using var stalled = store.Freeze(KeyRange.All, limit)!;
-        using var steady = store.Freeze(KeyRange.All, limit)!;
+        using var stalled = store.SnapshotRange(KeyRange.All, limit)!;
+        using var steady = store.SnapshotRange(KeyRange.All, limit)!;
         using var snapshot = store.BeginSnapshot();
-        var read = new List<FrozenEntry>();
+        var read = new List<RangeSnapshotEntry>();
         for (var n = keys - 1; steady.HasMore; n--)
         {
             store.Put($"k{n:000}");
@@ -68,7 +68,7 @@ public sealed class FrozenRangeTests
     /// <summary>Compares a frozen range with a scan at the moment it was frozen.</summary>
     private sealed class Reader
     {
-        private readonly FrozenRange _frozen;
+        private readonly RangeSnapshot _frozen;
         private readonly ScanResult _expected;
         private readonly List<string> _read = [];
         private bool _isInOrder = true;
@@ -76,7 +76,7 @@ public sealed class FrozenRangeTests
         public Reader(KeyValueStore store, KeyRange range, long maxOrderedBytes)
         {
             _expected = store.Do<ScanResult>(new Scan(range));
-            _frozen = store.Freeze(range, long.MaxValue)!;
+            _frozen = store.SnapshotRange(range, long.MaxValue)!;
             _frozen.MaxOrderedBytes = maxOrderedBytes;
         }
 

@@ -13,10 +13,10 @@ using Paxi.Node.Export;
 
 namespace Paxi.Node.Cli.Coordination;
 
-/// <summary>Fetches keys from the <see cref="FrozenEndpoint"/> of the first replica that sends them.</summary>
+/// <summary>Fetches keys from the <see cref="RangeSnapshotEndpoint"/> of the first replica that sends them.</summary>
 /// <param name="client">Connected already. Only a replica of its cluster is accepted.</param>
 /// <param name="first">The replica to ask first; null for the nearest.</param>
-internal sealed class FrozenDownload(IClusterAccess cluster, IPaxiClient client, ReplicaId? first)
+internal sealed class RangeSnapshotDownload(IClusterAccess cluster, IPaxiClient client, ReplicaId? first)
 {
     private const int PageBytes = 256 << 10;
 
@@ -24,18 +24,20 @@ internal sealed class FrozenDownload(IClusterAccess cluster, IPaxiClient client,
 
     private ReplicaId First => first ?? cluster.Nearest ?? cluster.Settings.Ids[0];
 
-    /// <inheritdoc cref="FrozenSource"/>
-    public IAsyncEnumerable<FrozenPage> ReadAsync(KeyRange range, long minRevision, CancellationToken cancellation) =>
+    /// <inheritdoc cref="RangeSnapshotSource"/>
+    public IAsyncEnumerable<RangeSnapshotPage> ReadAsync(
+        KeyRange range, long minRevision, CancellationToken cancellation) =>
         cluster.Admin is { } admin && cluster.Settings.Replicas.All(static replica => replica.Rest is null)
-            ? new EmbeddedFrozenState(admin, cluster.Settings.IdsFrom(First).Select(cluster.Settings.Find), ClusterId)
+            ? new EmbeddedRangeSnapshots(
+                admin, cluster.Settings.IdsFrom(First).Select(cluster.Settings.Find), ClusterId)
                 .ReadAsync(range, minRevision, cancellation)
             : ReadByRestAsync(range, minRevision, cancellation);
 
-    private async IAsyncEnumerable<FrozenPage> ReadByRestAsync(
+    private async IAsyncEnumerable<RangeSnapshotPage> ReadByRestAsync(
         KeyRange range, long minRevision, [EnumeratorCancellation] CancellationToken cancellation)
     {
         using var http = cluster.CreateHttpClient();
-        var target = FrozenEndpoint.Target(range, minRevision, ClusterId);
+        var target = RangeSnapshotEndpoint.Target(range, minRevision, ClusterId);
         var (id, response, revision) = await OpenAsync(http, target, cancellation);
         using (response)
         {
@@ -59,27 +61,27 @@ internal sealed class FrozenDownload(IClusterAccess cluster, IPaxiClient client,
         !cancellation.IsCancellationRequested
         && problem is IOException or HttpRequestException or DeniedException or OperationCanceledException;
 
-    private static async Task<(FrozenPage Page, bool HasMore)> ReadPageAsync(
+    private static async Task<(RangeSnapshotPage Page, bool HasMore)> ReadPageAsync(
         ReplicaId id, Stream body, long revision, CancellationToken cancellation)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        timeout.CancelAfter(FrozenStore.PageTimeout);
-        var (entries, isInOrder) = (new List<FrozenEntry>(), true);
+        timeout.CancelAfter(RangeSnapshotReader.PageTimeout);
+        var (entries, isInOrder) = (new List<RangeSnapshotEntry>(), true);
         try
         {
             for (var bytes = 0; bytes < PageBytes;)
             {
                 if (await JournalStream.ReadAsync(body, timeout.Token) is not { } record)
                 {
-                    return (new FrozenPage(revision, entries, isInOrder), false);
+                    return (new RangeSnapshotPage(revision, entries, isInOrder), false);
                 }
 
-                entries.Add(FrozenEndpoint.EntryOf(record));
+                entries.Add(RangeSnapshotEndpoint.EntryOf(record));
                 isInOrder &= record.Table == 0;
                 bytes += record.Key.Length + record.Value.Length;
             }
 
-            return (new FrozenPage(revision, entries, isInOrder), true);
+            return (new RangeSnapshotPage(revision, entries, isInOrder), true);
         }
         catch (Exception problem) when (IsOfTheReplica(problem, cancellation))
         {
@@ -94,13 +96,13 @@ internal sealed class FrozenDownload(IClusterAccess cluster, IPaxiClient client,
         foreach (var id in settings.IdsFrom(First))
         {
             using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-            timeout.CancelAfter(2 * FrozenStore.CatchUpTimeout);
+            timeout.CancelAfter(2 * RangeSnapshotReader.CatchUpTimeout);
             HttpResponseMessage? response = null;
             try
             {
                 var address = new Uri(settings.Find(id).Rest ?? throw new IOException("no http-address"), target);
                 response = await http.GetAsync(address, HttpCompletionOption.ResponseHeadersRead, timeout.Token);
-                if (response.Headers.TryGetValues(FrozenEndpoint.RevisionHeader, out var values)
+                if (response.Headers.TryGetValues(RangeSnapshotEndpoint.RevisionHeader, out var values)
                     && long.TryParse(values.First(), CultureInfo.InvariantCulture, out var revision))
                 {
                     (var open, response) = (response, null);

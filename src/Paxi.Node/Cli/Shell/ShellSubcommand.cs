@@ -1,12 +1,12 @@
 namespace Paxi.Node.Cli.Shell;
 
 /// <summary><c>paxi shell</c>: runs subcommands from a prompt or a script over one connection.</summary>
-internal static class ShellVerb
+internal static class ShellSubcommand
 {
-    public static Verb Create(CliContext context, ShellCommands commands)
+    public static Subcommand Create(CliContext context, ShellCommands commands)
     {
         var (config, json) = (Inputs.Config(), Inputs.Json("add --json to every command"));
-        var verb = new Verb("shell", VerbGroup.Store, "Run commands at an interactive prompt", "paxi shell")
+        var subcommand = new Subcommand("shell", HelpGroup.Store, "Run commands at an interactive prompt", "paxi shell")
         {
             InShell = false,
             KeepsInterrupts = true,
@@ -18,10 +18,10 @@ internal static class ShellVerb
                 + "the shell reads one command per line and exits with the status of the last one.",
             ],
         };
-        verb.Add(config);
-        verb.Add(json);
-        verb.RunsOnCluster(context, config, (parsed, cluster, cancellation) =>
+        subcommand.Add(config);
+        subcommand.Add(json);
+        subcommand.RunsOnCluster(context, config, (parsed, cluster, cancellation) =>
             new ShellSession(context, cluster, commands) { IsJson = parsed.GetValue(json) }.RunAsync(cancellation));
-        return verb;
+        return subcommand;
     }
 }

@@ -21,7 +21,7 @@ namespace Paxi.Node.Backups;
 /// </code>
 /// </summary>
 /// <param name="clusterId">Returns this node's cluster ID.</param>
-internal sealed class FrozenEndpoint(FrozenSource source, Func<ulong> clusterId)
+internal sealed class RangeSnapshotEndpoint(RangeSnapshotSource source, Func<ulong> clusterId)
 {
     public const string RevisionHeader = "Paxi-Revision";
 
@@ -33,9 +33,9 @@ internal sealed class FrozenEndpoint(FrozenSource source, Func<ulong> clusterId)
         + $"&{KeysEndpoint.Extended}=1" + (cluster is null ? "" : $"&cluster={cluster}");
 
     /// <exception cref="IOException">The record does not have this endpoint's format.</exception>
-    public static FrozenEntry EntryOf(JournalWrite record) => record.Key.Length <= sizeof(long)
+    public static RangeSnapshotEntry EntryOf(JournalWrite record) => record.Key.Length <= sizeof(long)
         ? throw new IOException("its answer has a record without a key")
-        : new FrozenEntry(
+        : new RangeSnapshotEntry(
             KeyEncoding.GetString(record.Key.Span[sizeof(long)..]), record.Value,
             BinaryPrimitives.ReadInt64LittleEndian(record.Key.Span));
 
@@ -78,7 +78,7 @@ internal sealed class FrozenEndpoint(FrozenSource source, Func<ulong> clusterId)
         }
     }
 
-    private static JournalWrite RecordOf(FrozenEntry entry, bool isInOrder)
+    private static JournalWrite RecordOf(RangeSnapshotEntry entry, bool isInOrder)
     {
         var key = new byte[sizeof(long) + KeyEncoding.GetByteCount(entry.Key)];
         BinaryPrimitives.WriteInt64LittleEndian(key, entry.Lease);

@@ -5,7 +5,7 @@ using Paxi.Node.Configuration;
 namespace Paxi.Node.Cli;
 
 /// <summary>The heading under which <c>paxi --help</c> lists a subcommand.</summary>
-internal enum VerbGroup
+internal enum HelpGroup
 {
     Run,
     Store,
@@ -14,12 +14,12 @@ internal enum VerbGroup
 }
 
 /// <summary>A subcommand of the program, with its arguments, its action and a working example.</summary>
-internal sealed class Verb : Command
+internal sealed class Subcommand : Command
 {
-    public Verb(string name, VerbGroup group, string description, string example)
+    public Subcommand(string name, HelpGroup group, string description, string example)
         : base(name, description) => (Group, Example) = (group, example);
 
-    public VerbGroup Group { get; }
+    public HelpGroup Group { get; }
 
     /// <summary>A whole command line.</summary>
     public string Example { get; }
@@ -86,12 +86,12 @@ internal sealed class Verb : Command
             throw new UsageException("pass the token or certificate to paxi shell itself; a session has only one user");
         }
 
-        var patience = Given<TimeSpan?>(parsed, "--timeout");
-        if (await Files.LoadAsync(() => AtOption.Choose(at, config, context.At, patience, credentials), cancellation) is not { } inquiry)
+        var timeout = Given<TimeSpan?>(parsed, "--timeout");
+        if (await Files.LoadAsync(() => AtOption.Choose(at, config, context.At, timeout, credentials), cancellation) is not { } inquiry)
         {
             if (context.FindsLocalCluster && LocalLookup.ReplicaToAsk(config) is { } local)
             {
-                return new ClusterAccess(await LocalLookup.FindAsync(local, credentials, patience, cancellation));
+                return new ClusterAccess(await LocalLookup.FindAsync(local, credentials, timeout, cancellation));
             }
 
             return await Files.LoadAsync(

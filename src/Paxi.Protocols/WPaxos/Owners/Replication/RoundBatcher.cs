@@ -9,7 +9,7 @@ namespace Paxi.Protocols.WPaxos;
 /// so a round never mixes the keys of different placement rules.
 /// </summary>
 /// <param name="size">The bytes that an item takes in a message.</param>
-internal sealed class RoundQueue<T>(RouterContext router, Func<T, int> size)
+internal sealed class RoundBatcher<T>(RouterContext router, Func<T, int> size)
 {
     private readonly List<T>[] _items = [.. router.Neighbours.Groups.Select(static _ => new List<T>())];
 

@@ -4,7 +4,7 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.WPaxos.Acceptor;
 
 /// <summary>The state that an acceptor passes in memory to the acceptor of the next epoch.</summary>
-internal sealed record KeptAcceptor(AcceptorTable Table, GrantedLeases? Leases)
+internal sealed record RetainedAcceptor(AcceptorTable Table, GrantedLeases? Leases)
 {
     /// <summary>The deletions of the votes that the last checkpoints cover.</summary>
     public List<JournalWrite> Writes { get; } = [];

@@ -2,7 +2,7 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Stamps;
 
-/// <summary>What a <see cref="Stamp"/> says about its sender and its receiver.</summary>
+/// <summary>What a <see cref="EnvelopeStamp"/> says about its sender and its receiver.</summary>
 [Flags]
 internal enum StampFlags : byte
 {
@@ -14,7 +14,7 @@ internal enum StampFlags : byte
     /// <summary>The sender has a new address, and waits for <see cref="HasStored"/>.</summary>
     IsMoving = 2,
 
-    /// <summary>The run of <see cref="Stamp.Seen"/> is on the sender's disk.</summary>
+    /// <summary>The run of <see cref="EnvelopeStamp.Seen"/> is on the sender's disk.</summary>
     HasStored = 4,
 
     /// <summary>The sender admits to being an old copy: it lacks a state that the receiver has seen.</summary>
@@ -33,7 +33,7 @@ internal enum StampFlags : byte
     Hears = 128,
 }
 
-/// <summary>The slot that a hash in a <see cref="Stamp"/> refers to.</summary>
+/// <summary>The slot that a hash in a <see cref="EnvelopeStamp"/> refers to.</summary>
 internal enum HashKind : byte
 {
     /// <summary>The last slot that the sender has executed.</summary>
@@ -54,7 +54,7 @@ internal readonly record struct StampedHash(string Log, HashKind Kind, LogHash H
 /// </summary>
 /// <param name="Cluster">The sender's cluster ID; 0 if it has none.</param>
 /// <param name="Seen">The last position of the receiver's journal that the sender knows.</param>
-internal sealed record Stamp(
+internal sealed record EnvelopeStamp(
     ulong Cluster, StampFlags Flags, JournalLineage Lineage, JournalPosition? Seen, IReadOnlyList<StampedHash> Hashes)
 {
     private const int MinHashBytes = 12;
@@ -134,7 +134,7 @@ internal sealed record Stamp(
 
     /// <summary>Bytes after the known fields are ignored, so that a later release can add some.</summary>
     /// <returns>Null if the bytes are not a stamp.</returns>
-    public static Stamp? TryRead(ReadOnlyMemory<byte> bytes)
+    public static EnvelopeStamp? TryRead(ReadOnlyMemory<byte> bytes)
     {
         try
         {
@@ -146,7 +146,7 @@ internal sealed record Stamp(
         }
     }
 
-    private static Stamp Read(WireReader reader)
+    private static EnvelopeStamp Read(WireReader reader)
     {
         var (cluster, flags, lineage) = (reader.UInt64(), (StampFlags)reader.Byte(), JournalLineage.Read(ref reader));
         JournalPosition? seen = reader.Bool() ? JournalPosition.Read(ref reader) : null;

@@ -7,7 +7,7 @@ namespace Paxi.Actors.Replicas;
 /// restart in each epoch, so these steps are repeated for the new roles.
 /// </summary>
 /// <param name="replica">Receives the proposer's <see cref="HandedOver"/>.</param>
-internal sealed class StopState(IActorRef replica, IProtocol protocol)
+internal sealed class GracefulShutdown(IActorRef replica, IProtocol protocol)
 {
     private readonly List<IActorRef> _waiting = [];
     private bool _handsOver;

@@ -6,7 +6,7 @@ namespace Paxi.Actors.Clients;
 /// replicas.
 /// </summary>
 /// <param name="max">The upper bound of the estimate in ticks, so that a dead replica is still noticed.</param>
-internal sealed class AnswerTime(long max)
+internal sealed class ReplyTimeEstimator(long max)
 {
     private long _mean;
     private long _deviation;

@@ -9,7 +9,7 @@ namespace Paxi.Node.Etcd;
 /// Clients of etcd expect all entries in one response, but a result of the store holds at most a page. This reads the
 /// missing entries from the history, as the operation saw them.
 /// </summary>
-internal sealed class WholeRanges(Backend backend)
+internal sealed class RangeCompleter(Backend backend)
 {
     private const int MaxAttempts = 3;
 

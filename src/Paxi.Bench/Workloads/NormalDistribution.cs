@@ -1,7 +1,7 @@
 namespace Paxi.Bench.Workloads;
 
 /// <summary>Converts between locality and the standard deviation of a normal key distribution.</summary>
-internal static class NormalLaw
+internal static class NormalDistribution
 {
     private const int Halvings = 200;
 

@@ -6,13 +6,13 @@ using System.Runtime.InteropServices;
 namespace Paxi.Bench.Runs;
 
 /// <summary>Describes the hardware and software environment of a run.</summary>
-internal static class HostFacts
+internal static class HostInfo
 {
     /// <summary>Returns names and values, in display order.</summary>
     public static IReadOnlyList<KeyValuePair<string, string>> Gather() =>
     [
         new("date", DateTime.UtcNow.ToString("yyyy-MM-dd HH:mm:ss 'UTC'", CultureInfo.InvariantCulture)),
-        new("paxi", Version(typeof(HostFacts).Assembly)),
+        new("paxi", Version(typeof(HostInfo).Assembly)),
         new("akka", Version(typeof(Akka.Actor.ActorSystem).Assembly)),
         new("runtime", RuntimeInformation.FrameworkDescription),
         new("garbage collector", GCSettings.IsServerGC ? "server" : "workstation"),

@@ -3,28 +3,28 @@ using System.Globalization;
 namespace Paxi.Bench.Processes;
 
 /// <summary>Monitors child processes, and aborts a run when one of them exits.</summary>
-internal static class Lives
+internal static class ProcessMonitor
 {
-    private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>Ctrl-C reaches all processes of a terminal, so a child may exit before this one is notified.</summary>
-    private static readonly TimeSpan InterruptPatience = TimeSpan.FromMilliseconds(300);
+    private static readonly TimeSpan InterruptGracePeriod = TimeSpan.FromMilliseconds(300);
 
     /// <summary>Runs <paramref name="work"/> until it completes or a process dies.</summary>
-    /// <param name="death">Completes when a process dies; see <see cref="OfAsync"/>.</param>
+    /// <param name="death">Completes when a process dies; see <see cref="FirstExitAsync"/>.</param>
     /// <param name="cancellation">Ends the work early. A process that exits at the same time is not an error.</param>
     /// <exception cref="BenchException">A process died; the work was cancelled.</exception>
-    public static async Task<T> WhileAsync<T>(Task<BenchException> death, Func<CancellationToken, Task<T>> work, CancellationToken cancellation)
+    public static async Task<T> RunWhileAliveAsync<T>(Task<BenchException> death, Func<CancellationToken, Task<T>> work, CancellationToken cancellation)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var working = work(stop.Token);
         if (await Task.WhenAny(working, death) == death)
         {
-            await Task.WhenAny(working, Task.Delay(InterruptPatience, cancellation));
+            await Task.WhenAny(working, Task.Delay(InterruptGracePeriod, cancellation));
             if (!cancellation.IsCancellationRequested)
             {
                 await stop.CancelAsync();
-                await Task.WhenAny(working, Task.Delay(StopPatience, CancellationToken.None));
+                await Task.WhenAny(working, Task.Delay(StopTimeout, CancellationToken.None));
                 throw await death;
             }
         }
@@ -34,7 +34,7 @@ internal static class Lives
 
     /// <summary>Completes with an error as soon as one of the processes exits.</summary>
     /// <param name="kind">The noun for a process in the message, such as "replica".</param>
-    public static async Task<BenchException> OfAsync(string kind, IReadOnlyList<ChildProcess> processes)
+    public static async Task<BenchException> FirstExitAsync(string kind, IReadOnlyList<ChildProcess> processes)
     {
         var dead = await await Task.WhenAny(processes.Select(static async process =>
         {

@@ -6,11 +6,11 @@ using Paxi.Actors.Revisions;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// A point-in-time snapshot of the keys that is read while the store keeps changing. It freezes the key order and reads
-/// the versions from the live store, so a key is copied here before it changes, unless it was already written out or is
-/// newer than the snapshot. The cost is bounded by the changes made in the meantime.
+/// A point-in-time snapshot of the keys that is read while the store keeps changing. It captures the key order and
+/// reads the versions from the live store, so a key is copied here before it changes, unless it was already written out
+/// or is newer than the snapshot. The cost is bounded by the changes made in the meantime.
 /// </summary>
-internal sealed class FrozenKeys : ISnapshotParts
+internal sealed class CapturedKeys : ISnapshotParts
 {
     private const int PageBits = 8;
 
@@ -21,7 +21,7 @@ internal sealed class FrozenKeys : ISnapshotParts
     /// </summary>
     private readonly Segments<KeySlot>? _slots;
     private KeyRecords _records = new();
-    private Action? _thaw;
+    private Action? _release;
     private KeyOrder.Cursor _order;
 
     /// <summary>
@@ -35,11 +35,11 @@ internal sealed class FrozenKeys : ISnapshotParts
     private int _end;
     private int _left;
     private byte[] _last = [];
-    private bool _isBegun;
+    private bool _hasStarted;
 
-    public FrozenKeys(KeyTable table, KeyOrder.Cursor order, Segments<KeySlot>? slots, Action thaw)
+    public CapturedKeys(KeyTable table, KeyOrder.Cursor order, Segments<KeySlot>? slots, Action release)
     {
-        (_table, _order, _slots, _thaw) = (table, order, slots, thaw);
+        (_table, _order, _slots, _release) = (table, order, slots, release);
         (_left, _end) = (table.Count, table.End);
         _saved = new uint[(_end >> PageBits) + 1];
     }
@@ -66,9 +66,9 @@ internal sealed class FrozenKeys : ISnapshotParts
         {
             var versions = _table.VersionsOf(number);
             var key = _table.KeyOf(number);
-            if (_slots?.Read(number).Facts is { } facts)
+            if (_slots?.Read(number).Metadata is { } metadata)
             {
-                key = (byte[])[.. key, .. MemoryMarshal.AsBytes(new ReadOnlySpan<KeyFacts>(in facts))];
+                key = (byte[])[.. key, .. MemoryMarshal.AsBytes(new ReadOnlySpan<KeyMetadata>(in metadata))];
             }
 
             saved = 1 + _records.Add(key, versions.Ring is { } ring ? new Versions(ring.Copy()) : versions);
@@ -78,9 +78,9 @@ internal sealed class FrozenKeys : ISnapshotParts
     public bool Write(IBufferWriter<byte> part, int bytes)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(bytes, 1);
-        if (!_isBegun)
+        if (!_hasStarted)
         {
-            _isBegun = true;
+            _hasStarted = true;
             part.WriteVarUInt((ulong)_left);
         }
 
@@ -92,17 +92,17 @@ internal sealed class FrozenKeys : ISnapshotParts
             var (records, record) = saved == 0 ? (_table.Records, _table.RecordOf(number)) : (_records, saved - 1);
             key = records.KeyOf(record);
             var versions = records.VersionsOf(record);
-            var facts = _slots?.Read(number).Facts;
-            if (facts is not null && saved != 0)
+            var metadata = _slots?.Read(number).Metadata;
+            if (metadata is not null && saved != 0)
             {
-                facts = MemoryMarshal.Read<KeyFacts>(key[^Unsafe.SizeOf<KeyFacts>()..]);
-                key = key[..^Unsafe.SizeOf<KeyFacts>()];
+                metadata = MemoryMarshal.Read<KeyMetadata>(key[^Unsafe.SizeOf<KeyMetadata>()..]);
+                key = key[..^Unsafe.SizeOf<KeyMetadata>()];
             }
 
             part.WriteBytes(key);
-            facts?.Write(part);
+            metadata?.Write(part);
             versions.Write(part);
-            written += BufferWriting.SizeOfBytes(key.Length) + (facts?.Size ?? 0) + 1 + versions.Size;
+            written += BufferWriting.SizeOfBytes(key.Length) + (metadata?.Size ?? 0) + 1 + versions.Size;
         }
 
         _last = key.ToArray();
@@ -113,8 +113,8 @@ internal sealed class FrozenKeys : ISnapshotParts
     public void Dispose()
     {
         (_saved, _pages, _records, _end, _left, _order) = ([], new Slabs(), new KeyRecords(), 0, 0, default);
-        _thaw?.Invoke();
-        _thaw = null;
+        _release?.Invoke();
+        _release = null;
     }
 
     private Span<uint> Page(uint page) => MemoryMarshal.Cast<byte, uint>(_pages[page - 1]);

@@ -10,10 +10,11 @@ using Paxi.Actors.Store;
 
 namespace Paxi.Actors.Administration;
 
-/// <summary>Reads a point-in-time snapshot (<see cref="FrozenRange"/>) for a backup or an export.</summary>
+/// <summary>Reads a point-in-time snapshot (<see cref="RangeSnapshot"/>) for a backup or an export.</summary>
 /// <param name="local">A client that sends its requests only to the local replica.</param>
 /// <param name="stores">The stores of the replica's current roles.</param>
-internal sealed class FrozenStore(ActorSystem system, IPaxiClient local, Func<IEnumerable<KeyValueStore>> stores)
+internal sealed class RangeSnapshotReader(
+    ActorSystem system, IPaxiClient local, Func<IEnumerable<KeyValueStore>> stores)
 {
     /// <summary>How long a replica that is behind may take to reach the requested revision.</summary>
     public static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(5);
@@ -30,7 +31,7 @@ internal sealed class FrozenStore(ActorSystem system, IPaxiClient local, Func<IE
 
     /// <summary>Reads a range at <paramref name="minRevision"/> or a later one, in at least one page.</summary>
     /// <exception cref="IOException">The replica cannot serve the snapshot, or fails before the last page.</exception>
-    public async IAsyncEnumerable<FrozenPage> ReadAsync(
+    public async IAsyncEnumerable<RangeSnapshotPage> ReadAsync(
         KeyRange range, long minRevision, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var (readers, kind) = range == KeyRange.All ? (_backups, "backups") : (_exports, "exports of a range");
@@ -101,21 +102,22 @@ internal sealed class FrozenStore(ActorSystem system, IPaxiClient local, Func<IE
 
     private sealed record NextPage : INoSerializationVerificationNeeded;
 
-    private sealed record Answer(FrozenPage Page, bool HasMore) : INoSerializationVerificationNeeded;
+    private sealed record Answer(RangeSnapshotPage Page, bool HasMore) : INoSerializationVerificationNeeded;
 
     /// <summary>It runs on the dispatcher of the roles, so no command executes while it reads.</summary>
     private sealed class ReaderActor(Func<IEnumerable<KeyValueStore>> stores, KeyRange range, long minRevision)
         : UntypedActor
     {
-        private FrozenRange? _frozen;
+        private RangeSnapshot? _snapshot;
 
         protected override void OnReceive(object message)
         {
             try
             {
-                _frozen ??= stores().LastOrDefault()?.Freeze(range, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 8);
-                Sender.Tell(_frozen?.Revision >= minRevision
-                    ? new Answer(_frozen.Read(PageBytes), _frozen.HasMore)
+                _snapshot ??= stores().LastOrDefault()
+                    ?.SnapshotRange(range, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 8);
+                Sender.Tell(_snapshot?.Revision >= minRevision
+                    ? new Answer(_snapshot.Read(PageBytes), _snapshot.HasMore)
                     : throw new IOException("the replica is restarting"));
             }
             catch (IOException failure)
@@ -124,6 +126,6 @@ internal sealed class FrozenStore(ActorSystem system, IPaxiClient local, Func<IE
             }
         }
 
-        protected override void PostStop() => _frozen?.Dispose();
+        protected override void PostStop() => _snapshot?.Dispose();
     }
 }

@@ -8,7 +8,7 @@ namespace Paxi.Protocols.WPaxos.Shared;
 /// Keeps the roles' tables in memory while the roles restart for a new epoch, because reading them from the journal
 /// would take most of that pause. The learner decides whether they can be used. If not, all roles load the journal.
 /// </summary>
-internal static class KeptTables
+internal static class RetainedTables
 {
     /// <summary>Whether a role that stops should keep its table.</summary>
     public static bool AreWanted(ReplicaContext context) => context.NextEpoch is not null && context.HasKeyValueStore;
