@@ -42,7 +42,7 @@ public sealed class LineLengthTests
     [InlineData("Paxi.Node", "Cli/Store/")]
     [InlineData("Paxi.Node", "Common/")]
     [InlineData("Paxi.Node", "Discovery/")]
-    [InlineData("Paxi.Node", "Http/")]
+    [InlineData("Paxi.Node", "HttpCommon/")]
     public void Every_line_fits_the_limit(string project, string folder = "")
     {
         var files = SourceProject.Files(project, "*")
