@@ -11,6 +11,9 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Hosting;
 using Paxi.Actors.Store;
+using Paxi.Client.Api;
+using Paxi.Client.KeyLocks;
+using Paxi.Client.WatchesAndLeases;
 using Paxi.Core.Commands;
 
 namespace Paxi.Coordination;

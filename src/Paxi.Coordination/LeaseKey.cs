@@ -3,6 +3,7 @@ using Akka.Coordination;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
+using Paxi.Client.WatchesAndLeases;
 
 namespace Paxi.Coordination;
 

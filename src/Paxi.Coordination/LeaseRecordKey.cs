@@ -2,6 +2,8 @@ using System.Text;
 using Akka.Coordination;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
+using Paxi.Client.KeyLocks;
+using Paxi.Client.WatchesAndLeases;
 
 namespace Paxi.Coordination;
 

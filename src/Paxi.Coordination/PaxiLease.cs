@@ -3,7 +3,9 @@ using Akka.Configuration;
 using Akka.Coordination;
 using Akka.Event;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Store;
+using Paxi.Client.Api;
+using Paxi.Client.KeyLocks;
+using Paxi.Client.WatchesAndLeases;
 
 namespace Paxi.Coordination;
 

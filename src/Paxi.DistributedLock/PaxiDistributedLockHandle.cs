@@ -1,6 +1,7 @@
 using Medallion.Threading;
-using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
+using Paxi.Client.Locks;
+using Paxi.Client.Sessions;
 
 namespace Paxi.DistributedLock;
 

@@ -3,13 +3,17 @@ using System.CommandLine.Help;
 using System.CommandLine.Invocation;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Journal;
-using Paxi.Node.Backups;
+using Paxi.Node.Cli;
 using Paxi.Node.Cli.Backups;
+using Paxi.Node.Cli.Checks;
+using Paxi.Node.Cli.Cluster;
 using Paxi.Node.Cli.Placements;
 using Paxi.Node.Cli.Shell;
-using Paxi.Node.Configuration;
+using Paxi.Node.Cli.Store;
+using Paxi.Node.Common;
+using Paxi.Node.HttpCommon;
 
-namespace Paxi.Node.Cli;
+namespace Paxi.Node;
 
 /// <summary>
 /// The program <c>paxi</c>: all subcommands, parsed by System.CommandLine, with custom help and errors.

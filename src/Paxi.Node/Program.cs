@@ -1,7 +1,9 @@
 using Paxi.Actors.Journal;
 using Paxi.Actors.Scheduling;
+using Paxi.Node;
 using Paxi.Node.Cli;
 using Paxi.Node.Cli.Processes;
+using Paxi.Node.Cli.Store;
 
 InheritedState.Capture();
 if (RawArguments.WereReplaced(args))

@@ -18,7 +18,7 @@ public sealed class CommandLineTests
     public void Verbs_and_options_of_paxi_remain()
     {
         var context = Find("paxi", "Paxi.Node.Cli.CliContext", "OfProcess").Invoke(null, null);
-        Check("paxi", (RootCommand)Find("paxi", "Paxi.Node.Cli.PaxiCommandLine", "Create").Invoke(null, [context])!);
+        Check("paxi", (RootCommand)Find("paxi", "Paxi.Node.PaxiCommandLine", "Create").Invoke(null, [context])!);
     }
 
     [Fact]

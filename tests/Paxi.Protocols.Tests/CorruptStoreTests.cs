@@ -1,9 +1,9 @@
 using System.Reflection;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.KeyValue.Index;
 using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Simulation;
 using Xunit;

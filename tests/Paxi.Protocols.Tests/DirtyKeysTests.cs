@@ -1,10 +1,11 @@
 using System.Runtime.ExceptionServices;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
+using Paxi.Core.Commands;
+using Paxi.Protocols.Common;
 using Xunit;
 
 namespace Paxi.Protocols.Tests;

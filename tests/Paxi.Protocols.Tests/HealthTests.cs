@@ -1,6 +1,5 @@
 using Paxi.Actors;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Commands;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Stamps;
 using Paxi.TestKit.Simulation;

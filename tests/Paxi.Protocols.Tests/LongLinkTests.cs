@@ -1,9 +1,8 @@
 using Paxi.Actors.Clients;
-using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
 using Paxi.Protocols.Tests.WPaxos;
+using Paxi.Simulation.Locks;
 using Paxi.TestKit.Simulation;
-using Paxi.TestKit.StoreRuns;
 using Paxi.TestKit.World;
 using Xunit;
 

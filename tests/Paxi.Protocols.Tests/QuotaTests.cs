@@ -3,7 +3,6 @@ using System.Text;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Commands;
 using Paxi.Actors.Quotas;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;

@@ -1,4 +1,5 @@
 using Paxi.Actors.StateMachines;
+using Paxi.Protocols.Common;
 using Xunit;
 
 namespace Paxi.Protocols.Tests;

@@ -2,6 +2,7 @@ using System.Text;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Epochs.Messages;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Simulation.Cluster;

@@ -1,11 +1,14 @@
 using System.Text.Json;
 using Akka.Actor;
+using Paxi.Actors.Compatibility;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Epochs.KeyGenerations;
+using Paxi.Actors.Epochs.Messages;
 using Paxi.Actors.Membership;
 using Paxi.Actors.Quotas;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
+using Paxi.Core.Commands;
 using Paxi.Remoting.Security;
 
 namespace Paxi.Actors.Administration;

@@ -1,7 +1,7 @@
-using Paxi.Actors.Replicas;
-using Paxi.Actors.Revisions;
+using Paxi.Actors.Roles;
+using Paxi.Core.Commands;
 
-namespace Paxi.Actors.Links;
+namespace Paxi.Actors.Compatibility;
 
 /// <summary>
 /// Keeps the log from a replica that could not execute it. Each envelope has a fingerprint, which is a hash of the

@@ -1,6 +1,9 @@
 using Akka.Actor;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Epochs.Peers;
+using Paxi.Actors.Epochs.State;
 
-namespace Paxi.Actors.Epochs;
+namespace Paxi.Actors.Compatibility;
 
 /// <summary>Requests the newest <see cref="Epoch.Level"/>. The sender gets a <see cref="ChangeEnded"/>.</summary>
 internal sealed record FinishUpgrade : INoSerializationVerificationNeeded

@@ -1,7 +1,9 @@
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Epochs.State;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.Epochs;
+namespace Paxi.Actors.Compatibility;
 
 /// <summary>
 /// Finds out whether every voter can read an epoch with placement rules (quorums by key prefix). Releases up to 0.3.0

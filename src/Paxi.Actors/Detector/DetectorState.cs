@@ -1,5 +1,6 @@
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Roles;
 
 namespace Paxi.Actors.Detector;
 

@@ -1,3 +1,12 @@
+using Paxi.Actors.Compatibility;
+using Paxi.Actors.Epochs.Bootstrap;
+using Paxi.Actors.Epochs.Changes;
+using Paxi.Actors.Epochs.InSync;
+using Paxi.Actors.Epochs.KeyGenerations;
+using Paxi.Actors.Epochs.Peers;
+using Paxi.Actors.Epochs.State;
+using Paxi.Actors.Epochs.Synod;
+
 namespace Paxi.Actors.Epochs;
 
 /// <summary>Decides which epoch this replica proposes next, and when. EpochMessages.cs describes epochs.</summary>

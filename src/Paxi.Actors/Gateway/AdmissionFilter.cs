@@ -1,14 +1,16 @@
 using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Roles;
 using Paxi.Actors.StateMachines;
 
-namespace Paxi.Actors.Replicas;
+namespace Paxi.Actors.Gateway;
 
 /// <summary>
 /// The gateway's admission filter. It admits or refuses individual commands, or holds them briefly until it can decide.
-/// A replica has one: <see cref="StoreGates.StoreAdmission"/> with the key-value store, otherwise
-/// <see cref="OwnMachines.CommandAdmission"/>. If there is a quota, <see cref="Quotas.QuotaAdmission"/> runs first.
+/// A replica has one: <see cref="StoreAdmission"/> with the key-value store, otherwise
+/// <see cref="CommandAdmission"/>. If there is a quota, <see cref="QuotaAdmission"/> runs first.
 /// </summary>
 /// <param name="pass">Receives the admitted commands.</param>
 /// <param name="answer">Receives the refusals of a block (the commands of one request).</param>

@@ -1,11 +1,13 @@
 using System.Globalization;
 using Akka.Actor;
 using Paxi.Actors.Journal;
+using Paxi.Actors.Quotas;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Roles;
 using Paxi.Actors.Wire;
 using Paxi.Shared;
 
-namespace Paxi.Actors.Quotas;
+namespace Paxi.Actors.Gateway;
 
 /// <summary>
 /// What one gateway knows about the quota: the operator's newest change, and how full the replicas are. Both spread by

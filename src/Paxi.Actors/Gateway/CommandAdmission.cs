@@ -2,12 +2,15 @@ using System.Collections.Immutable;
 using System.Text;
 using Akka.Actor;
 using Paxi.Actors.Commands;
+using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Roles;
 using Paxi.Actors.StateMachines;
-using Paxi.Actors.StoreGates;
 using Paxi.Actors.Wire;
+using Paxi.Core.Commands;
+using Paxi.Core.Requests;
 
-namespace Paxi.Actors.OwnMachines;
+namespace Paxi.Actors.Gateway;
 
 /// <summary>
 /// The admission filter for a custom state machine. It refuses commands whose version some voter lacks, and commands

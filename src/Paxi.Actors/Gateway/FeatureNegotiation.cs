@@ -2,10 +2,11 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Revisions;
+using Paxi.Actors.Roles;
 using Paxi.Actors.Wire;
+using Paxi.Core.Commands;
 
-namespace Paxi.Actors.StoreGates;
+namespace Paxi.Actors.Gateway;
 
 // Gateways negotiate whether the commands of a FeatureLevel may enter the log. Nothing is sent until one of them is
 // needed, and never for a level that the cluster was bootstrapped with (BootstrapFeatures.cs).

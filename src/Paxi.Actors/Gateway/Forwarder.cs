@@ -1,9 +1,11 @@
 using Akka.Actor;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Roles;
 using Paxi.Actors.Telemetry;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.Replicas;
+namespace Paxi.Actors.Gateway;
 
 /// <summary>
 /// Forwards blocks to the gateways of other replicas, at most <see cref="GatewayActor.MaxHops"/> times each.

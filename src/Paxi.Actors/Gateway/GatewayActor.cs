@@ -5,10 +5,11 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Gateway;
 using Paxi.Actors.Links;
-using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Quotas;
-using Paxi.Actors.StoreGates;
+using Paxi.Actors.Roles;
 using Paxi.Actors.Telemetry;
+using Paxi.Core.Requests;
+using Paxi.Remoting.Messages;
 using Paxi.Shared;
 
 namespace Paxi.Actors.Replicas;

@@ -1,7 +1,7 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Telemetry;
 using Paxi.Actors.Wire;
+using Paxi.Core.Requests;
 
 namespace Paxi.Actors.Replicas;
 

@@ -1,11 +1,10 @@
 using Paxi.Actors.Commands;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.Actors.StoreGates;
 using Paxi.Actors.Wire;
+using Paxi.Core.Commands;
 
-namespace Paxi.Actors.Quotas;
+namespace Paxi.Actors.Gateway;
 
 /// <summary>The kind of data that a command may add. A full store refuses the later kinds first.</summary>
 internal enum Growth

@@ -1,8 +1,8 @@
-using Paxi.Actors.Replicas;
+using Paxi.Actors.Roles;
 using Paxi.Actors.Store;
 using Paxi.Core.Commands;
 
-namespace Paxi.Actors.StoreGates;
+namespace Paxi.Actors.Gateway;
 
 /// <summary>A watch's long poll, which waits in <see cref="HeldWatches"/> until one of its keys changes.</summary>
 /// <param name="batch">A block with this command alone.</param>

@@ -1,8 +1,9 @@
 using System.Runtime.InteropServices;
-using Paxi.Actors.StateMachines;
+using Paxi.Actors.Roles;
 using Paxi.Actors.Store;
+using Paxi.Core.StateMachines;
 
-namespace Paxi.Actors.StoreGates;
+namespace Paxi.Actors.Gateway;
 
 /// <summary>
 /// Indexes the waiting reads of watches by channel (<c>WatchHold</c>), age and key. Each range is stored under

@@ -2,11 +2,13 @@ using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Revisions;
+using Paxi.Actors.Roles;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
+using Paxi.Client.Sessions;
+using Paxi.Core.Commands;
 
-namespace Paxi.Actors.StoreGates;
+namespace Paxi.Actors.Gateway;
 
 // Counted from the execution of its last renewal, a key normally expires after its TTL, lease.max-drift, one Interval
 // and one write. A failed owner adds 1 s, 0.25 s for each further failed replica, and a takeover. A lost expiry or a

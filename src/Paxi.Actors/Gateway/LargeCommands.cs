@@ -3,9 +3,12 @@ using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Links;
+using Paxi.Actors.Roles;
 using Paxi.Actors.Wire;
+using Paxi.Client.Sessions;
+using Paxi.Core.Requests;
 
-namespace Paxi.Actors.Replicas;
+namespace Paxi.Actors.Gateway;
 
 /// <summary>
 /// The large commands that a gateway has proposed or forwarded, and that have no reply yet. While they wait for a

@@ -1,10 +1,10 @@
 using Akka.Actor;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Wire;
+using Paxi.Core.Commands;
 using Paxi.Shared;
 
-namespace Paxi.Actors.StoreGates;
+namespace Paxi.Actors.Gateway;
 
 // Why the lease clock never runs fast: tick n + 1 counts only after tick n, and carries the time from when its sender
 // saw n executed until it proposed n + 1. Whichever replicas send the ticks, these intervals do not overlap. All of

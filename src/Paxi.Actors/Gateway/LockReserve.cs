@@ -1,7 +1,8 @@
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Roles;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.Quotas;
+namespace Paxi.Actors.Gateway;
 
 /// <summary>
 /// Space above the quota that keeps locks working in a full store. Only the size of locks counts against it, so other

@@ -1,12 +1,13 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
+using Paxi.Client.Sessions;
+using Paxi.Core.Commands;
 
-namespace Paxi.Actors.StoreGates;
+namespace Paxi.Actors.Gateway;
 
 /// <summary>
 /// Finds out whether a replica that holds watches is cut off or lags, which its own state cannot show. It asks the

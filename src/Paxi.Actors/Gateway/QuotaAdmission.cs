@@ -3,14 +3,14 @@ using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Quotas;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Revisions;
-using Paxi.Actors.StateMachines;
+using Paxi.Actors.Roles;
 using Paxi.Actors.Store;
-using Paxi.Actors.StoreGates;
+using Paxi.Core.Commands;
 using Paxi.Shared;
 
-namespace Paxi.Actors.Quotas;
+namespace Paxi.Actors.Gateway;
 
 /// <summary>
 /// Refuses writes for which the fullest replica has no room. It runs before the log, so a command's effect never

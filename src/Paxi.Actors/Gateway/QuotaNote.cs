@@ -1,9 +1,11 @@
 using Akka.Actor;
+using Paxi.Actors.Quotas;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Roles;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.Quotas;
+namespace Paxi.Actors.Gateway;
 
 /// <summary>
 /// Tells other gateways how full the sender is, and the newest change of the quota that it knows. A replica sends none

@@ -1,8 +1,10 @@
-using Paxi.Actors.Revisions;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Sessions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
+using Paxi.Core.Commands;
 
-namespace Paxi.Actors.Replicas;
+namespace Paxi.Actors.Gateway;
 
 // The messages with which gateways read one page of a scan from a quorum, where the protocol has no total order.
 //

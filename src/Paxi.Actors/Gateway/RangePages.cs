@@ -1,8 +1,9 @@
 using Paxi.Actors.Quorums;
+using Paxi.Actors.Sessions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.Replicas;
+namespace Paxi.Actors.Gateway;
 
 /// <summary>Merges the replicas' reports into one encoded page of a scan (see RangeMessages.cs).</summary>
 internal static class RangePages

@@ -3,12 +3,14 @@ using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Compatibility;
-using Paxi.Actors.Revisions;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Roles;
+using Paxi.Actors.Sessions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using Paxi.Core.Commands;
 
-namespace Paxi.Actors.Replicas;
+namespace Paxi.Actors.Gateway;
 
 /// <summary>
 /// Serves range scans (<see cref="ScanKeys"/>) in protocols without a total order, from this replica or a quorum, and

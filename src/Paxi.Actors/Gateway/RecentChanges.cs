@@ -1,6 +1,7 @@
+using Paxi.Actors.Roles;
 using Paxi.Core.Commands;
 
-namespace Paxi.Actors.StoreGates;
+namespace Paxi.Actors.Gateway;
 
 /// <summary>
 /// The keys that a replica has changed lately. They show whether a watch has missed anything between the answer to

@@ -2,11 +2,13 @@ using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Links;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Roles;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Telemetry;
 using Paxi.Core.Requests;
 
-namespace Paxi.Actors.Replicas;
+namespace Paxi.Actors.Gateway;
 
 /// <summary>Tracks who waits for the replies of each session, and delivers them.</summary>
 /// <param name="actor">

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Roles;
 using Paxi.Actors.Telemetry;
 
 namespace Paxi.Actors.Gateway;

@@ -3,15 +3,14 @@ using System.Text;
 using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Gateway;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Revisions;
-using Paxi.Actors.StateMachines;
+using Paxi.Actors.Roles;
 using Paxi.Actors.Store;
 using Paxi.Client.KeyLocks;
+using Paxi.Core.Commands;
 using Paxi.Shared;
 
-namespace Paxi.Actors.StoreGates;
+namespace Paxi.Actors.Gateway;
 
 /// <summary>
 /// Admits a <see cref="StoreCommand"/> only if the protocol supports it and the voters have agreed on its feature level

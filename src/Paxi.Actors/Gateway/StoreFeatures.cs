@@ -1,9 +1,7 @@
 using Akka.Actor;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Revisions;
-using Paxi.Actors.Store;
-using Paxi.Actors.StoreGates;
+using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Gateway;
 

@@ -2,9 +2,8 @@ using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Compatibility;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Revisions;
-using Paxi.Actors.Store;
-using Paxi.Actors.StoreGates;
+using Paxi.Actors.Roles;
+using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Gateway;
 

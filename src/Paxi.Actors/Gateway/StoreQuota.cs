@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Paxi.Actors.Configuration;
 using Paxi.Core.Commands;
+using Paxi.Remoting.Configuration;
 
 namespace Paxi.Actors.Quotas;
 

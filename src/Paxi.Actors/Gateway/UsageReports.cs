@@ -1,4 +1,4 @@
-namespace Paxi.Actors.Quotas;
+namespace Paxi.Actors.Gateway;
 
 /// <summary>Tracks how much of its quota each participating replica has recently reported using.</summary>
 /// <param name="haveSameData">Whether every replica stores every key once.</param>

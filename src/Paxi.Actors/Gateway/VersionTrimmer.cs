@@ -1,10 +1,11 @@
 using Akka.Actor;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Revisions;
+using Paxi.Actors.Roles;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
+using Paxi.Core.Commands;
 
-namespace Paxi.Actors.StoreGates;
+namespace Paxi.Actors.Gateway;
 
 /// <summary>
 /// Keeps old versions from crowding out keys. When they pass their share of what this replica may hold, it proposes

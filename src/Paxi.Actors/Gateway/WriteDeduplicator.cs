@@ -1,8 +1,9 @@
 using System.Buffers.Binary;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 
-namespace Paxi.Actors.Replicas;
+namespace Paxi.Actors.Gateway;
 
 /// <summary>
 /// Deduplicates writes for a protocol that cannot tell a retry from a new write

@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 using Akka.Actor;
 using Paxi.Actors.Clients;
 
-namespace Paxi.Actors.Quotas;
+namespace Paxi.Actors.Gateway;
 
 /// <summary>
 /// Estimates the bytes of admitted but unanswered writes, which the quota must count before the store does. To avoid

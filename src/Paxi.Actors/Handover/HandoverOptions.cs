@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
-using Paxi.Actors.Configuration;
+using Paxi.Actors.Replicas;
+using Paxi.Remoting.Configuration;
 using static Paxi.Actors.Configuration.OptionReader;
 
-namespace Paxi.Actors.Replicas;
+namespace Paxi.Actors.Handover;
 
 /// <summary>The settings of a <see cref="LeaderHandover"/>; each is described in <c>reference.conf</c>.</summary>
 internal sealed class HandoverOptions(ReplicaContext context)

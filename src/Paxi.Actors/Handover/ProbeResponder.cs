@@ -1,8 +1,9 @@
 using Akka.Actor;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Logs;
+using Paxi.Actors.Replicas;
 
-namespace Paxi.Actors.Replicas;
+namespace Paxi.Actors.Handover;
 
 /// <summary>
 /// Answers a leader's probes for a successor (see HandoverNote.cs). The answer waits for the journal, the learner and a

@@ -1,6 +1,7 @@
-using Paxi.Actors.Detector;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Roles;
 
-namespace Paxi.Actors.Replicas;
+namespace Paxi.Actors.Handover;
 
 /// <summary>Sends a leader's probes for a successor (see HandoverNote.cs), with the slot that it must reach.</summary>
 internal sealed class ProbeSender(IHandoverHost host, ReplicaContext context, HandoverOptions options)

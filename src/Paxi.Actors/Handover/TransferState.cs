@@ -1,6 +1,7 @@
 using Akka.Actor;
+using Paxi.Actors.Replicas;
 
-namespace Paxi.Actors.Replicas;
+namespace Paxi.Actors.Handover;
 
 /// <summary>The phases of a leadership transfer. HandoverNote.cs describes the protocol.</summary>
 internal enum TransferPhase

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
+using Paxi.Actors.Replicas;
 
-namespace Paxi.Actors.Replicas;
+namespace Paxi.Actors.Handover;
 
 /// <summary>
 /// Decides when the leader should move to a preferred zone: when a voter there has answered its probes for the stable

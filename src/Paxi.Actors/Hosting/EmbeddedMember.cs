@@ -11,6 +11,7 @@ using Paxi.Actors.Membership;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Remoting.Security;
+using Paxi.Remoting.Transport.ActorPaths;
 
 namespace Paxi.Actors.Hosting;
 

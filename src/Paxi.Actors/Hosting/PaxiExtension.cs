@@ -10,11 +10,15 @@ using Paxi.Actors.Links;
 using Paxi.Actors.Membership;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using Paxi.Client.Members;
-using Paxi.Remoting.Transport;
+using Paxi.Core.Commands;
+using Paxi.Remoting.Configuration;
+using Paxi.Remoting.Serialization;
+using Paxi.Remoting.Transport.ActorPaths;
+using Paxi.Remoting.Transport.Admission;
+using Paxi.Remoting.Transport.Connections;
 using Paxi.Shared;
 
 namespace Paxi.Actors.Hosting;
@@ -169,7 +173,7 @@ public sealed partial class PaxiExtension : IExtension
     /// <summary>Stops a replica without users that finds itself in a cluster with access control.</summary>
     private async Task StopIfExcludedAsync(ReplicaHandle replica)
     {
-        var protection = Security.RemoteAccess.Find(_system)?.Control.Protection ?? new(hasUsers: false);
+        var protection = RemoteAccess.Find(_system)?.Control.Protection ?? new(hasUsers: false);
         _ = DotNettyAccessCheck.RunAsync(_system, _settings.Value, _startingCluster, protection);
         _whyExcluded = await protection.Excluded.ConfigureAwait(false);
         Log.Log(Akka.Event.LogLevel.ErrorLevel, null, $"Paxi stops replica {_self}: {_whyExcluded}");
@@ -222,7 +226,7 @@ public sealed partial class PaxiExtension : IExtension
         if (options.Store is null && settings.Journal == JournalKind.Disk)
         {
             AccessMark.Enforce(Path.Combine(settings.DataDirectory, options.Self.ToString()), settings);
-            if (Security.RemoteAccess.Find(_system) is { } access)
+            if (RemoteAccess.Find(_system) is { } access)
             {
                 _ = AccessMark.KeepCompletionAsync(settings, options.Self, access.Control.Replicas,
                     line => Log.Log(Akka.Event.LogLevel.WarningLevel, null, $"Paxi: {line}"));

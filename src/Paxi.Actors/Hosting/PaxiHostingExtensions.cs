@@ -1,8 +1,8 @@
 using Akka.Hosting;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
+using Paxi.Remoting.Serialization;
 
 namespace Paxi.Actors.Hosting;
 

@@ -5,6 +5,7 @@ using Akka.Configuration;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Remoting.Configuration;
 
 namespace Paxi.Actors.Hosting;
 
@@ -46,7 +47,7 @@ public class PaxiClientOptions
 
         if (Token is not null)
         {
-            text.AppendLine(CultureInfo.InvariantCulture, $"paxi.access.token = {Configuration.SettingsLoader.Quote(Token)}");
+            text.AppendLine(CultureInfo.InvariantCulture, $"paxi.access.token = {SettingsLoader.Quote(Token)}");
         }
 
         var own = text.Length == 0 ? Config.Empty : ConfigurationFactory.ParseString(text.ToString());

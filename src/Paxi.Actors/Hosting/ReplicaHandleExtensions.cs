@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Paxi.Actors.Compatibility;
 using Paxi.Actors.Epochs;
 
 namespace Paxi.Actors.Replicas;

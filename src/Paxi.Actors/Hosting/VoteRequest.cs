@@ -1,8 +1,8 @@
 using Akka.Actor;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Membership;
 using Paxi.Actors.Replicas;
+using Paxi.Remoting.Transport.ActorPaths;
 
 namespace Paxi.Actors.Hosting;
 

@@ -1,7 +1,7 @@
-using Paxi.Actors.Journal;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.Epochs;
+namespace Paxi.Actors.Journal;
 
 /// <summary>
 /// The epoch records of a replica and their format, in the kernel's table.

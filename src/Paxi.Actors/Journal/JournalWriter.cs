@@ -1,5 +1,5 @@
 using Akka.Dispatch;
-using Paxi.Actors.Scheduling;
+using Paxi.Remoting.Scheduling;
 
 namespace Paxi.Actors.Journal;
 

@@ -1,5 +1,4 @@
 using System.Buffers;
-using Paxi.Actors.Epochs;
 using RocksDbSharp;
 
 namespace Paxi.Actors.Journal;

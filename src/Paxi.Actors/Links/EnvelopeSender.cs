@@ -1,8 +1,10 @@
 using Akka.Actor;
-using Paxi.Actors.Configuration;
+using Paxi.Actors.Compatibility;
 using Paxi.Actors.Stamps;
 using Paxi.Actors.Telemetry;
 using Paxi.Actors.Wire;
+using Paxi.Remoting.Configuration;
+using Paxi.Remoting.Messages;
 
 namespace Paxi.Actors.Links;
 

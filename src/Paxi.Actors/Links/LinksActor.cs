@@ -2,11 +2,14 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Telemetry;
 using Paxi.Actors.Wire;
+using Paxi.Core.Requests;
+using Paxi.Remoting.Configuration;
+using Paxi.Remoting.Messages;
+using Paxi.Remoting.Transport.Connections;
 
 namespace Paxi.Actors.Links;
 
@@ -51,7 +54,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
     {
         var (system, log) = (Context.System, Context.GetLogger());
         _remote = transport as AkkaTransport;
-        var unrelated = _remote is null ? null : new UnrelatedClusters(self, _remote, Remoting.ClusterIds.Find(system));
+        var unrelated = _remote is null ? null : new UnrelatedClusters(self, _remote, ClusterIds.Find(system));
         _local = new LocalReplica(self, settings, members, registry, system.Scheduler);
         _peers = new PeerLinks(self);
         _peers.Add(members.AsSpan());
@@ -72,7 +75,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
 
     /// <summary>Lets the system's client use the cluster in which its replica has lost its journal.</summary>
     internal static void SetFormerCluster(ActorSystem system, ulong cluster) =>
-        Remoting.ClusterIds.Find(system)?.SetFormer(cluster);
+        ClusterIds.Find(system)?.SetFormer(cluster);
 
     protected override void PreStart()
     {
@@ -222,7 +225,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
     private void OnStartRoles(StartRoles start)
     {
         // A node that joins knows its cluster ID before it has an epoch.
-        var ids = Remoting.ClusterIds.Find(Context.System);
+        var ids = ClusterIds.Find(Context.System);
         ids?.SetOwn(start.Cluster);
         _local.Start(start, ids is { IsNode: true } ? ids.Own : start.Cluster);
         _peers.Add(start.Members.AsSpan());

@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
 using Akka.Actor;
+using Paxi.Actors.Compatibility;
 using Paxi.Actors.Divergence;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.StoreGates;
+using Paxi.Actors.Roles;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Links;

@@ -1,4 +1,5 @@
 using Paxi.Actors.Wire;
+using Paxi.Remoting.Messages;
 
 namespace Paxi.Actors.Links;
 

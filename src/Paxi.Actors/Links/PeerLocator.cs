@@ -1,11 +1,12 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Event;
+using Paxi.Actors.Compatibility;
 using Paxi.Actors.Divergence;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Stamps;
 using Paxi.Actors.Wire;
-using Paxi.Remoting.Transport;
+using Paxi.Remoting.Transport.Connections;
 
 namespace Paxi.Actors.Links;
 

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
+using Paxi.Actors.Compatibility;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;

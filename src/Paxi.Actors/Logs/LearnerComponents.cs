@@ -1,5 +1,6 @@
-using Paxi.Actors.OwnMachines;
+using Paxi.Actors.OwnMachines.Refusals;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Roles;
 
 namespace Paxi.Actors.Logs;
 

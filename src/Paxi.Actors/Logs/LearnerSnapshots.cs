@@ -1,6 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
-using Paxi.Actors.OwnMachines;
+using Paxi.Actors.OwnMachines.Refusals;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Roles;
 

@@ -1,7 +1,7 @@
 using Paxi.Actors.Commands;
-using Paxi.Actors.OwnMachines;
+using Paxi.Actors.OwnMachines.Refusals;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.StateMachines;
+using Paxi.Actors.Roles;
 
 namespace Paxi.Actors.Logs;
 

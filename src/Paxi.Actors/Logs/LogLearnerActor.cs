@@ -3,7 +3,7 @@ using Akka.Actor;
 using Paxi.Actors.Journal;
 using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.StateMachines;
+using Paxi.Actors.Roles;
 using Paxi.Shared;
 
 namespace Paxi.Actors.Logs;

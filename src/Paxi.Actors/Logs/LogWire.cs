@@ -1,4 +1,3 @@
-using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 using static Paxi.Actors.Commands.BatchWire;
 

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Roles;
 
 namespace Paxi.Actors.Logs;
 

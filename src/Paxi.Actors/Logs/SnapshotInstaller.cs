@@ -1,7 +1,8 @@
 using Akka.Event;
 using Paxi.Actors.Journal;
-using Paxi.Actors.OwnMachines;
+using Paxi.Actors.OwnMachines.Refusals;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Roles;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using Paxi.Shared;

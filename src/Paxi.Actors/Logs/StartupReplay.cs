@@ -1,6 +1,6 @@
 using System.Runtime.ExceptionServices;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.StateMachines;
+using Paxi.Actors.Sessions;
 
 namespace Paxi.Actors.Logs;
 

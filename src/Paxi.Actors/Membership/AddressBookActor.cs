@@ -2,9 +2,9 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Hosting;
 using Paxi.Actors.Links;
 using Paxi.Remoting.Discovery;
+using Paxi.Remoting.Transport.ActorPaths;
 
 namespace Paxi.Actors.Membership;
 

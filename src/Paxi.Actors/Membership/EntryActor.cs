@@ -4,7 +4,8 @@ using Akka.Cluster;
 using Akka.Configuration;
 using Akka.Event;
 using Akka.Remote;
-using Paxi.Actors.Remoting;
+using Paxi.Remoting.Transport.Connections;
+using Paxi.Remoting.Transport.Network;
 
 namespace Paxi.Actors.Membership;
 

@@ -3,7 +3,7 @@ using Akka.Cluster;
 using Akka.Event;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Links;
-using Paxi.Actors.Remoting;
+using Paxi.Remoting.Transport.Connections;
 
 namespace Paxi.Actors.Membership;
 

@@ -1,9 +1,8 @@
 using Akka.Actor;
 using Akka.Configuration;
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
-using Paxi.Actors.Remoting;
+using Paxi.Remoting.Transport.Connections;
 
 namespace Paxi.Actors.Membership;
 

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Paxi.Actors.OwnMachines.Refusals;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 

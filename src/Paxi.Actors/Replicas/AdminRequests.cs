@@ -1,10 +1,13 @@
 using Akka.Actor;
+using Paxi.Actors.Compatibility;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Epochs.Changes;
+using Paxi.Actors.Epochs.KeyGenerations;
+using Paxi.Actors.Epochs.Messages;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
 using Paxi.Actors.Quotas;
 using Paxi.Actors.Roles;
-using Paxi.Actors.StateMachines;
 using static Paxi.Actors.Replicas.ReplicaPhase;
 
 namespace Paxi.Actors.Replicas;

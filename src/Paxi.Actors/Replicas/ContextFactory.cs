@@ -9,7 +9,6 @@ using Paxi.Actors.Quotas;
 using Paxi.Actors.Roles;
 using Paxi.Actors.Stamps;
 using Paxi.Actors.StateMachines;
-using Paxi.Actors.StoreGates;
 
 namespace Paxi.Actors.Replicas;
 

@@ -5,7 +5,6 @@ using Paxi.Actors.Divergence;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
-using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Roles;
 using Paxi.Actors.Stamps;
 using Paxi.Actors.StateMachines;

@@ -5,12 +5,13 @@ using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
 using Paxi.Actors.Quorums;
-using Paxi.Actors.Quotas;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Roles;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
+using Paxi.Core.Commands;
 using Paxi.Remoting.Configuration;
+using Paxi.Remoting.Transport.ActorPaths;
+using Paxi.Remoting.Transport.Connections;
 
 namespace Paxi.Actors.Replicas;
 
@@ -193,7 +194,7 @@ public sealed record ReplicaHandle(IActorRef Replica, IActorRef Links)
     /// <summary>Starts a replica whose two actors are created by <paramref name="actorOf"/>.</summary>
     internal static ReplicaHandle Start(ActorSystem system, ReplicaStart start, Func<Props, string, IActorRef> actorOf)
     {
-        Security.RemoteAccess.Attach(
+        RemoteAccess.Attach(
             system, start.StateMachine, start.Protocol.Promises.OneLog, !start.Protocol.Promises.TakesCopies);
         WireExtension.Attach(system, start.Registry);
         var random = new SeededRandom(start.Seed);

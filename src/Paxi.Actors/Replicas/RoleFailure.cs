@@ -1,7 +1,5 @@
 using Akka.Actor;
 using Paxi.Actors.Journal;
-using Paxi.Actors.OwnMachines;
-using Paxi.Actors.Roles;
 using Paxi.Actors.StateMachines;
 
 namespace Paxi.Actors.Replicas;

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Paxi.Remoting.Transport.Connections;
 
 namespace Paxi.Actors.Replicas;
 
@@ -72,7 +73,7 @@ internal sealed class StatusCollector : UntypedActor
 
     private void Finish()
     {
-        var access = Security.RemoteAccess.Find(Context.System)?.CompareRules()?.ToRole();
+        var access = RemoteAccess.Find(Context.System)?.CompareRules()?.ToRole();
         var status = new ReplicaStatus(_id, _state, _reason, [.. _answers.Append(access).OfType<RoleStatus>()]);
         _asker.Tell(status with { Reason = _health?.FindProblem(status.Parse()) ?? _reason });
         Context.Stop(Self);

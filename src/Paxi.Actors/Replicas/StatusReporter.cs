@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Paxi.Actors.Journal;
-using Paxi.Actors.Roles;
 using Paxi.Actors.Stamps;
 using static Paxi.Actors.Replicas.ReplicaPhase;
 

@@ -1,8 +1,10 @@
+using Paxi.Actors.Compatibility;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Epochs.KeyGenerations;
+using Paxi.Actors.Epochs.Messages;
+using Paxi.Actors.Gateway;
 using Paxi.Actors.OwnMachines;
-using Paxi.Actors.Quotas;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.StoreGates;
 
 namespace Paxi.Actors.Wire;
 

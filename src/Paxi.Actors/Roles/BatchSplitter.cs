@@ -2,10 +2,9 @@ using System.Text;
 using Akka.Actor;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
-using Paxi.Actors.Store;
 using Paxi.Client.KeyLocks;
+using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Clients;
 

@@ -1,6 +1,6 @@
-using Paxi.Actors.Revisions;
+using Paxi.Core.Commands;
 
-namespace Paxi.Actors.Replicas;
+namespace Paxi.Actors.Roles;
 
 /// <summary>
 /// The commands that a cluster may use from its first epoch, without asking its voters. A new journal's ID records what

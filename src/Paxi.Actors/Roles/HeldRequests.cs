@@ -1,6 +1,6 @@
 using Akka.Actor;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Replicas;
+using Paxi.Actors.Roles;
 
 namespace Paxi.Actors.Clients;
 

@@ -1,4 +1,6 @@
-namespace Paxi.Actors.Replicas;
+using Paxi.Actors.Gateway;
+
+namespace Paxi.Actors.Roles;
 
 /// <summary>A message that the gateway passes to its <see cref="AdmissionFilter"/>.</summary>
 internal interface IAdmissionMessage;

@@ -1,11 +1,12 @@
 using Akka.Actor;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Client.KeyLocks;
+using Paxi.Core.Commands;
+using Paxi.KeyValue.Mvcc;
 
-namespace Paxi.Actors.StoreGates;
+namespace Paxi.Actors.Roles;
 
 // A key never expires early. A replica starts the countdown when it has executed or restored the decided state, which
 // is after the write or renewal was sent. It waits for the time to live plus the allowed drift, on its monotonic clock.

@@ -1,5 +1,5 @@
 using System.ComponentModel;
-using Paxi.Actors.Revisions;
+using Paxi.Actors.Sessions;
 using Paxi.Actors.StateMachines;
 using Paxi.Core.Commands;
 using Paxi.Shared;

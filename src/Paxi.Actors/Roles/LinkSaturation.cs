@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Paxi.Actors.Clients;
+using Paxi.Core.Requests;
 
 namespace Paxi.Actors.Links;
 

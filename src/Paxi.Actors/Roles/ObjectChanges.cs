@@ -1,7 +1,10 @@
-using Paxi.Actors.Revisions;
+using Paxi.Actors.Roles;
+using Paxi.Actors.Sessions;
 using Paxi.Actors.StateMachines;
-using Paxi.Actors.StoreGates;
 using Paxi.Actors.Wire;
+using Paxi.Core.Commands;
+using Paxi.Core.Wire;
+using Paxi.KeyValue.Index;
 using Paxi.Shared;
 
 namespace Paxi.Actors.Replicas;

@@ -1,6 +1,6 @@
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
-using Paxi.Actors.Configuration;
+using Paxi.Remoting.Configuration;
 
 namespace Paxi.Actors.Replicas;
 

@@ -9,11 +9,9 @@ using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
 using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Quorums;
-using Paxi.Actors.Quotas;
 using Paxi.Actors.Roles;
 using Paxi.Actors.Stamps;
 using Paxi.Actors.StateMachines;
-using Paxi.Actors.StoreGates;
 using Paxi.Actors.Versioning;
 
 namespace Paxi.Actors.Replicas;

@@ -1,6 +1,4 @@
-using Paxi.Actors.StoreGates;
-
-namespace Paxi.Actors.Replicas;
+namespace Paxi.Actors.Roles;
 
 /// <summary>The term and the revision of a replica, which its host reads without a message. Thread-safe.</summary>
 internal sealed class ReplicaPosition

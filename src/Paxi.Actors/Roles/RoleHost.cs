@@ -1,7 +1,8 @@
 using Akka.Actor;
 using Akka.Event;
+using Paxi.Actors.Replicas;
 
-namespace Paxi.Actors.Replicas;
+namespace Paxi.Actors.Roles;
 
 /// <summary>The actor services that a role's components use. Timer messages arrive in the actor's mailbox.</summary>
 internal interface IRoleHost

@@ -1,11 +1,13 @@
 using System.Collections.Immutable;
 using Akka.Actor;
+using Paxi.Actors.Gateway;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Revisions;
+using Paxi.Actors.Sessions;
 using Paxi.Actors.StateMachines;
-using Paxi.Actors.Store;
+using Paxi.Core.Commands;
+using Paxi.KeyValue.Mvcc;
 
-namespace Paxi.Actors.StoreGates;
+namespace Paxi.Actors.Roles;
 
 /// <summary>A signal to the gateway's <see cref="StoreAdmission"/>, which proposes the maintenance commands.</summary>
 internal sealed record StoreSignal(string Name) : IAdmissionMessage, INoSerializationVerificationNeeded

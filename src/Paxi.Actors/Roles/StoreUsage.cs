@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
+using Paxi.Actors.Sessions;
 using Paxi.Actors.StateMachines;
 
-namespace Paxi.Actors.Quotas;
+namespace Paxi.Actors.Roles;
 
 /// <summary>
 /// The memory usage of a replica's data: its key-value stores (one, or one for each group) and its protocol's tables.

@@ -1,5 +1,5 @@
 using Paxi.Actors.Commands;
-using Paxi.Actors.Replicas;
+using Paxi.Actors.Roles;
 
 namespace Paxi.Actors.Clients;
 

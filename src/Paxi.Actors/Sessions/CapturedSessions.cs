@@ -1,6 +1,8 @@
 using System.Buffers;
+using Paxi.Actors.StateMachines;
+using Paxi.Core.Wire;
 
-namespace Paxi.Actors.StateMachines;
+namespace Paxi.Actors.Sessions;
 
 /// <summary>
 /// A point-in-time view of the session table that can be read while commands execute. It holds the table's order in an

@@ -3,11 +3,11 @@ using System.Buffers.Binary;
 using System.Globalization;
 using System.Text;
 using Paxi.Actors.Commands;
-using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Versioning;
 
-namespace Paxi.Actors.StateMachines;
+namespace Paxi.Actors.Sessions;
 
 /// <summary>
 /// Executes single commands, for the sessions of both <see cref="ReplicatedState"/> and <see cref="ObjectStates"/>.

@@ -1,4 +1,6 @@
-namespace Paxi.Actors.StateMachines;
+using Paxi.Actors.StateMachines;
+
+namespace Paxi.Actors.Sessions;
 
 /// <summary>A state machine that wraps another one and passes every command to it.</summary>
 internal interface IWrappedMachine

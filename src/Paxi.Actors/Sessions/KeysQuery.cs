@@ -2,9 +2,10 @@ using Akka.Actor;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Quorums;
-using Paxi.Actors.Revisions;
+using Paxi.Actors.Sessions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
+using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Replicas;
 

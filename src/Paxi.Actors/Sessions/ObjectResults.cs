@@ -1,7 +1,8 @@
 using Paxi.Actors.Commands;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.StateMachines;
+namespace Paxi.Actors.Sessions;
 
 /// <summary>Measures and expires the results that encoded <see cref="ObjectSessions"/> cache for retries.</summary>
 internal static class ObjectResults

@@ -2,9 +2,10 @@ using System.Buffers;
 using System.Globalization;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Wire;
+using Paxi.Core.Wire;
 using Paxi.Shared;
 
-namespace Paxi.Actors.StateMachines;
+namespace Paxi.Actors.Sessions;
 
 /// <summary>
 /// The sessions of one object in ascending order of ID, when they are too many or too large for

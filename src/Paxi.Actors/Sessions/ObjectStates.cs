@@ -4,8 +4,8 @@ using Akka.Actor;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Revisions;
-using Paxi.Actors.Store;
+using Paxi.Core.Commands;
+using Paxi.KeyValue.Mvcc;
 
 namespace Paxi.Actors.StateMachines;
 

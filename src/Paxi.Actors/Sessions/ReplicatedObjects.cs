@@ -7,10 +7,11 @@ using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Revisions;
-using Paxi.Actors.Store;
+using Paxi.Actors.Sessions;
 using Paxi.Actors.Versioning;
 using Paxi.Actors.Wire;
+using Paxi.Core.Commands;
+using Paxi.KeyValue.Mvcc;
 using Paxi.Shared;
 
 namespace Paxi.Actors.StateMachines;

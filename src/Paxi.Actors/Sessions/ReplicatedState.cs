@@ -2,8 +2,10 @@ using System.Buffers;
 using Paxi.Actors.Commands;
 using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Sessions;
 using Paxi.Actors.Versioning;
 using Paxi.Actors.Wire;
+using Paxi.Core.StateMachines;
 
 namespace Paxi.Actors.StateMachines;
 

@@ -1,6 +1,7 @@
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
+using Paxi.KeyValue.Mvcc;
 
 namespace Paxi.Actors.StateMachines;
 
@@ -22,7 +23,7 @@ public sealed class ResultBlocks(int commands)
     /// <summary>
     /// The limit for a read of the key-value store: one change with the longest key, value and previous value.
     /// </summary>
-    internal const int MaxStoreReadBytes = Revisions.Change.MaxBytes + 64;
+    internal const int MaxStoreReadBytes = Change.MaxBytes + 64;
 
     private const int SmallResultBytes = 16 << 10;
     private const int MaxReasonBytes = 1024;

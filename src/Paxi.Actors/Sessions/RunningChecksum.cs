@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using Paxi.Actors.Journal;
 
-namespace Paxi.Actors.StateMachines;
+namespace Paxi.Actors.Sessions;
 
 /// <summary>Computes the CRC-32C of a snapshot incrementally.</summary>
 internal sealed class RunningChecksum

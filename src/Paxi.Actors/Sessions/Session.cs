@@ -1,7 +1,7 @@
 using Paxi.Actors.Commands;
 using Paxi.Shared;
 
-namespace Paxi.Actors.StateMachines;
+namespace Paxi.Actors.Sessions;
 
 /// <summary>
 /// One client's session: the executed commands and their outcomes, from its lowest outstanding sequence number on. The

@@ -2,8 +2,9 @@ using System.Buffers;
 using System.Globalization;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Wire;
+using Paxi.Core.Wire;
 
-namespace Paxi.Actors.StateMachines;
+namespace Paxi.Actors.Sessions;
 
 /// <summary>
 /// The binary form of a session, in snapshots and in the states of objects.

@@ -1,10 +1,12 @@
 using System.Buffers;
 using System.Globalization;
 using Paxi.Actors.Commands;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
+using Paxi.Core.Wire;
 using Paxi.Shared;
 
-namespace Paxi.Actors.StateMachines;
+namespace Paxi.Actors.Sessions;
 
 /// <summary>
 /// The client sessions, replicated like the state that they guard: each replica, executing the same commands in the

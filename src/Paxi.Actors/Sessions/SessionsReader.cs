@@ -1,6 +1,8 @@
 using Paxi.Actors.Commands;
+using Paxi.Actors.StateMachines;
+using Paxi.Core.StateMachines;
 
-namespace Paxi.Actors.StateMachines;
+namespace Paxi.Actors.Sessions;
 
 /// <summary>
 /// Reads the session table incrementally. A table that exceeds the limits is trimmed as it would be during execution.

@@ -1,7 +1,8 @@
 using System.Buffers.Binary;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.StateMachines;
+namespace Paxi.Actors.Sessions;
 
 /// <summary>
 /// The header of a snapshot of <see cref="ReplicatedState"/>: its format, and the version of the state machine that it

@@ -1,6 +1,7 @@
 using System.Buffers;
+using Paxi.Actors.StateMachines;
 
-namespace Paxi.Actors.StateMachines;
+namespace Paxi.Actors.Sessions;
 
 /// <summary>
 /// The snapshot of <see cref="ReplicatedState"/> in parts: sessions, then state machine, between the magic and the

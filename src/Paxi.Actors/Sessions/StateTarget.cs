@@ -1,6 +1,8 @@
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
+using Paxi.Core.StateMachines;
 
-namespace Paxi.Actors.StateMachines;
+namespace Paxi.Actors.Sessions;
 
 /// <summary>Reads the snapshot of <see cref="ReplicatedState"/> in parts.</summary>
 /// <param name="limits">The limits of the sessions.</param>

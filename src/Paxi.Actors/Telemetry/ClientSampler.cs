@@ -2,8 +2,9 @@ using System.Text;
 using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
+using Paxi.Client.Sessions;
+using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Telemetry;
 

@@ -2,6 +2,7 @@ using System.Globalization;
 using Paxi.Actors.OwnMachines;
 using Paxi.Actors.StateMachines;
 using Paxi.Core.Commands;
+using Paxi.Core.Requests;
 
 namespace Paxi.Actors.Versioning;
 

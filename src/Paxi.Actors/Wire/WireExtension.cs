@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Paxi.Remoting.Serialization;
 
 namespace Paxi.Actors.Wire;
 

@@ -1,4 +1,5 @@
 using Paxi.Actors.Links;
+using Paxi.Remoting.Serialization;
 
 namespace Paxi.Actors.Wire;
 

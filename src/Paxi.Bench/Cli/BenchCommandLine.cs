@@ -4,6 +4,7 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Journal;
 using Paxi.Bench.Processes;
 using Paxi.Node.Cli;
+using Paxi.Node.Common;
 
 namespace Paxi.Bench.Cli;
 

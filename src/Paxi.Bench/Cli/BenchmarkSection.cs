@@ -1,7 +1,7 @@
 using System.CommandLine;
 using Akka.Configuration.Hocon;
 using Paxi.Actors.Configuration;
-using Paxi.Node.Cli;
+using Paxi.Node.Common;
 
 namespace Paxi.Bench.Cli;
 

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using Paxi.Bench.Processes;
-using Paxi.Node.Cli;
+using Paxi.Node.Common;
 
 namespace Paxi.Bench.Cli;
 

@@ -1,7 +1,7 @@
-using Paxi.Bench.Cli;
-using Paxi.Node.Cli;
+using Paxi.Bench.Runs;
+using Paxi.Node.Common;
 
-namespace Paxi.Bench.Runs;
+namespace Paxi.Bench.Cli;
 
 /// <summary>A protocol and its options, as one side of a comparison.</summary>
 internal sealed record Candidate(string Name, LocalSpec Spec)

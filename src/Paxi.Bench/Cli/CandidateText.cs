@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
-using Paxi.Node;
-using Paxi.Node.Cli;
+using Paxi.Node.Common;
 
 namespace Paxi.Bench.Cli;
 

@@ -3,8 +3,7 @@ using System.Globalization;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Bench.Runs;
-using Paxi.Node;
-using Paxi.Node.Cli;
+using Paxi.Node.Common;
 
 namespace Paxi.Bench.Cli;
 

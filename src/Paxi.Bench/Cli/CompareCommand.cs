@@ -4,8 +4,10 @@ using System.Text;
 using System.Text.Json;
 using Paxi.Bench.Measurement;
 using Paxi.Bench.Reports;
+using Paxi.Bench.Results;
 using Paxi.Bench.Runs;
 using Paxi.Node.Cli;
+using Paxi.Node.Common;
 
 namespace Paxi.Bench.Cli;
 

@@ -8,6 +8,7 @@ using Paxi.Bench.Loads;
 using Paxi.Bench.Processes;
 using Paxi.Bench.Runs;
 using Paxi.Node.Cli;
+using Paxi.Node.Common;
 
 namespace Paxi.Bench.Cli;
 

@@ -1,10 +1,8 @@
 using System.CommandLine;
-using System.CommandLine.Parsing;
-using Akka.Configuration;
 using Paxi.Actors.Configuration;
 using Paxi.Bench.Loads;
 using Paxi.Bench.Workloads;
-using Paxi.Node.Cli;
+using Paxi.Node.Common;
 
 namespace Paxi.Bench.Cli;
 

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Paxi.Bench.Runs;
 using Paxi.Node.Cli;
+using Paxi.Node.Common;
 using Paxi.Protocols;
 
 namespace Paxi.Bench.Cli;

@@ -6,6 +6,7 @@ using Paxi.Bench.MultiRegion;
 using Paxi.Bench.Processes;
 using Paxi.Bench.Runs;
 using Paxi.Node.Cli;
+using Paxi.Node.Common;
 using Paxi.Node.Configuration;
 
 namespace Paxi.Bench.Cli;

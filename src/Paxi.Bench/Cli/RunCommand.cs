@@ -3,9 +3,10 @@ using Paxi.Actors.Configuration;
 using Paxi.Bench.Drivers;
 using Paxi.Bench.Processes;
 using Paxi.Bench.Runs;
-using Paxi.Node;
 using Paxi.Node.Cli;
+using Paxi.Node.Common;
 using Paxi.Node.Configuration;
+using Paxi.Node.HttpCommon;
 
 namespace Paxi.Bench.Cli;
 

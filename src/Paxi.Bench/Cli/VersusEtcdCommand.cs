@@ -2,9 +2,10 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
 using Paxi.Bench.Comparisons;
-using Paxi.Bench.Runs;
+using Paxi.Bench.Results;
 using Paxi.Bench.Versus;
 using Paxi.Node.Cli;
+using Paxi.Node.Common;
 
 namespace Paxi.Bench.Cli;
 

@@ -3,10 +3,12 @@ using Paxi.Actors.Configuration;
 using Paxi.Bench.Runs;
 using Paxi.Bench.Wan;
 using Paxi.Bench.Workloads;
-using Paxi.Node;
 using Paxi.Node.Cli;
+using Paxi.Node.Common;
 using Paxi.Node.Configuration;
 using Paxi.Protocols;
+using Paxi.Remoting.Configuration;
+using Paxi.Remoting.Text;
 using Paxi.TestKit.World;
 
 namespace Paxi.Bench.Cli;

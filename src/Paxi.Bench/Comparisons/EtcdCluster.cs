@@ -1,5 +1,5 @@
 using Paxi.Bench.Processes;
-using Paxi.Node.Cli;
+using Paxi.Node.Common;
 using Paxi.TestKit;
 
 namespace Paxi.Bench.Comparisons;

@@ -7,7 +7,7 @@ using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Bench.Loads;
 using Paxi.Bench.Workloads;
-using Paxi.Node.Configuration;
+using Paxi.Node.HttpCommon;
 
 namespace Paxi.Bench.Drivers;
 

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
-using Paxi.Node;
+using Paxi.Node.Common;
 
 namespace Paxi.Bench.Drivers;
 

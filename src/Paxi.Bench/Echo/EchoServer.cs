@@ -1,7 +1,6 @@
 using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
 
 namespace Paxi.Bench.Echo;

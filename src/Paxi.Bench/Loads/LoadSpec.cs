@@ -1,5 +1,5 @@
 using Paxi.Bench.Workloads;
-using Paxi.Node.Cli;
+using Paxi.Node.Common;
 
 namespace Paxi.Bench.Loads;
 

@@ -1,5 +1,5 @@
 using HdrHistogram;
-using Paxi.Node;
+using Paxi.Node.Common;
 using Paxi.TestKit.Histories;
 using Paxi.TestKit.Linearizability;
 

@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using System.Text.Json;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
-using Paxi.Node.Configuration;
+using Paxi.Node.HttpCommon;
 
 namespace Paxi.Bench.Measurement;
 

@@ -4,7 +4,7 @@ using System.Text.Json.Serialization;
 using Paxi.Bench.Comparisons;
 using Paxi.Bench.Measurement;
 using Paxi.Bench.Reports;
-using Paxi.Bench.Runs;
+using Paxi.Bench.Results;
 
 namespace Paxi.Bench.MultiRegion;
 

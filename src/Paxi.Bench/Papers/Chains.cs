@@ -1,6 +1,5 @@
 using Paxi.Bench.Model;
 using Paxi.Bench.Wan;
-using Paxi.Bench.Workloads;
 using Paxi.Protocols;
 using Paxi.TestKit.World;
 using static Paxi.Bench.Papers.PaperExperiments;

@@ -1,5 +1,4 @@
 using Paxi.Bench.Wan;
-using Paxi.Bench.Workloads;
 using Paxi.Protocols;
 using static Paxi.Bench.Papers.PaperExperiments;
 

@@ -1,4 +1,3 @@
-using Paxi.Bench.Reports;
 using Paxi.Bench.Reports.Charts;
 
 namespace Paxi.Bench.Papers;

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Paxi.Bench.Reports;
-using Paxi.Bench.Runs;
+using Paxi.Bench.Results;
 
 namespace Paxi.Bench.Papers;
 

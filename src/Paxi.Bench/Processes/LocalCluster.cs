@@ -1,6 +1,6 @@
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
-using Paxi.Node;
+using Paxi.Node.Common;
 
 namespace Paxi.Bench.Processes;
 

@@ -1,4 +1,4 @@
-using Paxi.Node.Cli;
+using Paxi.Node.Common;
 
 namespace Paxi.Bench.Processes;
 

@@ -3,7 +3,7 @@ using System.Reflection;
 using System.Runtime;
 using System.Runtime.InteropServices;
 
-namespace Paxi.Bench.Runs;
+namespace Paxi.Bench.Results;
 
 /// <summary>Describes the hardware and software environment of a run.</summary>
 internal static class HostInfo

@@ -5,7 +5,7 @@ using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Security;
 using Paxi.Bench.Processes;
-using Paxi.Node.Configuration;
+using Paxi.Node.HttpCommon;
 
 namespace Paxi.Bench.Runs;
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Paxi.Actors;
-using Paxi.Node.Cli;
+using Paxi.Node.Common;
 
 namespace Paxi.Bench.Runs;
 

@@ -1,5 +1,6 @@
 using Paxi.Bench.Loads;
 using Paxi.Bench.Measurement;
+using Paxi.Bench.Results;
 using Paxi.Bench.Workloads;
 using Paxi.TestKit.Histories;
 

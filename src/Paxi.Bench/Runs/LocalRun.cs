@@ -1,4 +1,3 @@
-using Paxi.Actors.Configuration;
 using Paxi.Bench.Processes;
 
 namespace Paxi.Bench.Runs;

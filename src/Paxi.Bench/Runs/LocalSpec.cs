@@ -2,8 +2,7 @@ using Paxi.Actors.Configuration;
 using Paxi.Bench.Loads;
 using Paxi.Bench.Processes;
 using Paxi.Bench.Workloads;
-using Paxi.Node;
-using Paxi.Node.Cli;
+using Paxi.Node.Common;
 
 namespace Paxi.Bench.Runs;
 

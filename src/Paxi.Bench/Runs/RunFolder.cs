@@ -4,7 +4,7 @@ using System.Text.Json;
 using HdrHistogram;
 using Paxi.Bench.Measurement;
 using Paxi.Bench.Reports;
-using Paxi.Node.Cli;
+using Paxi.Node.Common;
 using Paxi.TestKit.Histories;
 using Paxi.TestKit.Linearizability;
 

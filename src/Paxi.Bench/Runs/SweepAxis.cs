@@ -1,5 +1,5 @@
 using System.Globalization;
-using Paxi.Node.Cli;
+using Paxi.Node.Common;
 
 namespace Paxi.Bench.Runs;
 

@@ -1,9 +1,8 @@
 using System.Globalization;
-using Paxi.Actors;
-using Paxi.Actors.Clients;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Bench.Measurement;
+using Paxi.Bench.Results;
 using Paxi.Bench.Runs;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;

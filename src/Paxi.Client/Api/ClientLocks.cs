@@ -1,6 +1,10 @@
 using System.Runtime.CompilerServices;
+using Paxi.Actors.Store;
+using Paxi.Client.KeyLocks;
+using Paxi.Client.Locks;
+using Paxi.Client.WatchesAndLeases;
 
-namespace Paxi.Actors.Store;
+namespace Paxi.Client.Api;
 
 /// <summary>
 /// Chooses between the two implementations of locks. A client uses a queue of leased keys (<see cref="HeldLock"/>),

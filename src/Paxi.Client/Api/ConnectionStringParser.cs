@@ -4,6 +4,7 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Hosting;
 using Paxi.Actors.Quorums;
+using Paxi.Remoting.Configuration;
 using Paxi.Remoting.Discovery;
 
 namespace Paxi.Client.Api;

@@ -1,6 +1,5 @@
 using System.ComponentModel;
 using Paxi.Actors.Commands;
-using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Clients;
 

@@ -1,4 +1,7 @@
 using Paxi.Actors.Clients;
+using Paxi.Client.Api;
+using Paxi.Client.Locks;
+using Paxi.Client.WatchesAndLeases;
 using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Store;

@@ -3,7 +3,7 @@ using Akka.Event;
 using Microsoft.Extensions.Logging;
 using LogLevel = Microsoft.Extensions.Logging.LogLevel;
 
-namespace Paxi.Actors.Hosting;
+namespace Paxi.Client.Api;
 
 /// <summary>
 /// Keeps only the first warning of each outage of a peer. Akka.Remote warns about every failed connection attempt, and

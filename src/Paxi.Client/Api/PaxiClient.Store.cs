@@ -1,4 +1,6 @@
 using Paxi.Actors.Store;
+using Paxi.Client.Api;
+using Paxi.Client.WatchesAndLeases;
 
 namespace Paxi.Actors.Clients;
 

@@ -1,6 +1,5 @@
 using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
-using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Clients;
 

@@ -12,6 +12,8 @@ using Paxi.Actors.StateMachines;
 using Paxi.Client.Api;
 using Paxi.Client.Members;
 using Paxi.Client.Sessions;
+using Paxi.Remoting.Transport.ActorPaths;
+using Paxi.Remoting.Transport.Connections;
 using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
 namespace Paxi.Actors.Clients;
@@ -141,7 +143,7 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
         var config = SystemConfiguration.Client(
             settings, host ?? LocalHost.Towards(own.Replicas.Select(settings.Find)));
         var system = StartSystem(settings, config, loggers);
-        Security.RemoteAccess.Find(system)?.IsClientAlone = true;
+        RemoteAccess.Find(system)?.IsClientAlone = true;
         var transport = new AkkaTransport(system, settings);
         var memberTransport = MemberTransport.Around(transport, own.Replicas, members);
         return new PaxiClient(StartActor(system, own, memberTransport, "client"), isLive: true, system)
@@ -269,7 +271,7 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
             return SystemConfiguration.Start(SystemName, settings, config);
         }
 
-        var outages = new Hosting.OutageFilter(TimeProvider.System);
+        var outages = new OutageFilter(TimeProvider.System);
         return ActorSystem.Create(SystemName, loggers is null
             ? SystemConfiguration.Setup(settings, config).And(new Akka.Event.LogFilterSetup([outages]))
             : SystemConfiguration.Setup(settings, ConfigurationFactory.ParseString(LoggerConfig).WithFallback(config))

@@ -8,6 +8,8 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Security;
 using Paxi.Client.Api;
 using Paxi.Client.Members;
+using Paxi.Remoting.Configuration;
+using Paxi.Remoting.Security;
 using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
 namespace Paxi.Actors.Hosting;

@@ -1,5 +1,5 @@
 using Akka.Configuration;
-using Paxi.Actors.Security;
+using Paxi.Remoting.Security;
 
 namespace Paxi.Actors.Hosting;
 

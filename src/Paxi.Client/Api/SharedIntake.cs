@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Paxi.Actors.Clients;
+using Paxi.Client.Sessions;
 
 namespace Paxi.Client.Api;
 

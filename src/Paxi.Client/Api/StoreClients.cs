@@ -1,7 +1,8 @@
 using System.Runtime.CompilerServices;
 using Paxi.Actors.Clients;
+using Paxi.Client.WatchesAndLeases;
 
-namespace Paxi.Actors.Store;
+namespace Paxi.Client.Api;
 
 /// <summary>Finds the one <see cref="StoreClient"/> of any <see cref="IPaxiClient"/>.</summary>
 internal static class StoreClients

@@ -1,8 +1,7 @@
 using System.Text;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
-using Paxi.Actors.StoreGates;
+using Paxi.Core.Commands;
 
 namespace Paxi.Client.Compatibility;
 

@@ -6,6 +6,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
+using Paxi.Client.Hosting;
 
 namespace Paxi.Actors.Hosting;
 

@@ -1,8 +1,11 @@
 using System.Text;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Store;
 using Paxi.Client.Locks;
+using Paxi.Client.Sessions;
+using Paxi.Client.WatchesAndLeases;
 
-namespace Paxi.Actors.Store;
+namespace Paxi.Client.KeyLocks;
 
 /// <summary>
 /// A lock or leadership in a single key. The client renews it, and signals its loss, as it does for a lease.

@@ -1,9 +1,9 @@
 using System.Text;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Revisions;
-using Paxi.Client.KeyLocks;
+using Paxi.Actors.Store;
+using Paxi.Core.Commands;
 
-namespace Paxi.Actors.Store;
+namespace Paxi.Client.KeyLocks;
 
 // If someone deletes the record, a new contender acquires at once and the old holder's IsHeld becomes false. It is true
 // again for both if the successor gets a lower fence. If someone overwrites the record with a value that sorts lower,

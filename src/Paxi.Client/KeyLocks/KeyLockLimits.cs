@@ -1,7 +1,7 @@
-using Paxi.Actors.Revisions;
-using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
+using Paxi.Core.Commands;
 
-namespace Paxi.Actors.Store;
+namespace Paxi.Client.KeyLocks;
 
 /// <summary>
 /// The limits that the store puts on leases and values, applied by the client to locks in single keys.

@@ -1,6 +1,7 @@
 using Paxi.Actors.Commands;
+using Paxi.Core.Commands;
 
-namespace Paxi.Actors.Store;
+namespace Paxi.Client.KeyLocks;
 
 /// <summary>Finds out who holds a lock, without writing.</summary>
 internal sealed class LeaderReader(LockView view)

@@ -1,7 +1,9 @@
 using Paxi.Actors.Commands;
+using Paxi.Actors.Store;
+using Paxi.Core.Commands;
 using Paxi.Shared;
 
-namespace Paxi.Actors.Store;
+namespace Paxi.Client.KeyLocks;
 
 /// <summary>How long an acquisition waits when the lock is not free.</summary>
 internal enum LockWait : byte

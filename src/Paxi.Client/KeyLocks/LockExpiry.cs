@@ -1,6 +1,4 @@
 using System.Text;
-using Paxi.Actors;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
 using Paxi.Core.Commands;
 

@@ -1,6 +1,7 @@
 using Paxi.Actors.Clients;
+using Paxi.Actors.Store;
 
-namespace Paxi.Actors.Store;
+namespace Paxi.Client.KeyLocks;
 
 /// <summary>
 /// One step of a lock operation: a pause, or commands that are sent together. The logic is written as iterators of

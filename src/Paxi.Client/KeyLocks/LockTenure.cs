@@ -1,6 +1,9 @@
 using Paxi.Actors.Clients;
+using Paxi.Actors.Store;
+using Paxi.Client.WatchesAndLeases;
+using Paxi.Core.Commands;
 
-namespace Paxi.Actors.Store;
+namespace Paxi.Client.KeyLocks;
 
 /// <summary>The commands of one holder, from its acquisition to its release. Thread-safe.</summary>
 internal sealed class LockTenure(KeyLock keys, LockClock clock, LockRecord first) : IKeyLease

@@ -1,8 +1,9 @@
 using System.Text;
 using Paxi.Actors.Commands;
-using Paxi.Client.KeyLocks;
+using Paxi.Actors.Store;
+using Paxi.Core.Commands;
 
-namespace Paxi.Actors.Store;
+namespace Paxi.Client.KeyLocks;
 
 /// <summary>
 /// Keeps a contender near the key's owner from starving a distant one. A waiter writes a claim to a second key, so the

@@ -1,10 +1,11 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Client.KeyLocks;
+using Paxi.Actors.Store;
+using Paxi.Client.Sessions;
 using Paxi.Core.Commands;
 using Paxi.Shared;
 
-namespace Paxi.Actors.Store;
+namespace Paxi.Client.KeyLocks;
 
 /// <summary>The clocks of a lock's user.</summary>
 /// <param name="Ticks">The monotonic clock.</param>

@@ -1,5 +1,5 @@
 using Paxi.Actors.Commands;
-using Paxi.Actors.Store;
+using Paxi.Core.Commands;
 
 namespace Paxi.Client.KeyLocks;
 

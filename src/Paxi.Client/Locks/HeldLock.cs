@@ -1,8 +1,10 @@
 using System.Text;
 using Paxi.Actors.Clients;
-using Paxi.Client.Locks;
+using Paxi.Actors.Store;
+using Paxi.Client.Sessions;
+using Paxi.Client.WatchesAndLeases;
 
-namespace Paxi.Actors.Store;
+namespace Paxi.Client.Locks;
 
 /// <summary>A held lock or leadership. It has its own lease, so revoking that lease always removes its key.</summary>
 internal sealed class HeldLock : IClientLock

@@ -1,6 +1,7 @@
-using Paxi.Client.Locks;
+using Paxi.Actors.Store;
+using Paxi.Client.WatchesAndLeases;
 
-namespace Paxi.Actors.Store;
+namespace Paxi.Client.Locks;
 
 /// <summary>What both kinds of the client's own locks offer beyond the public interfaces.</summary>
 internal interface IClientLock : ILeadership

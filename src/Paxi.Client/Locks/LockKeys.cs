@@ -1,7 +1,9 @@
 using System.Runtime.CompilerServices;
+using Paxi.Actors.Store;
+using Paxi.Client.WatchesAndLeases;
 using Paxi.Core.Commands;
 
-namespace Paxi.Actors.Store;
+namespace Paxi.Client.Locks;
 
 /// <summary>
 /// The keys of one lock or election, with the same layout as in etcd: <c>name/&lt;lease&gt;</c>. The key that was

@@ -1,6 +1,8 @@
 using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
+using Paxi.Client.Sessions;
+using Paxi.Client.WatchesAndLeases;
 
 namespace Paxi.Client.Locks;
 

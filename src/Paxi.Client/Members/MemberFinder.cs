@@ -1,9 +1,8 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Remote;
-using Paxi.Actors.Remoting;
 using Paxi.Remoting.Discovery;
-using Paxi.Remoting.Transport;
+using Paxi.Remoting.Transport.Connections;
 
 namespace Paxi.Client.Members;
 

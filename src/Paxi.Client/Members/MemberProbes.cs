@@ -1,7 +1,6 @@
 using Akka.Actor;
-using Paxi.Actors.Remoting;
 using Paxi.Remoting.Discovery;
-using Paxi.Remoting.Transport;
+using Paxi.Remoting.Transport.Connections;
 
 namespace Paxi.Client.Members;
 

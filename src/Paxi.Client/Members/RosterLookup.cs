@@ -1,8 +1,7 @@
 using Akka.Actor;
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Hosting;
-using Paxi.Actors.Replicas;
 using Paxi.Remoting.Discovery;
+using Paxi.Remoting.Transport.ActorPaths;
 
 namespace Paxi.Client.Members;
 

@@ -2,7 +2,8 @@ using System.Collections.Immutable;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Telemetry;
+using Paxi.Core.Commands;
+using Paxi.Core.Requests;
 
 namespace Paxi.Client.Sessions;
 
@@ -55,7 +56,7 @@ internal sealed class BlockSender(ReadMode mode, ClientSettings settings, IReque
     public long Send(ulong session, long lowest, int target, long timeout, long now)
     {
         var request = NextRequest++;
-        var retryAt = now + timeout + (HasHeldRead ? Actors.Store.WatchHold.MaxDuration.Ticks : 0);
+        var retryAt = now + timeout + (HasHeldRead ? WatchHold.MaxDuration.Ticks : 0);
         List<CommandTrace>? traces = null;
         foreach (var command in _commands)
         {

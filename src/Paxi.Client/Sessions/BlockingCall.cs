@@ -1,6 +1,7 @@
-using Paxi.Actors.Scheduling;
+using Paxi.Actors.Clients;
+using Paxi.Remoting.Scheduling;
 
-namespace Paxi.Actors.Clients;
+namespace Paxi.Client.Sessions;
 
 /// <summary>
 /// Runs asynchronous calls of a <see cref="PaxiClient"/> for a synchronous caller. Inside, the client blocks the

@@ -12,6 +12,7 @@ using Paxi.Actors.Wire;
 using Paxi.Client.Members;
 using Paxi.Client.Sessions;
 using Paxi.Core.Requests;
+using Paxi.Remoting.Transport.Connections;
 
 namespace Paxi.Actors.Clients;
 
@@ -537,7 +538,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
     private sealed class Sink(ClientActor client, IUntypedActorContext context, IActorRef self) : IRequestSink
     {
         public string? ConnectionError =>
-            Security.RemoteAccess.Find(context.System) is { } access
+            RemoteAccess.Find(context.System) is { } access
                 ? access.Rejection?.Message ?? access.Unreached
                 : null;
 

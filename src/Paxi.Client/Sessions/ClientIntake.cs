@@ -2,9 +2,10 @@ using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using Akka.Actor;
 using Akka.Dispatch;
-using Paxi.Actors.Scheduling;
+using Paxi.Actors.Clients;
+using Paxi.Remoting.Scheduling;
 
-namespace Paxi.Actors.Clients;
+namespace Paxi.Client.Sessions;
 
 /// <summary>
 /// The queue through which threads hand commands to the client actor. A command that finds the queue empty wakes the

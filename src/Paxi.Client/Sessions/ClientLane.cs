@@ -1,6 +1,7 @@
 using Paxi.Actors.Store;
+using Paxi.Core.Commands;
 
-namespace Paxi.Actors.Clients;
+namespace Paxi.Client.Sessions;
 
 /// <summary>
 /// The kinds of commands that must not wait for each other in a client. While the ordinary commands have a backlog,

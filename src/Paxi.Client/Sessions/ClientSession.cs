@@ -1,8 +1,11 @@
+using Paxi.Actors;
+using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Client.Sessions;
+using Paxi.Actors.Store;
+using Paxi.Actors.Wire;
 using Paxi.Core.Requests;
 
-namespace Paxi.Actors.Clients;
+namespace Paxi.Client.Sessions;
 
 // The path of a write:
 //
@@ -137,7 +140,7 @@ internal sealed class ClientSession
     }
 
     /// <summary>Completes the command of each result. Late and duplicate results are ignored.</summary>
-    /// <exception cref="Wire.WireFormatException">
+    /// <exception cref="WireFormatException">
     /// The message is malformed. The results before the error have been applied.
     /// </exception>
     public void OnReplies(ClientReplies replies, long now)
@@ -191,7 +194,7 @@ internal sealed class ClientSession
 
                 GiveUp(command, Cause.TimedOut);
             }
-            else if (command.Command is Store.ReadChanges && command.SentAttempts > 2 * _settings.Replicas.Length
+            else if (command.Command is ReadChanges && command.SentAttempts > 2 * _settings.Replicas.Length
                 && _sink.IsClusterReplaced)
             {
                 // The remaining addresses may still lead to its own cluster, so they were all asked first.

@@ -1,5 +1,5 @@
-using Paxi.Actors;
 using Paxi.Actors.Clients;
+using Paxi.Remoting.Transport.Connections;
 
 namespace Paxi.Client.Sessions;
 
@@ -36,7 +36,7 @@ internal sealed class CommandLedger(IRequestSink sink)
     public void Abandon(PendingCommand command, Cause reason)
     {
         var why = (command.Obstacle?.Text ?? sink.ConnectionError) is { } error ? $"; {error}" : "";
-        why += sink.IsClusterReplaced ? $". {Actors.Remoting.ClusterPin.Replaced}" : "";
+        why += sink.IsClusterReplaced ? $". {ClusterPin.Replaced}" : "";
         var kind = reason.Kind == FailureKind.ClientStopped ? reason.Kind
             : sink.IsClusterReplaced ? FailureKind.ClusterReplaced
             : reason.Kind == FailureKind.TimedOut ? command.Obstacle?.Kind ?? TimeoutKind

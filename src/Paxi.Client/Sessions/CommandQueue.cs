@@ -1,6 +1,3 @@
-using Paxi.Actors;
-using Paxi.Actors.Clients;
-
 namespace Paxi.Client.Sessions;
 
 /// <summary>

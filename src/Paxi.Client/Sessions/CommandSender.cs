@@ -1,6 +1,4 @@
-using Paxi.Actors;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Commands;
 
 namespace Paxi.Client.Sessions;
 

@@ -1,4 +1,6 @@
-namespace Paxi.Actors.Clients;
+using Paxi.Actors.Clients;
+
+namespace Paxi.Client.Sessions;
 
 /// <summary>
 /// The commands of a session that are in flight, in a ring indexed by sequence number. The window spans from the lowest

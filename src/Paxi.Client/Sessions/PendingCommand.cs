@@ -1,13 +1,13 @@
 using System.Diagnostics;
 using Akka.Actor;
+using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.Actors.StoreGates;
 using Paxi.Actors.Wire;
-using Paxi.Client.Sessions;
+using Paxi.Core.Commands;
 
-namespace Paxi.Actors.Clients;
+namespace Paxi.Client.Sessions;
 
 /// <summary>
 /// A command that the client has accepted, together with its waiting caller. It completes once. After it is handed to

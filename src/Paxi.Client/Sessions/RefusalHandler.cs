@@ -1,4 +1,3 @@
-using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Core.Requests;

@@ -1,13 +1,12 @@
 using System.Text;
+using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.Actors.StoreGates;
 using Paxi.Actors.Wire;
 using Paxi.Core.Commands;
 
-namespace Paxi.Actors.Clients;
+namespace Paxi.Client.Sessions;
 
 /// <summary>Builds the replies with which a client completes commands.</summary>
 internal static class Replies

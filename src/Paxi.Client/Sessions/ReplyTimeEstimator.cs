@@ -1,4 +1,4 @@
-namespace Paxi.Actors.Clients;
+namespace Paxi.Client.Sessions;
 
 /// <summary>
 /// Estimates how long replies take, as TCP does (RFC 6298): the smoothed mean plus four times the mean deviation. It

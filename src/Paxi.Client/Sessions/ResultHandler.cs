@@ -1,8 +1,7 @@
 using System.Text;
-using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.StoreGates;
+using Paxi.Core.Commands;
 using Paxi.Core.Requests;
 
 namespace Paxi.Client.Sessions;

@@ -1,8 +1,9 @@
 using System.Buffers.Binary;
+using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.Clients;
+namespace Paxi.Client.Sessions;
 
 /// <summary>Reads the results of a <see cref="ClientReplies"/>. Call <see cref="Next"/> before each one.</summary>
 internal ref struct ResultReader(ClientReplies replies)

@@ -1,9 +1,8 @@
-using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
 using Paxi.Client.Compatibility;
+using Paxi.Core.Commands;
 
 namespace Paxi.Client.Sessions;
 

@@ -1,4 +1,6 @@
-namespace Paxi.Actors.Store;
+using Paxi.Actors.Store;
+
+namespace Paxi.Client.WatchesAndLeases;
 
 /// <summary>A lease of this client. Its times are ticks of <see cref="StoreClient.Now"/>.</summary>
 /// <param name="key">The commands of a lease that is kept in a key; null if the store granted the lease.</param>

@@ -1,4 +1,6 @@
-namespace Paxi.Actors.Store;
+using Paxi.Actors.Store;
+
+namespace Paxi.Client.WatchesAndLeases;
 
 /// <summary>A lease that the store does not know: its holder renews it by writing a key. Thread-safe.</summary>
 internal interface IKeyLease

@@ -1,10 +1,11 @@
 using System.Text;
+using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Revisions;
+using Paxi.Actors.Store;
 using Paxi.Core.Commands;
 
-namespace Paxi.Actors.Store;
+namespace Paxi.Client.WatchesAndLeases;
 
 /// <summary>
 /// The progress of a watch when each key has its own log: a position in one replica's change feed, and the last

@@ -1,10 +1,10 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Revisions;
+using Paxi.Actors.Store;
 using Paxi.Core.Commands;
 
-namespace Paxi.Actors.Store;
+namespace Paxi.Client.WatchesAndLeases;
 
 /// <summary>
 /// Renews all leases of a client in batches, and reports lost ones. Each lease has one due time: for its next renewal

@@ -1,6 +1,6 @@
-using Paxi.Actors.Clients;
+using Paxi.Client.Sessions;
 
-namespace Paxi.Actors.Store;
+namespace Paxi.Client.WatchesAndLeases;
 
 /// <summary>
 /// Orders the waiters of one client for each lock as the store orders their keys. A waiter cannot get the lock while

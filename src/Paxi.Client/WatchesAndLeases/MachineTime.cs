@@ -1,6 +1,6 @@
-using Paxi.Actors.Scheduling;
+using Paxi.Remoting.Scheduling;
 
-namespace Paxi.Actors.Store;
+namespace Paxi.Client.WatchesAndLeases;
 
 /// <summary>
 /// A time provider that reads the <see cref="MachineClock"/>, so that the time during which the machine is suspended

@@ -1,4 +1,5 @@
 using Paxi.Actors.Clients;
+using Paxi.Client.Sessions;
 
 namespace Paxi.Client.WatchesAndLeases;
 

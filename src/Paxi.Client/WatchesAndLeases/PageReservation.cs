@@ -1,5 +1,5 @@
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
+using Paxi.Core.Commands;
 
 namespace Paxi.Client.WatchesAndLeases;
 

@@ -1,6 +1,6 @@
-using Paxi.Actors.Clients;
+using Paxi.Client.Sessions;
 
-namespace Paxi.Actors.Store;
+namespace Paxi.Client.WatchesAndLeases;
 
 /// <summary>Wakes one waiter. If it is set while there is no waiter, the next wait ends immediately.</summary>
 internal sealed class Signal(TimeProvider time)

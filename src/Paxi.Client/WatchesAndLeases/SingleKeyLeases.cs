@@ -1,10 +1,11 @@
 using System.Collections.Concurrent;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Revisions;
+using Paxi.Actors.Store;
+using Paxi.Client.Sessions;
 using Paxi.Core.Commands;
 
-namespace Paxi.Actors.Store;
+namespace Paxi.Client.WatchesAndLeases;
 
 /// <summary>
 /// The leases of a client where each key has its own log (<see cref="KeyLeases"/>). Granting one writes nothing. The

@@ -2,10 +2,11 @@ using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Revisions;
+using Paxi.Actors.Store;
+using Paxi.Client.Sessions;
 using Paxi.Core.Commands;
 
-namespace Paxi.Actors.Store;
+namespace Paxi.Client.WatchesAndLeases;
 
 /// <summary>
 /// The state that the watches, leases and locks of one <see cref="IPaxiClient"/> share. It needs only that client's

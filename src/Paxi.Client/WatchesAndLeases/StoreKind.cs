@@ -1,4 +1,4 @@
-namespace Paxi.Actors.Store;
+namespace Paxi.Client.WatchesAndLeases;
 
 /// <summary>Which revisions the store of a cluster has. It follows from the protocol.</summary>
 internal enum StoreKind

@@ -1,4 +1,6 @@
 using Paxi.Actors.Clients;
+using Paxi.Client.Sessions;
+using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Store;
 
@@ -32,7 +34,7 @@ public sealed class StoreRefusedException : PaxiFailedException
     /// </summary>
     internal static StoreRefusedException WentBack(long seen, long revision) =>
         new(Replies.Failed(FormattableString.Invariant(
-        $"{Revisions.StoreRefusals.Reset}: it went back from revision {seen} to {revision}; load the keys again")) with
+        $"{StoreRefusals.Reset}: it went back from revision {seen} to {revision}; load the keys again")) with
         {
             Store = new StoreRefusal(StoreFault.Compacted, revision + 1) { Revision = revision, IsReset = true },
         });

@@ -1,10 +1,11 @@
 using System.Runtime.CompilerServices;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Revisions;
-using Paxi.Client.WatchesAndLeases;
+using Paxi.Actors.Store;
+using Paxi.Client.Sessions;
+using Paxi.Core.Commands;
 
-namespace Paxi.Actors.Store;
+namespace Paxi.Client.WatchesAndLeases;
 
 /// <summary>
 /// A watch of a key range: the cursor and buffer of one listener. While the watch is up to date, a

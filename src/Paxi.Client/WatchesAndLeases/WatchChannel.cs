@@ -1,8 +1,9 @@
 using System.Diagnostics.CodeAnalysis;
 using Paxi.Actors.Clients;
-using Paxi.Client.WatchesAndLeases;
+using Paxi.Actors.Store;
+using Paxi.Core.Commands;
 
-namespace Paxi.Actors.Store;
+namespace Paxi.Client.WatchesAndLeases;
 
 /// <summary>
 /// A long poll that a group of watches share: a replica holds one read until there are changes. That replica may lag,

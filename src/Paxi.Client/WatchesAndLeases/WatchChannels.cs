@@ -1,7 +1,7 @@
-using Paxi.Actors.Revisions;
-using Paxi.Client.WatchesAndLeases;
+using Paxi.Actors.Store;
+using Paxi.Core.Commands;
 
-namespace Paxi.Actors.Store;
+namespace Paxi.Client.WatchesAndLeases;
 
 /// <summary>
 /// Assigns the watches of a client that are up to date to <see cref="WatchChannel"/>s. Watches of the same range

@@ -1,4 +1,6 @@
-namespace Paxi.Actors.Store;
+using Paxi.Actors.Store;
+
+namespace Paxi.Client.WatchesAndLeases;
 
 /// <summary>A watch's position in the history: the first change that it has not read yet.</summary>
 /// <param name="Index">

@@ -1,4 +1,6 @@
-namespace Paxi.Actors.Store;
+using Paxi.Actors.Store;
+
+namespace Paxi.Client.WatchesAndLeases;
 
 /// <summary>The watches that one <see cref="ReadChanges"/> serves.</summary>
 internal sealed class WatchGroup(Dictionary<KeyRange, HashSet<Watch>> watches, bool wantsPrevious)

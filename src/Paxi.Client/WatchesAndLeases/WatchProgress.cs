@@ -1,4 +1,4 @@
-namespace Paxi.Actors.Store;
+namespace Paxi.Client.WatchesAndLeases;
 
 /// <summary>Lets a listener ask its watch for a batch that reports progress.</summary>
 internal sealed class WatchProgress

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using Paxi.Actors.Revisions;
 
 namespace Paxi.Core.Commands;
 

@@ -1,11 +1,11 @@
 using System.Text;
 using System.Text.Unicode;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Revisions;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using static System.FormattableString;
 
-namespace Paxi.Actors.StateMachines;
+namespace Paxi.Core.Commands;
 
 /// <summary>
 /// The size limits of a command. Replicas of all releases must reject the same commands, also when they replay an old

@@ -1,4 +1,4 @@
-namespace Paxi.Actors.Revisions;
+namespace Paxi.Core.Commands;
 
 // Level 1 needs only a majority, unless release 0.1.0 bootstrapped the cluster or a replica of 0.2.0 receives the
 // command. Only a write enables the larger limits of a level; until then, a Get or a read-only transaction that needs

@@ -1,3 +1,5 @@
+using Paxi.Core.Commands;
+
 namespace Paxi.Actors.Store;
 
 /// <summary>
@@ -56,7 +58,7 @@ public readonly record struct KeyRange(ReadOnlyMemory<byte> Start, ReadOnlyMemor
     public KeyRange After(string key)
     {
         var next = KeyEncoding.GetBytes(key + '\0');
-        if (next.Length == Revisions.StoreLimits.BoundBytes + 1)
+        if (next.Length == StoreLimits.BoundBytes + 1)
         {
             // That bound would be too long. No key is longer than this one, so none lies before the next prefix.
             var last = next[..^1];

@@ -2,7 +2,6 @@ using System.ComponentModel;
 using System.Globalization;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 using Paxi.Core.Commands;

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Paxi.Actors.StateMachines;
+namespace Paxi.Core.Commands;
 
 /// <summary>The limits of commands, and their error messages. The client and the store apply the same ones.</summary>
 internal static class KeyValueLimits

@@ -1,8 +1,7 @@
 using System.Globalization;
 using System.Text;
-using Paxi.Actors.Revisions;
 
-namespace Paxi.Actors.Store;
+namespace Paxi.Core.Commands;
 
 // Without a total order of all commands, a lock is a record in one key, NAME/.lock/state:
 //

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Paxi.Actors.Store;
 
-namespace Paxi.Actors.Revisions;
+namespace Paxi.Core.Commands;
 
 /// <summary>
 /// Recognizes the keys of locks and elections, for which a full store has a reserve. The gateway admits writes by these

@@ -1,5 +1,4 @@
 using Paxi.Actors.Clients;
-using Paxi.Actors.Commands;
 
 namespace Paxi.Core.Commands;
 

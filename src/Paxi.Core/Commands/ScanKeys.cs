@@ -1,6 +1,6 @@
 using Paxi.Actors.Store;
 
-namespace Paxi.Actors.Revisions;
+namespace Paxi.Core.Commands;
 
 /// <summary>
 /// Reads one page of a range where the protocol has no total order. The result is a <see cref="KeyPage"/>. The gateway

@@ -1,7 +1,7 @@
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.Revisions;
+namespace Paxi.Core.Commands;
 
 /// <summary>
 /// The bytes of a <see cref="ScanKeys"/> after its code and signature. <see cref="StoreCommandReader"/> does not know

@@ -1,8 +1,8 @@
 using System.ComponentModel;
 using System.Text;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Wire;
+using Paxi.Core.Commands;
 
 namespace Paxi.Actors.StateMachines;
 

@@ -2,7 +2,7 @@ using System.Text.Unicode;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 
-namespace Paxi.Actors.Revisions;
+namespace Paxi.Core.Commands;
 
 /// <summary>Finds the keys of a command that needs no total order of commands.</summary>
 internal static class SingleKeys

@@ -2,9 +2,8 @@ using System.Buffers.Binary;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
 
-namespace Paxi.Actors.Revisions;
+namespace Paxi.Core.Commands;
 
 /// <summary>
 /// The first byte of an encoded <see cref="StoreCommand"/>. Lower values are a <see cref="KeyValueOperation"/>.

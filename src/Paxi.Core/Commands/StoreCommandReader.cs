@@ -1,9 +1,8 @@
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
 
-namespace Paxi.Actors.Revisions;
+namespace Paxi.Core.Commands;
 
 /// <summary>Decodes and validates a command in the format of <see cref="StoreCommandWriter"/>.</summary>
 internal ref struct StoreCommandReader

@@ -2,7 +2,7 @@ using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using static System.FormattableString;
 
-namespace Paxi.Actors.Revisions;
+namespace Paxi.Core.Commands;
 
 /// <summary>
 /// Validates a <see cref="StoreCommand"/> independently of the store's content. The client and the store apply the same

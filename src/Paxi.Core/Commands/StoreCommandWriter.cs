@@ -2,7 +2,7 @@ using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.Revisions;
+namespace Paxi.Core.Commands;
 
 /// <summary>
 /// A <see cref="StoreCommand"/> as bytes: its <see cref="StoreCode"/>, and then as below. Numbers are the varints of

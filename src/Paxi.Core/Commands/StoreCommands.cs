@@ -202,7 +202,7 @@ public sealed record GetStoreStatus : StoreCommand;
 internal sealed record BeginRevisions : StoreCommand
 {
     /// <summary>The size limit of the history, in bytes.</summary>
-    public long HistoryBytes { get; init; } = Revisions.StoreLimits.DefaultHistoryBytes;
+    public long HistoryBytes { get; init; } = StoreLimits.DefaultHistoryBytes;
 
     /// <summary>
     /// The start of the sequence of lease IDs. It keeps a lease holder from another cluster from finding its ID in use

@@ -1,6 +1,6 @@
 using Paxi.Shared;
 
-namespace Paxi.Actors.Revisions;
+namespace Paxi.Core.Commands;
 
 /// <summary>
 /// Limits on the size and the work of a command. Replicas reject commands by these limits, so they must be the same in

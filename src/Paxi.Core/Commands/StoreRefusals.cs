@@ -4,7 +4,7 @@ using System.Text.RegularExpressions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 
-namespace Paxi.Actors.Revisions;
+namespace Paxi.Core.Commands;
 
 /// <summary>
 /// Encodes a <see cref="StoreRefusal"/> in the error text of an invalid or refused command: one line, followed by

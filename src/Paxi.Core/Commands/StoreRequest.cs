@@ -1,12 +1,11 @@
 using System.Text;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Revisions;
-using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 
-namespace Paxi.Actors.StoreGates;
+namespace Paxi.Core.Commands;
 
 /// <summary>
-/// The prefix that a client puts before a <see cref="Store.StoreCommand"/>, and that only <c>StoreAdmission</c>
+/// The prefix that a client puts before a <see cref="StoreCommand"/>, and that only <c>StoreAdmission</c>
 /// removes. If a replica of an earlier release lets the prefixed command into the log, all releases reject it
 /// identically, including what their sessions store. The prefix also distinguishes these commands from those of a
 /// custom state machine.
@@ -32,7 +31,7 @@ internal static class StoreRequest
 
     /// <summary>A plain command needs the prefix only if it exceeds <see cref="EntryLimits.Base"/>.</summary>
     public static bool IsNeededBy(Command? command) =>
-        command is Store.StoreCommand || EntryLimits.NeededBy(command) != EntryLimits.Base;
+        command is StoreCommand || EntryLimits.NeededBy(command) != EntryLimits.Base;
 
     public static bool IsOne(ReadOnlySpan<byte> body) =>
         body is [First, ..] && body.Length > Mark.Length && body.StartsWith(Mark);

@@ -1,7 +1,7 @@
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.Revisions;
+namespace Paxi.Core.Commands;
 
 /// <summary>
 /// Decodes the result of a <see cref="StoreCommand"/>: the store's revision, followed by the fields below. Numbers are

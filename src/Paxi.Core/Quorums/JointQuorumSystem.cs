@@ -1,6 +1,6 @@
-using Paxi.Core.Quorums;
+using Paxi.Actors.Quorums;
 
-namespace Paxi.Actors.Quorums;
+namespace Paxi.Core.Quorums;
 
 /// <summary>
 /// The quorums during a membership change: a set of votes is a quorum if it is a quorum of both the old and the new

@@ -1,6 +1,7 @@
 using System.Numerics;
+using Paxi.Actors.Quorums;
 
-namespace Paxi.Actors.Quorums;
+namespace Paxi.Core.Quorums;
 
 /// <summary>
 /// Finds a quorum of one rule that is disjoint from a quorum of another. The check is exact: replicas within a zone are

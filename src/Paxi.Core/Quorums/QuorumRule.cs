@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Numerics;
+using Paxi.Core.Quorums;
 
 namespace Paxi.Actors.Quorums;
 

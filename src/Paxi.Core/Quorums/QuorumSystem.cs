@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Paxi.Core.Quorums;
 
 namespace Paxi.Actors.Quorums;
 

@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Wire;
+using Paxi.Core.Requests;
 
 namespace Paxi.Actors.Clients;
 
@@ -18,7 +19,7 @@ public sealed record ClientRequests(ulong Session, long Request, ReadMode Mode, 
     public int SizeHint => 64 + Block.Payload.Length;
 
     /// <summary>The trace contexts of the traced commands. The transport sends them first.</summary>
-    internal Telemetry.CommandTraces? Traces { get; init; }
+    internal CommandTraces? Traces { get; init; }
 }
 
 /// <summary>A message from a replica to a client.</summary>

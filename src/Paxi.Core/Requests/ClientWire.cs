@@ -1,7 +1,8 @@
+using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.Clients;
+namespace Paxi.Core.Requests;
 
 /// <summary>Encodes and decodes the messages between clients and replicas.</summary>
 internal static class ClientWire

@@ -1,8 +1,10 @@
 using System.Text;
+using Paxi.Actors;
+using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.Clients;
+namespace Paxi.Core.Requests;
 
 /// <summary>
 /// Builds the reply to commands whose caller lacks a permission. It names no proposer, which distinguishes it from a

@@ -1,6 +1,8 @@
+using Paxi.Actors;
+using Paxi.Actors.Clients;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.Clients;
+namespace Paxi.Core.Requests;
 
 /// <summary>
 /// Tells a client that large commands are waiting for a saturated link, so that it does not resend them. It is a

@@ -1,6 +1,7 @@
 using System.Buffers;
+using Paxi.Actors.StateMachines;
 
-namespace Paxi.Actors.StateMachines;
+namespace Paxi.Core.StateMachines;
 
 /// <summary>
 /// Reads a snapshot that is completely in memory in chunks, and releases each segment once it is read.

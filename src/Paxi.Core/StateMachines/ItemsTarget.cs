@@ -1,6 +1,7 @@
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.StateMachines;
+namespace Paxi.Core.StateMachines;
 
 /// <summary>Reads a snapshot item by item as its parts arrive.</summary>
 internal abstract class ItemsTarget : ISnapshotTarget

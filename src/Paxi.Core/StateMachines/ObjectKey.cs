@@ -1,4 +1,5 @@
 using System.Text;
+using Paxi.Core.StateMachines;
 
 namespace Paxi.Actors.StateMachines;
 

@@ -1,7 +1,8 @@
 using System.Buffers.Binary;
 using Paxi.Actors.Wire;
+using Paxi.Core.Wire;
 
-namespace Paxi.Actors.StateMachines;
+namespace Paxi.Core.StateMachines;
 
 /// <summary>
 /// Reads data that arrives in parts, which may be split at any byte. Complete items are read directly from the part,

@@ -1,6 +1,7 @@
 using System.Buffers;
+using Paxi.Actors.StateMachines;
 
-namespace Paxi.Actors.StateMachines;
+namespace Paxi.Core.StateMachines;
 
 /// <summary>
 /// Collects a complete snapshot in memory, up to a limit. It uses segments, so that growing copies nothing.

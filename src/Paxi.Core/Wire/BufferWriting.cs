@@ -1,9 +1,10 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.StateMachines;
+namespace Paxi.Core.Wire;
 
-/// <summary>Writes the encodings of <see cref="Wire.WireWriter"/> to any buffer writer.</summary>
+/// <summary>Writes the encodings of <see cref="WireWriter"/> to any buffer writer.</summary>
 internal static class BufferWriting
 {
     /// <summary>The most bytes of a variable-width number.</summary>

@@ -1,7 +1,8 @@
 using Paxi.Actors.Store;
 using Paxi.Core.Commands;
+using Paxi.KeyValue.Mvcc;
 
-namespace Paxi.Actors.Revisions;
+namespace Paxi.KeyValue.Execution;
 
 /// <summary>Executes <see cref="ReadChanges"/>, which reads one page of the history for a watch.</summary>
 internal static class ChangeReader

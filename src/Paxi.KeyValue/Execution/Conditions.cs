@@ -3,9 +3,12 @@ using System.Text;
 using System.Text.Unicode;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.KeyValue.Execution;
+using Paxi.Core.Commands;
+using Paxi.Core.StateMachines;
+using Paxi.KeyValue.Index;
+using Paxi.KeyValue.Mvcc;
 
-namespace Paxi.Actors.Revisions;
+namespace Paxi.KeyValue.Execution;
 
 /// <summary>Evaluates and validates a transaction before any of its operations is executed.</summary>
 internal static class Conditions

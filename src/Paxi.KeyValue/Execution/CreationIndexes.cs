@@ -1,6 +1,8 @@
 using Paxi.Actors.Store;
+using Paxi.Core.Commands;
+using Paxi.KeyValue.Mvcc;
 
-namespace Paxi.Actors.Revisions;
+namespace Paxi.KeyValue.Execution;
 
 /// <summary>
 /// Finds the oldest or newest key of a range without visiting the range, which is what each waiter of a lock asks for.

@@ -1,7 +1,11 @@
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
+using Paxi.Core.Commands;
+using Paxi.Core.Wire;
+using Paxi.KeyValue.Index;
+using Paxi.KeyValue.Mvcc;
 
-namespace Paxi.Actors.Revisions;
+namespace Paxi.KeyValue.Execution;
 
 /// <summary>Executes <see cref="RestoreEntries"/>, which imports keys with their original revisions.</summary>
 internal static class EntryRestorer

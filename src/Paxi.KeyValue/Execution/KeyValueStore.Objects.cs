@@ -1,10 +1,13 @@
 using System.Buffers;
 using System.Text.Unicode;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
+using Paxi.Core.Commands;
+using Paxi.Core.StateMachines;
 using Paxi.KeyValue.Execution;
+using Paxi.KeyValue.Index;
+using Paxi.KeyValue.Mvcc;
 
 namespace Paxi.Actors.StateMachines;
 

@@ -1,6 +1,7 @@
 using System.Buffers;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Wire;
+using Paxi.Core.Commands;
+using Paxi.KeyValue.Snapshots;
 
 namespace Paxi.Actors.StateMachines;
 

@@ -1,5 +1,8 @@
 using System.Buffers;
-using Paxi.Actors.Revisions;
+using Paxi.Core.Commands;
+using Paxi.Core.StateMachines;
+using Paxi.Core.Wire;
+using Paxi.KeyValue.Index;
 
 namespace Paxi.Actors.StateMachines;
 

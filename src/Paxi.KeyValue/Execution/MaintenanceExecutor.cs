@@ -1,7 +1,9 @@
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
+using Paxi.Core.Commands;
+using Paxi.KeyValue.Mvcc;
 
-namespace Paxi.Actors.Revisions;
+namespace Paxi.KeyValue.Execution;
 
 /// <summary>Executes the commands that limit the history and old versions, or bump the revision.</summary>
 internal sealed class MaintenanceExecutor(KeyValueStore owner, MvccStore store, LeaseExecutor leases, WorkBudget budget)

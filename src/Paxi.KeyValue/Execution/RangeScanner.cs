@@ -1,7 +1,10 @@
 using System.Text.Unicode;
 using Paxi.Actors.Store;
+using Paxi.Core.Commands;
+using Paxi.KeyValue.Index;
+using Paxi.KeyValue.Mvcc;
 
-namespace Paxi.Actors.Revisions;
+namespace Paxi.KeyValue.Execution;
 
 /// <summary>Executes a <see cref="Scan"/>.</summary>
 internal sealed class RangeScanner(MvccStore store, WorkBudget budget)

@@ -2,8 +2,11 @@ using System.Buffers;
 using System.Runtime.InteropServices;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
+using Paxi.Core.Commands;
+using Paxi.Core.Wire;
+using Paxi.KeyValue.Mvcc;
 
-namespace Paxi.Actors.Revisions;
+namespace Paxi.KeyValue.Execution;
 
 /// <summary>
 /// Executes a <see cref="StoreCommand"/> and encodes its result as described in <see cref="StoreResultReader"/>. A

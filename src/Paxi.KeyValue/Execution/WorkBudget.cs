@@ -1,8 +1,12 @@
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
+using Paxi.Core.Commands;
+using Paxi.Core.Wire;
+using Paxi.KeyValue.Index;
+using Paxi.KeyValue.Mvcc;
 
-namespace Paxi.Actors.Revisions;
+namespace Paxi.KeyValue.Execution;
 
 /// <summary>Limits the size of the current command's result and the number of keys that it visits.</summary>
 internal sealed class WorkBudget(MvccStore store)

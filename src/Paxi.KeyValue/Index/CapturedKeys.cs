@@ -1,9 +1,10 @@
 using System.Buffers;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
-using Paxi.Actors.Revisions;
+using Paxi.Actors.StateMachines;
+using Paxi.Core.Wire;
 
-namespace Paxi.Actors.StateMachines;
+namespace Paxi.KeyValue.Index;
 
 /// <summary>
 /// A point-in-time snapshot of the keys that is read while the store keeps changing. It captures the key order and

@@ -1,8 +1,9 @@
 using System.Buffers;
 using System.Numerics;
-using Paxi.Actors.StateMachines;
+using Paxi.Core.Wire;
+using Paxi.KeyValue.Mvcc;
 
-namespace Paxi.Actors.Revisions;
+namespace Paxi.KeyValue.Index;
 
 /// <summary>The metadata of a key. All fields are 0 for an absent key.</summary>
 internal readonly record struct KeyMetadata(long Create, long Mod, long Version, long Lease)

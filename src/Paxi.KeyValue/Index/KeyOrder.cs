@@ -1,6 +1,6 @@
 using System.Collections;
 
-namespace Paxi.Actors.StateMachines;
+namespace Paxi.KeyValue.Index;
 
 /// <summary>
 /// The key numbers of a table, sorted by the unsigned bytes of the keys and stored in blocks. It changes only when a

@@ -1,7 +1,9 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using Paxi.Core.Commands;
+using Paxi.Core.Wire;
 
-namespace Paxi.Actors.StateMachines;
+namespace Paxi.KeyValue.Index;
 
 /// <summary>
 /// Stores each key with its versions in one block of <see cref="Slabs"/>: a <see cref="Head"/>, the key, free space,

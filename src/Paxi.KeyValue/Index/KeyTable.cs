@@ -1,4 +1,6 @@
-namespace Paxi.Actors.StateMachines;
+using Paxi.Core.StateMachines;
+
+namespace Paxi.KeyValue.Index;
 
 /// <summary>
 /// A hash table of keys and their versions, which are stored in <see cref="KeyRecords"/>. It grows by a bucket or two

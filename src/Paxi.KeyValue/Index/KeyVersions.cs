@@ -1,4 +1,6 @@
-namespace Paxi.Actors.StateMachines;
+using Paxi.Core.Wire;
+
+namespace Paxi.KeyValue.Index;
 
 /// <summary>
 /// The versions of one key that are too long for <see cref="PackedVersions"/>, in a ring buffer that grows up to the

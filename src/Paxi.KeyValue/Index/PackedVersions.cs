@@ -1,4 +1,6 @@
-namespace Paxi.Actors.StateMachines;
+using Paxi.Core.Wire;
+
+namespace Paxi.KeyValue.Index;
 
 /// <summary>
 /// The versions of one key stored contiguously, newest first: <c>(length varint, value)*</c>. Nearly every key uses

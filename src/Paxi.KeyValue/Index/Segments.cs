@@ -1,4 +1,4 @@
-namespace Paxi.Actors.Revisions;
+namespace Paxi.KeyValue.Index;
 
 /// <summary>An unbounded array. Its segments are allocated on first write, so growing copies no elements.</summary>
 internal sealed class Segments<T>

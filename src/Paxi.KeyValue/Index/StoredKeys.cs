@@ -1,8 +1,10 @@
 using System.Buffers;
-using Paxi.Actors.Revisions;
+using Paxi.Actors.StateMachines;
+using Paxi.Core.Commands;
+using Paxi.Core.Wire;
 using Paxi.Shared;
 
-namespace Paxi.Actors.StateMachines;
+namespace Paxi.KeyValue.Index;
 
 /// <summary>
 /// The keys of a store with their versions, indexed by hash and by order, and their total size. No call pauses to

@@ -1,6 +1,7 @@
 using System.Buffers;
+using Paxi.Core.Wire;
 
-namespace Paxi.Actors.StateMachines;
+namespace Paxi.KeyValue.Index;
 
 /// <summary>
 /// A view of one key's versions, which are packed, in a ring, or absent. It is valid until the next change.

@@ -1,6 +1,8 @@
 using Paxi.Actors.Wire;
+using Paxi.Core.Commands;
+using Paxi.Core.StateMachines;
 
-namespace Paxi.Actors.StateMachines;
+namespace Paxi.KeyValue.Index;
 
 /// <summary>Reads the versions of a key, and keeps as many of the newest as the limits allow.</summary>
 internal sealed class VersionsReader(int maxVersions)

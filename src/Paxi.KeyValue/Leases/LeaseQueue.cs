@@ -1,4 +1,6 @@
-namespace Paxi.Actors.Revisions;
+using Paxi.KeyValue.Index;
+
+namespace Paxi.KeyValue.Leases;
 
 /// <summary>
 /// An indexed heap of lease numbers, ordered by deadline and ID, from which any lease can be removed.

@@ -1,8 +1,9 @@
 using System.Buffers.Binary;
-using Paxi.Actors.StateMachines;
+using Paxi.Core.Commands;
+using Paxi.KeyValue.Index;
 using Paxi.Shared;
 
-namespace Paxi.Actors.Revisions;
+namespace Paxi.KeyValue.Leases;
 
 /// <summary>A lease; times are in units of 100 ns.</summary>
 /// <param name="Deadline">The expiry time on the lease clock, or 0 until a tick starts its countdown.</param>

@@ -1,7 +1,8 @@
-using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
+using Paxi.Core.Commands;
+using Paxi.KeyValue.Index;
 
-namespace Paxi.Actors.Revisions;
+namespace Paxi.KeyValue.Mvcc;
 
 /// <summary>
 /// One change of one key, encoded as in the <see cref="ChangeLog"/>, in a snapshot and in a result.

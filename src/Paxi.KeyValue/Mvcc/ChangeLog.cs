@@ -1,7 +1,8 @@
-using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
+using Paxi.Core.Wire;
+using Paxi.KeyValue.Index;
 
-namespace Paxi.Actors.Revisions;
+namespace Paxi.KeyValue.Mvcc;
 
 /// <summary>
 /// The changes of the history, stored contiguously with length prefixes in large arrays. They are numbered from 1, but

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
-using Paxi.Actors.StateMachines;
+using Paxi.KeyValue.Index;
 
-namespace Paxi.Actors.Revisions;
+namespace Paxi.KeyValue.Mvcc;
 
 /// <summary>
 /// The changes since the oldest revision. Each change holds the key's previous state and links to its previous change,

@@ -1,10 +1,13 @@
 using System.Buffers;
 using System.Runtime.InteropServices;
-using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
+using Paxi.Core.Commands;
+using Paxi.Core.StateMachines;
+using Paxi.Core.Wire;
+using Paxi.KeyValue.Index;
 using Paxi.Shared;
 
-namespace Paxi.Actors.Revisions;
+namespace Paxi.KeyValue.Mvcc;
 
 /// <summary>The metadata of a key that has its own revisions (<see cref="KeyRevisions"/>).</summary>
 /// <param name="Renewals">How often its lease was renewed since its last write.</param>

@@ -1,8 +1,11 @@
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
+using Paxi.Core.Commands;
+using Paxi.KeyValue.Index;
+using Paxi.KeyValue.Leases;
 using Paxi.Shared;
 
-namespace Paxi.Actors.Revisions;
+namespace Paxi.KeyValue.Mvcc;
 
 /// <summary>
 /// The state of a store with revisions (MVCC). Every write goes through this class and belongs to the next revision

@@ -1,7 +1,8 @@
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
+using Paxi.KeyValue.Index;
 
-namespace Paxi.Actors.Revisions;
+namespace Paxi.KeyValue.Mvcc;
 
 /// <summary>A key with its newest value, and its lease or 0.</summary>
 internal readonly record struct RangeSnapshotEntry(string Key, ReadOnlyMemory<byte> Value, long Lease);

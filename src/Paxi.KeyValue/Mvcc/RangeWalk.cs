@@ -1,7 +1,7 @@
-using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
+using Paxi.KeyValue.Index;
 
-namespace Paxi.Actors.Revisions;
+namespace Paxi.KeyValue.Mvcc;
 
 /// <summary>
 /// A reference to a state of a key: either the number of a current key, or a change whose previous state it is.

@@ -1,6 +1,8 @@
-using Paxi.Actors.StateMachines;
+using Paxi.Core.Commands;
+using Paxi.Core.Wire;
+using Paxi.KeyValue.Index;
 
-namespace Paxi.Actors.Revisions;
+namespace Paxi.KeyValue.Mvcc;
 
 /// <summary>
 /// The replicated limits on old versions of keys, and the progress of trimming to them. The commands of

@@ -1,7 +1,10 @@
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Wire;
+using Paxi.Core.Commands;
+using Paxi.Core.StateMachines;
+using Paxi.KeyValue.Index;
+using Paxi.KeyValue.Mvcc;
 
-namespace Paxi.Actors.StateMachines;
+namespace Paxi.KeyValue.Snapshots;
 
 /// <summary>Reads the snapshot of a key-value store.</summary>
 /// <param name="maxVersions">How many versions of a key are kept.</param>

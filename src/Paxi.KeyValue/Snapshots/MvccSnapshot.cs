@@ -1,7 +1,11 @@
 using System.Buffers;
 using Paxi.Actors.StateMachines;
+using Paxi.Core.Wire;
+using Paxi.KeyValue.Index;
+using Paxi.KeyValue.Leases;
+using Paxi.KeyValue.Mvcc;
 
-namespace Paxi.Actors.Revisions;
+namespace Paxi.KeyValue.Snapshots;
 
 /// <summary>
 /// A point-in-time snapshot of a store with revisions, which is read while the store keeps changing. It starts like a

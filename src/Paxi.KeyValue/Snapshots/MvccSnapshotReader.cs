@@ -1,7 +1,11 @@
-using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
+using Paxi.Core.Commands;
+using Paxi.Core.StateMachines;
+using Paxi.KeyValue.Index;
+using Paxi.KeyValue.Leases;
+using Paxi.KeyValue.Mvcc;
 
-namespace Paxi.Actors.Revisions;
+namespace Paxi.KeyValue.Snapshots;
 
 /// <summary>Reads the items of an <see cref="MvccSnapshot"/> that follow its mark.</summary>
 internal sealed class MvccSnapshotReader(int maxVersions, EntryLimits limits)

@@ -1,8 +1,12 @@
 using System.Buffers;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
+using Paxi.Core.Commands;
+using Paxi.Core.StateMachines;
+using Paxi.Core.Wire;
+using Paxi.KeyValue.Mvcc;
 
-namespace Paxi.Actors.Revisions;
+namespace Paxi.KeyValue.Snapshots;
 
 /// <summary>
 /// Form 3 of the store's snapshot: the <see cref="Retention"/>, followed by a complete snapshot of an earlier form. It

@@ -1,8 +1,8 @@
 using System.Text;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Journal;
-using Paxi.Node.Cli;
-using Paxi.Node.Configuration;
+using Paxi.Node.Common;
+using Paxi.Node.HttpCommon;
 
 namespace Paxi.Node.Backups;
 

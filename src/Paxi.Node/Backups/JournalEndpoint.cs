@@ -3,8 +3,8 @@ using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Administration;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Revisions;
-using Paxi.Node.Rest;
+using Paxi.Core.Commands;
+using Paxi.Node.HttpCommon;
 
 namespace Paxi.Node.Backups;
 

@@ -5,10 +5,10 @@ using Paxi.Actors.Administration;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.Node.Cli;
-using Paxi.Node.Configuration;
+using Paxi.Node.Common;
 using Paxi.Node.Embedded;
 using Paxi.Node.Export;
+using Paxi.Node.HttpCommon;
 using Paxi.Remoting.Security;
 
 namespace Paxi.Node.Backups;

@@ -7,7 +7,8 @@ using Paxi.Actors;
 using Paxi.Actors.Administration;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Node.Rest;
+using Paxi.Node.Common;
+using Paxi.Node.HttpCommon;
 
 namespace Paxi.Node.Backups;
 

@@ -3,10 +3,10 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Store;
-using Paxi.Node.Cli;
-using Paxi.Node.Configuration;
+using Paxi.Client.Sessions;
 using Paxi.Node.Embedded;
 using Paxi.Node.Export;
+using Paxi.Node.HttpCommon;
 
 namespace Paxi.Node.Backups;
 

@@ -3,10 +3,10 @@ using System.Globalization;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
+using Paxi.KeyValue.Mvcc;
 using Paxi.Node.Export;
-using Paxi.Node.Rest;
+using Paxi.Node.HttpCommon;
 
 namespace Paxi.Node.Backups;
 

@@ -1,4 +1,5 @@
 using Paxi.Actors.Store;
+using Paxi.Client.WatchesAndLeases;
 
 namespace Paxi.Node.Budgets;
 

@@ -3,7 +3,7 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Roles;
 using Paxi.Actors.Store;
 using Paxi.Client.WatchesAndLeases;
-using Paxi.Remoting.Transport;
+using Paxi.Remoting.Transport.Framing;
 
 namespace Paxi.Node.Budgets;
 

@@ -1,5 +1,4 @@
 using System.Text;
-using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Spectre.Console;
 

@@ -2,7 +2,6 @@ using System.CommandLine;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Node.Common;
-using Paxi.Node.Rest;
 
 namespace Paxi.Node.Cli;
 

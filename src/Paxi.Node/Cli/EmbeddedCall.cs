@@ -1,12 +1,17 @@
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors;
 using Paxi.Actors.Administration;
+using Paxi.Actors.Compatibility;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Epochs.KeyGenerations;
+using Paxi.Actors.Epochs.Messages;
 using Paxi.Actors.Quotas;
 using Paxi.Actors.Replicas;
+using Paxi.Node.Common;
 using Paxi.Node.Embedded;
-using Paxi.Node.Rest;
+using Paxi.Node.HttpCommon;
+using Paxi.Node.UnversionedApi;
 using Paxi.Remoting.Security;
 
 namespace Paxi.Node.Cli;

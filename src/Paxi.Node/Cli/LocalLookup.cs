@@ -1,6 +1,9 @@
 using System.Net;
 using Paxi.Actors.Configuration;
+using Paxi.Node.Common;
 using Paxi.Node.Configuration;
+using Paxi.Node.Discovery;
+using Paxi.Node.HttpCommon;
 using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Cli;

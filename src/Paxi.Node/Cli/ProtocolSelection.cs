@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Paxi.Node.Common;
 
 namespace Paxi.Node.Cli;
 

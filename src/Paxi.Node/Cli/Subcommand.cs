@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Paxi.Actors.Configuration;
-using Paxi.Node.Configuration;
+using Paxi.Node.Common;
+using Paxi.Node.HttpCommon;
 
 namespace Paxi.Node.Cli;
 

@@ -5,7 +5,7 @@ using System.Reflection.Metadata.Ecma335;
 using System.Reflection.PortableExecutable;
 using Paxi.Actors.Replicas;
 
-namespace Paxi.Node;
+namespace Paxi.Node.Common;
 
 /// <summary>
 /// Checks that an assembly fits this program. The runtime looks for a member only when a method first needs it, which

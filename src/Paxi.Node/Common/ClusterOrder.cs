@@ -1,6 +1,6 @@
 using Paxi.Actors.Replicas;
 
-namespace Paxi.Node.Rest;
+namespace Paxi.Node.Common;
 
 /// <summary>How a cluster's protocol orders commands, as far as the output for users depends on it.</summary>
 internal static class ClusterOrder

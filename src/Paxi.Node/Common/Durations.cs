@@ -1,5 +1,5 @@
 using System.Globalization;
-using Paxi.Actors.Configuration;
+using Paxi.Remoting.Configuration;
 
 namespace Paxi.Node.Common;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Paxi.Node.Cli;
+namespace Paxi.Node.Common;
 
 /// <summary>Reads and writes values of bounded size in files. Every error is one line that names the file.</summary>
 internal static class Files

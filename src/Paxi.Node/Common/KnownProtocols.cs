@@ -3,7 +3,7 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
 using Paxi.Protocols;
 
-namespace Paxi.Node;
+namespace Paxi.Node.Common;
 
 /// <summary>The built-in protocols and those of <c>--protocol</c>, which stay loaded until the process ends.</summary>
 internal static class KnownProtocols

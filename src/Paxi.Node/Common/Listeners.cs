@@ -2,9 +2,9 @@ using System.Globalization;
 using System.Net.Sockets;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
-using Paxi.Remoting.Transport;
+using Paxi.Remoting.Transport.Network;
 
-namespace Paxi.Node.Cli;
+namespace Paxi.Node.Common;
 
 /// <summary>
 /// Checks whether anything listens at the replicas' addresses. The client would retry them until its timeout, which is

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Hosting;
 
-namespace Paxi.Node.Hosting;
+namespace Paxi.Node.Common;
 
 /// <summary>A host lifetime that reacts to no signals.</summary>
 internal sealed class NoLifetime : IHostLifetime

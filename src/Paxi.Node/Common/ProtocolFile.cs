@@ -4,7 +4,7 @@ using System.Runtime.Loader;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
 
-namespace Paxi.Node;
+namespace Paxi.Node.Common;
 
 /// <summary>
 /// Loads the protocols of an assembly. It goes into the default load context, where Akka and the serializers find types

@@ -3,7 +3,7 @@ using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
 
-namespace Paxi.Node.Rest;
+namespace Paxi.Node.Common;
 
 /// <summary>The actors and settings of the local replica that the HTTP and etcd endpoints use.</summary>
 /// <param name="ProposesAnywhere">Whether the protocol works without a leader.</param>

@@ -1,4 +1,4 @@
-namespace Paxi.Node.Cli;
+namespace Paxi.Node.Common;
 
 /// <summary>
 /// An argument is invalid. The message is one line with the argument, the allowed values and the actual value.

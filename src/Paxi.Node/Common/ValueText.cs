@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Text;
 using Paxi.Actors.Store;
 
-namespace Paxi.Node.Cli;
+namespace Paxi.Node.Common;
 
 /// <summary>Formats keys and values for display. They may be any bytes, and must not control the terminal.</summary>
 internal static class ValueText

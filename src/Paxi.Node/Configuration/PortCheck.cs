@@ -3,8 +3,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Remoting;
-using Paxi.Remoting.Transport;
+using Paxi.Remoting.Transport.Network;
 
 namespace Paxi.Node.Configuration;
 

@@ -4,8 +4,9 @@ using Paxi.Actors;
 using Paxi.Actors.Administration;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
-using Paxi.Node.Cli;
-using Paxi.Node.Rest;
+using Paxi.Node.Common;
+using Paxi.Node.HttpCommon;
+using Paxi.Node.UnversionedApi;
 
 namespace Paxi.Node.Diagnosis;
 

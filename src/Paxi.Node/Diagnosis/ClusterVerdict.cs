@@ -1,5 +1,5 @@
 using Paxi.Core.Status;
-using Paxi.Node.Cli;
+using Paxi.Node.Common;
 
 namespace Paxi.Node.Diagnosis;
 

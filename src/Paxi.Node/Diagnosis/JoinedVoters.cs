@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Paxi.Actors.Configuration;
-using Paxi.Node.Cli;
-using Paxi.Node.Rest;
+using Paxi.Node.HttpCommon;
+using Paxi.Node.UnversionedApi;
 using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Diagnosis;

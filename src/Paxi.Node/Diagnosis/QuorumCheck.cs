@@ -2,7 +2,7 @@ using Akka.Configuration;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
 using Paxi.Core.Status;
-using Paxi.Node.Cli;
+using Paxi.Node.Common;
 
 namespace Paxi.Node.Diagnosis;
 

@@ -3,9 +3,9 @@ using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
 using Paxi.Core.Status;
-using Paxi.Node.Cli;
+using Paxi.Node.Common;
 using Paxi.Node.Compatibility;
-using Paxi.Node.Rest;
+using Paxi.Node.UnversionedApi;
 
 namespace Paxi.Node.Diagnosis;
 

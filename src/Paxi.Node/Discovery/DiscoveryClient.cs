@@ -7,18 +7,16 @@ using System.Text;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Security;
 using Paxi.Client.Members;
-using Paxi.Node.Cli;
 using Paxi.Node.Compatibility;
-using Paxi.Node.Discovery;
-using Paxi.Node.Rest;
+using Paxi.Node.Configuration;
+using Paxi.Node.HttpCommon;
+using Paxi.Node.UnversionedApi;
 using Paxi.Remoting.Discovery;
-using Paxi.Remoting.Transport;
+using Paxi.Remoting.Transport.Connections;
 
-namespace Paxi.Node.Configuration;
+namespace Paxi.Node.Discovery;
 
 /// <summary>
 /// Requests the bootstrap configuration (<see cref="ClusterInfo"/>). It tries the addresses in order, starting the next

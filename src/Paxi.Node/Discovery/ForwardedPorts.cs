@@ -1,6 +1,6 @@
 using Akka.Actor;
 using Paxi.Client.Members;
-using Paxi.Remoting.Transport;
+using Paxi.Remoting.Transport.Connections;
 
 namespace Paxi.Node.Discovery;
 

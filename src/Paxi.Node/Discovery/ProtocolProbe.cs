@@ -2,13 +2,15 @@ using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
 using Google.Protobuf;
-using Paxi.Actors.Configuration;
-using Paxi.Actors.Remoting;
 using Paxi.Actors.Security;
+using Paxi.Node.HttpCommon;
+using Paxi.Remoting.Configuration;
 using Paxi.Remoting.Discovery;
-using Paxi.Remoting.Transport;
+using Paxi.Remoting.Transport.AkkaWorkarounds;
+using Paxi.Remoting.Transport.Framing;
+using Paxi.Remoting.Transport.Network;
 
-namespace Paxi.Node.Configuration;
+namespace Paxi.Node.Discovery;
 
 /// <summary>
 /// Detects what listens on a port by sending the first frame of Akka.Remote's handshake. An HTTP server rejects it with

@@ -2,7 +2,7 @@ using System.Text.Json;
 using Akka.Actor;
 using Paxi.Actors.Administration;
 using Paxi.Client.Members;
-using Paxi.Node.Cli;
+using Paxi.Node.Common;
 using Paxi.Remoting.Discovery;
 using Paxi.Remoting.Security;
 

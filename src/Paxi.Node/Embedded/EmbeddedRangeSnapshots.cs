@@ -2,8 +2,8 @@ using System.Runtime.CompilerServices;
 using Paxi.Actors.Administration;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
+using Paxi.KeyValue.Mvcc;
 using Paxi.Remoting.Security;
 
 namespace Paxi.Node.Embedded;

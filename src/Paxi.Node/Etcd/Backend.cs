@@ -3,13 +3,15 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Roles;
 using Paxi.Actors.Store;
 using Paxi.Node.Budgets;
+using Paxi.Node.Common;
 using Paxi.Node.Configuration;
 using Paxi.Node.Etcd.Messages;
 using Paxi.Node.Export;
+using Paxi.Node.HttpCommon;
 using Paxi.Node.Monitoring;
-using Paxi.Node.Rest;
 using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Etcd;

@@ -6,7 +6,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Paxi.Actors.Security;
 using Paxi.Actors.Store;
-using Paxi.Node.Rest;
+using Paxi.Node.HttpCommon;
 using Paxi.Remoting.Security;
 
 namespace Paxi.Node.Etcd;

@@ -5,12 +5,12 @@ using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
 using Paxi.Node.Budgets;
 using Paxi.Node.Etcd.Messages;
+using Paxi.Node.HttpCommon;
 using Paxi.Node.Monitoring;
-using Paxi.Node.Rest;
+using Paxi.Node.UnversionedApi;
 using static Paxi.Node.Etcd.EtcdMethod;
 
 namespace Paxi.Node.Etcd;

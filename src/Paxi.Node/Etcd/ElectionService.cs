@@ -1,6 +1,6 @@
 using Grpc.Core;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
+using Paxi.Core.Commands;
 using Paxi.Node.Budgets;
 using Paxi.Node.Etcd.Messages;
 

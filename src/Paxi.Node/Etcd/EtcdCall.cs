@@ -5,7 +5,7 @@ using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Security;
 using Paxi.Node.Budgets;
-using Paxi.Node.Rest;
+using Paxi.Node.HttpCommon;
 using Paxi.Remoting.Security;
 
 namespace Paxi.Node.Etcd;

@@ -1,6 +1,6 @@
 using Akka.Configuration;
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Revisions;
+using Paxi.Core.Commands;
 
 namespace Paxi.Node.Etcd;
 

@@ -69,7 +69,7 @@ internal sealed class KvService(Backend backend) : KV.KVBase
     {
         var transaction = Requests.Of(request, backend.MaxTransactionOperations);
         var writes = Requests.Writes(transaction);
-        if (backend.HasKeyLogs && Actors.Revisions.SingleKeys.Of(transaction) is null)
+        if (backend.HasKeyLogs && Paxi.Core.Commands.SingleKeys.Of(transaction) is null)
         {
             throw SingleKeys.NotOffered(backend.Protocol);
         }

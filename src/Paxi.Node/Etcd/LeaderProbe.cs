@@ -2,7 +2,7 @@ using System.Diagnostics;
 using Akka.Actor;
 using Paxi.Actors.Replicas;
 using Paxi.Core.Status;
-using Paxi.Node.Rest;
+using Paxi.Node.Common;
 
 namespace Paxi.Node.Etcd;
 

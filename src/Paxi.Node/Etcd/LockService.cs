@@ -1,6 +1,8 @@
 using Grpc.Core;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
+using Paxi.Client.Locks;
+using Paxi.Client.WatchesAndLeases;
 using Paxi.Node.Etcd.Messages;
 using Paxi.Node.Etcd.Messages.Locks;
 

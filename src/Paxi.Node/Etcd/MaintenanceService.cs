@@ -5,7 +5,7 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
 using Paxi.Node.Etcd.Messages;
 using Paxi.Node.Export;
-using Paxi.Node.Rest;
+using Paxi.Node.UnversionedApi;
 
 namespace Paxi.Node.Etcd;
 

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Paxi.Actors.Replicas;
+using Paxi.Actors.Roles;
 
 namespace Paxi.Node.Etcd;
 

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using Grpc.Core;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
 
 namespace Paxi.Node.Etcd;

@@ -1,8 +1,7 @@
 using Paxi.Actors.Clients;
-using Paxi.Actors.Revisions;
-using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.Node.Cli;
+using Paxi.Core.Commands;
+using Paxi.Node.Common;
 using Paxi.Shared;
 
 namespace Paxi.Node.Export;

@@ -1,6 +1,7 @@
 using Paxi.Actors.Clients;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
+using Paxi.Client.Sessions;
+using Paxi.KeyValue.Mvcc;
 
 namespace Paxi.Node.Export;
 

@@ -3,8 +3,8 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Security;
+using Paxi.Core.Commands;
 using Paxi.Node.Configuration;
 using Paxi.Shared;
 

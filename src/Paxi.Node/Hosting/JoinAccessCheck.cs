@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Security;
-using Paxi.Node.Configuration;
+using Paxi.Node.Discovery;
+using Paxi.Node.HttpCommon;
 using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Hosting;

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
-using Paxi.Node.Configuration;
 using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Hosting;

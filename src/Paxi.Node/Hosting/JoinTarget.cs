@@ -4,8 +4,9 @@ using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Hosting;
-using Paxi.Actors.Membership;
 using Paxi.Node.Configuration;
+using Paxi.Node.Discovery;
+using Paxi.Node.HttpCommon;
 using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Hosting;

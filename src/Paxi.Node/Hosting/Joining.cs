@@ -1,14 +1,13 @@
 using System.Diagnostics;
 using Akka.Actor;
 using Paxi.Actors;
-using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Hosting;
 using Paxi.Actors.Membership;
 using Paxi.Actors.Remoting;
-using Paxi.Actors.Replicas;
 using Paxi.Node.Configuration;
+using Paxi.Remoting.Transport.ActorPaths;
 
 namespace Paxi.Node.Hosting;
 

@@ -6,8 +6,11 @@ using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Membership;
 using Paxi.Actors.Quorums;
-using Paxi.Node.Cli;
+using Paxi.Node.Common;
 using Paxi.Node.Configuration;
+using Paxi.Node.Discovery;
+using Paxi.Node.HttpCommon;
+using Paxi.Remoting.Configuration;
 using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Hosting;

@@ -3,11 +3,11 @@ using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Remoting;
-using Paxi.Actors.StateMachines;
+using Paxi.Actors.Sessions;
 using Paxi.Actors.Wire;
 using Paxi.Node.Configuration;
-using Paxi.Node.Rest;
+using Paxi.Node.HttpCommon;
+using Paxi.Remoting.Transport.Admission;
 
 namespace Paxi.Node.Hosting;
 

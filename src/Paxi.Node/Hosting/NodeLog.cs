@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using Microsoft.Extensions.Logging;
 using Paxi.Actors.Wire;
-using Paxi.Node.Rest;
+using Paxi.Node.Monitoring;
 
 namespace Paxi.Node.Hosting;
 

@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using Paxi.Actors.Remoting;
+using Paxi.Remoting.Transport.Admission;
 
 namespace Paxi.Node.Hosting;
 

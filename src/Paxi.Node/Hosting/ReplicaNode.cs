@@ -6,7 +6,6 @@ using Akka.Configuration;
 using Akka.Hosting;
 using Akka.Remote.Hosting;
 using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -18,22 +17,24 @@ using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
 using Paxi.Actors.Membership;
-using Paxi.Actors.Quotas;
-using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Roles;
-using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
+using Paxi.Client.WatchesAndLeases;
 using Paxi.Node.Backups;
 using Paxi.Node.Budgets;
+using Paxi.Node.Common;
 using Paxi.Node.Configuration;
 using Paxi.Node.Etcd;
-using Paxi.Node.Export;
+using Paxi.Node.Etcd.Server;
+using Paxi.Node.HttpCommon;
 using Paxi.Node.Monitoring;
-using Paxi.Node.Rest;
+using Paxi.Node.UnversionedApi;
+using Paxi.Node.VersionedApi;
+using Paxi.Node.WebServer;
 using Paxi.Remoting.Discovery;
 using Paxi.Remoting.Security;
-using Paxi.Remoting.Transport;
+using Paxi.Remoting.Transport.Admission;
 
 namespace Paxi.Node.Hosting;
 
@@ -392,7 +393,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
             Tls = settings.Tls,
         };
         _rest = RestHandler.Of(access, settings, _requests.OfRest(client.SendAsync), local.SendAsync, _security, metrics);
-        _rest.Api = new HttpApi.ApiEndpoint(
+        _rest.Api = new ApiEndpoint(
             client.Store, _deployment.Protocol.Promises.OneLog, settings.ReadMode, () => _roster.Now.Deployment,
             _requests, Ended)
         {

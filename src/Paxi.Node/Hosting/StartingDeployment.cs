@@ -1,5 +1,6 @@
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Quorums;
+using Paxi.Node.Common;
 using Paxi.Node.Configuration;
 
 namespace Paxi.Node.Hosting;

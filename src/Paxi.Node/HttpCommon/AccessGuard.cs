@@ -2,10 +2,9 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Paxi.Actors.Security;
 using Paxi.Node.Budgets;
-using Paxi.Node.Http;
 using Paxi.Remoting.Security;
 
-namespace Paxi.Node.Rest;
+namespace Paxi.Node.HttpCommon;
 
 /// <summary>
 /// Authenticates a request by <c>Authorization: Bearer</c> or the connection's certificate, and sends denials.

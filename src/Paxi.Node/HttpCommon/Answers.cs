@@ -2,9 +2,8 @@ using System.Globalization;
 using System.Text;
 using Microsoft.AspNetCore.Http;
 using Paxi.Node.Budgets;
-using Paxi.Node.Http;
 
-namespace Paxi.Node.Rest;
+namespace Paxi.Node.HttpCommon;
 
 /// <summary>The plain-text responses, headers and method checks that the HTTP endpoints share.</summary>
 internal static class Answers

@@ -1,6 +1,6 @@
 using Microsoft.AspNetCore.Http;
 
-namespace Paxi.Node.Http;
+namespace Paxi.Node.HttpCommon;
 
 /// <summary>
 /// The header that selects the versioned API. Every path is a key of the REST API, so a path selects the versioned API

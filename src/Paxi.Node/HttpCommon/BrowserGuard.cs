@@ -2,7 +2,7 @@ using System.Net;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Configuration;
 
-namespace Paxi.Node.Rest;
+namespace Paxi.Node.HttpCommon;
 
 /// <summary>
 /// Protects against cross-site requests from a web page to replicas that the browser can reach and the page's author

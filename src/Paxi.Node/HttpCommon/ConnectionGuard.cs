@@ -3,11 +3,11 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
-using Paxi.Actors.Remoting;
 using Paxi.Actors.Security;
 using Paxi.Remoting.Security;
+using Paxi.Remoting.Transport.Admission;
 
-namespace Paxi.Node.Rest;
+namespace Paxi.Node.HttpCommon;
 
 /// <summary>Limits how many connections of an HTTP port are unauthenticated, and for how long.</summary>
 /// <param name="expectsIdle">

@@ -4,7 +4,7 @@ using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Paxi.Node.Budgets;
 
-namespace Paxi.Node.Http;
+namespace Paxi.Node.HttpCommon;
 
 /// <summary>Writes a JSON object on one line. Control characters and line separators are always escaped.</summary>
 internal static class JsonBody

@@ -1,4 +1,4 @@
-namespace Paxi.Node.Configuration;
+namespace Paxi.Node.HttpCommon;
 
 /// <summary>No replica answers at addresses that may be correct. Nothing was done. The message is one line.</summary>
 internal class NoAnswerException(string message) : Exception(message);

@@ -8,7 +8,7 @@ using Paxi.Node.Budgets;
 using Paxi.Node.Common;
 using static Microsoft.AspNetCore.Http.StatusCodes;
 
-namespace Paxi.Node.Http;
+namespace Paxi.Node.HttpCommon;
 
 /// <summary>An error of the versioned API, in the format of RFC 9457. Only 504 has an unknown outcome.</summary>
 internal sealed record Problem(int Status, FailureKind Kind, string Detail)

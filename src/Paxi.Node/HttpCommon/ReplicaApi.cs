@@ -7,10 +7,10 @@ using System.Security.Authentication;
 using System.Text;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
-using Paxi.Node.Configuration;
-using Paxi.Remoting.Transport;
+using Paxi.Node.Common;
+using Paxi.Remoting.Transport.Network;
 
-namespace Paxi.Node.Cli;
+namespace Paxi.Node.HttpCommon;
 
 /// <summary>A replica's REST response, or the reason why there was none.</summary>
 /// <param name="Body">The response body; null if there was no successful response.</param>

@@ -5,11 +5,10 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Text;
 using Paxi.Actors.Security;
-using Paxi.Node.Cli;
-using Paxi.Node.Http;
-using Paxi.Remoting.Transport;
+using Paxi.Node.Common;
+using Paxi.Remoting.Transport.Network;
 
-namespace Paxi.Node.Configuration;
+namespace Paxi.Node.HttpCommon;
 
 /// <summary>
 /// Creates the REST clients of Paxi's own programs, with this machine's token, certificate and certificate authority.

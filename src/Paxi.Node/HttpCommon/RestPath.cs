@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Paxi.Actors.Store;
 
-namespace Paxi.Node.Rest;
+namespace Paxi.Node.HttpCommon;
 
 /// <summary>
 /// Parses a request's raw target. The path is decoded here because the server would keep <c>%2F</c> and collapse

@@ -1,11 +1,11 @@
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Remoting;
 using Paxi.Actors.Security;
 using Paxi.Node.Budgets;
 using Paxi.Remoting.Security;
-using Paxi.Remoting.Transport;
+using Paxi.Remoting.Transport.Admission;
+using Paxi.Remoting.Transport.Framing;
 
-namespace Paxi.Node.Rest;
+namespace Paxi.Node.HttpCommon;
 
 /// <summary>The security settings of one REST or etcd port.</summary>
 /// <param name="Tls">Null for plain HTTP.</param>

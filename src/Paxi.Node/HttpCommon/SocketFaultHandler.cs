@@ -1,6 +1,6 @@
 using System.Net.Sockets;
 
-namespace Paxi.Node.Http;
+namespace Paxi.Node.HttpCommon;
 
 /// <summary>
 /// Reports every failure to connect as an <see cref="HttpRequestException"/>. <see cref="SocketsHttpHandler"/> throws a

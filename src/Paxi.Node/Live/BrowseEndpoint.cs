@@ -1,12 +1,14 @@
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Security;
 using Paxi.Actors.Store;
+using Paxi.Client.WatchesAndLeases;
+using Paxi.Core.Commands;
 using Paxi.Node.Budgets;
 using Paxi.Node.Common;
-using Paxi.Node.Rest;
+using Paxi.Node.HttpCommon;
+using Paxi.Node.UnversionedApi;
 
 namespace Paxi.Node.Live;
 

@@ -2,8 +2,9 @@ using System.Text.Json;
 using Akka.Configuration;
 using Paxi.Actors.Configuration;
 using Paxi.Core.Status;
+using Paxi.Node.Common;
 using Paxi.Node.Diagnosis;
-using Paxi.Node.Rest;
+using Paxi.Node.UnversionedApi;
 
 namespace Paxi.Node.Live;
 

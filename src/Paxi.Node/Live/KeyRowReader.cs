@@ -2,12 +2,13 @@ using System.Collections.Concurrent;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Security;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.Node.Cli;
-using Paxi.Node.Rest;
+using Paxi.Client.Locks;
+using Paxi.Client.WatchesAndLeases;
+using Paxi.Core.Commands;
+using Paxi.Node.Common;
 using Paxi.Remoting.Security;
 
 namespace Paxi.Node.Live;

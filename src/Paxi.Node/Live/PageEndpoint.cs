@@ -5,8 +5,9 @@ using Microsoft.AspNetCore.Http;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
 using Paxi.Node.Budgets;
-using Paxi.Node.Configuration;
-using Paxi.Node.Rest;
+using Paxi.Node.Common;
+using Paxi.Node.HttpCommon;
+using Paxi.Node.UnversionedApi;
 using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Live;

@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using Microsoft.AspNetCore.Http;
 using Paxi.Node.Budgets;
-using Paxi.Node.Rest;
+using Paxi.Node.HttpCommon;
 
 namespace Paxi.Node.Live;
 

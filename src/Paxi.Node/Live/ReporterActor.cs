@@ -3,7 +3,6 @@ using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Telemetry;
-using Paxi.Node.Configuration;
 using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Live;

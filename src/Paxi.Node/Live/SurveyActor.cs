@@ -4,8 +4,7 @@ using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
-using Paxi.Node.Configuration;
-using Paxi.Node.Rest;
+using Paxi.Node.Common;
 using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Live;

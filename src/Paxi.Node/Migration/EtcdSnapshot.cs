@@ -1,9 +1,9 @@
 using System.Buffers.Binary;
 using System.Text;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.Node.Cli;
+using Paxi.Core.Commands;
+using Paxi.Node.Common;
 
 namespace Paxi.Node.Migration;
 

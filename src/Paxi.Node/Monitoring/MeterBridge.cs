@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using Prometheus;
 
-namespace Paxi.Node.Rest;
+namespace Paxi.Node.Monitoring;
 
 /// <summary>
 /// Exports the instruments of a System.Diagnostics.Metrics meter to Prometheus under their own names

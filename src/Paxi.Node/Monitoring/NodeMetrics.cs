@@ -2,7 +2,7 @@ using System.Diagnostics.Metrics;
 using Microsoft.AspNetCore.Http;
 using Prometheus;
 
-namespace Paxi.Node.Rest;
+namespace Paxi.Node.Monitoring;
 
 /// <summary>
 /// Exports the meter <c>Paxi</c> and the process metrics to Prometheus. It uses a separate registry, because the

@@ -1,8 +1,7 @@
 using System.Diagnostics;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Commands;
-using Paxi.Node.Rest;
+using Paxi.Node.Common;
 using Prometheus;
 
 namespace Paxi.Node.Monitoring;

@@ -8,8 +8,10 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Links;
 using Paxi.Node.Budgets;
+using Paxi.Node.Common;
+using Paxi.Node.HttpCommon;
 
-namespace Paxi.Node.Rest;
+namespace Paxi.Node.UnversionedApi;
 
 /// <summary>
 /// The routes for experiments: <c>/history</c>, <c>/crash</c> and <c>/drop</c> as in the original Paxi framework, and

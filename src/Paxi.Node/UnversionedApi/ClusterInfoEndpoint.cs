@@ -1,8 +1,8 @@
 using Microsoft.AspNetCore.Http;
-using Paxi.Node.Configuration;
+using Paxi.Node.HttpCommon;
 using Paxi.Remoting.Discovery;
 
-namespace Paxi.Node.Rest;
+namespace Paxi.Node.UnversionedApi;
 
 /// <summary>
 /// Serves the <see cref="ClusterInfo"/>. It is a parameter of <c>/members</c>, since every other path is a key.

@@ -5,11 +5,15 @@ using Akka.Configuration;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Revisions;
+using Paxi.Actors.Epochs.KeyGenerations;
+using Paxi.Actors.Epochs.Messages;
+using Paxi.Core.Commands;
+using Paxi.Node.Common;
+using Paxi.Node.HttpCommon;
 using Paxi.Remoting.Configuration;
 using Paxi.Shared;
 
-namespace Paxi.Node.Rest;
+namespace Paxi.Node.UnversionedApi;
 
 /// <summary>A replica's floors (see ClockFloor.cs) and placement, which a backup saves and a restore checks.</summary>
 /// <param name="Configured">The replica's <c>store.revision-floor</c>.</param>

@@ -2,8 +2,9 @@ using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using Paxi.Actors.Clients;
 using Paxi.Node.Common;
+using Paxi.Node.HttpCommon;
 
-namespace Paxi.Node.Rest;
+namespace Paxi.Node.UnversionedApi;
 
 /// <summary>Parses the body of <c>POST /</c>. As in the original Paxi, case and unknown fields are ignored.</summary>
 internal static class JsonCommand

@@ -1,17 +1,17 @@
 using System.Buffers;
 using System.Globalization;
-using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Security;
-using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
+using Paxi.Core.Commands;
 using Paxi.Node.Budgets;
 using Paxi.Node.Common;
+using Paxi.Node.HttpCommon;
 using Paxi.Remoting.Security;
 
-namespace Paxi.Node.Rest;
+namespace Paxi.Node.UnversionedApi;
 
 /// <summary>
 /// Serves <c>GET HEAD PUT POST DELETE /key</c> and <c>POST /</c> like the original Paxi framework. The headers
@@ -134,7 +134,7 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
             return AnswerAsync(context, get with { Mode = wanted }, CallerIds.Of(context.Request.Headers), wanted);
         }
 
-        var names = Cli.ValueText.OneOf([.. Offered.Select(static offered => offered.ToString().ToLowerInvariant())]);
+        var names = ValueText.OneOf([.. Offered.Select(static offered => offered.ToString().ToLowerInvariant())]);
         return Answers.TextAsync(context, StatusCodes.Status400BadRequest, $"read must be {names}");
     }
 

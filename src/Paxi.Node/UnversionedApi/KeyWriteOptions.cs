@@ -4,7 +4,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
 using Paxi.Node.Common;
 
-namespace Paxi.Node.Rest;
+namespace Paxi.Node.UnversionedApi;
 
 /// <summary>The precondition <c>If-None-Match: *</c> and the parameter <c>ttl</c> of a write.</summary>
 internal static class KeyWriteOptions

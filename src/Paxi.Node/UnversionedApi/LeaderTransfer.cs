@@ -3,8 +3,10 @@ using Microsoft.AspNetCore.Http;
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
+using Paxi.Node.Common;
+using Paxi.Node.HttpCommon;
 
-namespace Paxi.Node.Rest;
+namespace Paxi.Node.UnversionedApi;
 
 /// <summary>A request to transfer leadership. REST and etcd's API share its access rule and its messages.</summary>
 internal static class LeaderTransfer

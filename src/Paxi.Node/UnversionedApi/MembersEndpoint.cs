@@ -2,9 +2,13 @@ using System.Globalization;
 using Akka.Actor;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors;
+using Paxi.Actors.Compatibility;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Epochs.Changes;
+using Paxi.Node.Common;
+using Paxi.Node.HttpCommon;
 
-namespace Paxi.Node.Rest;
+namespace Paxi.Node.UnversionedApi;
 
 /// <summary>
 /// <c>/members</c> lists the voters, and <c>/members?add=4.1,4.2&amp;remove=1.3</c> changes them. A change returns 200

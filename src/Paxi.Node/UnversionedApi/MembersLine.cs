@@ -2,7 +2,7 @@ using System.Globalization;
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
 
-namespace Paxi.Node.Rest;
+namespace Paxi.Node.UnversionedApi;
 
 /// <summary>
 /// The body of <c>/members</c>, such as <c>epoch 3: 1.1, 1.2</c>. The commands of every release parse it, so it is a

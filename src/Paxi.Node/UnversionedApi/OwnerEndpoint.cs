@@ -4,8 +4,10 @@ using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
+using Paxi.Node.Common;
+using Paxi.Node.HttpCommon;
 
-namespace Paxi.Node.Rest;
+namespace Paxi.Node.UnversionedApi;
 
 /// <summary>
 /// <c>/owner?key=K</c>: the key's leader or owner as this replica knows it, or null if it is unknown.

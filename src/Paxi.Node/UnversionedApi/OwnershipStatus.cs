@@ -1,7 +1,7 @@
 using System.Globalization;
 using Paxi.Core.Status;
 
-namespace Paxi.Node.Rest;
+namespace Paxi.Node.UnversionedApi;
 
 /// <summary>The part of <c>/status</c> for a protocol in which each object (key) has its own owner.</summary>
 /// <param name="Objects">How many the replica owns.</param>

@@ -4,10 +4,12 @@ using Akka.Actor;
 using Akka.Configuration;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Epochs;
-using Paxi.Node.Cli;
+using Paxi.Actors.Epochs.Messages;
+using Paxi.Node.Common;
+using Paxi.Node.HttpCommon;
 using Paxi.Remoting.Configuration;
 
-namespace Paxi.Node.Rest;
+namespace Paxi.Node.UnversionedApi;
 
 /// <summary>
 /// Shows and changes the placement. Both are parameters of <c>/members</c>, because they have its permissions, and

@@ -3,7 +3,7 @@ using System.Text.Json;
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
 
-namespace Paxi.Node.Rest;
+namespace Paxi.Node.UnversionedApi;
 
 /// <summary>A <see cref="PlacementRule"/> as JSON.</summary>
 internal sealed record RuleDocument(string Prefix, ushort[] Zones, int Fz);

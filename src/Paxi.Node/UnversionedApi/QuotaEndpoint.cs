@@ -3,8 +3,10 @@ using Akka.Actor;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Quotas;
+using Paxi.Node.Common;
+using Paxi.Node.HttpCommon;
 
-namespace Paxi.Node.Rest;
+namespace Paxi.Node.UnversionedApi;
 
 /// <summary>
 /// <c>/_paxi/quota?size=2g&amp;version=3</c> sets the quota of the cluster, for callers that may change its members.

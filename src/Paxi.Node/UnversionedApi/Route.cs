@@ -1,10 +1,10 @@
-using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Security;
 using Paxi.Actors.Store;
 using Paxi.Node.Backups;
+using Paxi.Node.HttpCommon;
 using Paxi.Remoting.Security;
 
-namespace Paxi.Node.Rest;
+namespace Paxi.Node.UnversionedApi;
 
 /// <summary>The kind of a request. It selects both the permission and the endpoint, so the two always agree.</summary>
 internal enum Route

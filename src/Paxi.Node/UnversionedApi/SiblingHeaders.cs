@@ -3,8 +3,9 @@ using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Clients;
 using Paxi.Node.Budgets;
+using Paxi.Node.HttpCommon;
 
-namespace Paxi.Node.Rest;
+namespace Paxi.Node.UnversionedApi;
 
 /// <summary>
 /// Exposes siblings, the concurrent versions of a key. A read with <c>Paxi-Siblings: all</c> gets a JSON array of

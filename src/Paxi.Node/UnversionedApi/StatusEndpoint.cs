@@ -7,10 +7,12 @@ using Paxi.Actors.Administration;
 using Paxi.Actors.Membership;
 using Paxi.Actors.Replicas;
 using Paxi.Core.Status;
+using Paxi.Node.Common;
+using Paxi.Node.HttpCommon;
 using Paxi.Node.Monitoring;
 using Paxi.Shared;
 
-namespace Paxi.Node.Rest;
+namespace Paxi.Node.UnversionedApi;
 
 /// <summary>Serves <c>/status</c>, <c>/health</c> for load balancers, and <c>/metrics</c> for Prometheus.</summary>
 /// <param name="metrics">Null to export only the metrics of the process.</param>

@@ -5,13 +5,13 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Roles;
 using Paxi.Actors.Security;
-using Paxi.Actors.StateMachines;
-using Paxi.Actors.Store;
-using Paxi.Node.Http;
+using Paxi.Client.WatchesAndLeases;
+using Paxi.Core.Commands;
+using Paxi.Node.HttpCommon;
 using Paxi.Node.Monitoring;
-using Paxi.Node.Rest;
+using Paxi.Node.UnversionedApi;
 
-namespace Paxi.Node.HttpApi;
+namespace Paxi.Node.VersionedApi;
 
 /// <summary>
 /// Routes the requests of the versioned API, and turns their failures into problem details. Each route calls the

@@ -1,7 +1,7 @@
 using Microsoft.AspNetCore.Http;
 using Paxi.Remoting.Security;
 
-namespace Paxi.Node.HttpApi;
+namespace Paxi.Node.VersionedApi;
 
 /// <summary>Ends a request with an error status.</summary>
 internal sealed class ApiException(int status, string detail) : Exception(detail)

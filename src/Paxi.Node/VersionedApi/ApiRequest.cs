@@ -4,16 +4,16 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Security;
-using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Client.Locks;
 using Paxi.Core.Commands;
 using Paxi.Node.Budgets;
 using Paxi.Node.Common;
-using Paxi.Node.Rest;
+using Paxi.Node.HttpCommon;
+using Paxi.Node.UnversionedApi;
 using Paxi.Remoting.Security;
 
-namespace Paxi.Node.HttpApi;
+namespace Paxi.Node.VersionedApi;
 
 /// <summary>The inputs and permissions of a request. An invalid input throws <see cref="ApiException"/>.</summary>
 /// <param name="caller">Null if access control is off.</param>

@@ -1,6 +1,6 @@
 using Microsoft.Net.Http.Headers;
 
-namespace Paxi.Node.HttpApi;
+namespace Paxi.Node.VersionedApi;
 
 /// <summary>One operation of docs/reference/openapi.json.</summary>
 /// <param name="Template">The path. A placeholder at its end stands for the rest of the path.</param>

@@ -1,9 +1,8 @@
 using System.Collections.Concurrent;
 using Microsoft.AspNetCore.Http;
-using Paxi.Node.Http;
-using Paxi.Node.Rest;
+using Paxi.Node.HttpCommon;
 
-namespace Paxi.Node.HttpApi;
+namespace Paxi.Node.VersionedApi;
 
 /// <summary>
 /// Decides whether a request is for the versioned API, and notices one that was meant for it but lacks the header. The

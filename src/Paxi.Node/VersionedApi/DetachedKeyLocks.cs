@@ -1,10 +1,12 @@
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
+using Paxi.Client.KeyLocks;
 using Paxi.Client.Locks;
+using Paxi.Client.WatchesAndLeases;
 using Paxi.Core.Commands;
 
-namespace Paxi.Node.HttpApi;
+namespace Paxi.Node.VersionedApi;
 
 /// <summary>The locks of a protocol without a total order; see <see cref="LockRecord"/>.</summary>
 internal sealed class DetachedKeyLocks(StoreClient store) : IDetachedLocks

@@ -1,8 +1,9 @@
 using Paxi.Actors.Store;
 using Paxi.Client.Locks;
+using Paxi.Client.WatchesAndLeases;
 using Paxi.Core.Commands;
 
-namespace Paxi.Node.HttpApi;
+namespace Paxi.Node.VersionedApi;
 
 /// <summary>The locks of a protocol with a total order; see <see cref="HeldLock"/>.</summary>
 internal sealed class DetachedLeaseLocks(StoreClient store) : IDetachedLocks

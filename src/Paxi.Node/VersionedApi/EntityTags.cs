@@ -1,9 +1,10 @@
 using System.Globalization;
 using Microsoft.Net.Http.Headers;
 using Paxi.Actors.Store;
-using Paxi.Node.Rest;
+using Paxi.Client.WatchesAndLeases;
+using Paxi.Node.HttpCommon;
 
-namespace Paxi.Node.HttpApi;
+namespace Paxi.Node.VersionedApi;
 
 /// <summary>The entity tag of a key is its revision.</summary>
 internal static class EntityTags

@@ -3,7 +3,7 @@ using System.Text.Unicode;
 using Paxi.Actors.Store;
 using Paxi.Node.Common;
 
-namespace Paxi.Node.HttpApi;
+namespace Paxi.Node.VersionedApi;
 
 /// <summary>The properties of a key in lists, transactions and events.</summary>
 internal static class EntryJson

@@ -8,9 +8,9 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
 using Paxi.Node.Budgets;
 using Paxi.Node.Common;
-using Paxi.Node.Http;
+using Paxi.Node.HttpCommon;
 
-namespace Paxi.Node.HttpApi;
+namespace Paxi.Node.VersionedApi;
 
 /// <summary>
 /// Writes server-sent events. It waits for the reader after each <see cref="FlushBytes"/>, so a stalled reader stops

@@ -1,10 +1,10 @@
 using System.Buffers.Text;
 using System.Globalization;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
 using Paxi.Client.Locks;
+using Paxi.Core.Commands;
 
-namespace Paxi.Node.HttpApi;
+namespace Paxi.Node.VersionedApi;
 
 /// <summary>
 /// A lock's handle as text: <c>FENCE.HOLDER.TTL.NAME[.KEY]</c>, with the name in base64url. It is not a credential,

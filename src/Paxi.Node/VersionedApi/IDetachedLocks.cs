@@ -2,7 +2,7 @@ using Paxi.Actors.Store;
 using Paxi.Client.Locks;
 using Paxi.Core.Commands;
 
-namespace Paxi.Node.HttpApi;
+namespace Paxi.Node.VersionedApi;
 
 /// <summary>The operations on a lock that no replica keeps in memory. All of them are idempotent.</summary>
 internal interface IDetachedLocks

@@ -4,14 +4,16 @@ using System.Text;
 using System.Text.Unicode;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
+using Paxi.Client.Api;
 using Paxi.Client.Locks;
+using Paxi.Client.WatchesAndLeases;
+using Paxi.Core.Commands;
 using Paxi.Node.Budgets;
 using Paxi.Node.Common;
-using Paxi.Node.Http;
+using Paxi.Node.HttpCommon;
 
-namespace Paxi.Node.HttpApi;
+namespace Paxi.Node.VersionedApi;
 
 /// <summary>Acquires a lock as the .NET client does, and then leaves its renewal to the caller.</summary>
 internal sealed class LockRoutes(

@@ -1,12 +1,12 @@
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
+using Paxi.Client.WatchesAndLeases;
 using Paxi.Node.Budgets;
 using Paxi.Node.Common;
-using Paxi.Node.Http;
-using Paxi.Node.Rest;
+using Paxi.Node.HttpCommon;
 
-namespace Paxi.Node.HttpApi;
+namespace Paxi.Node.VersionedApi;
 
 /// <summary>Reads a key or a prefix. A read is linearizable unless the request accepts a stale result.</summary>
 /// <param name="isCutOff">Whether this replica reaches no quorum for some key of a range.</param>

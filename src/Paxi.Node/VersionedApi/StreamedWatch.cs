@@ -2,9 +2,9 @@ using System.Globalization;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Store;
 using Paxi.Client.WatchesAndLeases;
-using Paxi.Node.Rest;
+using Paxi.Node.HttpCommon;
 
-namespace Paxi.Node.HttpApi;
+namespace Paxi.Node.VersionedApi;
 
 /// <summary>
 /// Turns a watch into events. The ID of an event is the cluster ID and the last revision of the store that has been

@@ -3,7 +3,7 @@ using System.Text.Json;
 using Paxi.Actors.Store;
 using Paxi.Node.Common;
 
-namespace Paxi.Node.HttpApi;
+namespace Paxi.Node.VersionedApi;
 
 /// <summary>Transactions in JSON. An unknown property is an error, because it may be a misspelled condition.</summary>
 internal static class TransactionJson

@@ -1,10 +1,11 @@
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
+using Paxi.Client.WatchesAndLeases;
 using Paxi.Node.Budgets;
-using Paxi.Node.Http;
+using Paxi.Node.HttpCommon;
 
-namespace Paxi.Node.HttpApi;
+namespace Paxi.Node.VersionedApi;
 
 /// <summary>Serves a watch until its reader leaves, the replica stops, or the replica loses the cluster.</summary>
 internal sealed class WatchRoute(

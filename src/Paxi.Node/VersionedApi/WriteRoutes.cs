@@ -1,12 +1,12 @@
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
+using Paxi.Client.WatchesAndLeases;
 using Paxi.Core.Commands;
 using Paxi.Node.Budgets;
-using Paxi.Node.Http;
+using Paxi.Node.HttpCommon;
 
-namespace Paxi.Node.HttpApi;
+namespace Paxi.Node.VersionedApi;
 
 /// <summary>Writes keys, optionally under conditions and under a lock.</summary>
 internal sealed class WriteRoutes(StoreClient store, IDetachedLocks locks, bool hasTotalOrder)

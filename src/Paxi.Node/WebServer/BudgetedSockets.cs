@@ -2,10 +2,11 @@ using System.Net;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
-using Paxi.Actors.Remoting;
 using Paxi.Actors.Security;
+using Paxi.Node.HttpCommon;
+using Paxi.Remoting.Transport.Admission;
 
-namespace Paxi.Node.Rest;
+namespace Paxi.Node.WebServer;
 
 /// <summary>
 /// Kestrel's socket transport, limited by the <see cref="ConnectionBudget"/>. It closes an excess connection before it

@@ -3,8 +3,9 @@ using System.Net;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http.Features;
 using Paxi.Node.Budgets;
+using Paxi.Node.HttpCommon;
 
-namespace Paxi.Node.Rest;
+namespace Paxi.Node.WebServer;
 
 /// <summary>The middleware that applies the memory budgets to the connections of the HTTP port.</summary>
 internal sealed class ConnectionAdmission(RestSecurity security)

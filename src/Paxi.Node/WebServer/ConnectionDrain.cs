@@ -2,7 +2,7 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 
-namespace Paxi.Node.Rest;
+namespace Paxi.Node.WebServer;
 
 /// <summary>
 /// Keeps HTTP/1.1 connections open for a short time after the server has stopped listening. Kestrel would close a

@@ -4,16 +4,17 @@ using Microsoft.AspNetCore.Http.Features;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Security;
-using Paxi.Actors.StateMachines;
+using Paxi.Core.Commands;
 using Paxi.Node.Backups;
 using Paxi.Node.Budgets;
-using Paxi.Node.Http;
-using Paxi.Node.HttpApi;
+using Paxi.Node.Common;
+using Paxi.Node.HttpCommon;
 using Paxi.Node.Live;
 using Paxi.Node.Monitoring;
-using Paxi.Remoting.Discovery;
+using Paxi.Node.UnversionedApi;
+using Paxi.Node.VersionedApi;
 
-namespace Paxi.Node.Rest;
+namespace Paxi.Node.WebServer;
 
 /// <summary>Checks the permissions of a REST request and routes it to its endpoint.</summary>
 /// <param name="accessGuard">Null if access control is off.</param>

@@ -9,9 +9,10 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Paxi.Actors.Security;
 using Paxi.Node.Budgets;
+using Paxi.Node.HttpCommon;
 using Paxi.Remoting.Security;
 
-namespace Paxi.Node.Rest;
+namespace Paxi.Node.WebServer;
 
 /// <summary>
 /// Hosts the REST API on Kestrel. One delegate reads the raw path. There is no routing table, service scope or

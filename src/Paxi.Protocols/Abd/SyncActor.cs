@@ -1,5 +1,4 @@
 using Akka.Actor;
-using Paxi.Actors;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;

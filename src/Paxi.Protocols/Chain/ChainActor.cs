@@ -8,6 +8,7 @@ using Paxi.Actors.Journal;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Protocols.Common;
 using Paxi.Shared;
 
 namespace Paxi.Protocols.Chain;

@@ -1,6 +1,5 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Logs;
 using Paxi.Actors.Rounds;
 using Paxi.Shared;
 

@@ -1,6 +1,7 @@
 using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
+using Paxi.Protocols.Common;
 
 namespace Paxi.Protocols.Chain;
 

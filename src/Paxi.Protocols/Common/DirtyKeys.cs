@@ -1,7 +1,7 @@
 using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
 
-namespace Paxi.Protocols;
+namespace Paxi.Protocols.Common;
 
 /// <summary>
 /// Tracks the objects that are accessed by commands not yet known to be decided, for reads outside the log.

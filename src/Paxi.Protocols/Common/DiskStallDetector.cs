@@ -1,7 +1,7 @@
 using Paxi.Actors.Logs;
 using Paxi.Actors.Replicas;
 
-namespace Paxi.Protocols;
+namespace Paxi.Protocols.Common;
 
 /// <summary>
 /// Detects a stalled disk at a leader that needs it. Heartbeats do not use the disk, so no other replica would notice.

@@ -1,6 +1,6 @@
 using Akka.Actor;
 
-namespace Paxi.Protocols;
+namespace Paxi.Protocols.Common;
 
 /// <summary>Sends a role one <see cref="Flush"/> for many requests, so that it can handle them as one batch.</summary>
 internal sealed class Flusher(IWithTimers role, IActorRef self)

@@ -1,4 +1,4 @@
-namespace Paxi.Protocols;
+namespace Paxi.Protocols.Common;
 
 /// <summary>
 /// Counts the events of the last minute in one-second buckets, so its size does not depend on their number.

@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Paxi.Actors.Quorums;
 
-namespace Paxi.Protocols;
+namespace Paxi.Protocols.Common;
 
 /// <summary>
 /// Chooses the members that a round asks. Once a second, a round is a probe that asks all members. The rounds in

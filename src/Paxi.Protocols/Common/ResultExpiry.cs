@@ -4,7 +4,7 @@ using Akka.Configuration;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.StateMachines;
 
-namespace Paxi.Protocols;
+namespace Paxi.Protocols.Common;
 
 /// <summary>
 /// Decides when a replica drops the results in the sessions of its objects. An object learns that a result has arrived

@@ -1,6 +1,6 @@
 using Paxi.Actors.StateMachines;
 
-namespace Paxi.Protocols;
+namespace Paxi.Protocols.Common;
 
 /// <summary>
 /// A hash that is the same in every process and release, because journals depend on it. It is FNV-1a with a final

@@ -1,3 +1,5 @@
+using Paxi.Protocols.Common;
+
 namespace Paxi.Protocols.Dynamo;
 
 /// <summary>

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Paxi.Actors;
 using Paxi.Actors.StateMachines;
+using Paxi.Protocols.Common;
 
 namespace Paxi.Protocols.Dynamo;
 

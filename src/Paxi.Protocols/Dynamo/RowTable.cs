@@ -2,6 +2,7 @@ using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
+using Paxi.Protocols.Common;
 using Paxi.Shared;
 
 namespace Paxi.Protocols.Dynamo;

@@ -4,6 +4,7 @@ using Paxi.Actors;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
+using Paxi.Protocols.Common;
 
 namespace Paxi.Protocols.Dynamo;
 

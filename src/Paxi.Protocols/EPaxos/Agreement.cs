@@ -1,7 +1,6 @@
 using System.Globalization;
 using Akka.Actor;
 using Paxi.Actors;
-using Paxi.Actors.Detector;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 

@@ -5,6 +5,7 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Rounds;
+using Paxi.Protocols.Common;
 
 namespace Paxi.Protocols.EPaxos;
 

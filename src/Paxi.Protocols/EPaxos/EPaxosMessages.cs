@@ -1,7 +1,6 @@
 using Paxi.Actors;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Rounds;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.EPaxos;

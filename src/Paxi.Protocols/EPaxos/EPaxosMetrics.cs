@@ -1,5 +1,4 @@
 using System.Diagnostics.Metrics;
-using Paxi.Actors.Replicas;
 
 namespace Paxi.Protocols.EPaxos;
 

@@ -1,5 +1,6 @@
 using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
+using Paxi.Protocols.Common;
 
 namespace Paxi.Protocols.EPaxos;
 

@@ -4,6 +4,7 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
+using Paxi.Protocols.Common;
 
 namespace Paxi.Protocols.EPaxos;
 

@@ -1,6 +1,7 @@
 using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Logs;
+using Paxi.Protocols.Common.Paxos;
 using Paxi.Protocols.Paxos;
 
 namespace Paxi.Protocols.HPaxos;

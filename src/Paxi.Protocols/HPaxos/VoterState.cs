@@ -1,6 +1,7 @@
 using Paxi.Actors.Commands;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
+using Paxi.Protocols.Common.Paxos;
 using Paxi.Protocols.Paxos;
 
 namespace Paxi.Protocols.HPaxos;

@@ -5,6 +5,7 @@ using Paxi.Actors.Detector;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Replicas;
+using Paxi.Protocols.Common.Paxos;
 
 namespace Paxi.Protocols.Paxos;
 

@@ -7,6 +7,8 @@ using Paxi.Actors.Detector;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
+using Paxi.Protocols.Common;
+using Paxi.Protocols.Common.Paxos;
 using Paxi.Shared;
 
 namespace Paxi.Protocols.Paxos;

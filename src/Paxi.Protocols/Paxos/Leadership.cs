@@ -8,6 +8,8 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.Rounds;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
+using Paxi.Protocols.Common;
+using Paxi.Protocols.Common.Paxos;
 
 namespace Paxi.Protocols.Paxos;
 

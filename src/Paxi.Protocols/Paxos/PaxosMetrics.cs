@@ -1,6 +1,4 @@
 using System.Diagnostics.Metrics;
-using System.Globalization;
-using Paxi.Actors;
 
 namespace Paxi.Protocols.Paxos;
 

@@ -7,6 +7,7 @@ using Paxi.Actors.Logs;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Rounds;
+using Paxi.Protocols.Common;
 
 namespace Paxi.Protocols.Paxos;
 

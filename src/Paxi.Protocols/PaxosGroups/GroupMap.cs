@@ -3,6 +3,7 @@ using System.Globalization;
 using Paxi.Actors;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.StateMachines;
+using Paxi.Protocols.Common;
 
 namespace Paxi.Protocols.PaxosGroups;
 

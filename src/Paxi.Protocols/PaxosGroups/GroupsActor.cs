@@ -1,10 +1,8 @@
 using System.Globalization;
 using Akka.Actor;
 using Paxi.Actors;
-using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Actors.Wire;
 using Paxi.Protocols.Paxos;
 using Paxi.Shared;
 

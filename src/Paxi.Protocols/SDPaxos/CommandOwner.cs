@@ -5,6 +5,7 @@ using Paxi.Actors.Logs;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Rounds;
 using Paxi.Actors.StateMachines;
+using Paxi.Protocols.Common;
 using Paxi.Protocols.Paxos;
 
 namespace Paxi.Protocols.SDPaxos;

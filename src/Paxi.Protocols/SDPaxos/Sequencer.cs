@@ -3,6 +3,7 @@ using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Replicas;
+using Paxi.Protocols.Common;
 
 namespace Paxi.Protocols.SDPaxos;
 

@@ -3,6 +3,7 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
+using Paxi.Protocols.Common;
 
 namespace Paxi.Protocols.Zones;
 

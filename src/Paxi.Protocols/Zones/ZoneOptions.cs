@@ -3,6 +3,7 @@ using Akka.Configuration;
 using Paxi.Actors;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
+using Paxi.Protocols.Common;
 using Paxi.Protocols.Paxos;
 using Paxi.Protocols.PaxosGroups;
 using Paxi.Protocols.WPaxos.Policies;

@@ -5,6 +5,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Protocols.Common;
 using Paxi.Protocols.Paxos;
 using Paxi.Protocols.PaxosGroups;
 using Paxi.Shared;

@@ -8,8 +8,10 @@ using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Remote.Transport.DotNetty;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Links;
 using Paxi.Actors.Remoting;
+using Paxi.Remoting.Compatibility;
+using Paxi.Remoting.Configuration;
+using Paxi.Remoting.Transport.AkkaWorkarounds;
 
 namespace Paxi.Actors.Configuration;
 

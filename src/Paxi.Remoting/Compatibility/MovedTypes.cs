@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using Akka.Configuration;
 
-namespace Paxi.Actors.Configuration;
+namespace Paxi.Remoting.Compatibility;
 
 /// <summary>
 /// Translates assembly-qualified names of types that releases 0.1.0 and 0.2.0 have in Paxi.Actors. That assembly

@@ -1,6 +1,8 @@
 using System.ComponentModel;
 using Akka.Configuration;
 using Paxi.Actors.Security;
+using Paxi.Remoting.Configuration;
+using Paxi.Remoting.Text;
 
 namespace Paxi.Actors.Configuration;
 

@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Globalization;
 using Akka.Configuration;
+using Paxi.Remoting.Configuration;
 
 namespace Paxi.Actors.Configuration;
 

@@ -1,8 +1,8 @@
 using System.Globalization;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
-using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
+using Paxi.Remoting.Text;
 
 namespace Paxi.Remoting.Configuration;
 

@@ -3,10 +3,14 @@ using System.Globalization;
 using System.Net;
 using Akka.Actor;
 using Akka.Configuration;
-using Akka.Configuration.Hocon;
-using Paxi.Actors.Security;
+using Paxi.Actors;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Quorums;
+using Paxi.Remoting.Security;
+using Paxi.Remoting.Text;
+using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
-namespace Paxi.Actors.Configuration;
+namespace Paxi.Remoting.Configuration;
 
 /// <summary>
 /// Reads the sections <c>address</c>, <c>http-address</c> and <c>etcd-address</c>, which list the replicas and their
@@ -99,11 +103,11 @@ internal static class ReplicaAddresses
     /// </summary>
     public static ImmutableArray<ReplicaAddress> Local(int zones, int nodes)
     {
-        if (zones is < 1 or > 9 || nodes is < 1 or > 9 || zones * nodes > Quorums.VoteSet.MaxMembers)
+        if (zones is < 1 or > 9 || nodes is < 1 or > 9 || zones * nodes > VoteSet.MaxMembers)
         {
             throw new ConfigurationException(
                 $"--zones {zones} --nodes {nodes}: each must be from 1 to 9, "
-                + $"with at most {Quorums.VoteSet.MaxMembers} replicas in total");
+                + $"with at most {VoteSet.MaxMembers} replicas in total");
         }
 
         return [.. from zone in Enumerable.Range(1, zones)

@@ -1,8 +1,10 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 using Akka.Configuration.Hocon;
+using Paxi.Actors.Quorums;
+using Paxi.Core.Commands;
 
-namespace Paxi.Actors.Configuration;
+namespace Paxi.Remoting.Configuration;
 
 /// <summary>The type and range of a setting's value. The type is inferred from the setting's default.</summary>
 internal sealed partial class SettingKind
@@ -162,13 +164,13 @@ internal sealed partial class SettingKind
     /// <summary>The ranges of the integer settings that do not simply accept any positive int.</summary>
     private static readonly Dictionary<string, (long Min, long Max)> Numbers = new(StringComparer.Ordinal)
     {
-        ["quorum.q1"] = (0, Quorums.VoteSet.MaxMembers),
-        ["quorum.q2"] = (0, Quorums.VoteSet.MaxMembers),
-        ["grid.fz"] = (0, Quorums.VoteSet.MaxMembers - 1),
-        ["grid.fn"] = (-1, Quorums.VoteSet.MaxMembers - 1),
+        ["quorum.q1"] = (0, VoteSet.MaxMembers),
+        ["quorum.q2"] = (0, VoteSet.MaxMembers),
+        ["grid.fz"] = (0, VoteSet.MaxMembers - 1),
+        ["grid.fn"] = (-1, VoteSet.MaxMembers - 1),
         ["groups"] = (0, 64),
-        ["etcd-max-txn-ops"] = (1, Revisions.StoreLimits.ExtendedParts),
-        ["group-size"] = (0, Quorums.VoteSet.MaxMembers),
+        ["etcd-max-txn-ops"] = (1, StoreLimits.ExtendedParts),
+        ["group-size"] = (0, VoteSet.MaxMembers),
         ["lease.max-drift"] = (0, 500_000),
         ["store.revision-floor"] = (0, 1L << 58),
         ["snapshot.retain-slots"] = (0, int.MaxValue),

@@ -1,7 +1,8 @@
-using Akka.Configuration;
 using Akka.Configuration.Hocon;
+using Paxi.Actors.Configuration;
+using Paxi.Remoting.Text;
 
-namespace Paxi.Actors.Configuration;
+namespace Paxi.Remoting.Configuration;
 
 /// <summary>
 /// Validates a file's section <c>paxi</c> against the reference configuration. Every key must exist there, and its

@@ -2,6 +2,8 @@ using System.Collections.Immutable;
 using System.ComponentModel;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
+using Paxi.Remoting.Configuration;
+using Paxi.Remoting.Text;
 
 namespace Paxi.Actors.Configuration;
 

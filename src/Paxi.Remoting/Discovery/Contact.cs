@@ -5,6 +5,7 @@ using System.Text.RegularExpressions;
 using Akka.Actor;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Quorums;
+using Paxi.Remoting.Configuration;
 
 namespace Paxi.Remoting.Discovery;
 

@@ -1,6 +1,7 @@
 using Akka.Actor;
+using Paxi.Actors;
 
-namespace Paxi.Actors.Links;
+namespace Paxi.Remoting.Messages;
 
 /// <summary>
 /// Detects at the receiver that a connection is saturated: it spends most of its time waiting for the rest of a frame.

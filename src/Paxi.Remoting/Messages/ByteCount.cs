@@ -1,4 +1,4 @@
-namespace Paxi.Actors.Links;
+namespace Paxi.Remoting.Messages;
 
 /// <summary>Counts the bytes of serialized envelopes. Thread-safe.</summary>
 internal class ByteCount

@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using Akka.Actor;
 using Paxi.Actors.Wire;
+using Paxi.Remoting.Messages;
 
 namespace Paxi.Actors.Links;
 

@@ -1,6 +1,4 @@
-using Paxi.Actors.Remoting;
-
-namespace Paxi.Actors.Links;
+namespace Paxi.Remoting.Messages;
 
 /// <summary>
 /// Counts the bytes of one link: those that were serialized, and those still queued in this process. Akka.Remote

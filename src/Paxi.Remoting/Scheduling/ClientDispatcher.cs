@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using Akka.Configuration;
 using Akka.Dispatch;
+using Paxi.Remoting.Scheduling;
 
 namespace Paxi.Actors.Scheduling;
 

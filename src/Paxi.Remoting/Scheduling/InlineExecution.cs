@@ -1,6 +1,6 @@
 using Akka.Dispatch;
 
-namespace Paxi.Actors.Scheduling;
+namespace Paxi.Remoting.Scheduling;
 
 /// <summary>
 /// Runs work inline on the calling thread to avoid a context switch (a trampoline). The caller is a thread that has

@@ -1,7 +1,7 @@
 using System.Numerics;
 using Akka.Actor;
 
-namespace Paxi.Actors.Scheduling;
+namespace Paxi.Remoting.Scheduling;
 
 /// <summary>
 /// The estimated bytes in the mailboxes of an actor system's roles. While it exceeds the limit, the sockets are not

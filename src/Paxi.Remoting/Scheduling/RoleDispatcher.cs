@@ -3,6 +3,7 @@ using System.ComponentModel;
 using System.Diagnostics.Metrics;
 using Akka.Configuration;
 using Akka.Dispatch;
+using Paxi.Remoting.Scheduling;
 
 namespace Paxi.Actors.Scheduling;
 

@@ -5,6 +5,7 @@ using Akka.Configuration;
 using Akka.Dispatch;
 using Akka.Dispatch.MessageQueues;
 using Paxi.Actors.Wire;
+using Paxi.Remoting.Scheduling;
 
 namespace Paxi.Actors.Scheduling;
 

@@ -1,3 +1,5 @@
+using Paxi.Remoting.Scheduling;
+
 namespace Paxi.Actors.Scheduling;
 
 /// <summary>

@@ -5,7 +5,6 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Akka.Configuration;
-using Paxi.Actors.Configuration;
 using Paxi.Core.Commands;
 using Paxi.Remoting.Security;
 using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;

@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
-using System.Text;
 using System.Text.RegularExpressions;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using Paxi.Actors.Configuration;
-using Paxi.Remoting.Security;
+using Paxi.Actors.Security;
+using Paxi.Remoting.Text;
 using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
-namespace Paxi.Actors.Security;
+namespace Paxi.Remoting.Security;
 
 /// <summary>
 /// Reads and validates <c>paxi.access</c>. Error messages quote no value except file names, because any value may be a

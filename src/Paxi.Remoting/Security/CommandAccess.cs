@@ -1,5 +1,4 @@
 using Paxi.Actors.Clients;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Security;
 using Paxi.Actors.Store;
 using Paxi.Core.Commands;

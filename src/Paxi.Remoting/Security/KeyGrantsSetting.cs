@@ -1,9 +1,9 @@
 using System.Globalization;
 using Akka.Configuration.Hocon;
-using Paxi.Actors.Configuration;
 using Paxi.Actors.Security;
 using Paxi.Actors.Store;
 using Paxi.Core.Commands;
+using Paxi.Remoting.Text;
 
 namespace Paxi.Remoting.Security;
 

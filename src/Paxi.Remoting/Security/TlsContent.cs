@@ -1,8 +1,8 @@
 using Akka.Configuration;
-using Paxi.Actors.Configuration;
+using Paxi.Remoting.Text;
 using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
-namespace Paxi.Actors.Security;
+namespace Paxi.Remoting.Security;
 
 /// <summary>
 /// The section <c>paxi.tls</c>, with null for unset values. It is not a record, because a record would print the

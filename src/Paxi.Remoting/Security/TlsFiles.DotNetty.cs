@@ -6,6 +6,7 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Remote.Transport.DotNetty;
 using Paxi.Actors.Configuration;
+using Paxi.Remoting.Security;
 
 namespace Paxi.Actors.Security;
 

@@ -2,6 +2,7 @@ using System.ComponentModel;
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Configuration;
+using Paxi.Remoting.Security;
 using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
 namespace Paxi.Actors.Security;

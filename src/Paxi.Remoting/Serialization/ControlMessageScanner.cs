@@ -1,6 +1,7 @@
 using System.Text;
+using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.Wire;
+namespace Paxi.Remoting.Serialization;
 
 /// <summary>
 /// Validates Hyperion's bytes against the shapes of the allowed types, without creating any object. Hyperion trusts

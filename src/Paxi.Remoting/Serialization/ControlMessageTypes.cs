@@ -1,7 +1,7 @@
 using System.Collections;
 using System.Reflection;
 
-namespace Paxi.Actors.Wire;
+namespace Paxi.Remoting.Serialization;
 
 /// <summary>
 /// The allowlist of types that Hyperion may serialize: the control-plane messages and the types of their fields. Each

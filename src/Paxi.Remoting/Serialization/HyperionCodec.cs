@@ -4,9 +4,10 @@ using System.Text;
 using Hyperion;
 using Hyperion.SerializerFactories;
 using Hyperion.ValueSerializers;
-using Paxi.Actors.Configuration;
+using Paxi.Actors.Wire;
+using Paxi.Remoting.Compatibility;
 
-namespace Paxi.Actors.Wire;
+namespace Paxi.Remoting.Serialization;
 
 /// <summary>
 /// Hyperion restricted to an allowlist of types. Incoming bytes are first validated by

@@ -1,4 +1,4 @@
-namespace Paxi.Actors.Wire;
+namespace Paxi.Remoting.Serialization;
 
 /// <summary>The primitive types of the Hyperion serializer, with their manifest bytes and encoded sizes.</summary>
 internal static class HyperionPrimitive

@@ -2,6 +2,7 @@ using System.ComponentModel;
 using System.Runtime.Serialization;
 using Akka.Actor;
 using Akka.Serialization;
+using Paxi.Remoting.Serialization;
 
 namespace Paxi.Actors.Wire;
 

@@ -2,6 +2,7 @@ using System.ComponentModel;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
+using Paxi.Remoting.Serialization;
 
 namespace Paxi.Actors.Wire;
 

@@ -3,7 +3,8 @@ using System.Runtime.Serialization;
 using Akka.Actor;
 using Akka.Serialization;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Telemetry;
+using Paxi.Core.Requests;
+using Paxi.Remoting.Serialization;
 using Envelope = Paxi.Actors.Links.Envelope;
 
 namespace Paxi.Actors.Wire;

@@ -3,6 +3,7 @@ using System.Text;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Serialization;
+using Paxi.Remoting.Serialization;
 
 namespace Paxi.Actors.Wire;
 

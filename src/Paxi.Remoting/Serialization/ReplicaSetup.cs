@@ -1,7 +1,7 @@
 using Akka.Actor.Setup;
-using Paxi.Actors.Wire;
+using Paxi.Actors;
 
-namespace Paxi.Actors.Replicas;
+namespace Paxi.Remoting.Serialization;
 
 /// <summary>
 /// Gives an actor system the ID and codec of its replica before that starts. Peers send as soon as the system listens,

@@ -1,8 +1,8 @@
 using Akka.Actor;
-using Paxi.Actors.Replicas;
+using Paxi.Actors.Wire;
 using Envelope = Paxi.Actors.Links.Envelope;
 
-namespace Paxi.Actors.Wire;
+namespace Paxi.Remoting.Serialization;
 
 /// <summary>The state that the serializers of one actor system share. Thread-safe.</summary>
 internal sealed class WireState : IExtension

@@ -1,6 +1,8 @@
 using Akka.Configuration;
+using Paxi.Actors.Configuration;
+using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
-namespace Paxi.Actors.Configuration;
+namespace Paxi.Remoting.Text;
 
 /// <summary>A configuration file with all that it includes.</summary>
 internal sealed class HoconFile

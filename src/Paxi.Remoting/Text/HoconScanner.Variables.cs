@@ -1,4 +1,4 @@
-namespace Paxi.Actors.Configuration;
+namespace Paxi.Remoting.Text;
 
 /// <summary>The expansion of environment variables.</summary>
 internal sealed partial class HoconScanner

@@ -1,7 +1,8 @@
 using System.Text;
 using System.Text.RegularExpressions;
+using Paxi.Actors.Configuration;
 
-namespace Paxi.Actors.Configuration;
+namespace Paxi.Remoting.Text;
 
 /// <summary>
 /// Preprocesses a file for Akka's HOCON parser, which silently ignores mistakes and supports neither <c>include</c> nor

@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using Akka.Configuration;
+using Paxi.Remoting.Text;
 
 namespace Paxi.Actors.Configuration;
 

@@ -1,6 +1,6 @@
 using Akka.Configuration.Hocon;
 
-namespace Paxi.Actors.Configuration;
+namespace Paxi.Remoting.Text;
 
 /// <summary>Reads and writes single HOCON values.</summary>
 internal static class HoconValues

@@ -7,7 +7,13 @@ using Akka.Remote;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Remoting;
+using Paxi.Remoting.Configuration;
+using Paxi.Remoting.Messages;
 using Paxi.Remoting.Transport;
+using Paxi.Remoting.Transport.ActorPaths;
+using Paxi.Remoting.Transport.AkkaWorkarounds;
+using Paxi.Remoting.Transport.Connections;
+using Paxi.Remoting.Transport.Framing;
 
 namespace Paxi.Actors.Links;
 
@@ -131,7 +137,7 @@ public sealed class AkkaTransport : ITransport, IClientTransport
 
     /// <summary>Tells access control which other replicas vote.</summary>
     internal void SetOtherVoters(ImmutableArray<ReplicaId> voters) =>
-        Security.RemoteAccess.Find(_system)?.Control.Replicas.SetVoters(
+        RemoteAccess.Find(_system)?.Control.Replicas.SetVoters(
             () => [.. voters.Select(voter => Find(voter) is { } address ? PeerInfo.NameOf(address) : "")]);
 
     /// <summary>Sends an envelope to a process that need not be any replica's.</summary>

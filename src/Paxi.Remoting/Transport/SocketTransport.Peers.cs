@@ -12,7 +12,11 @@ using Google.Protobuf;
 using Paxi.Actors.Scheduling;
 using Paxi.Actors.Security;
 using Paxi.Remoting.Security;
-using Paxi.Remoting.Transport;
+using Paxi.Remoting.Transport.Admission;
+using Paxi.Remoting.Transport.AkkaWorkarounds;
+using Paxi.Remoting.Transport.Connections;
+using Paxi.Remoting.Transport.Framing;
+using Paxi.Remoting.Transport.Network;
 
 namespace Paxi.Actors.Remoting;
 

@@ -8,15 +8,18 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
 using Akka.Remote.Transport;
-using Paxi.Actors.Security;
-using Paxi.Remoting.Transport;
+using Paxi.Remoting.Scheduling;
+using Paxi.Remoting.Transport.Admission;
+using Paxi.Remoting.Transport.AkkaWorkarounds;
+using Paxi.Remoting.Transport.Connections;
+using Paxi.Remoting.Transport.Network;
 
 namespace Paxi.Actors.Remoting;
 
 /// <summary>
 /// A TCP transport for Akka.Remote that replaces DotNetty. With DotNetty a message wakes three threads: the sender's
 /// writer, and the receiver's poller and reader. Here the sending thread writes the message itself, and the polling
-/// thread runs the resulting work inline (<see cref="Scheduling.InlineExecution"/>), so a message wakes one thread. The
+/// thread runs the resulting work inline (<see cref="InlineExecution"/>), so a message wakes one thread. The
 /// wire format is the same, so a cluster may mix both transports.
 /// <code>
 /// frame := length u32 (little endian), a message of Akka's protocol

@@ -2,8 +2,9 @@ using System.Buffers;
 using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Actors.StateMachines;
+using Paxi.TestKit.Checks;
 
-namespace Paxi.TestKit.Checks;
+namespace Paxi.Simulation.Checks;
 
 /// <summary>
 /// Checks a custom state machine against a reference instance, which executes each command when it first takes effect

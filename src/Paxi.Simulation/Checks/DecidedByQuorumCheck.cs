@@ -1,5 +1,6 @@
 using Paxi.Actors;
 using Paxi.Actors.Quorums;
+using Paxi.Simulation.Checks;
 
 namespace Paxi.TestKit.Checks;
 

@@ -1,6 +1,6 @@
 using Paxi.Actors;
 using Paxi.Actors.Commands;
-using Paxi.Actors.OwnMachines;
+using Paxi.Core.Requests;
 
 namespace Paxi.TestKit.Checks;
 

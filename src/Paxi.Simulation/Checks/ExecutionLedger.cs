@@ -1,7 +1,9 @@
 using System.Buffers;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Sessions;
 using Paxi.Actors.StateMachines;
+using Paxi.Simulation.Checks;
 
 namespace Paxi.TestKit.Checks;
 

@@ -1,8 +1,8 @@
 using Paxi.Actors;
 using Paxi.Actors.Commands;
-using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Core.Requests;
 
 namespace Paxi.TestKit.Checks;
 

@@ -1,6 +1,7 @@
 using Paxi.Actors;
+using Paxi.TestKit.Checks;
 
-namespace Paxi.TestKit.Checks;
+namespace Paxi.Simulation.Checks;
 
 /// <summary>
 /// Checks, for protocols that move objects between logs, that each write sees all earlier writes of its object. This

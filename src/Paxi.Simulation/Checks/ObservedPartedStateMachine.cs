@@ -1,7 +1,8 @@
 using System.Buffers;
 using Paxi.Actors.StateMachines;
+using Paxi.TestKit.Checks;
 
-namespace Paxi.TestKit.Checks;
+namespace Paxi.Simulation.Checks;
 
 /// <summary>
 /// An <see cref="ObservedStateMachine"/> for a state machine that writes and restores its snapshots in parts.

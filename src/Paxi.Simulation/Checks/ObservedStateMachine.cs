@@ -1,9 +1,11 @@
 using System.Buffers;
-using Paxi.Actors.Revisions;
+using Paxi.Actors.Sessions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
+using Paxi.Core.Commands;
+using Paxi.TestKit.Checks;
 
-namespace Paxi.TestKit.Checks;
+namespace Paxi.Simulation.Checks;
 
 /// <summary>
 /// Wraps a replica's state machine and reports to the ledger what takes effect. Its snapshots start with a digest of

@@ -1,4 +1,5 @@
 using Paxi.Actors;
+using Paxi.Simulation.Checks;
 
 namespace Paxi.TestKit.Checks;
 

@@ -1,7 +1,8 @@
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Sessions;
 using Paxi.Actors.StateMachines;
-using Paxi.Actors.Store;
+using Paxi.Core.Commands;
 using Paxi.TestKit.Simulation;
 
 namespace Paxi.Simulation.Cluster;

@@ -4,9 +4,10 @@ using Paxi.Actors.Epochs;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 
-namespace Paxi.TestKit.Simulation;
+namespace Paxi.Simulation.Cluster;
 
 /// <summary>
 /// Observes the roles of one incarnation of a replica. It passes each step to the checks, counts it, and lets a fault

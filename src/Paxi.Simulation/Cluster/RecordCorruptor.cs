@@ -1,9 +1,10 @@
 using Paxi.Actors;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Replicas;
+using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 
-namespace Paxi.TestKit.Simulation;
+namespace Paxi.Simulation.Cluster;
 
 /// <summary>
 /// Damages records that a replica must be able to repair: parts of its snapshot, and entries that its disk knows to be

@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Paxi.TestKit.World;
 
-namespace Paxi.TestKit.Simulation;
+namespace Paxi.Simulation.Cluster;
 
 /// <summary>
 /// Receives replies that no actor waits for. They are delivered at once, on the world's thread, without a mailbox.

@@ -2,14 +2,15 @@ using System.Text;
 using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 using Paxi.Client.Sessions;
+using Paxi.Core.Commands;
+using Paxi.Simulation.Cluster;
+using Paxi.Simulation.StoreModel;
 using Paxi.TestKit.Checks;
 using Paxi.TestKit.Histories;
-using Paxi.TestKit.StoreRuns;
 using Paxi.TestKit.World;
 
 namespace Paxi.TestKit.Simulation;

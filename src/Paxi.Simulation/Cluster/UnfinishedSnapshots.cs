@@ -1,6 +1,7 @@
+using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 
-namespace Paxi.TestKit.Simulation;
+namespace Paxi.Simulation.Cluster;
 
 /// <summary>Checks that the parts of abandoned snapshots do not pile up on a disk.</summary>
 internal static class UnfinishedSnapshots

@@ -1,7 +1,8 @@
 using Paxi.Actors.Replicas;
+using Paxi.TestKit.Film;
 using Paxi.TestKit.Simulation;
 
-namespace Paxi.TestKit.Film;
+namespace Paxi.Simulation.CommandLine;
 
 /// <summary>
 /// Implements <c>--film FILE</c>: reruns the first failed seed, or else the first seed, and writes an animated replay.

@@ -1,7 +1,9 @@
 using System.Diagnostics;
 using System.Globalization;
 using Paxi.Actors.Replicas;
-using Paxi.TestKit.Film;
+using Paxi.Simulation.Cluster;
+using Paxi.Simulation.CommandLine;
+using Paxi.Simulation.Runs;
 
 namespace Paxi.TestKit.Simulation;
 

@@ -8,8 +8,9 @@ using Paxi.Shared;
 using Paxi.TestKit.Film;
 using Paxi.TestKit.Histories;
 using Paxi.TestKit.Linearizability;
+using Paxi.TestKit.Simulation;
 
-namespace Paxi.TestKit.Simulation;
+namespace Paxi.Simulation.CommandLine;
 
 /// <summary>Writes the results of a simulation as text and as JSON.</summary>
 internal sealed class SimulateReport(SimulateOptions options, SimulateTally tally, TimeSpan wall)

@@ -1,8 +1,9 @@
 using System.Globalization;
 using Paxi.TestKit.Histories;
+using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 
-namespace Paxi.TestKit.Simulation;
+namespace Paxi.Simulation.CommandLine;
 
 /// <summary>
 /// The totals over all seeds. It is thread-safe, and its results do not depend on the threads' timing.

@@ -1,8 +1,9 @@
 using System.Globalization;
 using System.Text;
 using Paxi.Actors.Replicas;
+using Paxi.TestKit.Simulation;
 
-namespace Paxi.TestKit.Simulation;
+namespace Paxi.Simulation.CommandLine;
 
 /// <summary>Implements <c>--steps DIR</c>: writes each run's steps to <c>ALGORITHM-SEED.jsonl</c>.</summary>
 internal static class StepFiles

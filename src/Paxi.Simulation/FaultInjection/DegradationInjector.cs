@@ -1,9 +1,11 @@
 using System.Collections.Immutable;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
+using Paxi.Simulation.FaultPlans;
+using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 
-namespace Paxi.TestKit.Simulation;
+namespace Paxi.Simulation.FaultInjection;
 
 /// <summary>Applies a <see cref="Degradation"/>, which lasts until <see cref="FaultInjector.HealAll"/>.</summary>
 internal static class DegradationInjector

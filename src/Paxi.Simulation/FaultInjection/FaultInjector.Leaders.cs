@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Paxi.Actors;
+using Paxi.Simulation.FaultPlans;
 
 namespace Paxi.TestKit.Simulation;
 

@@ -1,6 +1,5 @@
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
-using Paxi.TestKit.World;
 
 namespace Paxi.TestKit.Simulation;
 

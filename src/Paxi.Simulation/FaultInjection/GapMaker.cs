@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
+using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 
-namespace Paxi.TestKit.Simulation;
+namespace Paxi.Simulation.FaultInjection;
 
 /// <summary>Injects a <see cref="GapsEvent"/>: drops some of each leader's accepts, then deposes it.</summary>
 internal sealed class GapMaker

@@ -1,7 +1,8 @@
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
+using Paxi.TestKit.Simulation;
 
-namespace Paxi.TestKit.Simulation;
+namespace Paxi.Simulation.FaultInjection;
 
 /// <summary>
 /// Makes removed replicas exit, as <c>paxi server</c> does when its roles start in an epoch in which it has lost its

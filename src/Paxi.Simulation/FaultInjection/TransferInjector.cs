@@ -1,8 +1,10 @@
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
+using Paxi.Simulation.FaultPlans;
+using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 
-namespace Paxi.TestKit.Simulation;
+namespace Paxi.Simulation.FaultInjection;
 
 /// <summary>Applies the <see cref="TransferEvent"/>s of a plan.</summary>
 internal sealed class TransferInjector(SimulatedCluster cluster, FaultInjector injector)

@@ -1,7 +1,8 @@
 using System.Globalization;
 using Paxi.Actors.Replicas;
+using Paxi.TestKit.Simulation;
 
-namespace Paxi.TestKit.Simulation;
+namespace Paxi.Simulation.FaultPlans;
 
 /// <summary>How a leader is made to hand over.</summary>
 internal enum TransferCause : byte

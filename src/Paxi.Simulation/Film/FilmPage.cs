@@ -1,5 +1,7 @@
 using System.Globalization;
 using Paxi.Actors.Replicas;
+using Paxi.Simulation.Recording;
+using Paxi.Simulation.Transcripts;
 using Paxi.TestKit.Checks;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.Transcripts;

@@ -1,3 +1,5 @@
+using Paxi.Simulation.Histories;
+
 namespace Paxi.TestKit.Histories;
 
 /// <summary>

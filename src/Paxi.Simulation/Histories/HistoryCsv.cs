@@ -1,8 +1,9 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 using Paxi.Actors.Configuration;
+using Paxi.TestKit.Histories;
 
-namespace Paxi.TestKit.Histories;
+namespace Paxi.Simulation.Histories;
 
 /// <summary>
 /// Reads the history format of the Go framework Paxi. A line with an input is a set, and any other is a get. An empty

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text;
 using System.Text.Json;
 using Paxi.Actors.Configuration;
+using Paxi.Simulation.Histories;
 
 namespace Paxi.TestKit.Histories;
 

@@ -1,8 +1,9 @@
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using Paxi.TestKit.Histories;
 
-namespace Paxi.TestKit.Histories;
+namespace Paxi.Simulation.Histories;
 
 /// <summary>Reads and writes an operation as a JSON object. A missing field counts as null.</summary>
 internal sealed class HistoryJson

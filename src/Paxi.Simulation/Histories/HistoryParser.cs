@@ -1,6 +1,7 @@
 using System.Text;
+using Paxi.TestKit.Histories;
 
-namespace Paxi.TestKit.Histories;
+namespace Paxi.Simulation.Histories;
 
 /// <summary>Parses a history file line by line, and detects whether it is JSON Lines or CSV.</summary>
 internal sealed class HistoryParser

@@ -1,4 +1,6 @@
-namespace Paxi.TestKit.Histories;
+using Paxi.TestKit.Histories;
+
+namespace Paxi.Simulation.Histories;
 
 /// <summary>The rules of a well-formed history, for single operations and for the sequence of each client.</summary>
 internal static class HistoryValidation

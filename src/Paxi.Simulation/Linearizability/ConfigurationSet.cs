@@ -1,6 +1,6 @@
 using System.Numerics;
 
-namespace Paxi.TestKit.Linearizability;
+namespace Paxi.Simulation.Linearizability;
 
 /// <summary>
 /// The configurations that <see cref="Search"/> has visited. A configuration is a position in the events, a state, and

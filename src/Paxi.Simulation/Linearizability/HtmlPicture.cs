@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Paxi.Simulation.Linearizability;
 using Paxi.TestKit.Histories;
 
 namespace Paxi.TestKit.Linearizability;

@@ -1,7 +1,8 @@
 using System.Globalization;
 using Paxi.TestKit.Histories;
+using Paxi.TestKit.Linearizability;
 
-namespace Paxi.TestKit.Linearizability;
+namespace Paxi.Simulation.Linearizability;
 
 /// <summary>What kind of bar an operation gets.</summary>
 internal enum PictureRole

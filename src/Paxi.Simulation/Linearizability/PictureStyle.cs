@@ -1,4 +1,4 @@
-namespace Paxi.TestKit.Linearizability;
+namespace Paxi.Simulation.Linearizability;
 
 /// <summary>
 /// The style sheet of <c>HtmlPicture</c>. Kinds of operation differ in both colour and label, and the impossible

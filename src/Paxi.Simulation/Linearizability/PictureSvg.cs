@@ -1,7 +1,8 @@
 using System.Globalization;
 using Paxi.TestKit.Histories;
+using Paxi.TestKit.Linearizability;
 
-namespace Paxi.TestKit.Linearizability;
+namespace Paxi.Simulation.Linearizability;
 
 /// <summary>Draws the timeline of a linearizability violation as SVG. The style sheet sets the colours.</summary>
 internal static class PictureSvg

@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using Paxi.TestKit.Histories;
 
-namespace Paxi.TestKit.Linearizability;
+namespace Paxi.Simulation.Linearizability;
 
 /// <summary>
 /// The input of <see cref="Search"/>: one partition's operations, compiled to steps and sorted by start, and the

@@ -1,6 +1,7 @@
 using System.Numerics;
+using Paxi.TestKit.Linearizability;
 
-namespace Paxi.TestKit.Linearizability;
+namespace Paxi.Simulation.Linearizability;
 
 /// <summary>
 /// Searches for a linearization of a partition. The method is Wing and Gong's depth-first search over the operations

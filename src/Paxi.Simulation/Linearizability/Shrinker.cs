@@ -1,6 +1,7 @@
 using Paxi.TestKit.Histories;
+using Paxi.TestKit.Linearizability;
 
-namespace Paxi.TestKit.Linearizability;
+namespace Paxi.Simulation.Linearizability;
 
 /// <summary>
 /// Shrinks a non-linearizable ("impossible") partition to a short counterexample. Its two reductions cannot create a

@@ -1,4 +1,4 @@
-namespace Paxi.TestKit.Linearizability;
+namespace Paxi.Simulation.Linearizability;
 
 /// <summary>The precondition of a <see cref="Step"/> on the current value of its key.</summary>
 internal enum Requirement : byte

@@ -1,6 +1,6 @@
 using Paxi.TestKit.Histories;
 
-namespace Paxi.TestKit.Linearizability;
+namespace Paxi.Simulation.Linearizability;
 
 /// <summary>
 /// Checks a time window of a single-key partition without the operations before it. If the window is impossible for

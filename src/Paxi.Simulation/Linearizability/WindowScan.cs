@@ -1,6 +1,7 @@
 using Paxi.TestKit.Histories;
+using Paxi.TestKit.Linearizability;
 
-namespace Paxi.TestKit.Linearizability;
+namespace Paxi.Simulation.Linearizability;
 
 /// <summary>
 /// Looks for a linearizability violation in short time windows (<see cref="Window"/>) of a long partition. A wrong

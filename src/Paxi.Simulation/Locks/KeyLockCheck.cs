@@ -1,9 +1,10 @@
 using System.Text;
 using Paxi.Actors.Store;
 using Paxi.Client.KeyLocks;
+using Paxi.Core.Commands;
 using Paxi.TestKit.Checks;
 
-namespace Paxi.TestKit.StoreRuns;
+namespace Paxi.Simulation.Locks;
 
 /// <summary>What one user believes about a lock that it has acquired.</summary>
 /// <param name="IsValid">Whether it has neither released the lock nor been told that it is lost.</param>

@@ -2,8 +2,8 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
 using Paxi.Client.KeyLocks;
-using Paxi.TestKit.Simulation;
-using Paxi.TestKit.StoreRuns;
+using Paxi.Core.Commands;
+using Paxi.Simulation.Workloads;
 
 namespace Paxi.Simulation.Locks;
 

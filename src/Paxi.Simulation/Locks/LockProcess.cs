@@ -1,10 +1,10 @@
 using Paxi.Actors.Clients;
-using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
+using Paxi.Client.KeyLocks;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 
-namespace Paxi.TestKit.StoreRuns;
+namespace Paxi.Simulation.Locks;
 
 /// <summary>A bug that a test plants between the logic of the locks and the store.</summary>
 internal sealed record LockBug

@@ -1,8 +1,9 @@
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Store;
+using Paxi.Client.KeyLocks;
+using Paxi.Simulation.Workloads;
 using Paxi.TestKit.Simulation;
 
-namespace Paxi.TestKit.StoreRuns;
+namespace Paxi.Simulation.Locks;
 
 /// <summary>What the users of locks in one run have in common.</summary>
 /// <param name="MayBegin">Returns false when no further round may begin.</param>

@@ -1,11 +1,11 @@
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
 using Paxi.Client.KeyLocks;
-using Paxi.Simulation.Locks;
+using Paxi.Core.Commands;
+using Paxi.Simulation.Workloads;
 using Paxi.TestKit.Simulation;
 
-namespace Paxi.TestKit.StoreRuns;
+namespace Paxi.Simulation.Locks;
 
 /// <summary>Adds clients that contend for locks to a run of a protocol without a total order.</summary>
 internal sealed class LockWorkload

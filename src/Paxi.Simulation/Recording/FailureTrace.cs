@@ -2,7 +2,7 @@ using System.Globalization;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Replicas;
 
-namespace Paxi.TestKit.Film;
+namespace Paxi.Simulation.Recording;
 
 /// <summary>Selects the steps of a failed run that explain its violation, and formats them as text.</summary>
 internal static class FailureTrace

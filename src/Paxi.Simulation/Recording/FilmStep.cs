@@ -1,6 +1,6 @@
 using Paxi.TestKit.Checks;
 
-namespace Paxi.TestKit.Film;
+namespace Paxi.Simulation.Recording;
 
 /// <summary>The kind of a step. <c>web/film/film.ts</c> must list the same kinds in the same order.</summary>
 internal enum StepKind

@@ -1,9 +1,10 @@
 using System.Text;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Commands;
+using Paxi.TestKit.Histories;
+using Paxi.TestKit.Simulation;
 
-namespace Paxi.TestKit.Simulation;
+namespace Paxi.Simulation.Runs;
 
 /// <summary>
 /// For protocols that guarantee only convergence: once writes have stopped, all replicas must hold the same state and
@@ -101,8 +102,8 @@ internal sealed class ConvergenceProbe(RunContext run, ProbeClients probes)
                 if (first is { } other && value != other.Value
                     && !run.Cluster.Convergence.OwnersOf($"k{number}").All(run.Broken.Contains))
                 {
-                    return $"{other.Replica} answers a read of k{number} by {Histories.Operation.Quote(other.Value)}, "
-                        + $"and {replica} by {Histories.Operation.Quote(value)}";
+                    return $"{other.Replica} answers a read of k{number} by {Operation.Quote(other.Value)}, "
+                        + $"and {replica} by {Operation.Quote(value)}";
                 }
 
                 first ??= (replica, value);
@@ -112,8 +113,8 @@ internal sealed class ConvergenceProbe(RunContext run, ProbeClients probes)
                 && run.Cluster.Convergence.OwnersOf($"k{number}").Except(run.Broken).ToArray() is [_, ..] owners
                 && run.Cluster.Siblings.LatestValue($"k{number}", owners) is var latest && latest != first?.Value)
             {
-                return $"all answer a read of k{number} by {Histories.Operation.Quote(first?.Value)}, "
-                    + $"and its latest version is {Histories.Operation.Quote(latest)}";
+                return $"all answer a read of k{number} by {Operation.Quote(first?.Value)}, "
+                    + $"and its latest version is {Operation.Quote(latest)}";
             }
         }
 

@@ -1,12 +1,11 @@
 using System.Collections.Immutable;
 using Akka.Configuration;
-using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.StateMachines;
+using Paxi.TestKit.Simulation;
 
-namespace Paxi.TestKit.Simulation;
+namespace Paxi.Simulation.Runs;
 
 /// <summary>The commands of a run that replicates a custom state machine.</summary>
 internal sealed class CustomMachineRun(RunContext run, ProbeClients probes)

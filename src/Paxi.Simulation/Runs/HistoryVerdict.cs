@@ -1,7 +1,8 @@
 using Paxi.TestKit.Histories;
 using Paxi.TestKit.Linearizability;
+using Paxi.TestKit.Simulation;
 
-namespace Paxi.TestKit.Simulation;
+namespace Paxi.Simulation.Runs;
 
 /// <summary>Checks the history of a run for linearizability, if the protocol guarantees it.</summary>
 internal sealed class HistoryVerdict(RunContext run)

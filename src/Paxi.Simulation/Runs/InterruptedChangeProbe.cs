@@ -1,6 +1,5 @@
 using Paxi.Actors.Epochs;
 using Paxi.Simulation.FaultPlans;
-using Paxi.TestKit.Simulation;
 
 namespace Paxi.Simulation.Runs;
 

@@ -2,6 +2,8 @@ using System.Collections.Immutable;
 using Akka.Configuration;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
+using Paxi.Simulation.Cluster;
+using Paxi.Simulation.FaultPlans;
 using Paxi.TestKit.Simulation;
 
 namespace Paxi.Simulation.Runs;

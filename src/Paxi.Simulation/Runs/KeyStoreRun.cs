@@ -1,13 +1,12 @@
-using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
-using Paxi.Simulation.Runs;
-using Paxi.TestKit.StoreRuns;
+using Paxi.Core.Commands;
+using Paxi.Simulation.Workloads;
+using Paxi.TestKit.Simulation;
 
-namespace Paxi.TestKit.Simulation;
+namespace Paxi.Simulation.Runs;
 
 /// <summary>The part of <see cref="WorkloadKind.Store"/> that uses the revisions and leases of single keys.</summary>
 internal sealed class KeyStoreRun(RunContext run, ProbeClients probes)

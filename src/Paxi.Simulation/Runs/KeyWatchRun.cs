@@ -4,9 +4,10 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
 using Paxi.Simulation.StoreModel;
-using Paxi.TestKit.StoreRuns;
+using Paxi.Simulation.Workloads;
+using Paxi.TestKit.Simulation;
 
-namespace Paxi.TestKit.Simulation;
+namespace Paxi.Simulation.Runs;
 
 /// <summary>
 /// The part of <see cref="WorkloadKind.Store"/> that watches the keys of <see cref="KeyRevisionClient"/>.

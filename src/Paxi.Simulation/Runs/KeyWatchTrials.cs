@@ -1,7 +1,7 @@
 using Paxi.Actors;
 using Paxi.Actors.Clients;
+using Paxi.Simulation.StoreModel;
 using Paxi.TestKit.Simulation;
-using Paxi.TestKit.StoreRuns;
 
 namespace Paxi.Simulation.Runs;
 

@@ -1,4 +1,7 @@
-namespace Paxi.TestKit.Simulation;
+using Paxi.Simulation.FaultPlans;
+using Paxi.TestKit.Simulation;
+
+namespace Paxi.Simulation.Runs;
 
 /// <summary>
 /// How long an operation may take in a degraded cluster. Every term comes from the run's settings, links and disks.

@@ -1,5 +1,6 @@
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
+using Paxi.Simulation.FaultPlans;
 using Paxi.TestKit.Simulation;
 
 namespace Paxi.Simulation.Runs;

@@ -1,8 +1,6 @@
-using Paxi.Actors;
-using Paxi.Actors.Replicas;
-using Paxi.Simulation.Runs;
+using Paxi.Simulation.FaultInjection;
 
-namespace Paxi.TestKit.Simulation;
+namespace Paxi.Simulation.Runs;
 
 /// <summary>
 /// The liveness phase. All faults that the plan heals have healed, so the clients' requests must complete.

@@ -1,6 +1,6 @@
-using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Simulation.FaultPlans;
 using Paxi.TestKit.Simulation;
 
 namespace Paxi.Simulation.Runs;

@@ -1,8 +1,8 @@
-using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
-using Paxi.TestKit.Simulation;
-using Paxi.TestKit.StoreRuns;
+using Paxi.Client.KeyLocks;
+using Paxi.Core.Commands;
+using Paxi.Simulation.Locks;
 
 namespace Paxi.Simulation.Runs;
 

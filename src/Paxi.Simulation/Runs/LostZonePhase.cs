@@ -1,9 +1,9 @@
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Epochs.Changes;
 using Paxi.Actors.Replicas;
 using Paxi.Simulation.Cluster;
-using Paxi.TestKit.Simulation;
-using Paxi.TestKit.StoreRuns;
+using Paxi.Simulation.Locks;
 
 namespace Paxi.Simulation.Runs;
 

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Akka.Configuration;
-using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;

@@ -1,8 +1,9 @@
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.TestKit.Simulation;
 
-namespace Paxi.TestKit.Simulation;
+namespace Paxi.Simulation.Runs;
 
 /// <summary>The clients that the liveness phase adds to find out whether the cluster serves requests.</summary>
 internal sealed class ProbeClients(RunContext run)

@@ -1,9 +1,10 @@
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 
-namespace Paxi.TestKit.Simulation;
+namespace Paxi.Simulation.Runs;
 
 /// <summary>Replaces <see cref="RunOptions.UpgradeFrom"/> on one replica after another while clients work.</summary>
 internal sealed class RollingUpgrade(RunContext run)

@@ -1,10 +1,10 @@
-using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Replicas;
+using Paxi.Simulation.Locks;
 using Paxi.Simulation.Workloads;
-using Paxi.TestKit.StoreRuns;
+using Paxi.TestKit.Simulation;
 
-namespace Paxi.TestKit.Simulation;
+namespace Paxi.Simulation.Runs;
 
 /// <summary>The clients that work while faults come and go, and the count of their operations.</summary>
 internal sealed class RunClients(RunContext run, RollingUpgrade upgrade)

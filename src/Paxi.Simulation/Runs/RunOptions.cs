@@ -212,7 +212,7 @@ public sealed record RunOptions
     internal Func<Actors.Store.StoreResult, Actors.Store.StoreResult>? MisreadWatch { get; init; }
 
     /// <summary>A bug to plant in the clients of <see cref="WorkloadKind.Locks"/>.</summary>
-    internal StoreRuns.LockBug? LockBug { get; init; }
+    internal Paxi.Simulation.Locks.LockBug? LockBug { get; init; }
 
     /// <summary>Plants a bug in the settings of the workload's clients.</summary>
     internal Func<Actors.Clients.ClientSettings, Actors.Clients.ClientSettings>? DistortClient { get; init; }

@@ -1,12 +1,13 @@
 using System.Collections.Immutable;
 using Akka.Configuration;
-using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
-using Paxi.Simulation.Runs;
-using Paxi.TestKit.StoreRuns;
+using Paxi.Simulation.Cluster;
+using Paxi.Simulation.FaultPlans;
+using Paxi.Simulation.Workloads;
+using Paxi.TestKit.Simulation;
 
-namespace Paxi.TestKit.Simulation;
+namespace Paxi.Simulation.Runs;
 
 /// <summary>Checks the options of a run against its protocol, and generates the fault plan of its seed.</summary>
 internal static class RunPlanner

@@ -1,10 +1,10 @@
-using Paxi.Actors;
 using Paxi.Actors.Replicas;
 using Paxi.Simulation.Cluster;
+using Paxi.Simulation.Recording;
+using Paxi.Simulation.Runs;
+using Paxi.Simulation.Workloads;
 using Paxi.TestKit.Checks;
-using Paxi.TestKit.Film;
 using Paxi.TestKit.Histories;
-using Paxi.TestKit.StoreRuns;
 using Paxi.TestKit.World;
 
 namespace Paxi.TestKit.Simulation;

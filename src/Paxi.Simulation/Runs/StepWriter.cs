@@ -5,8 +5,9 @@ using Paxi.Actors.Epochs;
 using Paxi.Actors.Quorums;
 using Paxi.Remoting.Configuration;
 using Paxi.TestKit.Checks;
+using Paxi.TestKit.Simulation;
 
-namespace Paxi.TestKit.Simulation;
+namespace Paxi.Simulation.Runs;
 
 /// <summary>
 /// Writes what the roles report about their logs as JSON Lines, for an external checker. <c>spec/README.md</c>

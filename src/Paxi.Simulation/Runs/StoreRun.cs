@@ -1,12 +1,12 @@
 using System.Text;
-using Paxi.Actors;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Store;
-using Paxi.TestKit.StoreRuns;
+using Paxi.Simulation.StoreModel;
+using Paxi.Simulation.Workloads;
+using Paxi.TestKit.Simulation;
 
-namespace Paxi.TestKit.Simulation;
+namespace Paxi.Simulation.Runs;
 
 /// <summary>The part of <see cref="WorkloadKind.Store"/> for protocols with a total order.</summary>
 internal sealed class StoreRun(RunContext run, ProbeClients probes)

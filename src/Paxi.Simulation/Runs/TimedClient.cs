@@ -3,8 +3,9 @@ using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.TestKit.Simulation;
 
-namespace Paxi.TestKit.Simulation;
+namespace Paxi.Simulation.Runs;
 
 /// <summary>A sequential client of the degraded phase. It repeats each operation until that is done.</summary>
 /// <param name="replica">The only replica that it knows; null if it knows all.</param>

@@ -1,6 +1,6 @@
 using Paxi.TestKit.Checks;
 
-namespace Paxi.TestKit.StoreRuns;
+namespace Paxi.Simulation.StoreModel;
 
 /// <summary>
 /// Checks, where each key has its own log, that a leased key lasts its time to live, counted in true time from when its

@@ -1,8 +1,6 @@
 using System.Buffers;
 using System.Text;
-using Paxi.Actors;
 using Paxi.Actors.StateMachines;
-using Paxi.TestKit.StoreRuns;
 
 namespace Paxi.Simulation.StoreModel;
 

@@ -1,6 +1,6 @@
 using Paxi.TestKit.Checks;
 
-namespace Paxi.TestKit.StoreRuns;
+namespace Paxi.Simulation.StoreModel;
 
 /// <summary>
 /// Checks, where each key has its own log, that the revisions which clients see at any replica grow with every write of

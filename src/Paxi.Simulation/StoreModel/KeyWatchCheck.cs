@@ -1,8 +1,7 @@
 using Paxi.Actors.Store;
-using Paxi.Simulation.StoreModel;
 using Paxi.TestKit.Checks;
 
-namespace Paxi.TestKit.StoreRuns;
+namespace Paxi.Simulation.StoreModel;
 
 /// <summary>
 /// Checks, where each key has its own log, that each watch event is a real state of the key, later than the watch's

@@ -1,6 +1,6 @@
 using Paxi.TestKit.Checks;
 
-namespace Paxi.TestKit.StoreRuns;
+namespace Paxi.Simulation.StoreModel;
 
 /// <summary>
 /// Checks, from what clients saw, that each fencing token has one holder and that tokens grow with the revisions.

@@ -1,8 +1,8 @@
 using Paxi.Actors.Clients;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
+using Paxi.Core.Commands;
 
-namespace Paxi.TestKit.StoreRuns;
+namespace Paxi.Simulation.StoreModel;
 
 /// <summary>Checks what no client requests: the enabling of revisions, lease expiry and compaction.</summary>
 internal sealed partial class StoreCheck

@@ -2,8 +2,9 @@ using System.Globalization;
 using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
+using Paxi.Core.Commands;
 
-namespace Paxi.TestKit.StoreRuns;
+namespace Paxi.Simulation.StoreModel;
 
 /// <summary>
 /// Formats commands and replies. Two replies are equal if their texts are, because the text has every checked field.

@@ -10,7 +10,7 @@ using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using Envelope = Paxi.Actors.Links.Envelope;
 
-namespace Paxi.TestKit.Transcripts;
+namespace Paxi.Simulation.Transcripts;
 
 /// <summary>
 /// Formats messages for transcripts: the type, then the fields in order. A batch is shown as its commands.

@@ -1,6 +1,7 @@
 using System.Text;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
+using Paxi.Simulation.Transcripts;
 
 namespace Paxi.TestKit.Transcripts;
 

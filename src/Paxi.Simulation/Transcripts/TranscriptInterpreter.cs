@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text;
 using Akka.Configuration;
 using Paxi.Actors;
-using Paxi.Actors.Clients;
 using Paxi.Actors.Replicas;
 using Paxi.Remoting.Configuration;
 using Paxi.Simulation.Cluster;
@@ -10,7 +9,7 @@ using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 using Envelope = Paxi.Actors.Links.Envelope;
 
-namespace Paxi.TestKit.Transcripts;
+namespace Paxi.Simulation.Transcripts;
 
 /// <summary>
 /// Runs a transcript, which is a scripted scenario. Messages between replicas wait on their links until the script

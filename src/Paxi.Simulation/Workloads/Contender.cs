@@ -4,7 +4,7 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
 using Paxi.TestKit.Simulation;
 
-namespace Paxi.TestKit.StoreRuns;
+namespace Paxi.Simulation.Workloads;
 
 /// <summary>
 /// A simulated client of etcd's lock recipe. Each contender writes the key <c>name/lease</c>. The lowest create

@@ -1,4 +1,4 @@
-namespace Paxi.TestKit.Simulation;
+namespace Paxi.Simulation.Workloads;
 
 /// <summary>What a run needs to know about each of its sequential clients.</summary>
 internal interface IRunClient

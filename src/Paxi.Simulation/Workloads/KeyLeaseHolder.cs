@@ -2,11 +2,11 @@ using System.Globalization;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
+using Paxi.Core.Commands;
 using Paxi.TestKit.Simulation;
 
-namespace Paxi.TestKit.StoreRuns;
+namespace Paxi.Simulation.Workloads;
 
 /// <summary>
 /// A sequential client that puts a key with a lease, renews it in time or at the last moment, reads it just before its

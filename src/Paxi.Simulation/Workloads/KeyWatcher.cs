@@ -1,9 +1,10 @@
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
+using Paxi.Client.WatchesAndLeases;
 using Paxi.TestKit.Simulation;
 
-namespace Paxi.TestKit.StoreRuns;
+namespace Paxi.Simulation.Workloads;
 
 /// <summary>Watches a range with the client's own <see cref="KeyCursor"/>, until it is stopped.</summary>
 /// <param name="received">Takes each batch, with the command whose reply caused it.</param>

@@ -4,7 +4,7 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
 using Paxi.TestKit.Simulation;
 
-namespace Paxi.TestKit.StoreRuns;
+namespace Paxi.Simulation.Workloads;
 
 /// <summary>Gets a lease, attaches keys to it, renews it in time or too late, and revokes or abandons it.</summary>
 internal sealed class LeaseHolder(StoreContext context, SimulatedClient client, SeededRandom random, long number)

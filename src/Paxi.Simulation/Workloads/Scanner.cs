@@ -3,11 +3,12 @@ using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
+using Paxi.Core.Commands;
 using Paxi.TestKit.Histories;
+using Paxi.TestKit.Simulation;
 
-namespace Paxi.TestKit.Simulation;
+namespace Paxi.Simulation.Workloads;
 
 /// <summary>
 /// A client of <see cref="WorkloadKind.Scans"/>: it scans, page by page, the keys that the other clients write. A

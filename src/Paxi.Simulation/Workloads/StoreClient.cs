@@ -4,9 +4,11 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
+using Paxi.Client.Sessions;
+using Paxi.Simulation.StoreModel;
 using Paxi.TestKit.Simulation;
 
-namespace Paxi.TestKit.StoreRuns;
+namespace Paxi.Simulation.Workloads;
 
 /// <summary>What the clients of one run have in common.</summary>
 /// <param name="MayBegin">Takes one operation from the budget; false if none is left.</param>

@@ -2,7 +2,7 @@ using System.Globalization;
 using Paxi.Actors.Replicas;
 using Paxi.TestKit.Simulation;
 
-namespace Paxi.TestKit.StoreRuns;
+namespace Paxi.Simulation.Workloads;
 
 /// <summary>
 /// The random parameters of <see cref="WorkloadKind.Store"/>, in addition to the pace, keys and read modes.

@@ -1,9 +1,11 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
+using Paxi.Core.Commands;
+using Paxi.Simulation.StoreModel;
 using Paxi.TestKit.Simulation;
 
-namespace Paxi.TestKit.StoreRuns;
+namespace Paxi.Simulation.Workloads;
 
 /// <summary>
 /// Keeps a copy of a range: scans it, follows its changes from a cursor, and starts again when its revision was

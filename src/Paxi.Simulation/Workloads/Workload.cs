@@ -5,7 +5,8 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.TestKit.StoreRuns;
+using Paxi.Simulation.StoreModel;
+using Paxi.Simulation.Workloads;
 
 namespace Paxi.TestKit.Simulation;
 

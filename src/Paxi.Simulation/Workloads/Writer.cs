@@ -3,7 +3,7 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
 using Paxi.TestKit.Simulation;
 
-namespace Paxi.TestKit.StoreRuns;
+namespace Paxi.Simulation.Workloads;
 
 /// <summary>Reads and writes with every command and option, also in ways that the store must refuse.</summary>
 internal sealed class Writer(StoreContext context, SimulatedClient client, SeededRandom random, long number)

@@ -1,6 +1,6 @@
 using Paxi.Actors.Journal;
 
-namespace Paxi.TestKit.World;
+namespace Paxi.Simulation.World;
 
 /// <summary>
 /// One table of a simulated disk: an array of key-value pairs, sorted by key. Appending and deleting a range, the usual

@@ -1,3 +1,5 @@
+using Paxi.Simulation.World;
+
 namespace Paxi.TestKit.World;
 
 /// <summary>

@@ -1,8 +1,8 @@
 using Akka.Actor;
 using Akka.Dispatch;
-using Akka.Serialization;
+using Paxi.TestKit.World;
 
-namespace Paxi.TestKit.World;
+namespace Paxi.Simulation.World;
 
 /// <summary>One copy of a message on its way over a link.</summary>
 internal sealed class NetworkDelivery(

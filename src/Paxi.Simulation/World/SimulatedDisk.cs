@@ -1,5 +1,6 @@
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
+using Paxi.Simulation.World;
 
 namespace Paxi.TestKit.World;
 

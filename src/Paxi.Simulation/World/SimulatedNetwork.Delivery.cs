@@ -1,8 +1,9 @@
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
+using Paxi.Remoting.Messages;
+using Paxi.Simulation.World;
 using Envelope = Paxi.Actors.Links.Envelope;
 
 namespace Paxi.TestKit.World;

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Dispatch;
 using Akka.Event;
+using Paxi.Simulation.World;
 
 namespace Paxi.TestKit.World;
 

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Paxi.Simulation.World;
 
 namespace Paxi.TestKit.World;
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Akka.Actor;
 using Akka.Dispatch;
+using Paxi.Simulation.World;
 
 namespace Paxi.TestKit.World;
 

@@ -1,6 +1,7 @@
 using Akka.Actor;
+using Paxi.TestKit.World;
 
-namespace Paxi.TestKit.World;
+namespace Paxi.Simulation.World;
 
 /// <summary>
 /// What happens when a timer fires. <see cref="Target"/> is an <see cref="ICanTell"/> that is told

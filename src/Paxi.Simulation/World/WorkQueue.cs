@@ -1,7 +1,8 @@
 using Akka.Dispatch;
 using Paxi.Actors.Replicas;
+using Paxi.TestKit.World;
 
-namespace Paxi.TestKit.World;
+namespace Paxi.Simulation.World;
 
 /// <summary>A work item of the simulator that is ready to run, usually a mailbox with messages.</summary>
 internal readonly record struct ReadyWork(IRunnable Work, SimulatedSystem? Owner);

@@ -1,7 +1,8 @@
 using System.Text;
 using Akka.Configuration;
+using Paxi.TestKit.World;
 
-namespace Paxi.TestKit.World;
+namespace Paxi.Simulation.World;
 
 /// <summary>The HOCON that puts an actor system into a simulated world.</summary>
 internal static class WorldConfiguration

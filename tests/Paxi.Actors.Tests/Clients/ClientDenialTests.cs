@@ -1,4 +1,5 @@
 using Paxi.Actors.Clients;
+using Paxi.Core.Requests;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Clients;

@@ -1,5 +1,5 @@
 using System.Security.Authentication;
-using Paxi.Actors.Hosting;
+using Paxi.Client.Api;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Clients;

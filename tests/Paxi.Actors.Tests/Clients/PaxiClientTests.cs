@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Client.Sessions;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Clients;

@@ -1,8 +1,10 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Gateway;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
+using Paxi.Client.Sessions;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Commands;

@@ -4,6 +4,7 @@ using Akka.Event;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Links;
+using Paxi.Remoting.Configuration;
 using Xunit;
 using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 

@@ -1,5 +1,5 @@
 using Paxi.Actors.Journal;
-using Paxi.Actors.Remoting;
+using Paxi.Remoting.Transport.Network;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Configuration;

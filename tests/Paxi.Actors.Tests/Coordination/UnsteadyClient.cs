@@ -2,10 +2,13 @@ using System.Collections.Concurrent;
 using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
+using Paxi.Client.Api;
+using Paxi.Client.Sessions;
+using Paxi.Client.WatchesAndLeases;
+using Paxi.Core.Commands;
 using Paxi.Tests;
 using Xunit;
 

@@ -7,6 +7,7 @@ using Paxi.Actors.Journal;
 using Paxi.Actors.Membership;
 using Paxi.Protocols;
 using Paxi.Remoting.Discovery;
+using Paxi.Remoting.Text;
 using Paxi.TestKit;
 using Paxi.Tests;
 using Xunit;

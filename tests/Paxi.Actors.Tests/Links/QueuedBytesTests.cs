@@ -9,6 +9,7 @@ using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Tests.Remoting;
 using Paxi.Actors.Wire;
+using Paxi.Remoting.Messages;
 using Xunit;
 using Envelope = Paxi.Actors.Links.Envelope;
 

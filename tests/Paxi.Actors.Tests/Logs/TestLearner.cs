@@ -11,6 +11,7 @@ using Paxi.Actors.Logs;
 using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Roles;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using Xunit;

@@ -5,7 +5,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Remote;
 using Paxi.Actors.Links;
-using Paxi.Actors.Remoting;
+using Paxi.Remoting.Transport.Framing;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Remoting;

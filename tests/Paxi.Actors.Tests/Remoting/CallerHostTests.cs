@@ -1,5 +1,5 @@
 using System.Net;
-using Paxi.Remoting.Transport;
+using Paxi.Remoting.Transport.Admission;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Remoting;

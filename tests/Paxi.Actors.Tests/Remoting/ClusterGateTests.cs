@@ -9,6 +9,7 @@ using Paxi.Actors.Membership;
 using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
+using Paxi.Remoting.Transport.Connections;
 using Xunit;
 using Envelope = Paxi.Actors.Links.Envelope;
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using Paxi.Actors.Remoting;
+using Paxi.Remoting.Transport.Connections;
+using Paxi.Remoting.Transport.Framing;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Remoting;

@@ -1,5 +1,5 @@
 using Google.Protobuf;
-using Paxi.Actors.Remoting;
+using Paxi.Remoting.Transport.Framing;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Remoting;

@@ -1,8 +1,8 @@
 using CsCheck;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
+using Paxi.Core.Commands;
 using Paxi.Tests;
 using Xunit;
 using static Paxi.Actors.Tests.Revisions.Stores;

@@ -1,6 +1,8 @@
-using Paxi.Actors.Revisions;
+using Paxi.Actors.Roles;
 using Paxi.Actors.StateMachines;
-using Paxi.Actors.StoreGates;
+using Paxi.Core.Commands;
+using Paxi.KeyValue.Index;
+using Paxi.KeyValue.Mvcc;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Revisions;

@@ -1,9 +1,11 @@
 using System.Buffers;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
+using Paxi.Client.WatchesAndLeases;
+using Paxi.Core.Commands;
+using Paxi.KeyValue.Index;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Revisions;

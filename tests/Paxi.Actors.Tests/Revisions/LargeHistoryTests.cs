@@ -1,8 +1,9 @@
 using System.Runtime.CompilerServices;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
+using Paxi.KeyValue.Index;
+using Paxi.KeyValue.Mvcc;
 using Xunit;
 using static Paxi.Actors.Tests.Revisions.Stores;
 

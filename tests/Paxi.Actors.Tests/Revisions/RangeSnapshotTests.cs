@@ -1,6 +1,6 @@
-using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
+using Paxi.KeyValue.Mvcc;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Revisions;

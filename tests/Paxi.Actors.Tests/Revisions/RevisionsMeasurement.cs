@@ -1,9 +1,9 @@
 using System.Diagnostics;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
+using Paxi.Core.Commands;
 using Paxi.Tests;
 using Xunit.Abstractions;
 

@@ -2,10 +2,11 @@ using System.Collections;
 using System.Globalization;
 using System.Text;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
+using Paxi.Client.Sessions;
+using Paxi.Core.Commands;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Revisions;

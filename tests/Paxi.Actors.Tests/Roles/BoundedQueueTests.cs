@@ -1,4 +1,4 @@
-using Paxi.Actors.Replicas;
+using Paxi.Actors.Roles;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Roles;

@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Paxi.Actors.Scheduling;
+using Paxi.Remoting.Scheduling;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Scheduling;

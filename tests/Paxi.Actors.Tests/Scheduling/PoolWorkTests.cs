@@ -1,4 +1,4 @@
-using Paxi.Actors.Scheduling;
+using Paxi.Remoting.Scheduling;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Scheduling;

@@ -1,13 +1,13 @@
 using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Configuration;
 using Paxi.Actors.Hosting;
 using Paxi.Actors.Journal;
-using Paxi.Actors.Remoting;
-using Paxi.Actors.Security;
+using Paxi.Remoting.Configuration;
 using Paxi.Remoting.Security;
-using Paxi.Remoting.Transport;
+using Paxi.Remoting.Transport.Connections;
+using Paxi.Remoting.Transport.Framing;
+using Paxi.Remoting.Transport.Network;
 using Paxi.TestKit;
 using Xunit;
 

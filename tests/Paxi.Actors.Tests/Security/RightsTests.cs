@@ -8,12 +8,13 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Hosting;
 using Paxi.Actors.Links;
-using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
+using Paxi.Core.Commands;
+using Paxi.Core.Requests;
+using Paxi.Remoting.Transport.Framing;
 using Paxi.TestKit;
 using Xunit;
 
@@ -133,8 +134,8 @@ public sealed class RightsTests(RuledReplica replica) : IClassFixture<RuledRepli
         await using var admin = Node.Connect(Authority.Issue("any"), "of-admin");
         StoreCommand[] changes =
         [
-            new SetRetention { MaxVersions = 16 }, new BumpRevision(0), new Actors.Revisions.RestoreEntries(1, []),
-            new Actors.Revisions.RestoreEntries(1, [new StoreEntry("\udcff", default, 1, 1, 1, 0)]),
+            new SetRetention { MaxVersions = 16 }, new BumpRevision(0), new RestoreEntries(1, []),
+            new RestoreEntries(1, [new StoreEntry("\udcff", default, 1, 1, 1, 0)]),
         ];
         foreach (var change in changes)
         {

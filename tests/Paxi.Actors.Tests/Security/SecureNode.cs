@@ -9,10 +9,11 @@ using Google.Protobuf;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Hosting;
-using Paxi.Actors.Remoting;
-using Paxi.Actors.Security;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols;
+using Paxi.Remoting.Configuration;
+using Paxi.Remoting.Transport.Connections;
+using Paxi.Remoting.Transport.Framing;
 using Paxi.TestKit;
 using Paxi.Tests;
 

@@ -1,5 +1,7 @@
 using System.Net;
-using Paxi.Actors.Remoting;
+using Paxi.Remoting.Transport.Admission;
+using Paxi.Remoting.Transport.Connections;
+using Paxi.Remoting.Transport.Framing;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Security;

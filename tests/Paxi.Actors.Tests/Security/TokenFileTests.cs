@@ -1,6 +1,6 @@
 using Paxi.Actors.Clients;
-using Paxi.Actors.Configuration;
-using Paxi.Actors.Security;
+using Paxi.Remoting.Configuration;
+using Paxi.Remoting.Transport.Connections;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Security;

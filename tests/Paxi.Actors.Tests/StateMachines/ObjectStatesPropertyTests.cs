@@ -1,5 +1,4 @@
 using Paxi.Actors.Commands;
-using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using Xunit;

@@ -6,6 +6,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
+using Paxi.Remoting.Messages;
 using Paxi.Tests;
 using Xunit;
 using Envelope = Paxi.Actors.Links.Envelope;
@@ -58,7 +59,7 @@ public sealed class PaxiSerializerTests : IDisposable
     [Fact]
     public void The_link_is_told_how_many_bytes_an_envelope_has()
     {
-        var count = new Paxi.Actors.Links.ByteCount();
+        var count = new ByteCount();
         var forward = new Forward(WireSamples.One, 0, 1, 2, ReadMode.Log, WireSamples.Block());
         var (one, _) = Write(new Envelope(WireSamples.One, 7, [forward]) { Count = count });
         Assert.Equal(one.Length, count.Sum);

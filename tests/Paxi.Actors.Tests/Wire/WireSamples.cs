@@ -5,12 +5,12 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Detector;
-using Paxi.Actors.Links;
+using Paxi.Actors.Gateway;
 using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.StoreGates;
-using Paxi.Actors.Telemetry;
 using Paxi.Actors.Wire;
+using Paxi.Core.Commands;
+using Paxi.Core.Requests;
 using Envelope = Paxi.Actors.Links.Envelope;
 
 namespace Paxi.Actors.Tests.Wire;
@@ -81,7 +81,7 @@ internal static class WireSamples
                 new Heartbeat(Two, Top, long.MaxValue),
                 new HeartbeatAck(Two, Ballot.Zero, 0),
                 new ConsentNote(Two, Consent.GivenByAll, true),
-                new LevelNote(Two, Consent.Given, true, Paxi.Actors.Revisions.FeatureLevel.Retention),
+                new LevelNote(Two, Consent.Given, true, FeatureLevel.Retention),
                 new RefusalQuery(Two, "group 1", 0, long.MaxValue),
                 new RefusalReport(Two, "", ulong.MaxValue, 0, 1, long.MaxValue, true, [new(2, [1]), new(3, [0, 128])]) { Source = One },
                 new SnapshotWish(Two, "", long.MaxValue),

@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using Paxi.Bench.Cli;
 using Paxi.Bench.Processes;
+using Paxi.Node;
 using Paxi.Node.Cli;
 using Xunit;
 

@@ -4,6 +4,7 @@ using Paxi.Bench.Loads;
 using Paxi.Bench.Runs;
 using Paxi.Bench.Workloads;
 using Paxi.Node.Cli;
+using Paxi.Node.Common;
 using Xunit;
 
 namespace Paxi.Bench.Tests.Cli;

@@ -1,6 +1,8 @@
 using System.CommandLine;
 using Paxi.Bench.Cli;
+using Paxi.Node;
 using Paxi.Node.Cli;
+using Paxi.Node.Common;
 using Xunit;
 
 namespace Paxi.Bench.Tests.Manual;

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
-using Paxi.Node.Cli;
 using Paxi.Node.Cli.Shell;
+using Paxi.Node.Common;
 
 namespace Paxi.Bench.Tests.Manual;
 

@@ -4,7 +4,6 @@ using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Bench.Processes;
 using Paxi.Bench.Runs;
-using Paxi.TestKit;
 using Xunit;
 
 namespace Paxi.Bench.Tests.Runs;

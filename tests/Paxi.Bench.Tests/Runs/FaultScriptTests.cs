@@ -1,7 +1,6 @@
 using Paxi.Actors;
-using Paxi.Bench.Cli;
 using Paxi.Bench.Runs;
-using Paxi.Node.Cli;
+using Paxi.Node.Common;
 using Xunit;
 
 namespace Paxi.Bench.Tests.Runs;

@@ -1,9 +1,9 @@
 using System.Text.Json;
 using HdrHistogram;
-using Paxi.Bench.Cli;
 using Paxi.Bench.Measurement;
+using Paxi.Bench.Results;
 using Paxi.Bench.Runs;
-using Paxi.Node.Cli;
+using Paxi.Node.Common;
 using Paxi.TestKit.Histories;
 using Xunit;
 

@@ -1,9 +1,7 @@
 using CsCheck;
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Security;
 using Paxi.Actors.Store;
-using Paxi.Actors.StoreGates;
 using Paxi.Core.Commands;
 using Paxi.Remoting.Security;
 using Paxi.Tests;

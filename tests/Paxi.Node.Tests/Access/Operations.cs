@@ -1,11 +1,10 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 using Paxi.Core.Commands;
-using Paxi.Node.Rest;
+using Paxi.Node.UnversionedApi;
 using static Paxi.Node.Tests.Access.SharedStore;
 
 namespace Paxi.Node.Tests.Access;

@@ -9,10 +9,13 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Security;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
+using Paxi.Client.Sessions;
 using Paxi.Node.Etcd;
-using Paxi.Node.Rest;
-using Paxi.Node.Tests.HttpApi;
+using Paxi.Node.Etcd.Gateway;
+using Paxi.Node.Tests.VersionedApi;
+using Paxi.Node.UnversionedApi;
 using Paxi.Remoting.Security;
+using Paxi.Remoting.Transport.Connections;
 using Xunit;
 
 namespace Paxi.Node.Tests.Access;

@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Paxi.Actors.Configuration;
 using Paxi.Node.Tests.Cli;
+using Paxi.Remoting.Configuration;
 using Paxi.Remoting.Security;
 using Xunit;
 

@@ -4,7 +4,7 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Node.Budgets;
-using Paxi.Remoting.Transport;
+using Paxi.Remoting.Transport.Framing;
 using Xunit;
 
 namespace Paxi.Node.Tests.Budgets;

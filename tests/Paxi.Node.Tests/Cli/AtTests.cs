@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using System.Text;
 using Paxi.Actors.Configuration;
 using Paxi.Node.Cli;
-using Paxi.Node.Configuration;
+using Paxi.Node.HttpCommon;
 using Paxi.Node.Tests.Hosting;
 using Paxi.TestKit;
 using Xunit;

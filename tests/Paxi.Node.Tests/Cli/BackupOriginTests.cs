@@ -1,4 +1,3 @@
-using Paxi.Actors.Clients;
 using Paxi.Protocols;
 using Paxi.Shared;
 using Paxi.TestKit;

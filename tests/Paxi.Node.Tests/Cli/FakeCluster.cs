@@ -4,6 +4,7 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Node.Cli;
+using Paxi.Node.HttpCommon;
 
 namespace Paxi.Node.Tests.Cli;
 

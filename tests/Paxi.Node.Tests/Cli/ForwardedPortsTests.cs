@@ -1,6 +1,6 @@
 using Akka.Actor;
 using Paxi.Node.Discovery;
-using Paxi.Remoting.Transport;
+using Paxi.Remoting.Transport.Connections;
 using Xunit;
 
 namespace Paxi.Node.Tests.Cli;

@@ -1,6 +1,5 @@
 using System.Reflection;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
 using Xunit;
 

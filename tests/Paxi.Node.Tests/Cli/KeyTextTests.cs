@@ -4,7 +4,7 @@ using Paxi.Actors.Store;
 using Paxi.Node.Cli;
 using Paxi.Node.Common;
 using Paxi.Node.Export;
-using Paxi.Node.Rest;
+using Paxi.Node.HttpCommon;
 using Paxi.Tests;
 using Xunit;
 

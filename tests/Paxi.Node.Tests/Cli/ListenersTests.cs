@@ -5,6 +5,7 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Node.Cli;
+using Paxi.Node.Common;
 using Paxi.TestKit;
 using Xunit;
 

@@ -1,4 +1,3 @@
-using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
 using Paxi.Protocols;
 using Paxi.TestKit;

@@ -1,6 +1,7 @@
 using System.Text;
 using Microsoft.Extensions.Logging;
 using Paxi.Node.Cli;
+using Paxi.Node.Cli.Cluster;
 using Paxi.Node.Hosting;
 using Xunit;
 

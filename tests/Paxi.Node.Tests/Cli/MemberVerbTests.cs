@@ -1,7 +1,8 @@
 using System.Net;
 using Paxi.Actors;
-using Paxi.Node.Cli;
-using Paxi.Node.Rest;
+using Paxi.Node.Cli.Cluster;
+using Paxi.Node.HttpCommon;
+using Paxi.Node.UnversionedApi;
 using Xunit;
 
 namespace Paxi.Node.Tests.Cli;

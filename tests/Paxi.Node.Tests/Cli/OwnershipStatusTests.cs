@@ -1,7 +1,7 @@
 using System.Net;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
-using Paxi.Node.Rest;
+using Paxi.Node.UnversionedApi;
 using Xunit;
 
 namespace Paxi.Node.Tests.Cli;

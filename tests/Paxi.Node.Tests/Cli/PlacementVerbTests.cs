@@ -4,7 +4,7 @@ using System.Text.RegularExpressions;
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
 using Paxi.Node.Cli.Placements;
-using Paxi.Node.Rest;
+using Paxi.Node.UnversionedApi;
 using Xunit;
 
 namespace Paxi.Node.Tests.Cli;

@@ -9,6 +9,7 @@ using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 using Paxi.Node.Cli;
+using Paxi.Node.Cli.Backups;
 using Paxi.Protocols;
 using Xunit;
 
@@ -48,7 +49,7 @@ public sealed class ProtocolOptionTests : CommandLineSpec
         };
         var settings = PaxiSettings.Load(null, new SettingsOverrides { Algorithm = algorithm, Zones = 1, Nodes = 3 });
 
-        Backups.RevisionBump.WarnWithoutFloor(context, settings);
+        RevisionBump.WarnWithoutFloor(context, settings);
 
         Assert.Equal(warns, error.ToString().Contains("revision-floor", StringComparison.Ordinal));
     }

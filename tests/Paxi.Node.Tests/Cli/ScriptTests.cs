@@ -1,7 +1,6 @@
 using System.Net;
 using System.Text;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Commands;
 using Xunit;
 
 namespace Paxi.Node.Tests.Cli;

@@ -1,4 +1,5 @@
 using Paxi.Node.Cli;
+using Paxi.Node.Cli.Store;
 using Xunit;
 
 namespace Paxi.Node.Tests.Cli;

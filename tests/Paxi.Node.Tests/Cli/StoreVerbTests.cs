@@ -2,7 +2,7 @@ using System.Text;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Node.Cli;
+using Paxi.Node.Common;
 using Xunit;
 
 namespace Paxi.Node.Tests.Cli;

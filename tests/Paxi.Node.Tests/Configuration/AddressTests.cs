@@ -5,6 +5,7 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Security;
 using Paxi.Node.Cli;
 using Paxi.Node.Configuration;
+using Paxi.Node.HttpCommon;
 using Paxi.Node.Tests.Hosting;
 using Paxi.TestKit;
 using Xunit;

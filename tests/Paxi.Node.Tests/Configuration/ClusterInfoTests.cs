@@ -9,6 +9,7 @@ using Paxi.Actors.Replicas;
 using Paxi.Node.Configuration;
 using Paxi.Node.Hosting;
 using Paxi.Protocols;
+using Paxi.Remoting.Configuration;
 using Paxi.Remoting.Discovery;
 using Paxi.Tests;
 using Xunit;

@@ -1,6 +1,6 @@
 using CsCheck;
 using Paxi.Actors.Configuration;
-using Paxi.Node.Configuration;
+using Paxi.Node.Discovery;
 using Paxi.Remoting.Discovery;
 using Paxi.Tests;
 using Xunit;

@@ -1,6 +1,7 @@
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Quotas;
 using Paxi.Node.Configuration;
+using Paxi.Remoting.Configuration;
 using Xunit;
 
 namespace Paxi.Node.Tests.Configuration;

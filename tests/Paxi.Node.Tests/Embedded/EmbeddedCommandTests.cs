@@ -1,18 +1,19 @@
 using Akka.Actor;
 using Paxi.Actors.Administration;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Epochs.KeyGenerations;
 using Paxi.Actors.Hosting;
 using Paxi.Actors.Quotas;
 using Paxi.Actors.Security;
 using Paxi.Actors.Store;
 using Paxi.Actors.Tests.Security;
 using Paxi.Node.Cli;
-using Paxi.Node.Cli.Coordination;
-using Paxi.Node.Rest;
+using Paxi.Node.Cli.Cluster;
+using Paxi.Node.Cli.Store;
 using Paxi.Node.Tests.Cli;
+using Paxi.Node.UnversionedApi;
 using Paxi.Remoting.Security;
 using Xunit;
 

@@ -1,9 +1,10 @@
 using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
+using Paxi.Core.Commands;
 using Paxi.Node.Backups;
 using Paxi.Node.Cli;
-using Paxi.Node.Cli.Coordination;
+using Paxi.Node.Cli.Store;
 using Paxi.Node.Export;
 using Xunit;
 

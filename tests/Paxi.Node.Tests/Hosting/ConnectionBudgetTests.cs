@@ -1,8 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Remoting;
 using Paxi.Node.Hosting;
+using Paxi.Remoting.Transport.Admission;
 using Paxi.TestKit;
 using Xunit;
 

@@ -9,6 +9,7 @@ using Paxi.Node.Cli;
 using Paxi.Node.Configuration;
 using Paxi.Node.Diagnosis;
 using Paxi.Node.Hosting;
+using Paxi.Node.HttpCommon;
 using Paxi.Remoting.Discovery;
 using Xunit;
 

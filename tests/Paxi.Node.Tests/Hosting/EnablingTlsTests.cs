@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Tests.Security;
 using Paxi.Node.Hosting;
+using Paxi.Remoting.Configuration;
 using Paxi.Remoting.Discovery;
 using Paxi.TestKit;
 using Paxi.Tests;

@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text;
 using Akka.Actor;
-using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Hosting;
@@ -12,7 +11,7 @@ using Paxi.Node.Cli;
 using Paxi.Node.Configuration;
 using Paxi.Node.Hosting;
 using Paxi.Remoting.Discovery;
-using Paxi.Remoting.Transport;
+using Paxi.Remoting.Transport.Admission;
 using Xunit;
 
 namespace Paxi.Node.Tests.Hosting;

@@ -1,5 +1,4 @@
 using Akka.Cluster;
-using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
 using Paxi.Node.Hosting;
 using Paxi.Tests;

@@ -1,5 +1,6 @@
 using Paxi.Actors.Epochs;
 using Paxi.Node.Cli;
+using Paxi.Node.Cli.Cluster;
 using Paxi.Node.Cli.Placements;
 using Xunit;
 

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 using Paxi.Actors.Configuration;
-using Paxi.Node.Cli;
+using Paxi.Node.Cli.Cluster;
 using Paxi.Node.Configuration;
 using Paxi.Node.Hosting;
 using Paxi.Node.Tests.Cli;

@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
 using Paxi.Node.Hosting;
+using Paxi.Remoting.Transport.Admission;
 using Paxi.TestKit;
 using Paxi.Tests;
 using Xunit;

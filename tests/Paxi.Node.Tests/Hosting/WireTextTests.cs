@@ -1,16 +1,13 @@
 using System.Text;
 using Paxi.Actors;
-using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
-using Paxi.Actors.StoreGates;
 using Paxi.Core.Commands;
 using Paxi.Core.Status;
 using Paxi.Node.Hosting;
-using Paxi.Node.Rest;
 using Paxi.Node.Tests.Samples;
+using Paxi.Node.UnversionedApi;
 using Paxi.Shared;
 using Xunit;
 

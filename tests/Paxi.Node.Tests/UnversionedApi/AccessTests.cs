@@ -6,11 +6,12 @@ using System.Text.RegularExpressions;
 using Akka.Configuration;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Security;
+using Paxi.Node.HttpCommon;
 using Paxi.Node.Live;
-using Paxi.Node.Rest;
+using Paxi.Node.UnversionedApi;
 using Xunit;
 
-namespace Paxi.Node.Tests.Rest;
+namespace Paxi.Node.Tests.UnversionedApi;
 
 /// <summary>Who may do what by REST, and what strangers can cost. A user is called as its one right, and so is its token.</summary>
 public sealed class AccessTests(RestFixture server) : IClassFixture<RestFixture>, IAsyncLifetime

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Threading.Channels;
 
-namespace Paxi.Node.Tests.Rest;
+namespace Paxi.Node.Tests.UnversionedApi;
 
 /// <summary>Timers that go off when the test says so.</summary>
 internal sealed class Alarms : TimeProvider

@@ -1,6 +1,6 @@
 using Xunit;
 
-namespace Paxi.Node.Tests.Rest;
+namespace Paxi.Node.Tests.UnversionedApi;
 
 /// <summary>What a page in a browser can and cannot do. The headers are those that browsers send.</summary>
 public sealed class BrowserTests(RestFixture server) : IClassFixture<RestFixture>

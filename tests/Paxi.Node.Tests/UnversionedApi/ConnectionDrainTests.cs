@@ -1,9 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
-using Paxi.Node.Rest;
+using Paxi.Node.WebServer;
 using Xunit;
 
-namespace Paxi.Node.Tests.Rest;
+namespace Paxi.Node.Tests.UnversionedApi;
 
 public sealed class ConnectionDrainTests(RestFixture fixture) : IClassFixture<RestFixture>
 {

@@ -2,10 +2,10 @@ using System.Net;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Paxi.Actors.Security;
-using Paxi.Node.Rest;
+using Paxi.Node.HttpCommon;
 using Xunit;
 
-namespace Paxi.Node.Tests.Rest;
+namespace Paxi.Node.Tests.UnversionedApi;
 
 public sealed class ConnectionGuardTests
 {

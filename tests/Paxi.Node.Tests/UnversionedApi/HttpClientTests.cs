@@ -1,6 +1,7 @@
+using Paxi.Node.Monitoring;
 using Xunit;
 
-namespace Paxi.Node.Tests.Rest;
+namespace Paxi.Node.Tests.UnversionedApi;
 
 /// <summary>What clients of HTTP expect that know nothing of Paxi.</summary>
 public sealed class HttpClientTests(RestFixture server) : IClassFixture<RestFixture>
@@ -17,7 +18,7 @@ public sealed class HttpClientTests(RestFixture server) : IClassFixture<RestFixt
     [InlineData("/_paxi/live.js")]
     public async Task Head_is_a_get_without_the_body(string target)
     {
-        Paxi.Node.Rest.NodeMetrics.Start();
+        NodeMetrics.Start();
         await server.SendAsync("PUT", "/headed", "value");
         var (head, get) = (await server.SendAsync("HEAD", target), await server.SendAsync("GET", target));
 

@@ -6,12 +6,11 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Security;
 using Paxi.Node.Cli;
-using Paxi.Node.Configuration;
-using Paxi.Node.Rest;
+using Paxi.Node.HttpCommon;
 using Paxi.Node.Tests.Cli;
 using Xunit;
 
-namespace Paxi.Node.Tests.Rest;
+namespace Paxi.Node.Tests.UnversionedApi;
 
 /// <summary>REST with TLS, asked by Paxi's own client and by the verbs.</summary>
 public sealed class HttpsTests(RestFixture server) : CommandLineSpec, IClassFixture<RestFixture>, IAsyncLifetime

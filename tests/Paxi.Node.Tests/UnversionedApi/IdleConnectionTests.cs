@@ -9,11 +9,12 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Security;
-using Paxi.Node.Rest;
+using Paxi.Node.HttpCommon;
 using Paxi.Node.Tests.Cli;
+using Paxi.Node.WebServer;
 using Xunit;
 
-namespace Paxi.Node.Tests.Rest;
+namespace Paxi.Node.Tests.UnversionedApi;
 
 /// <summary>Connections to the port of gRPC that have made no call yet.</summary>
 public sealed class IdleConnectionTests : CommandLineSpec

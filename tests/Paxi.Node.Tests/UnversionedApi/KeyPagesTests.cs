@@ -8,10 +8,11 @@ using Paxi.Actors.Roles;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Node.Backups;
-using Paxi.Node.Rest;
+using Paxi.Node.Common;
+using Paxi.Node.HttpCommon;
 using Xunit;
 
-namespace Paxi.Node.Tests.Rest;
+namespace Paxi.Node.Tests.UnversionedApi;
 
 /// <summary>A replica's list of keys takes bounded memory, however many it has.</summary>
 public sealed class KeyPagesTests

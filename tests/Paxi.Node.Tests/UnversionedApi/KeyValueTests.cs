@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using System.Text;
 using Xunit;
 
-namespace Paxi.Node.Tests.Rest;
+namespace Paxi.Node.Tests.UnversionedApi;
 
 /// <summary>The bytes that an unmodified Paxi client sends and expects.</summary>
 public sealed class KeyValueTests(RestFixture server) : IClassFixture<RestFixture>

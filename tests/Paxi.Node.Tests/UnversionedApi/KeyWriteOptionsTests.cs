@@ -1,7 +1,7 @@
 using Paxi.Node.Tests.Hosting;
 using Xunit;
 
-namespace Paxi.Node.Tests.Rest;
+namespace Paxi.Node.Tests.UnversionedApi;
 
 [Trait("Category", "processes")]
 public sealed class KeyWriteOptionsTests

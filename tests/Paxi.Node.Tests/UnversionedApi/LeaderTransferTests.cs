@@ -1,7 +1,7 @@
 using Paxi.Actors.Replicas;
 using Xunit;
 
-namespace Paxi.Node.Tests.Rest;
+namespace Paxi.Node.Tests.UnversionedApi;
 
 /// <summary><c>/members?leader=ID</c>. The fake replica takes the outcome from the node number of the target.</summary>
 public sealed class LeaderTransferTests(RestFixture server) : IClassFixture<RestFixture>

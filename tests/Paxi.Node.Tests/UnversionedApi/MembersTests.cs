@@ -3,10 +3,10 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
-using Paxi.Node.Rest;
+using Paxi.Node.HttpCommon;
 using Xunit;
 
-namespace Paxi.Node.Tests.Rest;
+namespace Paxi.Node.Tests.UnversionedApi;
 
 /// <summary>Who votes, and who may change that.</summary>
 public sealed class MembersTests(RestFixture server) : IClassFixture<RestFixture>

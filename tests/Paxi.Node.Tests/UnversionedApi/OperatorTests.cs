@@ -3,10 +3,12 @@ using Microsoft.AspNetCore.Http;
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Links;
-using Paxi.Node.Rest;
+using Paxi.Node.HttpCommon;
+using Paxi.Node.Monitoring;
+using Paxi.Node.UnversionedApi;
 using Xunit;
 
-namespace Paxi.Node.Tests.Rest;
+namespace Paxi.Node.Tests.UnversionedApi;
 
 /// <summary>Histories, faults, status, health and metrics.</summary>
 public sealed class OperatorTests(RestFixture server) : IClassFixture<RestFixture>
@@ -172,7 +174,7 @@ public sealed class OperatorTests(RestFixture server) : IClassFixture<RestFixtur
     public async Task Metrics_are_in_the_text_form_of_Prometheus()
     {
         using var meter = new System.Diagnostics.Metrics.Meter("Paxi");
-        Paxi.Node.Rest.NodeMetrics.Start();
+        NodeMetrics.Start();
         meter.CreateCounter<long>("paxi.test.things", "{thing}", "Things of this test").Add(3, new KeyValuePair<string, object?>("replica", "1.1"));
         var text = Unchunk(await server.SendAsync("GET", "/metrics"));
 

@@ -1,10 +1,10 @@
 using System.Net;
 using System.Net.Sockets;
 using Paxi.Actors.Security;
-using Paxi.Node.Configuration;
+using Paxi.Node.HttpCommon;
 using Xunit;
 
-namespace Paxi.Node.Tests.Rest;
+namespace Paxi.Node.Tests.UnversionedApi;
 
 public sealed class ResetConnectionTests
 {

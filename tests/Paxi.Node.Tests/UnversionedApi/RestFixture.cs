@@ -7,23 +7,27 @@ using Microsoft.Extensions.DependencyInjection;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Compatibility;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
 using Paxi.Actors.Membership;
 using Paxi.Actors.Quotas;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Roles;
 using Paxi.Actors.Security;
 using Paxi.Actors.Store;
+using Paxi.KeyValue.Mvcc;
 using Paxi.Node.Backups;
+using Paxi.Node.Common;
+using Paxi.Node.HttpCommon;
 using Paxi.Node.Live;
-using Paxi.Node.Rest;
+using Paxi.Node.UnversionedApi;
+using Paxi.Node.WebServer;
 using Paxi.Remoting.Security;
 using Xunit;
 
-namespace Paxi.Node.Tests.Rest;
+namespace Paxi.Node.Tests.UnversionedApi;
 
 /// <summary>The REST server on a port of its own. Behind it instead of a cluster: an actor that keeps keys in memory and one that stands for the replica.</summary>
 public sealed class RestFixture : IAsyncLifetime

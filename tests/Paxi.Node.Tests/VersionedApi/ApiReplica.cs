@@ -1,11 +1,11 @@
 using System.Net.ServerSentEvents;
 using System.Text.Json.Nodes;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Remoting;
 using Paxi.Node.Tests.Hosting;
+using Paxi.Remoting.Transport.Admission;
 using Xunit;
 
-namespace Paxi.Node.Tests.HttpApi;
+namespace Paxi.Node.Tests.VersionedApi;
 
 /// <summary>One replica in this process, with an HTTP client and a .NET client.</summary>
 internal sealed class ApiReplica(string settings, ConnectionBudget? budget = null) : IAsyncDisposable

@@ -1,6 +1,6 @@
 using Xunit;
 
-namespace Paxi.Node.Tests.HttpApi;
+namespace Paxi.Node.Tests.VersionedApi;
 
 /// <summary>Starts one replica of each protocol at its first use. The tests of a class use different keys.</summary>
 public sealed class ApiReplicas : IAsyncLifetime

@@ -1,9 +1,10 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Security;
 using Paxi.Actors.Store;
+using Paxi.Client.Sessions;
 using Xunit;
 
-namespace Paxi.Node.Tests.HttpApi;
+namespace Paxi.Node.Tests.VersionedApi;
 
 [Trait("Category", "processes")]
 public sealed class ApiTests(ApiReplicas replicas) : IClassFixture<ApiReplicas>

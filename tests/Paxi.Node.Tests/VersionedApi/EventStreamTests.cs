@@ -3,11 +3,11 @@ using System.IO.Pipelines;
 using System.Text;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Store;
-using Paxi.Node.Http;
-using Paxi.Node.HttpApi;
+using Paxi.Node.HttpCommon;
+using Paxi.Node.VersionedApi;
 using Xunit;
 
-namespace Paxi.Node.Tests.HttpApi;
+namespace Paxi.Node.Tests.VersionedApi;
 
 public sealed class EventStreamTests
 {

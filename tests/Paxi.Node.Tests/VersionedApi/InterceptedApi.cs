@@ -3,12 +3,12 @@ using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Security;
-using Paxi.Actors.Store;
-using Paxi.Node.HttpApi;
-using Paxi.Node.Rest;
+using Paxi.Client.WatchesAndLeases;
+using Paxi.Node.HttpCommon;
+using Paxi.Node.VersionedApi;
 using Xunit;
 
-namespace Paxi.Node.Tests.HttpApi;
+namespace Paxi.Node.Tests.VersionedApi;
 
 /// <summary>The routes without a web server, on a client whose commands the test sees and answers.</summary>
 internal sealed class InterceptedApi(Func<Command, CancellationToken, Task<Reply>> send, bool hasTotalOrder = true)

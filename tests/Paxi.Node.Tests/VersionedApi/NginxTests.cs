@@ -5,7 +5,7 @@ using Paxi.TestKit;
 using Paxi.Tests;
 using Xunit;
 
-namespace Paxi.Node.Tests.HttpApi;
+namespace Paxi.Node.Tests.VersionedApi;
 
 /// <summary>Runs deploy/nginx.conf in an http block that compresses everything and has a short timeout.</summary>
 [Trait("Category", "processes")]

@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 using Paxi.Node.Tests.Samples;
 using Xunit;
 
-namespace Paxi.Node.Tests.HttpApi;
+namespace Paxi.Node.Tests.VersionedApi;
 
 /// <summary>The OpenAPI document, against which the tests check every response.</summary>
 internal static class OpenApi

@@ -1,9 +1,9 @@
 using Paxi.Actors.Commands;
-using Paxi.Node.HttpApi;
 using Paxi.Node.Monitoring;
+using Paxi.Node.VersionedApi;
 using Xunit;
 
-namespace Paxi.Node.Tests.HttpApi;
+namespace Paxi.Node.Tests.VersionedApi;
 
 public sealed class OpenApiTests
 {

@@ -3,7 +3,7 @@ using Paxi.Actors.Security;
 using Paxi.Actors.Store;
 using Xunit;
 
-namespace Paxi.Node.Tests.HttpApi;
+namespace Paxi.Node.Tests.VersionedApi;
 
 /// <summary>An <see cref="InterceptedApi"/> stands for the other replica, at which an attempt fails.</summary>
 [Trait("Category", "processes")]

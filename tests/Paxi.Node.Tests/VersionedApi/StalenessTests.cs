@@ -4,7 +4,7 @@ using Paxi.Actors.Store;
 using Paxi.Node.Tests.Hosting;
 using Xunit;
 
-namespace Paxi.Node.Tests.HttpApi;
+namespace Paxi.Node.Tests.VersionedApi;
 
 [Trait("Category", "processes")]
 public sealed class StalenessTests : IDisposable

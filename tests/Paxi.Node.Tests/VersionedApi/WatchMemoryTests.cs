@@ -1,13 +1,14 @@
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
+using Paxi.Client.Sessions;
 using Paxi.Client.WatchesAndLeases;
-using Paxi.Node.HttpApi;
+using Paxi.Core.Commands;
+using Paxi.Node.VersionedApi;
 using Xunit;
 
-namespace Paxi.Node.Tests.HttpApi;
+namespace Paxi.Node.Tests.VersionedApi;
 
 [Trait("Category", "processes")]
 public sealed class WatchMemoryTests(ApiReplicas replicas) : IClassFixture<ApiReplicas>

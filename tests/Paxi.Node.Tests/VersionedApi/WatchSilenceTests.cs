@@ -2,11 +2,14 @@ using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
-using Paxi.Node.HttpApi;
-using Paxi.Node.Rest;
+using Paxi.Client.Sessions;
+using Paxi.Client.WatchesAndLeases;
+using Paxi.Core.Commands;
+using Paxi.Node.HttpCommon;
+using Paxi.Node.VersionedApi;
 using Xunit;
 
-namespace Paxi.Node.Tests.HttpApi;
+namespace Paxi.Node.Tests.VersionedApi;
 
 public sealed class WatchSilenceTests
 {

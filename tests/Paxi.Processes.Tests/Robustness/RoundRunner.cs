@@ -1,5 +1,3 @@
-using Paxi.Client.Sessions;
-
 namespace Paxi.Processes.Tests.Robustness;
 
 /// <summary>Runs the events of a round under its workloads, and checks availability and recovery.</summary>

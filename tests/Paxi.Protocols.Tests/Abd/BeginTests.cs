@@ -1,4 +1,3 @@
-using Paxi.Actors;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.Abd;

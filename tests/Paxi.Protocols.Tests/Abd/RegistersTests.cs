@@ -1,5 +1,4 @@
 using System.Text;
-using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;

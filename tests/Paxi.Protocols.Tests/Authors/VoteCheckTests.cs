@@ -1,5 +1,6 @@
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
+using Paxi.Simulation.CommandLine;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;

@@ -1,5 +1,4 @@
 using System.Text;
-using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Protocols.Chain;
 using Paxi.TestKit.Simulation;

@@ -1,7 +1,6 @@
 using System.Buffers;
 using Paxi.Actors;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.EPaxos;
 using Xunit;

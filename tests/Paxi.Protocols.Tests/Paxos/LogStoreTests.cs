@@ -2,7 +2,6 @@ using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Logs;
-using Paxi.Protocols.Paxos;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.Paxos;

@@ -1,5 +1,4 @@
 using Paxi.Actors.Clients;
-using Paxi.Actors.Commands;
 using Paxi.Actors.Logs;
 using Paxi.Protocols.Paxos;
 using Xunit;

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Protocols.Paxos;
 using Paxi.Simulation.Cluster;

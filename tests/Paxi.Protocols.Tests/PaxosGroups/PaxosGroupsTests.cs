@@ -1,12 +1,10 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
-using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Logs;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.Paxos;
 using Paxi.Protocols.PaxosGroups;
 using Paxi.TestKit.Simulation;
 using Xunit;

@@ -4,11 +4,8 @@ using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Journal;
-using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Actors.Wire;
 using Paxi.Protocols.Abd;
 using static Paxi.Protocols.Tests.Planted.CheckNames;
 

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using Paxi.Actors;
 using Paxi.Actors.Detector;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Logs;

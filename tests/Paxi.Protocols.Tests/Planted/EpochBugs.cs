@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Protocols.Paxos;
 using Paxi.TestKit.Simulation;

@@ -9,7 +9,6 @@ using Paxi.Actors.Logs;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Actors.Wire;
 using Paxi.Protocols.Paxos;
 using Paxi.TestKit.Simulation;
 using static Paxi.Protocols.Tests.Planted.CheckNames;

@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Actors.Store;
+using Paxi.Core.Commands;
 using Paxi.Protocols.WPaxos;
+using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Simulation.Locks;
+using Paxi.Simulation.Runs;
 using Paxi.TestKit.Simulation;
-using Paxi.TestKit.StoreRuns;
 
 namespace Paxi.Protocols.Tests.Planted;
 

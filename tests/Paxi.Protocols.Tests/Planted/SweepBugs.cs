@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Protocols.WPaxos;
 using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Protocols.WPaxos.Shared;
 using Paxi.Simulation.Cluster;
-using Paxi.TestKit.Simulation;
+using Paxi.Simulation.Runs;
 using static Paxi.Protocols.Tests.Planted.CheckNames;
 using static Paxi.Protocols.Tests.Planted.WPaxosBugs;
 using Plants = System.Collections.Immutable.ImmutableDictionary<string, Paxi.Protocols.Tests.Planted.Plant>;

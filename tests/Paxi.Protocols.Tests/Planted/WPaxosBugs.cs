@@ -7,8 +7,9 @@ using Paxi.Actors.Journal;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Actors.Wire;
 using Paxi.Protocols.WPaxos;
+using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Protocols.WPaxos.Shared;
 using Paxi.TestKit.Simulation;
 using static Paxi.Protocols.Tests.Planted.CheckNames;
 

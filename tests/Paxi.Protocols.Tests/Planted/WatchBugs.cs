@@ -1,11 +1,12 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.StoreGates;
+using Paxi.Actors.Roles;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.WPaxos;
+using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Simulation.StoreModel;
 using Paxi.TestKit.Simulation;
-using Paxi.TestKit.StoreRuns;
 
 namespace Paxi.Protocols.Tests.Planted;
 

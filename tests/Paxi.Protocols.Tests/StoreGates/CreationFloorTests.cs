@@ -1,12 +1,13 @@
 using System.Buffers;
 using CsCheck;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 using Paxi.Client.KeyLocks;
+using Paxi.Client.WatchesAndLeases;
 using Paxi.Core.Commands;
+using Paxi.KeyValue.Index;
 using Paxi.Tests;
 using Xunit;
 

@@ -3,6 +3,8 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
+using Paxi.Client.Sessions;
+using Paxi.Client.WatchesAndLeases;
 using Paxi.Protocols.Paxos;
 using Paxi.TestKit.Simulation;
 using Xunit;

@@ -2,6 +2,7 @@ using System.Globalization;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
+using Paxi.Core.Commands;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

@@ -2,6 +2,8 @@ using System.Collections.Concurrent;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
+using Paxi.Client.WatchesAndLeases;
+using Paxi.Core.Commands;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

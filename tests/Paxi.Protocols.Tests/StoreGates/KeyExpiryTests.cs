@@ -1,10 +1,10 @@
 using Akka.Actor;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
+using Paxi.Core.Commands;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

@@ -1,7 +1,6 @@
 using Paxi.Actors.Clients;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
-using Paxi.Actors.StoreGates;
+using Paxi.Core.Commands;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

@@ -3,13 +3,13 @@ using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Gateway;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.Actors.StoreGates;
 using Paxi.Actors.Wire;
+using Paxi.Core.Commands;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.StoreGates;

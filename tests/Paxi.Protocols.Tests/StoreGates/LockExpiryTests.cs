@@ -2,13 +2,13 @@ using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 using Paxi.Client.KeyLocks;
+using Paxi.Core.Commands;
+using Paxi.Simulation.Locks;
 using Paxi.TestKit.Simulation;
-using Paxi.TestKit.StoreRuns;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.StoreGates;

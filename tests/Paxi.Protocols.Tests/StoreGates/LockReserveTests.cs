@@ -1,12 +1,12 @@
 using System.Globalization;
 using Akka.Actor;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Commands;
 using Paxi.Actors.Quotas;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
+using Paxi.Client.KeyLocks;
+using Paxi.Core.Commands;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

@@ -1,5 +1,7 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
+using Paxi.Client.Locks;
+using Paxi.Client.WatchesAndLeases;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 using Xunit;

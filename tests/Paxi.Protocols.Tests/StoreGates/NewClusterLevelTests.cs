@@ -1,11 +1,10 @@
 using Paxi.Actors.Clients;
-using Paxi.Actors.Commands;
-using Paxi.Actors.Epochs;
-using Paxi.Actors.Links;
-using Paxi.Actors.Replicas;
-using Paxi.Actors.Revisions;
+using Paxi.Actors.Compatibility;
+using Paxi.Actors.Journal;
+using Paxi.Actors.Roles;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
+using Paxi.Core.Commands;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

@@ -1,8 +1,8 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Links;
-using Paxi.Actors.Revisions;
+using Paxi.Actors.Compatibility;
 using Paxi.Actors.Store;
+using Paxi.Core.Commands;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

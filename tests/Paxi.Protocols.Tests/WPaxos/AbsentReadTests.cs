@@ -1,10 +1,11 @@
 using System.Globalization;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.Tests.Planted;
 using Paxi.Protocols.WPaxos;
+using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Protocols.WPaxos.Shared;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

@@ -2,12 +2,15 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Epochs.Changes;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
+using Paxi.Core.Commands;
 using Paxi.Protocols.Tests.Planted;
 using Paxi.Protocols.WPaxos;
 using Paxi.Protocols.WPaxos.Messages;
 using Paxi.Protocols.WPaxos.Shared;
+using Paxi.Simulation.Workloads;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;
@@ -189,7 +192,7 @@ public sealed class AbsentVoterTests : SweepScenario
         }
 
         var (client, batches) = (Cluster.ClientAt("2.1"), new List<WatchBatch>());
-        var watcher = new TestKit.StoreRuns.KeyWatcher(
+        var watcher = new KeyWatcher(
             Cluster, Cluster.ClientAt("2.1"), KeyRange.Prefix("k"), (_, batch) => batches.Add(batch));
         watcher.Continue();
         Until(() => watcher.HasStarted);

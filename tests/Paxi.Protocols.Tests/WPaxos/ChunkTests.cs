@@ -1,10 +1,10 @@
 using Paxi.Actors;
-using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.Tests.Paxos;
 using Paxi.Protocols.WPaxos;
 using Paxi.Protocols.WPaxos.Acceptor;
+using Paxi.Protocols.WPaxos.Messages;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;

@@ -1,5 +1,6 @@
 using Paxi.Actors;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Compatibility;
 using Paxi.Actors.Epochs;
 using Paxi.TestKit.Simulation;
 using Xunit;

@@ -2,7 +2,9 @@ using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.WPaxos;
-using Paxi.Protocols.WPaxos.Owners;
+using Paxi.Protocols.WPaxos.Acceptor;
+using Paxi.Protocols.WPaxos.Learner;
+using Paxi.Protocols.WPaxos.Owners.Transactions;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;

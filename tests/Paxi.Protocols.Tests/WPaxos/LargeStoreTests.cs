@@ -4,6 +4,7 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.WPaxos;
+using Paxi.Protocols.WPaxos.Messages;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 using Xunit;

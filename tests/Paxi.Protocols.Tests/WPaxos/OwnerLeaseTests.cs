@@ -8,7 +8,7 @@ using Paxi.Actors.Wire;
 using Paxi.Protocols.Tests.Planted;
 using Paxi.Protocols.WPaxos;
 using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Owners;
+using Paxi.Protocols.WPaxos.Owners.Reads;
 using Paxi.TestKit.Simulation;
 using Xunit;
 using Xunit.Abstractions;

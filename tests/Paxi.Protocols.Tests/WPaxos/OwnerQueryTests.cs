@@ -1,4 +1,3 @@
-using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.StateMachines;
 using Paxi.TestKit.Simulation;

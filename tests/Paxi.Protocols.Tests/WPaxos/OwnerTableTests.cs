@@ -1,6 +1,6 @@
 using Akka.Actor;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos;
+using Paxi.Protocols.WPaxos.Owners.RouterState;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;

@@ -9,6 +9,7 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.WPaxos;
+using Paxi.Protocols.WPaxos.Messages;
 using Paxi.TestKit.World;
 using Xunit;
 

@@ -3,6 +3,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Protocols.WPaxos;
+using Paxi.Protocols.WPaxos.Messages;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;

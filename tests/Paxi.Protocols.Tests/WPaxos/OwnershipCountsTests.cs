@@ -1,6 +1,9 @@
 using Paxi.Actors;
 using Paxi.Actors.StateMachines;
+using Paxi.Protocols.Common;
 using Paxi.Protocols.WPaxos;
+using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Protocols.WPaxos.Owners.RouterState;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;

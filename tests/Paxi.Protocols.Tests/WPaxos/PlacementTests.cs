@@ -1,10 +1,8 @@
 using Paxi.Actors;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Revisions;
-using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
+using Paxi.Core.Commands;
 using Paxi.Protocols.WPaxos;
 using Paxi.TestKit.Simulation;
 using Xunit;

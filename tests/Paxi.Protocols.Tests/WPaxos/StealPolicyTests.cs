@@ -1,5 +1,5 @@
 using Paxi.Actors;
-using Paxi.Protocols.WPaxos;
+using Paxi.Protocols.WPaxos.Owners.Routing;
 using Paxi.Protocols.WPaxos.Policies;
 using Xunit;
 

@@ -3,6 +3,7 @@ using Paxi.Actors.Commands;
 using Paxi.Protocols.Tests.Planted;
 using Paxi.Protocols.WPaxos;
 using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Protocols.WPaxos.Shared;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;

@@ -1,11 +1,13 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Epochs.KeyGenerations;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
+using Paxi.Core.Commands;
 using Paxi.Protocols.WPaxos;
 using Paxi.Protocols.WPaxos.Messages;
 using Paxi.Protocols.WPaxos.Shared;
-using Paxi.TestKit.StoreRuns;
+using Paxi.Simulation.Workloads;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;
@@ -58,7 +60,7 @@ public sealed class SweepTests : SweepScenario
     {
         Start();
         Cluster.World.Adopt();
-        Cluster.Tell(Cluster.Replicas[0], new Actors.Epochs.RaiseFloors(0, floor), static _ => { });
+        Cluster.Tell(Cluster.Replicas[0], new RaiseFloors(0, floor), static _ => { });
         Pass(1);
         Do("2.1", new Set("shop/.lock/state", LockRecord.AtFloor(1L << 53).ToBytes()));
         Do("2.1", new Set("bank/.lock/state", LockRecord.AtFloor(floor + 7000).ToBytes()));
@@ -75,7 +77,7 @@ public sealed class SweepTests : SweepScenario
         Start();
         Put();
         Cluster.World.Adopt();
-        Cluster.Tell(Cluster.Replicas[0], new Actors.Epochs.RaiseFloors(Floor, 0), static _ => { });
+        Cluster.Tell(Cluster.Replicas[0], new RaiseFloors(Floor, 0), static _ => { });
         Pass(1);
         Assert.Equal(Floor + 1, Put());
         BuryAndSweep("gone");

@@ -4,6 +4,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.WPaxos;
+using Paxi.Protocols.WPaxos.Messages;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 using Xunit;

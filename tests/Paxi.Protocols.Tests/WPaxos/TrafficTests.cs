@@ -1,9 +1,9 @@
 using System.Globalization;
-using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.WPaxos;
+using Paxi.Protocols.WPaxos.Messages;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

@@ -1,5 +1,5 @@
 using Paxi.Actors;
-using Paxi.Protocols.WPaxos;
+using Paxi.Simulation.Runs;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 using Xunit;

@@ -3,6 +3,7 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.WPaxos;
+using Paxi.Protocols.WPaxos.Learner;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;

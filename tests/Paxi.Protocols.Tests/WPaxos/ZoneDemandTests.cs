@@ -1,5 +1,6 @@
 using Paxi.Actors;
 using Paxi.Protocols.WPaxos;
+using Paxi.Protocols.WPaxos.Owners.RouterState;
 using Paxi.Protocols.WPaxos.Policies;
 using Xunit;
 

@@ -1,7 +1,7 @@
 using System.IO.Compression;
 using System.Text.Json.Nodes;
 using Paxi.Protocols;
-using Paxi.TestKit.Film;
+using Paxi.Simulation.Recording;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Xml.Linq;
+using Paxi.Simulation.Linearizability;
 using Paxi.TestKit.Histories;
 using Paxi.TestKit.Linearizability;
 using Xunit;

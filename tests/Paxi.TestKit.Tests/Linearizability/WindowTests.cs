@@ -1,3 +1,4 @@
+using Paxi.Simulation.Linearizability;
 using Paxi.TestKit.Histories;
 using Paxi.TestKit.Linearizability;
 using Xunit;

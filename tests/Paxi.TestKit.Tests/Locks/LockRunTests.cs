@@ -2,9 +2,10 @@ using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
+using Paxi.Core.Commands;
 using Paxi.Protocols;
+using Paxi.Simulation.Locks;
 using Paxi.TestKit.Simulation;
-using Paxi.TestKit.StoreRuns;
 using Xunit;
 using Xunit.Abstractions;
 

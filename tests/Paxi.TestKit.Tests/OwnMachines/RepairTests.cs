@@ -1,6 +1,6 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.OwnMachines;
-using Paxi.Actors.StateMachines;
+using Paxi.Actors.OwnMachines.Refusals;
 using Paxi.Actors.Wire;
 using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Simulation;

@@ -9,6 +9,7 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Versioning;
 using Paxi.Actors.Wire;
+using Paxi.Core.Requests;
 using Paxi.Protocols;
 using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Simulation;

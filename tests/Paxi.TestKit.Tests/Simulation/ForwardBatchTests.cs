@@ -3,7 +3,6 @@ using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
 using Paxi.TestKit.Simulation;
 using Xunit;

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Configuration;
 using Paxi.Actors;
-using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;

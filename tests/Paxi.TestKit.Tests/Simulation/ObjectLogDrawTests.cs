@@ -1,5 +1,6 @@
 using Akka.Configuration;
 using Paxi.Actors.Configuration;
+using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Paxi.Simulation.CommandLine;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

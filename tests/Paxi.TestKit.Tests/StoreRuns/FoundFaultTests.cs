@@ -1,10 +1,10 @@
 using System.Buffers;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
+using Paxi.Core.Commands;
 using Paxi.Protocols;
 using Paxi.TestKit.Checks;
 using Paxi.TestKit.Simulation;

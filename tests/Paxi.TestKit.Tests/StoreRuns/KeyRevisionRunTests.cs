@@ -1,6 +1,6 @@
 using Paxi.Protocols;
+using Paxi.Simulation.StoreModel;
 using Paxi.TestKit.Simulation;
-using Paxi.TestKit.StoreRuns;
 using Xunit;
 
 namespace Paxi.TestKit.Tests.StoreRuns;

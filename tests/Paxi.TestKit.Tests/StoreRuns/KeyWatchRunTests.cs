@@ -1,12 +1,11 @@
 using Paxi.Actors.Clients;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
+using Paxi.Core.Commands;
 using Paxi.Protocols;
 using Paxi.Simulation.StoreModel;
 using Paxi.TestKit.Simulation;
-using Paxi.TestKit.StoreRuns;
 using Xunit;
 
 namespace Paxi.TestKit.Tests.StoreRuns;

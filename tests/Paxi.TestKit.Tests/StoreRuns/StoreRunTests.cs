@@ -1,8 +1,8 @@
 using System.Text.Json;
 using Paxi.Protocols;
+using Paxi.Simulation.StoreModel;
 using Paxi.TestKit.Checks;
 using Paxi.TestKit.Simulation;
-using Paxi.TestKit.StoreRuns;
 using Xunit;
 
 namespace Paxi.TestKit.Tests.StoreRuns;

@@ -1,4 +1,7 @@
-namespace Paxi.Actors.Epochs;
+using Paxi.Actors.Epochs.Peers;
+using Paxi.Actors.Epochs.State;
+
+namespace Paxi.Actors.Epochs.Bootstrap;
 
 /// <summary>Decides when new replicas, whose journals have no epoch, may bootstrap a cluster together.</summary>
 internal sealed class ClusterBootstrap(

@@ -1,7 +1,10 @@
 using System.Collections.Immutable;
 using Akka.Event;
+using Paxi.Actors.Epochs.Messages;
+using Paxi.Actors.Epochs.Peers;
+using Paxi.Actors.Epochs.State;
 
-namespace Paxi.Actors.Epochs;
+namespace Paxi.Actors.Epochs.Bootstrap;
 
 /// <summary>Detects peers with another cluster ID, and suspends this replica if their cluster has precedence.</summary>
 /// <remarks>

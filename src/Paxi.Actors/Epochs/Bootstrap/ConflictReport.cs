@@ -1,4 +1,6 @@
-namespace Paxi.Actors.Epochs;
+using Paxi.Actors.Epochs.Messages;
+
+namespace Paxi.Actors.Epochs.Bootstrap;
 
 /// <summary>Builds the messages that tell an operator about a cluster ID mismatch, and how to resolve it.</summary>
 /// <param name="Own">This replica.</param>

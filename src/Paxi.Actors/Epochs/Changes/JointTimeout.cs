@@ -1,4 +1,6 @@
-namespace Paxi.Actors.Epochs;
+using Paxi.Actors.Epochs.State;
+
+namespace Paxi.Actors.Epochs.Changes;
 
 /// <summary>
 /// Decides when a joint epoch has lasted too long. Every member does this, because the replica that drives the change

@@ -2,11 +2,13 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Akka.Actor;
 using Akka.Configuration;
+using Paxi.Actors.Epochs.Peers;
+using Paxi.Actors.Epochs.State;
 using Paxi.Actors.Quorums;
-using Paxi.Actors.Revisions;
+using Paxi.Core.Commands;
 using Paxi.Shared;
 
-namespace Paxi.Actors.Epochs;
+namespace Paxi.Actors.Epochs.Changes;
 
 // Removing a zone that is lost for good.
 //

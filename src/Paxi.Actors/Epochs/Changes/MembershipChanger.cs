@@ -1,10 +1,16 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Akka.Actor;
+using Paxi.Actors.Compatibility;
+using Paxi.Actors.Epochs.InSync;
+using Paxi.Actors.Epochs.Messages;
+using Paxi.Actors.Epochs.Peers;
+using Paxi.Actors.Epochs.State;
+using Paxi.Actors.Epochs.Synod;
 using Paxi.Actors.Roles;
-using static Paxi.Actors.Epochs.ChangePhase;
+using static Paxi.Actors.Epochs.Changes.ChangePhase;
 
-namespace Paxi.Actors.Epochs;
+namespace Paxi.Actors.Epochs.Changes;
 
 /// <summary>
 /// Drives one change of the voters or of the placement at a time: into the joint epoch, and from there to the new

@@ -1,6 +1,7 @@
 using Paxi.Actors.Compatibility;
+using Paxi.Actors.Epochs.Peers;
 
-namespace Paxi.Actors.Epochs;
+namespace Paxi.Actors.Epochs.Changes;
 
 /// <summary>
 /// Delays the visible end of a change that removes voters until a majority of the new voters has the new epoch on disk.

@@ -1,8 +1,10 @@
 using System.Collections.Immutable;
 using Akka.Event;
+using Paxi.Actors.Epochs.Peers;
+using Paxi.Actors.Epochs.State;
 using Paxi.Actors.Replicas;
 
-namespace Paxi.Actors.Epochs;
+namespace Paxi.Actors.Epochs.Changes;
 
 /// <summary>Removes a voter that stays unreachable, if <see cref="EpochOptions.RemovesUnreachable"/> is set.</summary>
 /// <remarks>

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
+using Paxi.Actors.Epochs.Peers;
+using Paxi.Actors.Epochs.State;
 
-namespace Paxi.Actors.Epochs;
+namespace Paxi.Actors.Epochs.InSync;
 
 /// <summary>
 /// Selects the in-sync set (<see cref="Lineup"/>) for protocols in which every participant must acknowledge a write.

@@ -1,8 +1,9 @@
 using Akka.Actor;
-using Paxi.Actors.Detector;
+using Paxi.Actors.Epochs.State;
 using Paxi.Actors.Quorums;
+using Paxi.Actors.Roles;
 
-namespace Paxi.Actors.Epochs;
+namespace Paxi.Actors.Epochs.InSync;
 
 /// <summary>Grants and holds the leases with which a member of the in-sync set serves reads locally.</summary>
 /// <remarks>

@@ -1,6 +1,8 @@
 using Akka.Actor;
+using Paxi.Actors.Epochs.Changes;
+using Paxi.Actors.Epochs.State;
 
-namespace Paxi.Actors.Epochs;
+namespace Paxi.Actors.Epochs.KeyGenerations;
 
 /// <summary>
 /// Requests lower bounds ("floors") for new revisions and fencing tokens, before a restore. It is idempotent, so the

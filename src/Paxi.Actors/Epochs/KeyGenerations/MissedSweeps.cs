@@ -1,7 +1,8 @@
+using Paxi.Actors.Epochs.State;
 using Paxi.Actors.Journal;
 using Paxi.Shared;
 
-namespace Paxi.Actors.Epochs;
+namespace Paxi.Actors.Epochs.KeyGenerations;
 
 /// <summary>
 /// A sweep erases a list of deleted keys between two epochs (SweepMessages.cs). This class copies the lists that the

@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using Akka.Actor;
+using Paxi.Actors.Epochs.State;
 
 namespace Paxi.Actors.Epochs;
 

@@ -2,7 +2,7 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 using Paxi.Shared;
 
-namespace Paxi.Actors.Epochs;
+namespace Paxi.Actors.Epochs.KeyGenerations;
 
 /// <summary>
 /// Requests the lists of the keys that sweeps have erased after the epoch <c>After</c>. The answer is a

@@ -1,3 +1,4 @@
+using Paxi.Actors.Epochs.Messages;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Wire;
 

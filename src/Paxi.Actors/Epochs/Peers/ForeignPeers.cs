@@ -1,4 +1,6 @@
-namespace Paxi.Actors.Epochs;
+using Paxi.Actors.Epochs.Messages;
+
+namespace Paxi.Actors.Epochs.Peers;
 
 // A voter that was removed before it first started cannot stop the new cluster. A cluster that has stopped because it
 // is smaller resumes when enough voters return, or when the other cluster has been silent for 35 s.

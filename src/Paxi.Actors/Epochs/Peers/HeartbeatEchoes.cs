@@ -1,6 +1,7 @@
-using Paxi.Actors.Detector;
+using Paxi.Actors.Epochs.State;
+using Paxi.Actors.Roles;
 
-namespace Paxi.Actors.Epochs;
+namespace Paxi.Actors.Epochs.Peers;
 
 /// <summary>Determines when a voter was last alive, in a protocol with an in-sync set (InSyncSet.cs).</summary>
 /// <remarks>

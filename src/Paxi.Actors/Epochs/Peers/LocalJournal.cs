@@ -1,8 +1,10 @@
 using Akka.Actor;
+using Paxi.Actors.Epochs.Messages;
+using Paxi.Actors.Epochs.State;
 using Paxi.Actors.Journal;
-using Paxi.Actors.Replicas;
+using Paxi.Actors.Roles;
 
-namespace Paxi.Actors.Epochs;
+namespace Paxi.Actors.Epochs.Peers;
 
 /// <summary>The ID and age of this replica's journal, and the messages that describe it to peers.</summary>
 internal sealed class LocalJournal(IEpochHost host, IEpochState state, IJournalStore store, Random random)

@@ -1,6 +1,8 @@
-using Paxi.Actors.Replicas;
+using Paxi.Actors.Epochs.Messages;
+using Paxi.Actors.Epochs.State;
+using Paxi.Actors.Roles;
 
-namespace Paxi.Actors.Epochs;
+namespace Paxi.Actors.Epochs.Peers;
 
 /// <summary>Compares the journal ID that each replica reports with the epoch's, which reveals a lost disk.</summary>
 internal sealed class MemberJournals(

@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
+using Paxi.Actors.Epochs.State;
 using Paxi.Actors.Links;
 
-namespace Paxi.Actors.Epochs;
+namespace Paxi.Actors.Epochs.Peers;
 
 /// <summary>
 /// Tracks when each voter was last alive, and which voters it reports as unreachable. It is used only where there is an

@@ -1,6 +1,6 @@
 using Paxi.Shared;
 
-namespace Paxi.Actors.Epochs;
+namespace Paxi.Actors.Epochs.State;
 
 /// <summary>
 /// The invariants between a cluster's epochs. A replica checks each epoch before it proposes it, so that a wrong one is

@@ -1,7 +1,7 @@
 using Paxi.Actors.Quorums;
-using Paxi.Actors.Replicas;
+using Paxi.Actors.Roles;
 
-namespace Paxi.Actors.Epochs;
+namespace Paxi.Actors.Epochs.State;
 
 /// <summary>This replica's epoch (membership configuration). Only <see cref="EpochLearner"/> changes it.</summary>
 internal sealed class EpochState : IEpochState

@@ -1,7 +1,6 @@
 using Paxi.Actors.Quorums;
-using Paxi.Actors.Replicas;
 
-namespace Paxi.Actors.Epochs;
+namespace Paxi.Actors.Epochs.State;
 
 /// <summary>A read-only view of this replica's epoch (membership configuration), and of its own part in it.</summary>
 internal interface IEpochState

@@ -1,6 +1,7 @@
+using Paxi.Actors.Journal;
 using Paxi.Shared;
 
-namespace Paxi.Actors.Epochs;
+namespace Paxi.Actors.Epochs.Synod;
 
 /// <summary>The single-decree Paxos acceptor for the next epoch. EpochMessages.cs describes the protocol.</summary>
 /// <param name="self">This replica.</param>

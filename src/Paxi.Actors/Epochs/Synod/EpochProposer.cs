@@ -1,6 +1,7 @@
 using Akka.Actor;
+using Paxi.Actors.Epochs.State;
 
-namespace Paxi.Actors.Epochs;
+namespace Paxi.Actors.Epochs.Synod;
 
 /// <summary>The Paxos proposer for the next epoch (see EpochMessages.cs). It picks ballots and times retries.</summary>
 /// <param name="diskAllowance">How much longer one phase takes while disks are slow.</param>

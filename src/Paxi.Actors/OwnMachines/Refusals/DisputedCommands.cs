@@ -1,9 +1,10 @@
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Roles;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.OwnMachines;
+namespace Paxi.Actors.OwnMachines.Refusals;
 
 /// <summary>
 /// Commands that this replica refused and another may have executed. Their sessions record them as invalid, also for

@@ -1,8 +1,9 @@
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Roles;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.OwnMachines;
+namespace Paxi.Actors.OwnMachines.Refusals;
 
 /// <summary>A queue of results that are withheld while the state may have diverged (see RefusalMessages.cs).</summary>
 internal sealed class HeldAnswers() : BoundedQueue<Executed>(maxBytes: 64 << 20)

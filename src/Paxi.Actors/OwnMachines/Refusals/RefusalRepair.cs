@@ -3,9 +3,10 @@ using Akka.Event;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Roles;
 using Paxi.Actors.StateMachines;
 
-namespace Paxi.Actors.OwnMachines;
+namespace Paxi.Actors.OwnMachines.Refusals;
 
 /// <summary>
 /// Repairs a custom state machine without versions that refused a command which other replicas executed.

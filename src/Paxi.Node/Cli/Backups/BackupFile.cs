@@ -1,8 +1,8 @@
 using System.Security.Cryptography;
-using Paxi.Node.Cli;
+using Paxi.Node.Common;
 using Paxi.Node.Export;
 
-namespace Paxi.Node.Backups;
+namespace Paxi.Node.Cli.Backups;
 
 /// <summary>
 /// The destination of a backup: an <see cref="ExportFile"/> with its checksum, on standard output or in a file. The

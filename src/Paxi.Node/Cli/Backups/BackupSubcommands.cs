@@ -4,14 +4,13 @@ using System.Text.Json;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Configuration;
 using Paxi.Actors.Store;
-using Paxi.Node.Cli;
-using Paxi.Node.Cli.Backups;
-using Paxi.Node.Cli.Coordination;
+using Paxi.Node.Backups;
+using Paxi.Node.Cli.Store;
+using Paxi.Node.Common;
 using Paxi.Node.Export;
 
-namespace Paxi.Node.Backups;
+namespace Paxi.Node.Cli.Backups;
 
 /// <summary>
 /// <c>backup</c> and <c>restore</c>: an <see cref="ExportFile"/> of all keys with a checksum, from and into any

@@ -1,11 +1,13 @@
 using System.Diagnostics;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Epochs;
+using Paxi.Actors.Epochs.KeyGenerations;
 using Paxi.Actors.Replicas;
-using Paxi.Node.Configuration;
+using Paxi.Client.Sessions;
+using Paxi.Node.Common;
 using Paxi.Node.Export;
-using Paxi.Node.Rest;
+using Paxi.Node.HttpCommon;
+using Paxi.Node.UnversionedApi;
 using Paxi.Shared;
 
 namespace Paxi.Node.Cli.Backups;

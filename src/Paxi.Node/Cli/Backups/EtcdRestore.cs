@@ -1,13 +1,13 @@
 using System.Text.Json;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
-using Paxi.Node.Cli;
-using Paxi.Node.Cli.Coordination;
+using Paxi.Core.Commands;
+using Paxi.Node.Backups;
+using Paxi.Node.Cli.Store;
 using Paxi.Node.Migration;
 
-namespace Paxi.Node.Backups;
+namespace Paxi.Node.Cli.Backups;
 
 /// <summary>Writes the keys and leases of an etcd snapshot to the cluster, for <c>paxi restore</c>.</summary>
 internal sealed class EtcdRestore(

@@ -1,9 +1,12 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
+using Paxi.Client.KeyLocks;
+using Paxi.Client.Sessions;
+using Paxi.Client.WatchesAndLeases;
+using Paxi.Core.Commands;
 using Paxi.Node.Backups;
-using Paxi.Node.Cli.Coordination;
+using Paxi.Node.Cli.Store;
 using Paxi.Node.Export;
 using Paxi.Shared;
 

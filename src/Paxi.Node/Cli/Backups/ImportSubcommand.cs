@@ -1,7 +1,9 @@
 using System.Text.Json;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
-using Paxi.Node.Cli.Coordination;
+using Paxi.Client.WatchesAndLeases;
+using Paxi.Node.Cli.Store;
+using Paxi.Node.Common;
 using Paxi.Node.Export;
 
 namespace Paxi.Node.Cli.Backups;

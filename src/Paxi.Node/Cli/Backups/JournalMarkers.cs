@@ -1,7 +1,7 @@
 using Paxi.Actors.Clients;
-using Paxi.Actors.Commands;
 using Paxi.Node.Backups;
-using Paxi.Node.Cli.Coordination;
+using Paxi.Node.Cli.Store;
+using Paxi.Node.Common;
 using Paxi.Node.Export;
 using Paxi.Shared;
 

@@ -2,13 +2,14 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
-using Paxi.Node.Cli;
-using Paxi.Node.Cli.Backups;
-using Paxi.Node.Cli.Coordination;
+using Paxi.Node.Backups;
+using Paxi.Node.Cli.Store;
+using Paxi.Node.Common;
 using Paxi.Node.Export;
+using Paxi.Node.HttpCommon;
 using Paxi.Protocols;
 
-namespace Paxi.Node.Backups;
+namespace Paxi.Node.Cli.Backups;
 
 /// <summary>
 /// <c>backup --read any</c> and <c>backup --data</c>. Both get a private copy of one replica's journal, replay it, and

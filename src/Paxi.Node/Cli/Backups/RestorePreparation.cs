@@ -2,11 +2,12 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Quotas;
 using Paxi.Actors.Store;
-using Paxi.Node.Backups;
-using Paxi.Node.Cli.Coordination;
-using Paxi.Node.Configuration;
+using Paxi.Client.Sessions;
+using Paxi.Node.Cli.Store;
+using Paxi.Node.Common;
 using Paxi.Node.Diagnosis;
 using Paxi.Node.Export;
+using Paxi.Node.HttpCommon;
 using Paxi.Shared;
 
 namespace Paxi.Node.Cli.Backups;

@@ -1,13 +1,13 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
-using Paxi.Node.Cli;
-using Paxi.Node.Cli.Backups;
-using Paxi.Node.Cli.Coordination;
+using Paxi.Core.Commands;
+using Paxi.Node.Backups;
+using Paxi.Node.Cli.Store;
+using Paxi.Node.Common;
 using Paxi.Shared;
 
-namespace Paxi.Node.Backups;
+namespace Paxi.Node.Cli.Backups;
 
 /// <summary>
 /// Moves the revision to the <see cref="ClockFloor"/>: <c>bump-revision</c>, and the first step of <c>restore</c>.

@@ -1,9 +1,9 @@
 using System.Text.Json;
-using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Node.Cli.Placements;
 using Paxi.Node.Export;
-using Paxi.Node.Rest;
+using Paxi.Node.UnversionedApi;
+using Paxi.Remoting.Configuration;
 
 namespace Paxi.Node.Cli.Backups;
 

@@ -4,10 +4,12 @@ using System.Globalization;
 using System.Text.Json;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
+using Paxi.Node.Cli.Screens;
 using Paxi.Node.Common;
 using Paxi.Node.Diagnosis;
+using Paxi.Node.HttpCommon;
 
-namespace Paxi.Node.Cli;
+namespace Paxi.Node.Cli.Checks;
 
 /// <summary>
 /// <c>history</c> and <c>consensus</c>: the versions of a key that each replica keeps in its own state.

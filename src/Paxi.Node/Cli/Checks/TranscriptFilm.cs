@@ -1,10 +1,11 @@
 using System.Text;
 using Paxi.Actors.Configuration;
+using Paxi.Node.Common;
 using Paxi.TestKit.Film;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.Transcripts;
 
-namespace Paxi.Node.Cli;
+namespace Paxi.Node.Cli.Checks;
 
 /// <summary><c>paxi simulate --transcript FILE --film FILE</c>.</summary>
 internal static class TranscriptFilm

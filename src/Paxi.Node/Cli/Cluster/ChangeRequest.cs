@@ -1,9 +1,10 @@
 using System.Diagnostics;
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
-using Paxi.Node.Rest;
+using Paxi.Node.HttpCommon;
+using Paxi.Node.UnversionedApi;
 
-namespace Paxi.Node.Cli;
+namespace Paxi.Node.Cli.Cluster;
 
 /// <summary>How a <see cref="ChangeRequest"/> ended.</summary>
 /// <param name="Text">The replica's response if the change is done, and otherwise the reason.</param>

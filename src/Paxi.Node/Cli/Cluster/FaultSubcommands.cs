@@ -3,9 +3,11 @@ using System.CommandLine;
 using System.Globalization;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
+using Paxi.Node.Common;
 using Paxi.Node.Diagnosis;
+using Paxi.Node.HttpCommon;
 
-namespace Paxi.Node.Cli;
+namespace Paxi.Node.Cli.Cluster;
 
 /// <summary>
 /// <c>crash drop slow flaky partition heal</c>: asks replicas over REST to inject faults into their own links, or to

@@ -1,7 +1,8 @@
 using System.Text;
 using Paxi.Actors.Configuration;
+using Paxi.Node.Common;
 
-namespace Paxi.Node.Cli;
+namespace Paxi.Node.Cli.Cluster;
 
 /// <summary><c>init</c>: writes a commented configuration file to start from.</summary>
 internal static class InitSubcommand

@@ -1,8 +1,10 @@
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
-using Paxi.Node.Rest;
+using Paxi.Node.Common;
+using Paxi.Node.HttpCommon;
+using Paxi.Node.UnversionedApi;
 
-namespace Paxi.Node.Cli;
+namespace Paxi.Node.Cli.Cluster;
 
 /// <summary><c>leave</c> for a zone that is lost. The replicas hold all state, so it can be repeated.</summary>
 /// <param name="answers">The answers of all replicas to <c>/members</c>.</param>

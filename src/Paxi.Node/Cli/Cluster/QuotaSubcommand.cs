@@ -1,8 +1,10 @@
 using Paxi.Actors.Quotas;
+using Paxi.Node.Common;
 using Paxi.Node.Diagnosis;
-using Paxi.Node.Rest;
+using Paxi.Node.HttpCommon;
+using Paxi.Node.UnversionedApi;
 
-namespace Paxi.Node.Cli;
+namespace Paxi.Node.Cli.Cluster;
 
 /// <summary><c>paxi quota</c> shows how full the store is, and <c>paxi quota SIZE</c> changes the quota.</summary>
 internal static class QuotaSubcommand

@@ -1,10 +1,11 @@
 using System.CommandLine;
 using Paxi.Actors.Configuration;
+using Paxi.Node.Common;
 using Paxi.Node.Configuration;
 using Paxi.Node.Hosting;
 using Paxi.Protocols;
 
-namespace Paxi.Node.Cli;
+namespace Paxi.Node.Cli.Cluster;
 
 /// <summary><c>up</c> and <c>server</c>: run replicas in this process until Ctrl-C.</summary>
 internal static class RunSubcommands

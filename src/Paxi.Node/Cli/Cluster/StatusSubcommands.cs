@@ -2,12 +2,14 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
 using Paxi.Actors;
-using Paxi.Actors.Replicas;
 using Paxi.Core.Status;
+using Paxi.Node.Cli.Screens;
+using Paxi.Node.Common;
 using Paxi.Node.Diagnosis;
-using Paxi.Node.Rest;
+using Paxi.Node.HttpCommon;
+using Paxi.Node.UnversionedApi;
 
-namespace Paxi.Node.Cli;
+namespace Paxi.Node.Cli.Cluster;
 
 /// <summary><c>status</c> and <c>owner</c>: query all replicas concurrently for their state and their leader.</summary>
 internal static class StatusSubcommands

@@ -1,9 +1,11 @@
 using Paxi.Actors;
+using Paxi.Node.Common;
 using Paxi.Node.Compatibility;
 using Paxi.Node.Diagnosis;
-using Paxi.Node.Rest;
+using Paxi.Node.HttpCommon;
+using Paxi.Node.UnversionedApi;
 
-namespace Paxi.Node.Cli;
+namespace Paxi.Node.Cli.Cluster;
 
 /// <summary><c>paxi transfer-leader ID</c> makes another voter the leader.</summary>
 internal static class TransferLeaderSubcommand

@@ -1,8 +1,9 @@
 using System.CommandLine;
 using Paxi.Actors.Epochs;
+using Paxi.Node.Common;
 using Paxi.Node.Diagnosis;
 
-namespace Paxi.Node.Cli;
+namespace Paxi.Node.Cli.Cluster;
 
 /// <summary><c>paxi upgrade finish</c> lets an upgraded cluster use the formats of this release.</summary>
 internal static class UpgradeSubcommand

@@ -1,8 +1,9 @@
 using System.Text.Json;
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
-using Paxi.Node.Configuration;
-using Paxi.Node.Rest;
+using Paxi.Node.Cli.Cluster;
+using Paxi.Node.HttpCommon;
+using Paxi.Node.UnversionedApi;
 
 namespace Paxi.Node.Cli.Placements;
 

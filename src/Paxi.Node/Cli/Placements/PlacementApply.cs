@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
-using Paxi.Node.Rest;
+using Paxi.Node.UnversionedApi;
 
 namespace Paxi.Node.Cli.Placements;
 

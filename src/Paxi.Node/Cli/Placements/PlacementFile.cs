@@ -4,6 +4,7 @@ using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Remoting.Configuration;
+using Paxi.Remoting.Text;
 using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
 namespace Paxi.Node.Cli.Placements;

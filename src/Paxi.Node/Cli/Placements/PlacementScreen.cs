@@ -1,5 +1,7 @@
 using System.Text.Json;
-using Paxi.Node.Rest;
+using Paxi.Node.Common;
+using Paxi.Node.HttpCommon;
+using Paxi.Node.UnversionedApi;
 
 namespace Paxi.Node.Cli.Placements;
 

@@ -3,8 +3,9 @@ using System.Globalization;
 using System.Text.Json;
 using Paxi.Actors;
 using Paxi.Node.Common;
+using Paxi.Node.HttpCommon;
 
-namespace Paxi.Node.Cli;
+namespace Paxi.Node.Cli.Screens;
 
 /// <summary>The output of <c>consensus</c>.</summary>
 internal static class ConsensusScreen

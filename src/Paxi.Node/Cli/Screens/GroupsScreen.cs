@@ -4,7 +4,7 @@ using Paxi.Actors;
 using Paxi.Core.Status;
 using Paxi.Node.Diagnosis;
 
-namespace Paxi.Node.Cli;
+namespace Paxi.Node.Cli.Screens;
 
 /// <summary>The output of <c>status</c> if keys are in groups that each have their own leader.</summary>
 internal static class GroupsScreen

@@ -1,8 +1,9 @@
 using System.Globalization;
 using System.Text.Json;
+using Paxi.Node.Common;
 using Paxi.Node.Diagnosis;
 
-namespace Paxi.Node.Cli;
+namespace Paxi.Node.Cli.Screens;
 
 /// <summary>
 /// The output of <c>status</c> if each object has its own owner: how many objects each replica owns, and how often they

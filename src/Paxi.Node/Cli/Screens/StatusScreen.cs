@@ -2,9 +2,10 @@ using System.Globalization;
 using Paxi.Actors.Administration;
 using Paxi.Actors.Replicas;
 using Paxi.Core.Status;
+using Paxi.Node.Common;
 using Paxi.Node.Diagnosis;
 
-namespace Paxi.Node.Cli;
+namespace Paxi.Node.Cli.Screens;
 
 /// <summary>The output of <c>status</c>.</summary>
 internal static class StatusScreen

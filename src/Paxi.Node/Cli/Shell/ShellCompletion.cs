@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
+using Paxi.Node.Common;
 
 namespace Paxi.Node.Cli.Shell;
 

@@ -4,7 +4,9 @@ using System.Text;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
+using Paxi.Node.Common;
 using Paxi.Node.Embedded;
+using Paxi.Node.HttpCommon;
 
 namespace Paxi.Node.Cli.Shell;
 

@@ -1,4 +1,5 @@
 using System.Text;
+using Paxi.Node.Common;
 
 namespace Paxi.Node.Cli.Shell;
 

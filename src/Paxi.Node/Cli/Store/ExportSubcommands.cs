@@ -1,9 +1,10 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
+using Paxi.Node.Common;
 using Paxi.Node.Export;
 
-namespace Paxi.Node.Cli.Coordination;
+namespace Paxi.Node.Cli.Store;
 
 /// <summary><c>export</c>, and what the subcommands that read its files share.</summary>
 internal static class ExportSubcommands

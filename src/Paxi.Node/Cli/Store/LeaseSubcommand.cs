@@ -2,11 +2,13 @@ using System.CommandLine.Completions;
 using System.Text.Json;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
+using Paxi.Client.Sessions;
+using Paxi.Client.WatchesAndLeases;
+using Paxi.Core.Commands;
 using Paxi.Node.Common;
 
-namespace Paxi.Node.Cli.Coordination;
+namespace Paxi.Node.Cli.Store;
 
 /// <summary><c>lease</c>, and <c>put</c> with <c>--lease</c> or <c>--ttl</c>.</summary>
 internal static class LeaseSubcommand

@@ -3,8 +3,9 @@ using System.Text.Json;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
+using Paxi.Node.Common;
 
-namespace Paxi.Node.Cli.Coordination;
+namespace Paxi.Node.Cli.Store;
 
 /// <summary><c>paxi lock</c>: acquires a distributed lock and holds it while a command runs.</summary>
 internal static class LockSubcommand

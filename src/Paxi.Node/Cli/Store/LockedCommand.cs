@@ -3,8 +3,9 @@ using System.Globalization;
 using System.Runtime.InteropServices;
 using Paxi.Actors.Store;
 using Paxi.Node.Cli.Processes;
+using Paxi.Node.Common;
 
-namespace Paxi.Node.Cli.Coordination;
+namespace Paxi.Node.Cli.Store;
 
 /// <summary>
 /// Runs the command of <c>paxi lock</c>. Signals are forwarded to the command while it runs, and otherwise end the

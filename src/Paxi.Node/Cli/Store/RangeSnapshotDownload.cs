@@ -3,15 +3,15 @@ using System.Runtime.CompilerServices;
 using Paxi.Actors;
 using Paxi.Actors.Administration;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
+using Paxi.KeyValue.Mvcc;
 using Paxi.Node.Backups;
 using Paxi.Node.Compatibility;
-using Paxi.Node.Configuration;
 using Paxi.Node.Embedded;
 using Paxi.Node.Export;
+using Paxi.Node.HttpCommon;
 
-namespace Paxi.Node.Cli.Coordination;
+namespace Paxi.Node.Cli.Store;
 
 /// <summary>Fetches keys from the <see cref="RangeSnapshotEndpoint"/> of the first replica that sends them.</summary>
 /// <param name="client">Connected already. Only a replica of its cluster is accepted.</param>

@@ -4,7 +4,7 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Quotas;
 using Paxi.Actors.Store;
 
-namespace Paxi.Node.Cli.Coordination;
+namespace Paxi.Node.Cli.Store;
 
 /// <summary><c>retention</c> shows and changes how much history and how many old versions the store keeps.</summary>
 internal static class RetentionSubcommand

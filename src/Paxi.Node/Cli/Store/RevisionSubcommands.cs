@@ -3,7 +3,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
 using Paxi.Node.Common;
 
-namespace Paxi.Node.Cli.Coordination;
+namespace Paxi.Node.Cli.Store;
 
 /// <summary><c>watch</c> and <c>compact</c>.</summary>
 internal static class RevisionSubcommands

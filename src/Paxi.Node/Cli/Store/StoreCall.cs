@@ -5,7 +5,7 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
 using Paxi.Node.Common;
 
-namespace Paxi.Node.Cli.Coordination;
+namespace Paxi.Node.Cli.Store;
 
 /// <summary>
 /// One run of a subcommand that needs revisions or leases: its client, and the reporting of its outcome.

@@ -1,14 +1,12 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text;
-using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.Node.Cli.Coordination;
 using Paxi.Node.Common;
 
-namespace Paxi.Node.Cli;
+namespace Paxi.Node.Cli.Store;
 
 /// <summary>
 /// <c>get put delete cas</c>: commands that use the client actor, with its session, its retries and its three outcomes.

@@ -4,9 +4,9 @@ using Google.Protobuf.Reflection;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 using Paxi.Node.Etcd.Messages;
-using Paxi.Node.Rest;
+using Paxi.Node.HttpCommon;
 
-namespace Paxi.Node.Etcd;
+namespace Paxi.Node.Etcd.Gateway;
 
 /// <summary>Serves every method of etcd's API as <c>POST /v3/SERVICE/METHOD</c> with JSON.</summary>
 internal sealed class JsonGateway(Dispatcher dispatcher, BrowserGuard browsers)

@@ -4,7 +4,7 @@ using System.Text.Json;
 using Google.Protobuf;
 using Grpc.Core;
 
-namespace Paxi.Node.Etcd;
+namespace Paxi.Node.Etcd.Gateway;
 
 /// <summary>Reads the JSON objects of a request body, one after the other, as the requests of a method.</summary>
 internal sealed class JsonRequests(PipeReader body, EtcdMethod method) : IAsyncStreamReader<IMessage>

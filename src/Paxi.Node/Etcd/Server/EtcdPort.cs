@@ -5,9 +5,10 @@ using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Paxi.Node.Budgets;
-using Paxi.Node.Rest;
+using Paxi.Node.HttpCommon;
+using Paxi.Node.WebServer;
 
-namespace Paxi.Node.Etcd;
+namespace Paxi.Node.Etcd.Server;
 
 /// <summary>Kestrel's settings for the port of etcd's API.</summary>
 internal static class EtcdPort

@@ -6,11 +6,13 @@ using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Paxi.Node.Hosting;
+using Paxi.Node.Common;
+using Paxi.Node.Etcd.Gateway;
+using Paxi.Node.HttpCommon;
 using Paxi.Node.Monitoring;
-using Paxi.Node.Rest;
+using Paxi.Node.WebServer;
 
-namespace Paxi.Node.Etcd;
+namespace Paxi.Node.Etcd.Server;
 
 /// <summary>The web server for etcd's API: gRPC, the JSON gateway, and the paths for monitoring.</summary>
 /// <param name="node">Creates the backend. It is called when this server starts.</param>

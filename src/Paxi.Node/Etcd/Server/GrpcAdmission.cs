@@ -2,9 +2,9 @@ using System.Buffers.Binary;
 using System.Text;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
-using Paxi.Node.Rest;
+using Paxi.Node.HttpCommon;
 
-namespace Paxi.Node.Etcd;
+namespace Paxi.Node.Etcd.Server;
 
 /// <summary>Checks permissions and reserves memory before the gRPC server reads a request.</summary>
 internal sealed class GrpcAdmission(Dispatcher dispatcher)

@@ -1,10 +1,10 @@
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Security;
-using Paxi.Node.Etcd.Server;
-using Paxi.Node.Rest;
+using Paxi.Node.HttpCommon;
+using Paxi.Node.Monitoring;
 
-namespace Paxi.Node.Etcd;
+namespace Paxi.Node.Etcd.Server;
 
 /// <summary>etcd's HTTP paths for its version, health and metrics. Only the metrics need a permission.</summary>
 internal sealed class MonitoringPaths(Backend backend, CallGuard guard, EtcdMetrics metrics)

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 
-namespace Paxi.Node.Etcd;
+namespace Paxi.Node.Etcd.Server;
 
 internal static class PipePeek
 {

@@ -1,7 +1,8 @@
 using Microsoft.AspNetCore.Http;
-using Paxi.Node.Rest;
+using Paxi.Node.Etcd.Gateway;
+using Paxi.Node.HttpCommon;
 
-namespace Paxi.Node.Etcd;
+namespace Paxi.Node.Etcd.Server;
 
 /// <summary>Passes each request of the port to gRPC, the JSON gateway or the paths for monitoring.</summary>
 internal sealed class RequestRouter(

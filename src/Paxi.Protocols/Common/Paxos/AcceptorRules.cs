@@ -2,7 +2,7 @@ using Paxi.Actors;
 using Paxi.Actors.Logs;
 using Paxi.Shared;
 
-namespace Paxi.Protocols;
+namespace Paxi.Protocols.Common.Paxos;
 
 /// <summary>The invariants of every Paxos acceptor (Paxos Made Simple, section 2.2).</summary>
 internal static class AcceptorRules

@@ -8,7 +8,7 @@ using Paxi.Actors.Wire;
 using Paxi.Protocols.Paxos;
 using Paxi.Shared;
 
-namespace Paxi.Protocols;
+namespace Paxi.Protocols.Common.Paxos;
 
 /// <summary>The role that an <see cref="Election"/> runs in.</summary>
 internal interface IElectionHost : IWithTimers

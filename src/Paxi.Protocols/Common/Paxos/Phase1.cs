@@ -3,7 +3,7 @@ using Paxi.Actors.Logs;
 using Paxi.Actors.Quorums;
 using Paxi.Protocols.Paxos;
 
-namespace Paxi.Protocols;
+namespace Paxi.Protocols.Common.Paxos;
 
 /// <summary>The outcome of handling a promise.</summary>
 internal enum PromiseOutcome

@@ -5,7 +5,7 @@ using Paxi.Actors.Logs;
 using Paxi.Actors.Quorums;
 using Paxi.Shared;
 
-namespace Paxi.Protocols;
+namespace Paxi.Protocols.Common.Paxos;
 
 /// <summary>The slots that a leader has proposed and that are not yet decided, with their votes.</summary>
 internal sealed class Phase2

@@ -1,9 +1,11 @@
 using Paxi.Actors;
 using Paxi.Actors.Journal;
 using Paxi.Actors.StateMachines;
+using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Protocols.WPaxos.Shared;
 using Paxi.Shared;
 
-namespace Paxi.Protocols.WPaxos;
+namespace Paxi.Protocols.WPaxos.Acceptor;
 
 /// <summary>
 /// The acceptor's state in memory: a row for each object, and the votes that no checkpoint covers. An idle object costs

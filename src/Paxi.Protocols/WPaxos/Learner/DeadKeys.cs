@@ -1,6 +1,7 @@
 using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Protocols.WPaxos.Shared;
 
 namespace Paxi.Protocols.WPaxos.Learner;
 

@@ -1,8 +1,7 @@
 using Akka.Actor;
-using Paxi.Actors;
-using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Protocols.WPaxos.Messages;
 
 namespace Paxi.Protocols.WPaxos.Learner;
 

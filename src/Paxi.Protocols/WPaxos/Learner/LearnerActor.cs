@@ -1,5 +1,4 @@
 using System.Globalization;
-using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors;
 using Paxi.Actors.Journal;

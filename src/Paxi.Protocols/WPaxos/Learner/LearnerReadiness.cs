@@ -1,4 +1,5 @@
 using Paxi.Actors.Replicas;
+using Paxi.Protocols.WPaxos.Messages;
 
 namespace Paxi.Protocols.WPaxos.Learner;
 

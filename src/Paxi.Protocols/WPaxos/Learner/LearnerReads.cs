@@ -5,6 +5,7 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
+using Paxi.Protocols.WPaxos.Messages;
 using Paxi.Shared;
 
 namespace Paxi.Protocols.WPaxos.Learner;

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Protocols.Common;
 
 namespace Paxi.Protocols.WPaxos.Learner;
 

@@ -3,8 +3,10 @@ using Paxi.Actors;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Protocols.WPaxos.Shared;
 
-namespace Paxi.Protocols.WPaxos;
+namespace Paxi.Protocols.WPaxos.Learner;
 
 /// <summary>
 /// Settles the votes that a replica finds in its journal at a start, which means that it has their slots decided again.

@@ -3,7 +3,7 @@ using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using Paxi.Shared;
 
-namespace Paxi.Protocols.WPaxos;
+namespace Paxi.Protocols.WPaxos.Learner;
 
 /// <summary>
 /// Applies a slot to an object that may be in a transaction. A <see cref="Share"/> is a transaction's log record, and

@@ -1,8 +1,9 @@
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Protocols.WPaxos.Messages;
 
-namespace Paxi.Protocols.WPaxos;
+namespace Paxi.Protocols.WPaxos.Learner;
 
 /// <summary>
 /// Fetches the states of objects from other replicas. Each object is requested from one replica at a time, and one

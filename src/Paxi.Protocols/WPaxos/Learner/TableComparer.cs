@@ -2,9 +2,9 @@ using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Learner;
+using Paxi.Protocols.WPaxos.Messages;
 
-namespace Paxi.Protocols.WPaxos;
+namespace Paxi.Protocols.WPaxos.Learner;
 
 /// <summary>
 /// Anti-entropy between learners. It compares this replica's table with a peer's, bucket by bucket, and has the objects

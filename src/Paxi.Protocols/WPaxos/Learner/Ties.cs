@@ -2,8 +2,9 @@ using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Protocols.WPaxos.Messages;
 
-namespace Paxi.Protocols.WPaxos;
+namespace Paxi.Protocols.WPaxos.Learner;
 
 /// <summary>
 /// Tracks the objects that are tied to (locked by) a transaction, because their last slot is a hold or a commit. A tie

@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using Paxi.Actors.StateMachines;
 using Paxi.Shared;
 
-namespace Paxi.Protocols.WPaxos;
+namespace Paxi.Protocols.WPaxos.Learner;
 
 /// <summary>
 /// Decided proposals that cannot be executed because an earlier slot of their object is missing. They are grouped by

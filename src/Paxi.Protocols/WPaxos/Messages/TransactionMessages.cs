@@ -3,7 +3,7 @@ using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
 
-namespace Paxi.Protocols.WPaxos;
+namespace Paxi.Protocols.WPaxos.Messages;
 
 // The local messages of a transaction, between the router's Coordinator, the owner actors and the learner.
 

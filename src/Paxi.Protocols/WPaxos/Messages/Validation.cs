@@ -1,6 +1,6 @@
 using Paxi.Actors;
 
-namespace Paxi.Protocols.WPaxos;
+namespace Paxi.Protocols.WPaxos.Messages;
 
 /// <summary>Validates messages. One that no correct replica would send is refused.</summary>
 internal static class Validation

@@ -1,9 +1,8 @@
 using Paxi.Actors;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Wire;
-using Paxi.Protocols.WPaxos.Messages;
 
-namespace Paxi.Protocols.WPaxos;
+namespace Paxi.Protocols.WPaxos.Messages;
 
 /// <summary>The messages of a sweep.</summary>
 internal static partial class WPaxosWire

@@ -1,9 +1,8 @@
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Wire;
-using Paxi.Protocols.WPaxos.Messages;
 
-namespace Paxi.Protocols.WPaxos;
+namespace Paxi.Protocols.WPaxos.Messages;
 
 /// <summary>
 /// The wire format of the messages: each one's tag, receiving role, writer and reader. The sender is omitted, because

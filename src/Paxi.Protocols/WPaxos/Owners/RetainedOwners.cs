@@ -1,5 +1,9 @@
-using Paxi.Actors;
 using Paxi.Actors.StateMachines;
+using Paxi.Protocols.WPaxos.Owners.Proposer;
+using Paxi.Protocols.WPaxos.Owners.Reads;
+using Paxi.Protocols.WPaxos.Owners.RouterState;
+using Paxi.Protocols.WPaxos.Owners.Takeovers;
+using Paxi.Protocols.WPaxos.Owners.Topology;
 
 namespace Paxi.Protocols.WPaxos.Owners;
 

@@ -1,6 +1,5 @@
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
-using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.WPaxos.Messages;
 using static Paxi.Shared.SweepRecords;

@@ -3,8 +3,9 @@ using Paxi.Actors;
 using Paxi.Actors.Journal;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
+using Paxi.Protocols.WPaxos.Messages;
 
-namespace Paxi.Protocols.WPaxos;
+namespace Paxi.Protocols.WPaxos.Shared;
 
 /// <summary>
 /// The records of a WPaxos replica and their format.

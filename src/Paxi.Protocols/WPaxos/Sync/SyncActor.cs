@@ -8,7 +8,7 @@ using Paxi.Actors.Replicas;
 using Paxi.Protocols.WPaxos.Messages;
 using Paxi.Protocols.WPaxos.Shared;
 
-namespace Paxi.Protocols.WPaxos;
+namespace Paxi.Protocols.WPaxos.Sync;
 
 /// <summary>
 /// Copies the old voters' state of every object durably to this replica when the quorums change, and then notifies the

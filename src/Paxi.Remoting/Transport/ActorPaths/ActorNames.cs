@@ -1,4 +1,4 @@
-namespace Paxi.Actors.Replicas;
+namespace Paxi.Remoting.Transport.ActorPaths;
 
 /// <summary>The names by which processes find and recognize each other. They are part of the wire format.</summary>
 internal static class ActorNames

@@ -1,9 +1,7 @@
 using Akka.Actor;
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Hosting;
-using Paxi.Actors.Replicas;
 
-namespace Paxi.Actors.Remoting;
+namespace Paxi.Remoting.Transport.ActorPaths;
 
 /// <summary>
 /// Finds a peer's links actor. A <c>paxi</c> node, and every replica of release 0.1.0, has it at <c>/user/links</c>. An

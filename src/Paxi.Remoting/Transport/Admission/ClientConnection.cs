@@ -1,9 +1,9 @@
 using Akka.Actor;
-using Paxi.Actors.Security;
 using Paxi.Actors.Wire;
-using Paxi.Remoting.Transport;
+using Paxi.Remoting.Transport.Connections;
+using Paxi.Remoting.Transport.Framing;
 
-namespace Paxi.Actors.Remoting;
+namespace Paxi.Remoting.Transport.Admission;
 
 /// <summary>
 /// A connection to a peer that may send only client messages. Akka never gets the peer's original frames, only

@@ -4,17 +4,20 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Akka.Actor;
 using Akka.Serialization;
+using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Links;
-using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Security;
 using Paxi.Actors.Wire;
+using Paxi.Core.Requests;
 using Paxi.Remoting.Security;
-using Paxi.Remoting.Transport;
+using Paxi.Remoting.Transport.Connections;
+using Paxi.Remoting.Transport.Framing;
 
-namespace Paxi.Actors.Security;
+namespace Paxi.Remoting.Transport.Admission;
 
 /// <summary>
 /// The allowlist of client messages, with the permission that each needs. Nothing else is deserialized.

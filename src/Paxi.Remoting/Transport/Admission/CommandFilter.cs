@@ -1,12 +1,11 @@
 using Paxi.Actors.Commands;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Security;
-using Paxi.Actors.StoreGates;
 using Paxi.Actors.Wire;
 using Paxi.Core.Commands;
 using Paxi.Remoting.Security;
+using Paxi.Remoting.Transport.Connections;
 
-namespace Paxi.Remoting.Transport;
+namespace Paxi.Remoting.Transport.Admission;
 
 /// <summary>
 /// Checks the encoded commands of one client. Permissions for all keys need no decoding, so they also work with a

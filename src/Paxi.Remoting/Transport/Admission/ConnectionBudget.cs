@@ -1,8 +1,8 @@
 using Akka.Actor;
 using Akka.Actor.Setup;
-using Paxi.Remoting.Transport;
+using Paxi.Remoting.Transport.Framing;
 
-namespace Paxi.Actors.Remoting;
+namespace Paxi.Remoting.Transport.Admission;
 
 /// <summary>
 /// Divides the file descriptors of a process. The runtime, the journals and the connections between replicas have a

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 
-namespace Paxi.Actors.Remoting;
+namespace Paxi.Remoting.Transport.Admission;
 
 /// <summary>
 /// Limits the number of unauthenticated connections. At the limit, a new connection is accepted and the oldest one of

@@ -4,12 +4,16 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using Akka.Actor;
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Remoting;
 using Paxi.Actors.Security;
 using Paxi.Actors.Wire;
+using Paxi.Remoting.Configuration;
 using Paxi.Remoting.Security;
+using Paxi.Remoting.Transport.AkkaWorkarounds;
+using Paxi.Remoting.Transport.Connections;
+using Paxi.Remoting.Transport.Framing;
+using Paxi.Remoting.Transport.Network;
 
-namespace Paxi.Remoting.Transport;
+namespace Paxi.Remoting.Transport.Admission;
 
 /// <summary>
 /// A replica on Akka's transport cannot have users, and does not see the handshakes of its peers. When it starts, it

@@ -10,11 +10,14 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Remote;
 using Google.Protobuf;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Security;
 using Paxi.Actors.Wire;
-using Paxi.Remoting.Transport;
+using Paxi.Remoting.Transport.Connections;
+using Paxi.Remoting.Transport.Framing;
+using Paxi.Remoting.Transport.Network;
 
-namespace Paxi.Actors.Remoting;
+namespace Paxi.Remoting.Transport.Admission;
 
 /// <summary>
 /// Authenticates inbound connections: first TLS, then Akka's handshake with the token. Akka never sees a peer that

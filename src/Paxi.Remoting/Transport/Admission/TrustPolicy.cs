@@ -5,9 +5,11 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Replicas;
 using Paxi.Actors.Security;
 using Paxi.Remoting.Security;
+using Paxi.Remoting.Transport.ActorPaths;
+using Paxi.Remoting.Transport.Connections;
+using Paxi.Remoting.Transport.Framing;
 
 namespace Paxi.Actors.Remoting;
 

@@ -1,10 +1,11 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Event;
-using Paxi.Actors.Remoting;
 using Paxi.Actors.Wire;
+using Paxi.Remoting.Transport.Connections;
+using Paxi.Remoting.Transport.Framing;
 
-namespace Paxi.Remoting.Transport;
+namespace Paxi.Remoting.Transport.Admission;
 
 /// <summary>
 /// Gives aliases to the clients that may send any message, so their messages are not decoded here. Thread-safe.

@@ -2,8 +2,9 @@ using Akka.Actor;
 using Akka.Remote;
 using Google.Protobuf;
 using Paxi.Actors.Wire;
+using Paxi.Remoting.Transport.Framing;
 
-namespace Paxi.Actors.Remoting;
+namespace Paxi.Remoting.Transport.AkkaWorkarounds;
 
 /// <summary>
 /// Finds connections on which a peer sends messages that Akka no longer reads. Thread-safe.

@@ -1,7 +1,7 @@
 using Google.Protobuf;
-using Paxi.Actors.Remoting;
+using Paxi.Remoting.Transport.Framing;
 
-namespace Paxi.Remoting.Transport;
+namespace Paxi.Remoting.Transport.AkkaWorkarounds;
 
 /// <summary>
 /// DotNetty does not decrypt what arrives while it completes a TLS handshake, until more bytes follow. So the side that

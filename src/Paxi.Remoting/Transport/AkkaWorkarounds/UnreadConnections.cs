@@ -2,9 +2,8 @@ using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Event;
 using Akka.Remote;
-using Paxi.Actors.Hosting;
-using Paxi.Actors.Remoting;
-using Paxi.Actors.Replicas;
+using Paxi.Remoting.Transport.ActorPaths;
+using Paxi.Remoting.Transport.AkkaWorkarounds;
 
 namespace Paxi.Remoting.Transport;
 

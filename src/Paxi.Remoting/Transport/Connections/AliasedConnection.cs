@@ -1,10 +1,10 @@
 using Akka.Actor;
 using Akka.Remote.Transport;
 using Google.Protobuf;
-using Paxi.Actors.Remoting;
 using Paxi.Actors.Wire;
+using Paxi.Remoting.Transport.Framing;
 
-namespace Paxi.Remoting.Transport;
+namespace Paxi.Remoting.Transport.Connections;
 
 /// <summary>A connection to a client, which Akka knows by an alias instead of the address that it announces.</summary>
 /// <remarks>

@@ -3,8 +3,10 @@ using System.Collections.Concurrent;
 using System.Security.Cryptography;
 using System.Text;
 using Akka.Actor;
+using Paxi.Actors.Remoting;
+using Paxi.Remoting.Transport.Framing;
 
-namespace Paxi.Actors.Remoting;
+namespace Paxi.Remoting.Transport.Connections;
 
 /// <summary>
 /// The cluster IDs that the connections of an actor system are checked against: that of its replica, and those that

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using Paxi.Actors.Remoting;
+using Paxi.Remoting.Transport.Framing;
 
-namespace Paxi.Remoting.Transport;
+namespace Paxi.Remoting.Transport.Connections;
 
 /// <summary>
 /// Where a client connects in order to reach a replica. An actor system accepts only messages for the address that it

@@ -2,9 +2,9 @@ using System.Diagnostics;
 using Akka.Actor;
 using Akka.Remote.Transport;
 using Google.Protobuf;
-using Paxi.Remoting.Transport;
+using Paxi.Remoting.Transport.Framing;
 
-namespace Paxi.Actors.Remoting;
+namespace Paxi.Remoting.Transport.Connections;
 
 /// <summary>Exchanges one handshake with a replica to learn its name and cluster ID, and disconnects.</summary>
 /// <param name="origin">The address that this end gives as its own.</param>

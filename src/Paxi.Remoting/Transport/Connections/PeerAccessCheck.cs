@@ -1,10 +1,11 @@
 using System.Diagnostics;
 using Akka.Actor;
-using Paxi.Actors.Remoting;
 using Paxi.Actors.Security;
 using Paxi.Remoting.Security;
+using Paxi.Remoting.Transport.Framing;
+using Paxi.Remoting.Transport.Network;
 
-namespace Paxi.Remoting.Transport;
+namespace Paxi.Remoting.Transport.Connections;
 
 /// <summary>
 /// Finds out whether the replica at the other end of one connection has users, and whether the two may work together.

@@ -2,15 +2,14 @@ using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Remoting;
-using Paxi.Actors.Revisions;
+using Paxi.Actors.Security;
 using Paxi.Actors.StateMachines;
-using Paxi.Actors.StoreGates;
+using Paxi.Core.Commands;
+using Paxi.Core.StateMachines;
 using Paxi.Core.Status;
 using Paxi.Remoting.Security;
-using Paxi.Remoting.Transport;
 
-namespace Paxi.Actors.Security;
+namespace Paxi.Remoting.Transport.Connections;
 
 /// <summary>The access state and connection errors that a transport shares with its users. Thread-safe.</summary>
 internal sealed class RemoteAccess(ActorSystem system) : IExtension

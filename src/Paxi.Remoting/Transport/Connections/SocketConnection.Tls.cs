@@ -3,9 +3,10 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography;
 using Akka.Remote.Transport;
-using Paxi.Remoting.Transport;
+using Paxi.Remoting.Transport.AkkaWorkarounds;
+using Paxi.Remoting.Transport.Framing;
 
-namespace Paxi.Actors.Remoting;
+namespace Paxi.Remoting.Transport.Connections;
 
 /// Reads and writes through TLS. As without TLS, work continues on the thread that completes the socket operation.
 internal sealed partial class SocketConnection

@@ -6,11 +6,13 @@ using Akka.Dispatch;
 using Akka.Event;
 using Akka.Remote.Transport;
 using Google.Protobuf;
-using Paxi.Actors.Links;
-using Paxi.Actors.Scheduling;
-using Paxi.Remoting.Transport;
+using Paxi.Actors.Remoting;
+using Paxi.Remoting.Messages;
+using Paxi.Remoting.Scheduling;
+using Paxi.Remoting.Transport.AkkaWorkarounds;
+using Paxi.Remoting.Transport.Framing;
 
-namespace Paxi.Actors.Remoting;
+namespace Paxi.Remoting.Transport.Connections;
 
 /// <summary>
 /// A connection of <see cref="SocketTransport"/>. The thread that has a frame writes it, unless another thread is

@@ -1,7 +1,8 @@
 using Akka.Remote.Transport;
 using Google.Protobuf;
+using Paxi.Remoting.Transport.Framing;
 
-namespace Paxi.Actors.Remoting;
+namespace Paxi.Remoting.Transport.Connections;
 
 /// <summary>An outbound connection that adds a token to its first frame, which is Akka's handshake.</summary>
 internal sealed class TokenConnection : AssociationHandle

@@ -3,7 +3,7 @@ using Akka.Actor;
 using Google.Protobuf;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.Remoting;
+namespace Paxi.Remoting.Transport.Framing;
 
 // The Protocol Buffers fields of an Akka.Remote frame that the transport reads or writes:
 //

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using Google.Protobuf;
 
-namespace Paxi.Actors.Remoting;
+namespace Paxi.Remoting.Transport.Framing;
 
 /// <summary>Splits a stream of bytes into frames.</summary>
 internal sealed class FrameReader(int maxFrameBytes)

@@ -1,4 +1,4 @@
-namespace Paxi.Remoting.Transport;
+namespace Paxi.Remoting.Transport.Framing;
 
 /// <summary>Scales the limits of a replica's ports to its heap.</summary>
 /// <param name="HeapBytes">The heap that one replica may use.</param>

@@ -2,7 +2,8 @@ using System.ComponentModel;
 using System.Net;
 using Akka.Configuration;
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Remoting;
+using Paxi.Remoting.Configuration;
+using Paxi.Remoting.Transport.Network;
 
 namespace Paxi.Actors.Security;
 

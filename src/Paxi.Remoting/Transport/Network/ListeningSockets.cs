@@ -1,8 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
-using Paxi.Actors.Remoting;
 
-namespace Paxi.Remoting.Transport;
+namespace Paxi.Remoting.Transport.Network;
 
 /// <summary>The sockets at which a transport accepts connections. Thread-safe.</summary>
 /// <remarks>

@@ -1,8 +1,7 @@
 using System.Net.Sockets;
 using Akka.Actor;
-using Paxi.Remoting.Transport;
 
-namespace Paxi.Actors.Remoting;
+namespace Paxi.Remoting.Transport.Network;
 
 /// <summary>
 /// Checks whether a process listens at an Akka.Remote address. A refused connection proves that none does, but a

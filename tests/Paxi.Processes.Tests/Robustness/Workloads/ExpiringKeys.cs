@@ -1,7 +1,7 @@
 using Paxi.Actors.Clients;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
-using Paxi.TestKit.StoreRuns;
+using Paxi.Core.Commands;
+using Paxi.Simulation.StoreModel;
 
 namespace Paxi.Processes.Tests.Robustness;
 

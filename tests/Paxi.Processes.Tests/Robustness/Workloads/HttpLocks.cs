@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Paxi.TestKit.StoreRuns;
+using Paxi.Simulation.Locks;
 
 namespace Paxi.Processes.Tests.Robustness;
 

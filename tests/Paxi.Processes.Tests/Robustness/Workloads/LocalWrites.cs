@@ -1,5 +1,4 @@
 using Paxi.Actors.Clients;
-using Paxi.Client.Sessions;
 
 namespace Paxi.Processes.Tests.Robustness;
 

@@ -1,6 +1,6 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
-using Paxi.TestKit.StoreRuns;
+using Paxi.Simulation.Locks;
 
 namespace Paxi.Processes.Tests.Robustness;
 

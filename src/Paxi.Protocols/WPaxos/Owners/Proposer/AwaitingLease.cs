@@ -1,7 +1,8 @@
 using Akka.Actor;
 using Paxi.Actors.Quorums;
+using Paxi.Protocols.WPaxos.Messages;
 
-namespace Paxi.Protocols.WPaxos.Owners;
+namespace Paxi.Protocols.WPaxos.Owners.Proposer;
 
 /// <summary>
 /// The state in which phase 1 is won, but the previous owner may still read under its lease (rule 4 in

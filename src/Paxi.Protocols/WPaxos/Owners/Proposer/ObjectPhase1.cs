@@ -1,8 +1,10 @@
 using Paxi.Actors;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Quorums;
+using Paxi.Protocols.Common.Paxos;
+using Paxi.Protocols.WPaxos.Messages;
 
-namespace Paxi.Protocols.WPaxos;
+namespace Paxi.Protocols.WPaxos.Owners.Proposer;
 
 /// <summary>
 /// The promises that a replica has collected for an object, with the vote of the highest ballot for each open slot

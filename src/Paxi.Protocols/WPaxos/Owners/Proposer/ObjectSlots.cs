@@ -1,9 +1,10 @@
 using Paxi.Actors;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Quorums;
+using Paxi.Protocols.WPaxos.Messages;
 using Paxi.Shared;
 
-namespace Paxi.Protocols.WPaxos;
+namespace Paxi.Protocols.WPaxos.Owners.Proposer;
 
 /// <summary>
 /// An owner's open proposals for one object. They may reach a quorum in any order, but leave in order.

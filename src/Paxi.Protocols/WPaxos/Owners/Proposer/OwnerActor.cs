@@ -1,12 +1,13 @@
 using System.Diagnostics.CodeAnalysis;
 using Akka.Actor;
 using Paxi.Actors;
-using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Owners;
+using Paxi.Protocols.Common.Paxos;
+using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Protocols.WPaxos.Owners.Topology;
 using Paxi.Shared;
 
-namespace Paxi.Protocols.WPaxos;
+namespace Paxi.Protocols.WPaxos.Owners.Proposer;
 
 /// <summary>
 /// The leader of one object (WPaxos, section 3). It steals the object with phase 1 if this replica does not own it, and

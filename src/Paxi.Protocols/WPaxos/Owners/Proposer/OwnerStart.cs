@@ -3,9 +3,8 @@ using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Owners;
 
-namespace Paxi.Protocols.WPaxos;
+namespace Paxi.Protocols.WPaxos.Owners.Proposer;
 
 /// <summary>The initial state of an owner actor. As a message, it gives a retired actor its next object.</summary>
 /// <param name="Owned">The ballot in which this replica owns the object; zero when it does not.</param>

@@ -1,6 +1,7 @@
 using Akka.Actor;
+using Paxi.Protocols.WPaxos.Messages;
 
-namespace Paxi.Protocols.WPaxos.Owners;
+namespace Paxi.Protocols.WPaxos.Owners.Proposer;
 
 /// <summary>
 /// A state of an <see cref="OwnerActor"/>, which lists the transitions. The states of the two phases are

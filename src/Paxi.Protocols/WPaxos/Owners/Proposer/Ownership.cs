@@ -1,9 +1,10 @@
 using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
+using Paxi.Protocols.WPaxos.Messages;
 using Paxi.Shared;
 
-namespace Paxi.Protocols.WPaxos.Owners;
+namespace Paxi.Protocols.WPaxos.Owners.Proposer;
 
 /// <summary>
 /// Phase 2 of one object in one ballot, like a Raft leader's term. It first proposes the votes that phase 1 found

@@ -2,8 +2,11 @@ using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
+using Paxi.Protocols.Common.Paxos;
+using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Protocols.WPaxos.Owners.Takeovers;
 
-namespace Paxi.Protocols.WPaxos.Owners;
+namespace Paxi.Protocols.WPaxos.Owners.Proposer;
 
 /// <summary>
 /// Phase 1a of one object: asks its voters for promises, and retransmits until a quorum has promised.

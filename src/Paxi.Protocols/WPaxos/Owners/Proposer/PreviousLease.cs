@@ -3,7 +3,7 @@ using Paxi.Actors.Quorums;
 using Paxi.Protocols.WPaxos.Messages;
 using Paxi.Shared;
 
-namespace Paxi.Protocols.WPaxos.Owners;
+namespace Paxi.Protocols.WPaxos.Owners.Proposer;
 
 /// <summary>Finds from the promises whether the previous owner may hold a lease (rule 4 in LeaseMessages.cs).</summary>
 internal sealed class PreviousLease(IOwnerHost host, Ballot ballot)

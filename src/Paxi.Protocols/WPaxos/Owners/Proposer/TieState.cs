@@ -1,6 +1,7 @@
 using Akka.Actor;
+using Paxi.Protocols.WPaxos.Messages;
 
-namespace Paxi.Protocols.WPaxos.Owners;
+namespace Paxi.Protocols.WPaxos.Owners.Proposer;
 
 /// <summary>
 /// An owner's knowledge of whether a transaction locks its object. A hold or a commit in the last slot ties the object

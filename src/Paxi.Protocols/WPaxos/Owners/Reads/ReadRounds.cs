@@ -1,9 +1,11 @@
 using Paxi.Actors.Commands;
 using Paxi.Actors.Rounds;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Owners;
+using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Protocols.WPaxos.Owners.Replication;
+using Paxi.Protocols.WPaxos.Owners.RouterState;
 
-namespace Paxi.Protocols.WPaxos;
+namespace Paxi.Protocols.WPaxos.Owners.Reads;
 
 /// <summary>
 /// Serves linearizable reads without a log entry. A phase-2 quorum, as in Raft's ReadIndex, or a lease confirms that

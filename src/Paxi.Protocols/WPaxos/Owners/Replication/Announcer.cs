@@ -2,8 +2,10 @@ using System.Runtime.InteropServices;
 using Paxi.Actors.Compatibility;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.StateMachines;
+using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Protocols.WPaxos.Owners.RouterState;
 
-namespace Paxi.Protocols.WPaxos;
+namespace Paxi.Protocols.WPaxos.Owners.Replication;
 
 /// <summary>
 /// Announces the decisions of the owner actors. The local roles get them at the router's next flush, and the peers with

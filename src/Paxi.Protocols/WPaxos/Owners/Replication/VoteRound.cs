@@ -1,8 +1,11 @@
 using Akka.Actor;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Rounds;
+using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Protocols.WPaxos.Owners.RouterState;
+using Paxi.Protocols.WPaxos.Owners.Topology;
 
-namespace Paxi.Protocols.WPaxos;
+namespace Paxi.Protocols.WPaxos.Owners.Replication;
 
 /// <summary>Counts the votes for one <see cref="Accepts"/>, which has proposals for any number of objects.</summary>
 /// <param name="owners">The owner actor of each proposal.</param>

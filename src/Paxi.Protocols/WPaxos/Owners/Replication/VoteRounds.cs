@@ -1,8 +1,10 @@
 using Akka.Actor;
 using Paxi.Actors.Rounds;
-using Paxi.Protocols.WPaxos.Owners;
+using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Protocols.WPaxos.Owners.RouterState;
+using Paxi.Protocols.WPaxos.Owners.Topology;
 
-namespace Paxi.Protocols.WPaxos;
+namespace Paxi.Protocols.WPaxos.Owners.Replication;
 
 /// <summary>
 /// Phase 2a for all objects. It batches the proposals of the owner actors into rounds, each of which costs an acceptor

@@ -2,9 +2,11 @@ using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Owners;
+using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Protocols.WPaxos.Owners.Proposer;
+using Paxi.Protocols.WPaxos.Owners.Routing;
 
-namespace Paxi.Protocols.WPaxos;
+namespace Paxi.Protocols.WPaxos.Owners.RouterState;
 
 /// <summary>
 /// Starts the router's owner actors on demand, and passes requests and ballots to them. An idle actor is passivated:
@@ -113,7 +115,7 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool
     /// Takes the object over. One that is already owned here may be tied to an abandoned transaction, which its owner
     /// actor reports.
     /// </summary>
-    public void TakeOver(ObjectKey key) => Claim(key).Tell(WPaxos.TakeOver.Instance, router.Actor);
+    public void TakeOver(ObjectKey key) => Claim(key).Tell(Messages.TakeOver.Instance, router.Actor);
 
     /// <summary>Sends the message to the object's owner actor, if there is one.</summary>
     public void Tell(ObjectKey key, object message) => Table.Find(key)?.Actor.Tell(message, router.Actor);

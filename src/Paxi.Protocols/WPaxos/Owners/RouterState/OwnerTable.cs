@@ -2,9 +2,10 @@ using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Owners;
+using Paxi.Protocols.WPaxos.Owners.Proposer;
+using Paxi.Protocols.WPaxos.Shared;
 
-namespace Paxi.Protocols.WPaxos;
+namespace Paxi.Protocols.WPaxos.Owners.RouterState;
 
 /// <summary>
 /// A replica's view of who owns an object. It has only 16 bytes, because there may be a million rows.

@@ -5,8 +5,11 @@ using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
+using Paxi.Protocols.Common;
+using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Protocols.WPaxos.Owners.Topology;
 
-namespace Paxi.Protocols.WPaxos;
+namespace Paxi.Protocols.WPaxos.Owners.RouterState;
 
 /// <summary>The state and services that the components of a <see cref="RouterActor"/> share.</summary>
 internal sealed class RouterContext

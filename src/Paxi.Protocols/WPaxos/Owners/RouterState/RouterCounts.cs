@@ -1,8 +1,9 @@
 using System.Diagnostics.Metrics;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
+using Paxi.Protocols.Common;
 
-namespace Paxi.Protocols.WPaxos;
+namespace Paxi.Protocols.WPaxos.Owners.RouterState;
 
 /// <summary>The counters in the router's status. Most are also metrics of the meter <c>Paxi</c>.</summary>
 internal sealed class RouterCounts(ReplicaId self)

@@ -1,8 +1,9 @@
 using Paxi.Actors;
 using Paxi.Actors.StateMachines;
+using Paxi.Protocols.WPaxos.Owners.RouterState;
 using Paxi.Protocols.WPaxos.Policies;
 
-namespace Paxi.Protocols.WPaxos.Owners;
+namespace Paxi.Protocols.WPaxos.Owners.Routing;
 
 /// <summary>
 /// Moves each object of this replica towards the source of its requests (WPaxos, section 5).

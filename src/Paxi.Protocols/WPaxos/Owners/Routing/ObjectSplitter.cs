@@ -4,8 +4,9 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Protocols.WPaxos.Messages;
 
-namespace Paxi.Protocols.WPaxos;
+namespace Paxi.Protocols.WPaxos.Owners.Routing;
 
 /// <summary>Splits a batch of client commands by object, because each object has its own log and owner.</summary>
 /// <param name="take">Receives one session's commands for one object, or one transaction.</param>

@@ -2,8 +2,9 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Paxi.Actors;
 using Paxi.Actors.StateMachines;
+using Paxi.Protocols.Common;
 
-namespace Paxi.Protocols.WPaxos;
+namespace Paxi.Protocols.WPaxos.Owners.Routing;
 
 /// <summary>
 /// Maps objects to owners when the configuration fixes them. The zone is chosen by key range or by consistent hashing

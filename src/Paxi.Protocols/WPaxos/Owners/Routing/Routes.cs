@@ -1,11 +1,14 @@
 using Paxi.Actors;
-using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Owners;
+using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Protocols.WPaxos.Owners.Reads;
+using Paxi.Protocols.WPaxos.Owners.RouterState;
+using Paxi.Protocols.WPaxos.Owners.Takeovers;
+using Paxi.Protocols.WPaxos.Owners.Topology;
 
-namespace Paxi.Protocols.WPaxos;
+namespace Paxi.Protocols.WPaxos.Owners.Routing;
 
 /// <summary>
 /// Decides where a request is served: by a local owner actor, or by a replica to which it is forwarded.

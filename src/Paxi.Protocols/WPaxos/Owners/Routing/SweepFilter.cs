@@ -8,7 +8,7 @@ using Paxi.Actors.StateMachines;
 using Paxi.Protocols.WPaxos.Messages;
 using Paxi.Protocols.WPaxos.Shared;
 
-namespace Paxi.Protocols.WPaxos.Owners;
+namespace Paxi.Protocols.WPaxos.Owners.Routing;
 
 /// <summary>
 /// The router's part in sweeps (SweepMessages.cs). It stops requests for keys that are about to be erased. It also

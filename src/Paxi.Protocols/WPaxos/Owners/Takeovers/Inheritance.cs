@@ -1,6 +1,9 @@
 using Paxi.Actors.StateMachines;
+using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Protocols.WPaxos.Owners.RouterState;
+using Paxi.Protocols.WPaxos.Owners.Routing;
 
-namespace Paxi.Protocols.WPaxos;
+namespace Paxi.Protocols.WPaxos.Owners.Takeovers;
 
 /// <summary>
 /// Takes over the objects of replicas that have left (orphans). While a zone leaves, requested objects move to the

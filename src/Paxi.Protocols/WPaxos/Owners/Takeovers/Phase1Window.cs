@@ -1,8 +1,12 @@
 using Paxi.Actors;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.StateMachines;
+using Paxi.Protocols.WPaxos.Owners.Proposer;
+using Paxi.Protocols.WPaxos.Owners.Replication;
+using Paxi.Protocols.WPaxos.Owners.RouterState;
+using Paxi.Protocols.WPaxos.Owners.Topology;
 
-namespace Paxi.Protocols.WPaxos.Owners;
+namespace Paxi.Protocols.WPaxos.Owners.Takeovers;
 
 /// <summary>
 /// Limits how many objects of one placement rule are in phase 1 at a time. Phase 1 takes messages for each object, and

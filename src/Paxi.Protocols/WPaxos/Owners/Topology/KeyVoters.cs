@@ -2,8 +2,9 @@ using Paxi.Actors;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.StateMachines;
+using Paxi.Protocols.Common;
 
-namespace Paxi.Protocols.WPaxos;
+namespace Paxi.Protocols.WPaxos.Owners.Topology;
 
 /// <summary>
 /// This replica's view of the voters of the keys under one placement rule: whether they have quorums, whom to ask for

@@ -1,8 +1,10 @@
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Quorums;
+using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Protocols.WPaxos.Owners.Takeovers;
 
-namespace Paxi.Protocols.WPaxos;
+namespace Paxi.Protocols.WPaxos.Owners.Topology;
 
 /// <summary>
 /// Tracks the suspected replicas and the distances of the zones, and keeps the <see cref="KeyVoters"/> of each

@@ -3,10 +3,15 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Compatibility;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Protocols.WPaxos.Owners.RouterState;
+using Paxi.Protocols.WPaxos.Owners.Routing;
+using Paxi.Protocols.WPaxos.Owners.Takeovers;
+using Paxi.Protocols.WPaxos.Owners.Topology;
 using Paxi.Shared;
-using static Paxi.Protocols.WPaxos.Owners.TransactionStep;
+using static Paxi.Protocols.WPaxos.Owners.Transactions.TransactionStep;
 
-namespace Paxi.Protocols.WPaxos.Owners;
+namespace Paxi.Protocols.WPaxos.Owners.Transactions;
 
 /// <summary>
 /// Runs transactions over several objects as a two-phase commit, and settles (completes or abandons) those that were

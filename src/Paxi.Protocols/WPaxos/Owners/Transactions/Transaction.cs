@@ -1,6 +1,7 @@
 using Paxi.Actors.StateMachines;
+using Paxi.Protocols.WPaxos.Messages;
 
-namespace Paxi.Protocols.WPaxos.Owners;
+namespace Paxi.Protocols.WPaxos.Owners.Transactions;
 
 /// <summary>One attempt of the <see cref="Coordinator"/> at a transaction over several objects.</summary>
 /// <param name="number">The attempt's number, which is unique until the roles restart.</param>

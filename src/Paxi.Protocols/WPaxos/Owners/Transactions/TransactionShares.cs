@@ -1,8 +1,9 @@
 using System.Globalization;
 using System.Text;
 using Paxi.Actors.Commands;
+using Paxi.Protocols.WPaxos.Messages;
 
-namespace Paxi.Protocols.WPaxos.Owners;
+namespace Paxi.Protocols.WPaxos.Owners.Transactions;
 
 /// <summary>Builds the shares (log records) that a transaction proposes in the logs of its objects.</summary>
 /// <param name="places">The next slot of each object, the home first.</param>
