@@ -55,7 +55,6 @@ public sealed class WorldFailedException : Exception
         Failures = failures;
 
     public WorldFailedException()
-        : this([])
     {
     }
 
