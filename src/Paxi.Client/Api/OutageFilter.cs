@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using Akka.Event;
 using Microsoft.Extensions.Logging;
+using Paxi.Core.Status;
 using LogLevel = Microsoft.Extensions.Logging.LogLevel;
 
 namespace Paxi.Client.Api;
@@ -34,7 +35,7 @@ internal sealed partial class OutageFilter(TimeProvider time, TimeSpan? reminder
     [GeneratedRegex(
         @"(?:(?:unreachable remote|Quarantined) address \[|Association with remote system |AssociationError \S+ -> )"
         + @"(?<peer>akka[.a-z]+://[^\s/]+:\d+)"
-        + @"|(?<peer>[^\s/]+:\d+) answers, but not as Akka\.Remote")]
+        + $@"|(?<peer>[^\s/]+:\d+) {LogMarkers.OtherProtocol}")]
     private static partial Regex UnreachableWarning();
 
     [GeneratedRegex(@"\b\w+Exception(?=:| \()")]

@@ -70,6 +70,7 @@ internal sealed class MvccStore
     }
 
     /// <summary>Creates the exception that rejects the current command.</summary>
+    /// <remarks>Sessions store the text of a refusal, so it is replicated state and must not be reworded.</remarks>
     public InvalidCommandException Refusal(StoreFault fault, FormattableString line) =>
         StoreRefusals.Of(fault, FormattableString.Invariant(line), History.Oldest, Revision);
 

@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using Microsoft.Extensions.Logging;
 using Paxi.Actors.Wire;
+using Paxi.Core.Status;
 using Paxi.Node.Monitoring;
 
 namespace Paxi.Node.Hosting;
@@ -201,7 +202,10 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
     private static partial Regex PeerAway();
 
     /// <summary>Matches the report of an invalid frame, from Paxi's transport or from Akka's.</summary>
-    [GeneratedRegex($@"^(?:refused what (?<who>\S+) sent to the port|Error caught channel \[.*->(?<who>{Ipv6Host}|[^\s\[]+?):\d+\].*DotNetty\.Codecs\.\w*Exception)", RegexOptions.Singleline)]
+    [GeneratedRegex(
+        $@"^(?:{LogMarkers.BeforeInvalidSender} (?<who>\S+) {LogMarkers.AfterInvalidSender}"
+        + $@"|Error caught channel \[.*->(?<who>{Ipv6Host}|[^\s\[]+?):\d+\].*DotNetty\.Codecs\.\w*Exception)",
+        RegexOptions.Singleline)]
     private static partial Regex Garbage();
 
     private sealed class RepeatedWarning

@@ -11,6 +11,7 @@ using Akka.Remote.Transport;
 using Google.Protobuf;
 using Paxi.Actors.Scheduling;
 using Paxi.Actors.Security;
+using Paxi.Core.Status;
 using Paxi.Remoting.Security;
 using Paxi.Remoting.Transport.Admission;
 using Paxi.Remoting.Transport.AkkaWorkarounds;
@@ -303,7 +304,7 @@ public sealed partial class SocketTransport
 
     private ConnectionRejection OtherProtocol(string peer)
     {
-        var line = $"{peer} answers, but not as Akka.Remote does; this may be the wrong port, such as the REST port. "
+        var line = $"{peer} {LogMarkers.OtherProtocol} does; this may be the wrong port, such as the REST port. "
             + "Use the port in paxi.address";
         _log.Warning("{0}", line);
         return new(peer, line);

@@ -7,6 +7,7 @@ using Akka.Event;
 using Akka.Remote.Transport;
 using Google.Protobuf;
 using Paxi.Actors.Remoting;
+using Paxi.Core.Status;
 using Paxi.Remoting.Messages;
 using Paxi.Remoting.Scheduling;
 using Paxi.Remoting.Transport.AkkaWorkarounds;
@@ -25,7 +26,8 @@ internal sealed partial class SocketConnection : AssociationHandle
 {
     /// <summary>The warning about an invalid frame. Its argument is the peer's host.</summary>
     public const string NoFrame =
-        "refused what {0} sent to the port of Akka.Remote, because it is not a valid frame; the connection is closed";
+        LogMarkers.BeforeInvalidSender + " {0} " + LogMarkers.AfterInvalidSender
+        + " of Akka.Remote, because it is not a valid frame; the connection is closed";
 
     /// <summary>
     /// How many bytes may wait to be sent, plus one frame. Beyond it, Akka keeps its frames and retries.
