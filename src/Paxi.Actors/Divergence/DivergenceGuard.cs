@@ -24,7 +24,7 @@ namespace Paxi.Actors.Divergence;
 //   Old copy                            Witness
 //     | lineage -------------------------> |  the lineage lacks the known position: it drops the envelope
 //     | <---------------- known position   |
-//     | Admits --------------------------> |  both are now in dispute
+//     | Admits --------------------------> |  the copy reports that it is old; both are now in dispute
 //     | <----------------------- Rejects   |  if at least half of the voters share the witness's history
 //   (stops, and stores the reason)
 //
@@ -71,7 +71,7 @@ internal sealed class DivergenceGuard(
     /// <summary>A peer that has sent this many envelopes and never a stamp runs release 0.2.0 or earlier.</summary>
     private const int EnvelopesWithoutStamp = 64;
 
-    private const string Repair = "If this replica or the others were started on old copies and their current "
+    private const string RepairAdvice = "If this replica or the others were started on old copies and their current "
         + "directories still exist, start them on those. "
         + "Otherwise stop it, move its data directory aside (do not delete it: it may hold "
         + "acknowledged writes that the others lack), and replace the replica: "
@@ -83,8 +83,8 @@ internal sealed class DivergenceGuard(
     private ulong _cluster;
     private PendingMove? _move = journal.MovedFrom is null ? null : new PendingMove(self, journal);
     private TimeSpan _lastCheck;
-    private bool _hasTroubledVoter;
-    private bool _rejects;
+    private bool _hasDisputedOrStalledVoter;
+    private bool _rejectsOldCopies;
     private bool _isStopped = journal.StopReason is not null;
     private volatile string? _objection;
 
@@ -104,11 +104,14 @@ internal sealed class DivergenceGuard(
     public bool IsDiverged => _isStopped || _objection is not null;
 
     /// <summary>Whether any voter must be asked for a stamp.</summary>
-    public bool HasQuestions => !_isStopped && (_hasTroubledVoter || _move is not null);
+    public bool NeedsStamps => !_isStopped && (_hasDisputedOrStalledVoter || _move is not null);
 
     /// <summary>The peers that must get a stamp even if no message is sent to them.</summary>
     /// <remarks>A non-voter is not asked, because it may have left. If it runs, it asks by itself.</remarks>
-    public IEnumerable<ReplicaId> ToAsk => HasQuestions ? _voters.Where(voter => voter != self) : [];
+    public IEnumerable<ReplicaId> ToAsk => NeedsStamps ? _voters.Where(voter => voter != self) : [];
+
+    /// <summary>Whether this replica is in the first step of a move (see PendingMove.cs).</summary>
+    private bool IsProbing => _move is { IsAnnounced: false };
 
     private StampFlags DiskFlag => CanStore() ? 0 : StampFlags.CannotStore;
 
@@ -139,8 +142,9 @@ internal sealed class DivergenceGuard(
 
         // A silent peer may be talking to another copy of this replica.
         var isIntroduction = (!peer.HasConfirmed || now > peer.LastHeard + Interval)
-            && (peer.Envelopes < EnvelopesWithoutStamp || journal.PositionOf(to) is not null);
-        if (!isUrgent && !isIntroduction && !peer.IsDisputed && now < peer.NextStamp && !SendsSnapshot(to))
+            && (peer.UnstampedEnvelopes < EnvelopesWithoutStamp || journal.PositionOf(to) is not null);
+        var isDue = isUrgent || isIntroduction || peer.IsDisputed || now >= peer.NextStamp || SendsSnapshot(to);
+        if (!isDue)
         {
             return null;
         }
@@ -149,14 +153,14 @@ internal sealed class DivergenceGuard(
         peer.AskedAt ??= asks ? now : null;
 
         // A witness records nothing of a stamp that admits an old copy, and needs the journal's ID to reject it.
-        var isProbe = _move is { IsAnnounced: false } && !peer.IsWitness;
+        var isProbe = IsProbing && !peer.IsWitness;
         var lineage = isProbe ? journal.Lineage with { Journal = 0 } : journal.Lineage;
         var flags = (asks ? StampFlags.Asks : 0)
             | (_move is null ? 0 : StampFlags.IsMoving)
-            | (_move is not { IsAnnounced: false } && journal.HasStoredRunOf(to) ? StampFlags.HasStored : 0)
+            | (!IsProbing && journal.HasStoredRunOf(to) ? StampFlags.HasStored : 0)
             | DiskFlag
             | (peer.IsWitness ? StampFlags.Admits : 0)
-            | (peer.IsStale && _rejects ? StampFlags.Rejects : 0);
+            | (peer.IsOldCopy && _rejectsOldCopies ? StampFlags.Rejects : 0);
         lineage = peer.HasConfirmed && !isUrgent ? lineage with { Runs = [lineage.Runs[^1]] } : lineage;
         var seen = peer.Lineage is { } heard && IsSubstitute(to, heard.Journal) ? heard.Position
             : journal.PositionOf(to);
@@ -173,17 +177,17 @@ internal sealed class DivergenceGuard(
     /// Answers a process that uses a peer's ID from another address, so that an old copy learns that it must stop. That
     /// process is not the peer, so its stamp starts no dispute. Returns null if this replica has stopped.
     /// </summary>
-    public EnvelopeStamp? AnswerToOther(ReplicaId from, EnvelopeStamp stamp, TimeSpan now)
+    public EnvelopeStamp? AnswerDuplicate(ReplicaId from, EnvelopeStamp stamp, TimeSpan now)
     {
         if (stamp.IsProbe)
         {
             Check(from, stamp, now);
         }
 
-        var rejects = stamp.Has(StampFlags.Admits) && new Verdict(self, _peers, now).MayReject(_voters);
+        var rejects = stamp.Has(StampFlags.Admits) && new Verdict(self, _peers, now).MayRejectOldCopies(_voters);
         var flags = StampFlags.ReportsContact | DiskFlag
             | (_move is null ? 0 : StampFlags.IsMoving) | (rejects ? StampFlags.Rejects : 0);
-        var lineage = _move is { IsAnnounced: false } ? journal.Lineage with { Journal = 0 } : journal.Lineage;
+        var lineage = IsProbing ? journal.Lineage with { Journal = 0 } : journal.Lineage;
         return _isStopped ? null : new EnvelopeStamp(_cluster, flags, lineage, journal.PositionOf(from), []);
     }
 
@@ -192,7 +196,7 @@ internal sealed class DivergenceGuard(
     {
         var peer = Peer(from);
         peer.OnHeard(now);
-        peer.Envelopes = Math.Min(peer.Envelopes + 1, EnvelopesWithoutStamp);
+        peer.UnstampedEnvelopes = Math.Min(peer.UnstampedEnvelopes + 1, EnvelopesWithoutStamp);
         return !_isStopped && !peer.IsWitness && !peer.Differs;
     }
 
@@ -268,8 +272,8 @@ internal sealed class DivergenceGuard(
 
         Decide();
         var accepts = isCurrent && !peer.IsDisputed && !_isStopped;
-        var answers = stamp.Has(StampFlags.Asks) || (!accepts && now >= peer.NextQuestion);
-        peer.NextQuestion = answers ? now + Interval : peer.NextQuestion;
+        var answers = stamp.Has(StampFlags.Asks) || (!accepts && now >= peer.NextAnswer);
+        peer.NextAnswer = answers ? now + Interval : peer.NextAnswer;
         return (accepts, answers);
     }
 
@@ -293,9 +297,9 @@ internal sealed class DivergenceGuard(
         var isSilent = !peer.IsPresent(now) && now > peer.LastHeard + MaxSilence && now > StartedAt + MaxSilence;
 
         // A release without stamps answers no questions.
-        var isLate = HasQuestions && journal.PositionOf(voter) is not null
+        var isLate = NeedsStamps && journal.PositionOf(voter) is not null
             && now > peer.AskedAt + PeerHistory.AnswerTimeout;
-        return isSilent || isLate || peer.CannotStore || (peer.IsDisputed && !peer.IsInAgreement(now))
+        return isSilent || isLate || peer.CannotStore || (peer.IsDisputed && !peer.ConfirmsHistory(now))
             || (peer.Journal != 0 && IsSubstitute(voter, peer.Journal));
     }
 
@@ -358,7 +362,7 @@ internal sealed class DivergenceGuard(
     private bool CheckPeerJournal(ReplicaId from, PeerHistory peer, EnvelopeStamp stamp)
     {
         var position = stamp.Lineage.Position;
-        peer.IsStale |= stamp.Has(StampFlags.Admits);
+        peer.IsOldCopy |= stamp.Has(StampFlags.Admits);
         if (stamp.IsOfOldCopy(journal.PositionOf(from)))
         {
             return false;
@@ -370,7 +374,7 @@ internal sealed class DivergenceGuard(
             (peer.Lineage, peer.NextStamp) = (stamp.Lineage, TimeSpan.MinValue);
         }
 
-        peer.IsStale = false;
+        peer.IsOldCopy = false;
         if (position.Journal != 0 && !IsSubstitute(from, position.Journal))
         {
             journal.Note(from, position);
@@ -410,7 +414,7 @@ internal sealed class DivergenceGuard(
         }
 
         // A stalled disk causes no election, so only asking for stamps reveals a lost quorum quickly.
-        _hasTroubledVoter = _voters.Any(voter => _peers.GetValueOrDefault(voter) is { } peer
+        _hasDisputedOrStalledVoter = _voters.Any(voter => _peers.GetValueOrDefault(voter) is { } peer
             && (peer.IsDisputed || (peer.CannotStore && peer.IsPresent(_lastCheck))));
         if (!_peers.Values.Any(static peer => peer.IsDisputed))
         {
@@ -419,18 +423,22 @@ internal sealed class DivergenceGuard(
         }
 
         var verdict = new Verdict(self, _peers, _lastCheck);
-        _rejects = verdict.MayReject(_voters);
+        _rejectsOldCopies = verdict.MayRejectOldCopies(_voters);
         ReplicaId? disputedVoter = null;
+
+        // The first pass, without a log, decides the disputes about journals.
         foreach (var log in logs.All.Prepend(null))
         {
             var voters = log?.Voters ?? [.. _voters];
-            if (verdict.Outvoting(voters, log) is [var first, ..] majority)
+            if (verdict.OpposingMajority(voters, log) is [var first, ..] majority)
             {
                 Stop($"Replica {self} has diverged from a majority of the voters ({string.Join(", ", majority)}): "
                     + $"{Describe(first)}.");
             }
 
-            disputedVoter ??= verdict.Undecided(voters, log, _rejects);
+            disputedVoter ??= log is null
+                ? verdict.OpenJournalDispute(voters, _rejectsOldCopies)
+                : verdict.OpenLogDispute(voters, log);
         }
 
         _objection = disputedVoter is not { } other ? null
@@ -457,7 +465,7 @@ internal sealed class DivergenceGuard(
     private string Describe(ReplicaId id)
     {
         var peer = _peers[id];
-        if (peer.IsWitness || peer.IsStale)
+        if (peer.IsWitness || peer.IsOldCopy)
         {
             var (owner, witness) = peer.IsWitness ? (self, id) : (id, self);
             return $"the journal of {owner} is an old or duplicate copy, which lacks a state that {witness} has seen";
@@ -473,7 +481,7 @@ internal sealed class DivergenceGuard(
         if (!_isStopped)
         {
             _isStopped = true;
-            report(new GuardEvent.Diverged($"{finding} It stays stopped. {Repair}"));
+            report(new GuardEvent.Diverged($"{finding} It stays stopped. {RepairAdvice}"));
         }
     }
 }

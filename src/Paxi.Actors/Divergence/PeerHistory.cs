@@ -29,8 +29,8 @@ internal sealed class PeerHistory(ulong journal)
     /// <summary>Whether the peer knows a state of this replica's journal that this copy lacks.</summary>
     public bool IsWitness { get; set; }
 
-    /// <summary>Whether the peer has admitted that its journal lacks a state that this replica knows.</summary>
-    public bool IsStale { get; set; }
+    /// <summary>Whether the peer has reported that its journal lacks a state that this replica knows.</summary>
+    public bool IsOldCopy { get; set; }
 
     /// <summary>Whether the peer has executed different entries in any log.</summary>
     public bool Differs =>
@@ -39,14 +39,14 @@ internal sealed class PeerHistory(ulong journal)
     /// <summary>The first log with a hash mismatch. It throws if there is none.</summary>
     public HashedLog DifferingLog => _logs.First(static log => log.Value.DiffersAt is not null).Key;
 
-    public bool IsDisputed => IsWitness || IsStale || Differs;
+    public bool IsDisputed => IsWitness || IsOldCopy || Differs;
 
     /// <summary>Whether there is no dispute, and the hashes of every shared log have matched.</summary>
-    public bool Agrees => Lineage is not null && !IsDisputed
+    public bool SharesHistory => Lineage is not null && !IsDisputed
         && _logs.All(static log => !log.Key.IsCompared || log.Value.AgreesAt >= 0);
 
     /// <summary>The number of envelopes without a stamp from the peer, counted up to a limit.</summary>
-    public int Envelopes { get; set; }
+    public int UnstampedEnvelopes { get; set; }
 
     /// <summary>Whether the peer's last stamp had <see cref="StampFlags.CannotStore"/>.</summary>
     public bool CannotStore { get; set; }
@@ -61,14 +61,15 @@ internal sealed class PeerHistory(ulong journal)
 
     public TimeSpan NextStamp { get; set; } = TimeSpan.MinValue;
 
-    public TimeSpan NextQuestion { get; set; } = TimeSpan.MinValue;
+    /// <summary>The earliest time at which another dropped envelope is answered with a stamp.</summary>
+    public TimeSpan NextAnswer { get; set; } = TimeSpan.MinValue;
 
     public void OnHeard(TimeSpan now) => (LastHeard, AskedAt) = (now, null);
 
     public bool IsPresent(TimeSpan now) => now <= LastHeard + AnswerTimeout;
 
     /// <summary>Whether the peer answers and shares this replica's history.</summary>
-    public bool IsInAgreement(TimeSpan now) => now <= LastCurrent + AnswerTimeout && Agrees;
+    public bool ConfirmsHistory(TimeSpan now) => now <= LastCurrent + AnswerTimeout && SharesHistory;
 
     /// <summary>Whether the position belongs to a run before the peer's latest one.</summary>
     public bool IsEarlierRun(JournalPosition position) => Lineage is { } latest

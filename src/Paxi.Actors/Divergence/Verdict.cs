@@ -2,10 +2,18 @@ using Paxi.Actors.Stamps;
 
 namespace Paxi.Actors.Divergence;
 
-// The limits of the detection that DivergenceGuard.cs describes.
+// Two replicas are in dispute if one runs on an old copy of its journal, such as a restored disk, or if they have
+// executed different log entries. DivergenceGuard.cs describes how they detect that. This file counts the voters on
+// each side to decide which replica must stop. PeerHistory has the evidence about each peer:
 //
-// A copy is not detected if it lacks only the commits since the last report that a peer has kept. Replicas report every
-// 100 ms, or every 10 s if they have nothing else to send.
+//   IsWitness         the peer has shown that this replica's journal is an old copy
+//   IsOldCopy         the peer has reported that its own journal is an old copy
+//   Differs           the peer has another hash for the same slot of a log
+//   SharesHistory     none of these applies, and the hashes have matched
+//   ConfirmsHistory   the peer shares the history, and has sent a stamp in the last 3 s
+//
+// The detection has limits. An old copy is not detected if it lacks only the commits since the last stamp that a peer
+// has kept. Replicas send a stamp every 100 ms, or every 10 s if they have nothing else to send.
 //
 // Until a peer that knows a later state stops the copy, other peers count its votes, and it answers --read any. Those
 // peers may afterwards mistake the current directory for the old one. Old copies at other addresses than the
@@ -25,35 +33,45 @@ namespace Paxi.Actors.Divergence;
 internal sealed class Verdict(ReplicaId self, IReadOnlyDictionary<ReplicaId, PeerHistory> peers, TimeSpan now)
 {
     /// <summary>
-    /// Whether a peer that has admitted an old journal must stop. If most voters were restored together and have gone
-    /// on, it is this replica that must stop instead.
+    /// Whether this replica may tell old copies to stop. Half of the voters suffice, because a tie goes to the current
+    /// journals. If more than half were restored together, they are an <see cref="OpposingMajority"/> instead.
     /// </summary>
-    public bool MayReject(IReadOnlyCollection<ReplicaId> voters) =>
-        2 * voters.Count(voter => voter == self || Of(voter)?.IsInAgreement(now) == true) >= voters.Count;
+    public bool MayRejectOldCopies(IReadOnlyCollection<ReplicaId> voters) =>
+        2 * voters.Count(voter => voter == self || Of(voter)?.ConfirmsHistory(now) == true) >= voters.Count;
 
     /// <summary>The present voters with another history, if they are a majority; otherwise empty.</summary>
-    /// <param name="log">Null to consider only the journals.</param>
-    public ReplicaId[] Outvoting(IReadOnlyCollection<ReplicaId> voters, HashedLog? log)
+    /// <param name="log">The log whose hashes count in addition to the journals; null for none.</param>
+    public ReplicaId[] OpposingMajority(IReadOnlyCollection<ReplicaId> voters, HashedLog? log)
     {
         ReplicaId[] against = [.. voters.Where(voter => Of(voter) is { } peer && peer.IsPresent(now)
-            && (peer.IsStale || DiffersAt(voter, log) is not null))];
+            && (peer.IsOldCopy || DiffersAt(voter, log) is not null))];
         return 2 * against.Length > voters.Count ? against : [];
     }
 
-    /// <summary>A voter with another history, if no majority is known to share this replica's.</summary>
-    /// <param name="log">Null to consider only the journals.</param>
-    /// <param name="rejects">Whether the voters with old journals are told to stop.</param>
-    public ReplicaId? Undecided(IReadOnlyCollection<ReplicaId> voters, HashedLog? log, bool rejects)
+    /// <summary>A voter in a dispute about journals; null if there is none, or a majority supports this side.</summary>
+    /// <param name="rejectsOldCopies">Whether old copies are told to stop, which settles the dispute with them.</param>
+    public ReplicaId? OpenJournalDispute(IReadOnlyCollection<ReplicaId> voters, bool rejectsOldCopies)
     {
-        var disputed = voters.Where(voter => DiffersAt(voter, log) is not null
-            || (log is null && Of(voter) is { } peer && (peer.IsWitness || (peer.IsStale && !rejects)))).ToList();
-
-        // A voter that lags agrees with both sides. A silent one still counts, because this stops nobody.
-        var slot = disputed.Max(voter => DiffersAt(voter, log));
-        var allies = voters.Count(voter => voter == self
-            || (Of(voter) is { Agrees: true } peer && (slot is null || peer.Find(log!)?.AgreesAt >= slot)));
-        return disputed.Count > 0 && 2 * allies <= voters.Count ? disputed[0] : null;
+        var disputed = voters
+            .Where(voter => Of(voter) is { } peer && (peer.IsWitness || (peer.IsOldCopy && !rejectsOldCopies)))
+            .ToList();
+        return disputed.Count == 0 || HasMajority(voters, static peer => peer.SharesHistory) ? null : disputed[0];
     }
+
+    /// <summary>A voter with another hash of the log; null if there is none, or a majority has this hash.</summary>
+    public ReplicaId? OpenLogDispute(IReadOnlyCollection<ReplicaId> voters, HashedLog log)
+    {
+        var disputed = voters.Where(voter => DiffersAt(voter, log) is not null).ToList();
+
+        // A voter that lags agrees with both sides, so it counts only if it has reached the disputed slots.
+        var slot = disputed.Max(voter => DiffersAt(voter, log));
+        var isSettled = HasMajority(voters, peer => peer.SharesHistory && peer.Find(log)?.AgreesAt >= slot);
+        return disputed.Count == 0 || isSettled ? null : disputed[0];
+    }
+
+    /// <summary>Counts this replica and its supporters. Silent ones count, because the result stops nobody.</summary>
+    private bool HasMajority(IReadOnlyCollection<ReplicaId> voters, Func<PeerHistory, bool> supports) =>
+        2 * voters.Count(voter => voter == self || (Of(voter) is { } peer && supports(peer))) > voters.Count;
 
     private PeerHistory? Of(ReplicaId voter) => peers.GetValueOrDefault(voter);
 

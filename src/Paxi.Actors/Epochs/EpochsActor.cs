@@ -322,7 +322,7 @@ public sealed class EpochsActor : UntypedActor, IWithTimers
             .. level,
             new(StatusKeys.Synced, StatusValues.Of(state.IsSynced)),
             new(StatusKeys.Heard, string.Join(' ', epoch.Voters.Where(_parts.Heartbeats.WasHeardRecently))),
-            new("missed", string.Join(' ', _parts.Liveness.Missed())),
+            new("missed", string.Join(' ', _parts.Liveness.Unreachable())),
             new("refused", _parts.Voter.Refused.ToString(CultureInfo.InvariantCulture)),
         ]);
     }

@@ -95,7 +95,7 @@ internal sealed class PeerLocator
         }
 
         var origin = Addresses.Check(id, sender, stamp, envelope.Epoch, Now);
-        if (origin != SenderProcess.Peer && stamp is not null && _guard.AnswerToOther(id, stamp, Now) is { } answer)
+        if (origin != SenderProcess.Peer && stamp is not null && _guard.AnswerDuplicate(id, stamp, Now) is { } answer)
         {
             // A replaced journal stops serving its outdated keys when it learns of the epoch.
             IWireMessage[] messages = origin == SenderProcess.Replaced ? [new EpochNotice(_self, _stored!)] : [];

@@ -60,7 +60,7 @@ internal sealed class StampExchange(
     /// <summary>Schedules <see cref="RequestStamps"/> if the guard needs to hear from the voters.</summary>
     public void ScheduleRequests()
     {
-        if (local.Guard is { HasQuestions: true } && !timers.IsTimerActive(StampsDue.Instance))
+        if (local.Guard is { NeedsStamps: true } && !timers.IsTimerActive(StampsDue.Instance))
         {
             timers.StartSingleTimer(StampsDue.Instance, StampsDue.Instance, DivergenceGuard.Interval);
         }

@@ -10,13 +10,13 @@ namespace Paxi.Actors.Membership;
 
 /// <summary>
 /// The addresses of the replicas that a node saves and reports. It starts with the saved or configured ones, and then
-/// follows the links (PeerAddresses.cs). Only one caller at a time may change it; <see cref="Now"/> is thread-safe.
+/// follows the links (PeerAddresses.cs). One caller at a time may change it; <see cref="Current"/> is thread-safe.
 /// </summary>
 internal sealed class AddressBook
 {
-    private readonly SortedDictionary<ReplicaId, ReplicaAddress> _places = [];
+    private readonly SortedDictionary<ReplicaId, ReplicaAddress> _replicas = [];
     private HashSet<ReplicaId> _running = [];
-    private volatile ClusterInfo _now;
+    private volatile ClusterInfo _current;
 
     /// <param name="received">The configuration from another replica, or saved by this one before a restart.</param>
     /// <param name="founder">See <see cref="ClusterInfo.Founder"/>.</param>
@@ -27,76 +27,78 @@ internal sealed class AddressBook
             && !settings.Replicas.Any(listed => (listed.Id, listed.Remote) == (replica.Id, replica.Remote))) ?? []];
         foreach (var replica in Initial)
         {
-            Place(replica);
+            Store(replica);
         }
 
         // An application selects its protocol in code, whatever the setting says.
         var shared = SharedSettings.Of(settings, protocol.Settings.Name);
-        _now = new ClusterInfo(
-            self, founder, 0, null, [.. _places.Values],
+        _current = new ClusterInfo(
+            self, founder, 0, null, [.. _replicas.Values],
             settings.Algorithm == protocol.Name ? shared : shared.SetItem("algorithm", protocol.Name));
     }
 
     /// <summary>The configured addresses, and then the saved ones that differ, which take precedence.</summary>
     public ImmutableArray<ReplicaAddress> Initial { get; }
 
-    public ClusterInfo Now => _now;
+    public ClusterInfo Current => _current;
 
     /// <summary>The known addresses of the voters of an epoch.</summary>
     public IEnumerable<Address> AddressesOf(Epoch epoch) =>
-        _now.Replicas.Where(replica => epoch.Members.Contains(replica.Id)).Select(static replica => replica.Remote);
+        _current.Replicas.Where(replica => epoch.Members.Contains(replica.Id))
+            .Select(static replica => replica.Remote);
 
     public void ApplyTo(AkkaTransport transport)
     {
-        foreach (var replica in _places.Values)
+        foreach (var replica in _replicas.Values)
         {
             transport.Move(replica.Id, replica.Remote);
         }
     }
 
-    public void Begin(Epoch epoch) => Publish(_now with
+    public void SetEpoch(Epoch epoch) => Publish(_current with
     {
         Epoch = epoch,
         Deployment = epoch.Identity?.Id ?? 0,
-        Settings = _now.Settings.SetItems(AgreedSettings.ReplacedIn(epoch)),
+        Settings = _current.Settings.SetItems(AgreedSettings.ReplacedIn(epoch)),
     });
 
     public void Move(ReplicaId id, Address address)
     {
-        if (!address.Equals(_places.GetValueOrDefault(id)?.Remote))
+        if (!address.Equals(_replicas.GetValueOrDefault(id)?.Remote))
         {
-            Place(new ReplicaAddress(id, address, null));
-            Publish(_now);
+            Store(new ReplicaAddress(id, address, null));
+            Publish(_current);
         }
     }
 
     /// <summary>Takes the HTTP and etcd addresses of a known replica, or all addresses of an unknown one.</summary>
-    public void Describe(ReplicaAddress replica)
+    public void UpdateReplica(ReplicaAddress replica)
     {
-        if (replica.Id != _now.From && _places.GetValueOrDefault(replica.Id)?.Remote.Equals(replica.Remote) != false)
+        if (replica.Id != _current.From
+            && _replicas.GetValueOrDefault(replica.Id)?.Remote.Equals(replica.Remote) != false)
         {
-            Place(replica);
-            Publish(_now);
+            Store(replica);
+            Publish(_current);
         }
     }
 
-    public void See(MembershipView view)
+    public void UpdateMembers(MembershipView view)
     {
         _running = [.. view.Members.Where(static member => member.Reachable).Select(static member => member.Id)];
         foreach (var member in view.Members)
         {
             // Older releases do not report their REST address.
             var rest = member.Rest is { } text ? Contact.Find(text, Contact.HttpScheme)?.Rest
-                : _places.GetValueOrDefault(member.Id)?.Rest;
+                : _replicas.GetValueOrDefault(member.Id)?.Rest;
             var etcd = member.Etcd is null ? null : Contact.Find(member.Etcd, Contact.HttpScheme)?.Rest;
-            Describe(new ReplicaAddress(member.Id, member.Address.Address, rest) { Etcd = etcd });
+            UpdateReplica(new ReplicaAddress(member.Id, member.Address.Address, rest) { Etcd = etcd });
         }
 
-        Publish(_now);
+        Publish(_current);
     }
 
-    private void Place(ReplicaAddress replica) =>
-        _places[replica.Id] =
+    private void Store(ReplicaAddress replica) =>
+        _replicas[replica.Id] =
             replica with { Rest = Reachable(replica.Rest, replica), Etcd = Reachable(replica.Etcd, replica) };
 
     private static Uri? Reachable(Uri? served, ReplicaAddress replica) =>
@@ -107,12 +109,12 @@ internal sealed class AddressBook
     private void Publish(ClusterInfo next)
     {
         // The others are kept while there is room, because they may vote in an epoch that is not known here yet.
-        foreach (var id in _places.Keys.OrderBy(Rank).Skip(ClusterInfo.MaxReplicas).ToList())
+        foreach (var id in _replicas.Keys.OrderBy(Rank).Skip(ClusterInfo.MaxReplicas).ToList())
         {
-            _places.Remove(id);
+            _replicas.Remove(id);
         }
 
-        _now = next with { Replicas = [.. _places.Values.Where(replica => Rank(replica.Id) < int.MaxValue)] };
+        _current = next with { Replicas = [.. _replicas.Values.Where(replica => Rank(replica.Id) < int.MaxValue)] };
 
         int Rank(ReplicaId id) => id == next.From ? 0 : next.HasVote(id) ? 1 : _running.Contains(id) ? 2 : int.MaxValue;
     }

@@ -21,27 +21,27 @@ internal sealed class AddressBookActor : ReceiveActor
     public const string Question = ClusterInfo.Question;
 
     private readonly AddressBook _book;
-    private readonly Action<ClusterInfo> _keep;
+    private readonly Action<ClusterInfo> _save;
     private readonly ImmutableArray<Address> _contacts;
-    private readonly ulong _cluster;
+    private readonly ulong _clusterId;
     private IActorRef _links = ActorRefs.Nobody;
     private uint _turn;
 
-    /// <param name="keep">Called with the configuration whenever it may have changed.</param>
+    /// <param name="save">Called with the configuration whenever it may have changed.</param>
     /// <param name="contacts">The nodes through which this one joins.</param>
     /// <param name="cluster">The cluster ID that the node has before its roles start; 0 for none.</param>
     /// <param name="administer">Gets each request of <c>AdminWire</c> with its sender; null in a server.</param>
     public AddressBookActor(
-        AddressBook book, Action<ClusterInfo> keep, ImmutableArray<Address> contacts, ulong cluster,
+        AddressBook book, Action<ClusterInfo> save, ImmutableArray<Address> contacts, ulong cluster,
         Action<byte[], IActorRef>? administer)
     {
-        (_book, _keep, _contacts, _cluster) = (book, keep, contacts, cluster);
+        (_book, _save, _contacts, _clusterId) = (book, save, contacts, cluster);
         Receive<string>(
             static text => text == Question,
-            _ => Sender.Tell((book.Now with { ServesAdmin = administer is not null }).ToJson()));
+            _ => Sender.Tell((book.Current with { ServesAdmin = administer is not null }).ToJson()));
         Receive<byte[]>(request => administer?.Invoke(request, Sender));
-        Receive<Epoch>(epoch => Change(() => book.Begin(epoch)));
-        Receive<MembershipView>(view => Change(() => book.See(view)));
+        Receive<Epoch>(epoch => Change(() => book.SetEpoch(epoch)));
+        Receive<MembershipView>(view => Change(() => book.UpdateMembers(view)));
         Receive<PeerMoved>(moved =>
         {
             Change(() => book.Move(moved.Id, moved.Address));
@@ -54,9 +54,9 @@ internal sealed class AddressBookActor : ReceiveActor
     }
 
     public static Props Props(
-        AddressBook book, Action<ClusterInfo> keep, ImmutableArray<Address> contacts, ulong cluster,
+        AddressBook book, Action<ClusterInfo> save, ImmutableArray<Address> contacts, ulong cluster,
         Action<byte[], IActorRef>? administer = null) =>
-        Akka.Actor.Props.Create(() => new AddressBookActor(book, keep, contacts, cluster, administer));
+        Akka.Actor.Props.Create(() => new AddressBookActor(book, save, contacts, cluster, administer));
 
     /// <summary>Call this before the links start, so that the actor misses no event.</summary>
     public static void Subscribe(ActorSystem system, IActorRef actor) => Array.ForEach(
@@ -76,15 +76,16 @@ internal sealed class AddressBookActor : ReceiveActor
     private void Change(Action change)
     {
         change();
-        _keep(_book.Now);
+        _save(_book.Current);
     }
 
     private void OnPeersMissing(PeersMissing missing)
     {
         _links = missing.Links;
         Suggest(_book.Initial);
-        var (now, own) = (_book.Now, _book.Now.Find(_book.Now.From)!.Remote);
-        if (_contacts.Union(now.Replicas.Select(static one => one.Remote)).Except([own]).ToArray() is [_, ..] nodes)
+        var (current, own) = (_book.Current, _book.Current.Find(_book.Current.From)!.Remote);
+        var nodes = _contacts.Union(current.Replicas.Select(static one => one.Remote)).Except([own]).ToArray();
+        if (nodes.Length > 0)
         {
             AskForBook(nodes[_turn++ % nodes.Length]);
         }
@@ -92,10 +93,11 @@ internal sealed class AddressBookActor : ReceiveActor
 
     private void OnBook(string json)
     {
-        var cluster = _book.Now.Deployment != 0 ? _book.Now.Deployment : _cluster;
+        // Deployment is the cluster ID, or 0 if the node has none yet. The book of another cluster is ignored.
+        var cluster = _book.Current.Deployment != 0 ? _book.Current.Deployment : _clusterId;
         if (cluster != 0 && ClusterInfo.Parse(json) is { } info && (info.Deployment == 0 || info.Deployment == cluster))
         {
-            Change(() => _book.Describe(info.Find(info.From)!));
+            Change(() => _book.UpdateReplica(info.Find(info.From)!));
             Suggest(info.Replicas);
         }
     }

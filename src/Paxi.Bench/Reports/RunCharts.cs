@@ -9,24 +9,24 @@ namespace Paxi.Bench.Reports;
 /// <summary>The charts of one run; those without data are left out.</summary>
 internal static class RunCharts
 {
-    private const double PerMillisecond = 1e6;
+    private const double NanosPerMillisecond = 1e6;
 
     public static IEnumerable<Chart> Of(RunResult result)
     {
-        var seconds = Downsampling.Join(result.Seconds, result.Report.Seconds);
-        if (seconds.Count > 0)
+        var stretches = Downsampling.Join(result.Seconds, result.Report.Seconds);
+        if (stretches.Count > 0)
         {
-            yield return Throughput(result, seconds);
+            yield return Throughput(result, stretches);
             // The totals are not used here, because they include operations that ended after the window.
-            if (seconds.Any(static stretch => stretch.Errors + stretch.Unknown > 0))
+            if (stretches.Any(static stretch => stretch.Errors + stretch.Unknown > 0))
             {
-                yield return NotDone(result, seconds);
+                yield return NotDone(result, stretches);
             }
         }
 
-        if (seconds.Any(static stretch => double.IsFinite(stretch.P50)))
+        if (stretches.Any(static stretch => double.IsFinite(stretch.P50)))
         {
-            yield return LatencyOverTime(result, seconds);
+            yield return LatencyOverTime(result, stretches);
         }
 
         if (result.Latencies.TotalCount > 0)
@@ -46,10 +46,10 @@ internal static class RunCharts
         }
     }
 
-    private static Chart Throughput(RunResult result, IReadOnlyList<Stretch> seconds)
+    private static Chart Throughput(RunResult result, IReadOnlyList<Stretch> stretches)
     {
-        var joined = seconds.Any(static stretch => stretch.Lowest < stretch.Highest);
-        var highest = seconds.Max(static stretch => stretch.Highest);
+        var joined = stretches.Any(static stretch => stretch.Lowest < stretch.Highest);
+        var highest = stretches.Max(static stretch => stretch.Highest);
         var chart = new Chart("throughput", "Throughput over time", Scale.Time(result.Report.Seconds),
             Scale.Linear("operations/s", 0, Math.Max(1, highest * FaultMarks.Headroom(result))), right: 30)
         {
@@ -59,44 +59,53 @@ internal static class RunCharts
         FaultMarks.Draw(chart, result);
         if (joined)
         {
-            chart.AddBand([.. seconds.Select(static stretch => (stretch.At, stretch.Lowest, stretch.Highest))], Palette.Of(0), 0.25);
+            chart.AddBand(
+                [.. stretches.Select(static stretch => (stretch.At, stretch.Lowest, stretch.Highest))],
+                Palette.Of(0), 0.25);
         }
 
-        chart.Add(new Line("", Palette.Of(0), [.. seconds.Select(static stretch => (stretch.At, stretch.Rate))]) { Dots = Dots(seconds.Count) });
+        chart.Add(new Line("", Palette.Of(0),
+            [.. stretches.Select(static stretch => (stretch.At, stretch.Rate))]) { Dots = DotSize(stretches.Count) });
         return chart;
     }
 
-    private static Chart NotDone(RunResult result, IReadOnlyList<Stretch> seconds)
+    private static Chart NotDone(RunResult result, IReadOnlyList<Stretch> stretches)
     {
-        const int Low = 190;
-        var highest = seconds.Max(static stretch => Math.Max(stretch.Errors, stretch.Unknown));
+        const int Height = 190;
+        var highest = stretches.Max(static stretch => Math.Max(stretch.Errors, stretch.Unknown));
         var y = Scale.Linear("operations/s", 0, Math.Max(1, highest * FaultMarks.Headroom(result)), ticks: 3);
-        var chart = new Chart("not-done", "Errors and unknown outcomes over time", Scale.Time(result.Report.Seconds), y, Low, Chart.RoomFor(["unknown"]))
+        var chart = new Chart("not-done", "Errors and unknown outcomes over time", Scale.Time(result.Report.Seconds),
+            y, Height, Chart.RoomFor(["unknown"]))
         {
             Note = "An operation with an error had no effect. One with an unknown outcome may have taken effect. "
                 + "Throughput and latency exclude both.",
         };
         FaultMarks.Draw(chart, result, withText: false);
-        chart.Add(new Line("errors", Palette.Of(1), [.. seconds.Select(static stretch => (stretch.At, stretch.Errors))]));
-        chart.Add(new Line("unknown", Palette.Of(3), [.. seconds.Select(static stretch => (stretch.At, stretch.Unknown))]) { IsDashed = true });
+        chart.Add(new Line("errors", Palette.Of(1),
+            [.. stretches.Select(static stretch => (stretch.At, stretch.Errors))]));
+        chart.Add(new Line("unknown", Palette.Of(3),
+            [.. stretches.Select(static stretch => (stretch.At, stretch.Unknown))]) { IsDashed = true });
         return chart;
     }
 
-    private static Chart LatencyOverTime(RunResult result, IReadOnlyList<Stretch> seconds)
+    private static Chart LatencyOverTime(RunResult result, IReadOnlyList<Stretch> stretches)
     {
-        var values = seconds.SelectMany(static stretch => new[] { stretch.P50, stretch.P99 }).Where(static value => double.IsFinite(value) && value > 0).ToArray();
+        var values = stretches.SelectMany(static stretch => new[] { stretch.P50, stretch.P99 })
+            .Where(static value => double.IsFinite(value) && value > 0).ToArray();
         var y = LatencyScale("latency (ms)", values.Min(), values.Max());
         var chart = new Chart("latency-over-time", "Latency over time", Scale.Time(result.Report.Seconds), y, right: Chart.RoomFor(["median", "99 %"]))
         {
             Note = "The latency of the operations that completed in each second. " +
-                (result.Seconds.Count > seconds.Count + 1 ? "Each point covers several seconds: "
+                (result.Seconds.Count > stretches.Count + 1 ? "Each point covers several seconds: "
                     + "it shows the mean of their medians and their highest 99th percentile. " : "") +
-                (seconds.Any(static stretch => !double.IsFinite(stretch.P50))
+                (stretches.Any(static stretch => !double.IsFinite(stretch.P50))
                     ? "A gap means that no operation completed." : ""),
         };
         FaultMarks.Draw(chart, result, withText: false);
-        chart.Add(new Line("99 %", Palette.Of(1), [.. seconds.Select(static stretch => (stretch.At, stretch.P99))]) { Dots = Dots(seconds.Count) });
-        chart.Add(new Line("median", Palette.Of(0), [.. seconds.Select(static stretch => (stretch.At, stretch.P50))]) { Dots = Dots(seconds.Count) });
+        chart.Add(new Line("99 %", Palette.Of(1),
+            [.. stretches.Select(static stretch => (stretch.At, stretch.P99))]) { Dots = DotSize(stretches.Count) });
+        chart.Add(new Line("median", Palette.Of(0),
+            [.. stretches.Select(static stretch => (stretch.At, stretch.P50))]) { Dots = DotSize(stretches.Count) });
         return chart;
     }
 
@@ -120,7 +129,7 @@ internal static class RunCharts
         {
             if (wanted <= highest)
             {
-                var value = latencies.GetValueAtPercentile(wanted) / PerMillisecond;
+                var value = latencies.GetValueAtPercentile(wanted) / NanosPerMillisecond;
                 chart.AddDot(wanted, value, Palette.Of(0));
                 texts.Add(Milliseconds(value), wanted, value, Palette.Of(0));
             }
@@ -131,7 +140,8 @@ internal static class RunCharts
 
     private static Chart Distribution(RunResult result)
     {
-        var (start, end) = (result.Latencies.GetValueAtPercentile(0) / PerMillisecond, result.Latencies.GetValueAtPercentile(99.9) / PerMillisecond);
+        var start = result.Latencies.GetValueAtPercentile(0) / NanosPerMillisecond;
+        var end = result.Latencies.GetValueAtPercentile(99.9) / NanosPerMillisecond;
         var x = LatencyScale("latency (ms)", start, end);
         var chart = new Chart("distribution", "Cumulative distribution of the latency", x, Scale.Linear("operations (%)", 0, 100, ticks: 5), right: 30)
         {
@@ -152,18 +162,19 @@ internal static class RunCharts
     /// <summary>The cumulative distribution, without points that are too close to the previous one.</summary>
     private static List<(double, double)> Cumulative(LongHistogram latencies, double start, double end, Scale x)
     {
-        const double Way = 0.004;
+        const double MinStepFraction = 0.004;
         var points = new List<(double X, double Y)> { (start, 0) };
         foreach (var value in latencies.RecordedValues())
         {
-            var at = value.ValueIteratedTo / PerMillisecond;
+            var at = value.ValueIteratedTo / NanosPerMillisecond;
             if (at > end)
             {
                 break;
             }
 
             var percent = 100.0 * value.TotalCountToThisValue / latencies.TotalCount;
-            if (percent - points[^1].Y > 100 * Way || x.Map(at) - x.Map(points[^1].X) > (x.To - x.From) * Way)
+            if (percent - points[^1].Y > 100 * MinStepFraction
+                || x.Map(at) - x.Map(points[^1].X) > (x.To - x.From) * MinStepFraction)
             {
                 points.Add((at, percent));
             }
@@ -186,14 +197,14 @@ internal static class RunCharts
     private static List<(double Percentile, double Milliseconds)> Levels(LongHistogram latencies)
     {
         const int StepsPerHalf = 20;
-        var levels = new List<(double, double)> { (0, latencies.GetValueAtPercentile(0) / PerMillisecond) };
+        var levels = new List<(double, double)> { (0, latencies.GetValueAtPercentile(0) / NanosPerMillisecond) };
         foreach (var value in latencies.Percentiles(StepsPerHalf))
         {
-            levels.Add((value.PercentileLevelIteratedTo, value.ValueIteratedTo / PerMillisecond));
+            levels.Add((value.PercentileLevelIteratedTo, value.ValueIteratedTo / NanosPerMillisecond));
         }
 
         return levels;
     }
 
-    private static float Dots(int points) => points <= 40 ? 5 : 0;
+    private static float DotSize(int points) => points <= 40 ? 5 : 0;
 }

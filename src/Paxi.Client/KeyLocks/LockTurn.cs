@@ -126,8 +126,8 @@ internal sealed class LockTurn(LockView view, long id, bool waits)
         if (_claim is { } claim && !IsOwn)
         {
             // After the removal, the same claim can only be the new one of a living waiter.
-            tenure.VoidClaim = claim.Length <= MaxClaimBytes ? claim.ToArray() : null;
-            yield return LockStep.Post(view.Keys.RemoveClaim(claim), () => tenure.VoidClaim = null);
+            tenure.SkippedClaim = claim.Length <= MaxClaimBytes ? claim.ToArray() : null;
+            yield return LockStep.Post(view.Keys.RemoveClaim(claim), () => tenure.SkippedClaim = null);
         }
     }
 

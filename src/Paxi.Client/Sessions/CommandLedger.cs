@@ -17,7 +17,7 @@ internal sealed class CommandLedger(IRequestSink sink)
     /// <summary>Releases a command that moves to another session.</summary>
     public void Remove(PendingCommand command) => Bytes -= command.Body.Length;
 
-    /// <summary>Prefixes the body of a command with the continuation that a replica has given.</summary>
+    /// <summary>Prefixes a command with a continuation: bytes that a replica requires in the next attempt.</summary>
     public void Continue(PendingCommand command, ReadOnlyMemory<byte> given) => Bytes += command.Continue(given);
 
     public void End(PendingCommand command, Reply reply)
@@ -35,14 +35,19 @@ internal sealed class CommandLedger(IRequestSink sink)
     /// <summary>Ends an unanswered command. It has failed if it was never sent, and is otherwise unknown.</summary>
     public void Abandon(PendingCommand command, Cause reason)
     {
-        var why = (command.Obstacle?.Text ?? sink.ConnectionError) is { } error ? $"; {error}" : "";
+        var why = (command.LastError?.Text ?? sink.ConnectionError) is { } error ? $"; {error}" : "";
         why += sink.IsClusterReplaced ? $". {ClusterPin.Replaced}" : "";
-        var kind = reason.Kind == FailureKind.ClientStopped ? reason.Kind
-            : sink.IsClusterReplaced ? FailureKind.ClusterReplaced
-            : reason.Kind == FailureKind.TimedOut ? command.Obstacle?.Kind ?? TimeoutKind
-            : reason.Kind;
+        var kind = KindOf(command, reason.Kind);
         End(command, command.SentAttempts == 0
             ? Replies.Failed($"{reason.Text} before it was sent{why}", kind)
             : Replies.Unknown($"{reason.Text} before it was answered{why}", kind));
     }
+
+    private FailureKind KindOf(PendingCommand command, FailureKind reason) => reason switch
+    {
+        FailureKind.ClientStopped => reason,
+        _ when sink.IsClusterReplaced => FailureKind.ClusterReplaced,
+        FailureKind.TimedOut => command.LastError?.Kind ?? TimeoutKind,
+        _ => reason,
+    };
 }

@@ -40,7 +40,7 @@ internal sealed class CommandWindow(int limit)
     /// either that command lacks a quorum or at most an eighth of the window is still in flight.
     /// </summary>
     public PendingCommand? Blocker => Room <= 0 && Find(Lowest) is { } oldest
-        && (Count <= limit / 8 || oldest.Obstacle?.Kind == FailureKind.NoQuorum) ? oldest : null;
+        && (Count <= limit / 8 || oldest.LastError?.Kind == FailureKind.NoQuorum) ? oldest : null;
 
     /// <summary>The commands in ascending order. The current one may be removed during the enumeration.</summary>
     public IEnumerable<PendingCommand> InFlight

@@ -121,7 +121,7 @@ internal sealed class PendingCommand
     public Activity? Span { get; set; }
 
     /// <summary>The known reason why it does not complete. It is reported if the command is given up.</summary>
-    public Cause? Obstacle { get; set; }
+    public Cause? LastError { get; set; }
 
     /// <summary>How often it was refused because revisions were not enabled.</summary>
     public byte StoreRetryCount { get; set; }

@@ -93,7 +93,7 @@ internal sealed class RefusalHandler(
                 continue;
             }
 
-            command.Obstacle = obstacle;
+            command.LastError = obstacle;
             window.MarkStalled(command);
             if (notice.IsRefused && !isDeferred
                 && (command.IsRead || command is { SentAttempts: 1, IsContinued: false }))

@@ -122,7 +122,7 @@ internal sealed class ResultHandler(
         // The attempts of a continued command are counted from zero again, and this may be an earlier one.
         if (!command.IsOpening && !command.IsRead && (command.IsContinued || --command.SentAttempts > 0))
         {
-            command.Obstacle = new Cause(FailureKind.PermissionDenied, $"one attempt was {error}");
+            command.LastError = new Cause(FailureKind.PermissionDenied, $"one attempt was {error}");
             command.RetryAt = PendingCommand.NeverAgain;
             return;
         }

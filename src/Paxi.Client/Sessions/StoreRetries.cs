@@ -67,7 +67,7 @@ internal sealed class StoreRetries(ClientSettings settings, IRequestSink sink, C
         }
         else
         {
-            (command.IsParked, command.Obstacle) = (true, AwaitsRevisions);
+            (command.IsParked, command.LastError) = (true, AwaitsRevisions);
             _parked.Add(command);
             sink.BeginRevisions();
         }
@@ -78,7 +78,7 @@ internal sealed class StoreRetries(ClientSettings settings, IRequestSink sink, C
     {
         foreach (var command in _parked.Where(static command => !command.HasEnded))
         {
-            (command.IsParked, command.Obstacle) = (false, null);
+            (command.IsParked, command.LastError) = (false, null);
             if (reply.Outcome == Outcome.Failed)
             {
                 ledger.End(command, NotBegun(

@@ -72,7 +72,7 @@ internal sealed class ClusterAccess(PaxiSettings settings, ReplicaId? nearest = 
         : new ReplicaApi(((IClusterAccess)this).CreateHttpClient())
         {
             ResolvesFirst = true,
-            Substitute = EmbeddedCall.Over(Admin),
+            Substitute = EmbeddedCall.CreateSubstitute(Admin),
         };
 
     /// <summary>Reads a configuration file, whose replicas may be in actor systems of any name.</summary>
@@ -83,7 +83,7 @@ internal sealed class ClusterAccess(PaxiSettings settings, ReplicaId? nearest = 
         ? throw NoRest()
         : new ReplicaApi(RestClient.Create(new SocketsHttpHandler(), Settings.Access, Settings.Tls), timeout)
         {
-            Substitute = EmbeddedCall.Over(Admin),
+            Substitute = EmbeddedCall.CreateSubstitute(Admin),
         };
 
     public async Task FollowVotersAsync(CancellationToken cancellation)

@@ -27,7 +27,7 @@ internal sealed class EmbeddedCall(AdminConnection connection, TimeSpan timeout,
     /// <summary>The settings that this replica has reported.</summary>
     private PaxiSettings Settings => field ??= connection.Info.ForClient($"replica {Id}");
 
-    public static RestSubstitute? Over(AdminChannel? channel) => channel is null ? null
+    public static RestSubstitute? CreateSubstitute(AdminChannel? channel) => channel is null ? null
         : (replica, target, limit, token) => SendAsync(channel, replica, target, limit, token);
 
     private static async Task<RestAnswer> SendAsync(
@@ -37,9 +37,10 @@ internal sealed class EmbeddedCall(AdminConnection connection, TimeSpan timeout,
             : throw new ArgumentException($"{target} is not a path", nameof(target));
         try
         {
-            // The long timeout of a change is for its outcome, and not for the connection.
-            var found = await channel.ConnectAsync(replica, MembersEndpoint.Changes(path) ? null : limit, token);
-            var (code, text) = await new EmbeddedCall(found, limit ?? AdminChannel.DefaultTimeout, token)
+            // The long timeout of a change is for its outcome, and not for the connection. Null is the default.
+            var connectTimeout = MembersEndpoint.Changes(path) ? null : limit;
+            var connected = await channel.ConnectAsync(replica, connectTimeout, token);
+            var (code, text) = await new EmbeddedCall(connected, limit ?? AdminChannel.DefaultTimeout, token)
                 .RunAsync(target, path);
             return ReplicaApi.AnswerOf(replica.Id, (System.Net.HttpStatusCode)code, text);
         }
@@ -59,12 +60,22 @@ internal sealed class EmbeddedCall(AdminConnection connection, TimeSpan timeout,
 
     private static (int Code, string Text) Ok(string text) => (StatusCodes.Status200OK, text);
 
-    private static object? ChangeOf(RestPath path) =>
-        QuotaEndpoint.Serves(path) ? QuotaEndpoint.ChangeOf(path)
-        : !MembersEndpoint.Changes(path) || PlacementEndpoint.Serves(path) ? null
-        : path.Parameter(FloorsEndpoint.Parameter) is { } floors ? FloorsEndpoint.ChangeOf(floors)
-        : path.Parameter(LeaderTransfer.Parameter) is { } leader ? new TransferLeadership(ReplicaId.Parse(leader))
-        : MembersEndpoint.ChangeOf(path);
+    private static object? ChangeOf(RestPath path)
+    {
+        if (QuotaEndpoint.Serves(path))
+        {
+            return QuotaEndpoint.ChangeOf(path);
+        }
+
+        if (!MembersEndpoint.Changes(path) || PlacementEndpoint.Serves(path))
+        {
+            return null;
+        }
+
+        return path.Parameter(FloorsEndpoint.Parameter) is { } floors ? FloorsEndpoint.ChangeOf(floors)
+            : path.Parameter(LeaderTransfer.Parameter) is { } leader ? new TransferLeadership(ReplicaId.Parse(leader))
+            : MembersEndpoint.ChangeOf(path);
+    }
 
     private async Task<(int Code, string Text)> RunAsync(string target, RestPath path) => target switch
     {

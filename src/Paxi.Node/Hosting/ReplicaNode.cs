@@ -116,7 +116,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         if (arrival?.Discovered is { } handed)
         {
             // The configuration is stored before the replica becomes a voter, because a quorum may then depend on it.
-            _keep(_roster.Now with { Epoch = handed.Epoch, Deployment = handed.Deployment });
+            _keep(_roster.Current with { Epoch = handed.Epoch, Deployment = handed.Deployment });
         }
 
         _security = RestSecurity.Of(deployment.Settings, Access, self, _warn)
@@ -289,7 +289,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
 
     /// <summary>Maps addresses to replica IDs, for the log.</summary>
     private Dictionary<string, string> Peers() =>
-        _roster.Now.Replicas.DistinctBy(static replica => replica.Remote)
+        _roster.Current.Replicas.DistinctBy(static replica => replica.Remote)
             .ToDictionary(static replica => replica.Remote.ToString(), static replica => replica.Id.ToString(), StringComparer.Ordinal);
 
     private void Configure(AkkaConfigurationBuilder akka, NodeLog log)
@@ -394,28 +394,28 @@ internal sealed class ReplicaNode : IAsyncDisposable
         };
         _rest = RestHandler.Of(access, settings, _requests.OfRest(client.SendAsync), local.SendAsync, _security, metrics);
         _rest.Api = new ApiEndpoint(
-            client.Store, _deployment.Protocol.Promises.OneLog, settings.ReadMode, () => _roster.Now.Deployment,
+            client.Store, _deployment.Protocol.Promises.OneLog, settings.ReadMode, () => _roster.Current.Deployment,
             _requests, Ended)
         {
             Contact = _contact,
         };
         _rest.Selection = new(settings.Section.GetBoolean("reserve-v1"), _rest.Api.Routes, _warn);
-        _rest.ClusterInfo = new ClusterInfoEndpoint(() => _roster.Now);
+        _rest.ClusterInfo = new ClusterInfoEndpoint(() => _roster.Current);
         var identity = AgreedSettings.Of(_deployment.Protocol, settings.Section).Identity(_self.Id, settings.Algorithm);
         _rest.Journal = new JournalEndpoint(system, _replica, _store, identity);
         var snapshots = new RangeSnapshotReader(system, local, () => _usage.Stores);
-        _rest.RangeSnapshots = new RangeSnapshotEndpoint(snapshots.ReadAsync, () => _roster.Now.Deployment);
+        _rest.RangeSnapshots = new RangeSnapshotEndpoint(snapshots.ReadAsync, () => _roster.Current.Deployment);
         _rest.Browse = new Live.BrowseEndpoint(access, client.SendAsync);
         _rest.Page = Live.PageEndpoint.Start(
-            system, handle, access, () => _roster.Now, local.SendAsync, _deployment.Regions?.Names ?? [],
+            system, handle, access, () => _roster.Current, local.SendAsync, _deployment.Regions?.Names ?? [],
             settings.Section);
         _etcd = _self.Etcd is null ? null : new Backend(
-            client, local, access, _deployment, () => _roster.Now, _position, Memory)
+            client, local, access, _deployment, () => _roster.Current, _position, Memory)
         {
             RangeSnapshots = snapshots.ReadAsync,
             AskVoters = cancellation => Compactions.AskVotersAsync(
                 _self,
-                _roster.Now.Replicas.IntersectBy(Voters(), static voter => voter.Remote),
+                _roster.Current.Replicas.IntersectBy(Voters(), static voter => voter.Remote),
                 voter => system.ActorSelection($"{voter.Remote}/user/{ReplicaHandle.ReplicaName}")
                     .Ask<ReplicaStatus>(StatusRequest.Instance, StatusTimeout, cancellation)),
             Metrics = metrics,

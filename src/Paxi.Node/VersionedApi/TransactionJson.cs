@@ -18,7 +18,7 @@ internal static class TransactionJson
         try
         {
             using var document = JsonDocument.Parse(body.AsMemory(start), Options);
-            var root = Only(document.RootElement, "if", "then", "else");
+            var root = RequireOnly(document.RootElement, "if", "then", "else");
             var parsed = new Conditional(
                 Items(root, "if", ConditionOf), Items(root, "then", OperationOf), Items(root, "else", OperationOf));
             return parsed is { When: [], Then: [], Else: [] } ? throw new FormatException("it is empty") : parsed;
@@ -67,14 +67,25 @@ internal static class TransactionJson
         json.WriteEndArray();
     }
 
-    private static Condition ConditionOf(JsonElement item, string key) =>
-        Only(item, "key", "revision", "exists", EntryJson.Text, EntryJson.Binary)
-            .EnumerateObject().Count(static property => property.Value.ValueKind != JsonValueKind.Null) != 2
-            ? throw new FormatException("it needs exactly one of revision, exists, value and value_base64")
-        : TryGet(item, "revision", out var revision) ? Condition.ModifiedAt(key, RevisionOf(revision))
-        : !TryGet(item, "exists", out var exists) ? Condition.Holds(key, ValueOf(item))
-        : exists.GetBoolean() ? Condition.Present(key)
-        : Condition.Absent(key);
+    private static Condition ConditionOf(JsonElement item, string key)
+    {
+        RequireOnly(item, "key", "revision", "exists", EntryJson.Text, EntryJson.Binary);
+        var comparisons = item.EnumerateObject()
+            .Count(static property => !property.NameEquals("key") && property.Value.ValueKind != JsonValueKind.Null);
+        if (comparisons != 1)
+        {
+            throw new FormatException("it needs exactly one of revision, exists, value and value_base64");
+        }
+
+        if (TryGet(item, "exists", out var exists))
+        {
+            return exists.GetBoolean() ? Condition.Present(key) : Condition.Absent(key);
+        }
+
+        return TryGet(item, "revision", out var revision)
+            ? Condition.ModifiedAt(key, RevisionOf(revision))
+            : Condition.Holds(key, ValueOf(item));
+    }
 
     private static StoreOperation OperationOf(JsonElement item, string key)
     {
@@ -89,7 +100,7 @@ internal static class TransactionJson
             },
             _ => throw new FormatException("op must be get, put or delete"),
         };
-        Only(item, operation is Put ? ["op", "key", EntryJson.Text, EntryJson.Binary, "ttl"] : ["op", "key"]);
+        RequireOnly(item, operation is Put ? ["op", "key", EntryJson.Text, EntryJson.Binary, "ttl"] : ["op", "key"]);
         return operation;
     }
 
@@ -118,7 +129,7 @@ internal static class TransactionJson
             _ => throw new FormatException("it needs a string in either value or value_base64"),
         };
 
-    private static JsonElement Only(JsonElement item, params string[] names) =>
+    private static JsonElement RequireOnly(JsonElement item, params string[] names) =>
         item.EnumerateObject()
             .All(property => names.Contains(property.Name) || property.Value.ValueKind == JsonValueKind.Null)
             ? item

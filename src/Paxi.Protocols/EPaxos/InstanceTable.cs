@@ -11,7 +11,10 @@ internal sealed class InstanceTable
     /// <summary>The maximum number of instances of one owner. It is reached only if snapshots fail.</summary>
     private const int MaxStates = 1 << 21;
 
-    /// <summary>The most bytes of one owner to hold after a gap. The first two windows are always accepted.</summary>
+    /// <summary>
+    /// The maximum size of one owner's instances after its committed prefix. An instance within twice
+    /// <see cref="EPaxosOptions.Window"/> of that prefix is always accepted.
+    /// </summary>
     private const long MaxBytesAhead = 16 << 20;
 
     private readonly Outbox _outbox;
@@ -36,7 +39,9 @@ internal sealed class InstanceTable
 
         foreach (var (id, proposal) in EPaxosJournal.ReadProposals(store))
         {
-            Keep(Find(id) ?? throw new JournalException($"instance {id} has a proposal and no state in the journal"), proposal);
+            SetProposal(
+                Find(id) ?? throw new JournalException($"instance {id} has a proposal and no state in the journal"),
+                proposal);
         }
 
         _columns.ForEach(static column => column.Advance());
@@ -54,30 +59,34 @@ internal sealed class InstanceTable
     /// <summary>The highest logical clock of all known proposals.</summary>
     public long Clock { get; private set; }
 
+    /// <summary>Each owner's prefix of instances that are committed here or covered by a snapshot.</summary>
     public Frontier Committed => Collect(static column => column.Committed);
 
+    /// <summary>The instances that are known to exist. They include the floor and all committed ones.</summary>
     public Frontier Seen => Collect(static column => column.Seen);
 
+    /// <summary>The prefix in which some instances exist only in a snapshot. It includes <see cref="Cut"/>.</summary>
     public Frontier Gone => Collect(static column => column.Gone);
 
+    /// <summary>The instances that are truncated from the journal. The floor includes them.</summary>
     public Frontier Cut => Collect(static column => column.Cut);
 
     public Column this[ReplicaId owner]
     {
         get
         {
-            var place = 0;
-            while (place < _columns.Count && _columns[place].Owner < owner)
+            var index = 0;
+            while (index < _columns.Count && _columns[index].Owner < owner)
             {
-                place++;
+                index++;
             }
 
-            if (place == _columns.Count || _columns[place].Owner != owner)
+            if (index == _columns.Count || _columns[index].Owner != owner)
             {
-                _columns.Insert(place, new Column(owner));
+                _columns.Insert(index, new Column(owner));
             }
 
-            return _columns[place];
+            return _columns[index];
         }
     }
 
@@ -100,13 +109,14 @@ internal sealed class InstanceTable
     {
         if (proposal is not null && state.Proposal is null)
         {
-            Keep(state, proposal);
+            SetProposal(state, proposal);
             _outbox.Write(EPaxosJournal.ProposalOf(state));
         }
 
         _outbox.Write(EPaxosJournal.StateOf(state));
     }
 
+    /// <summary>Records that these instances exist, which extends <see cref="Seen"/>.</summary>
     public void See(Frontier instances)
     {
         foreach (var last in instances.Lasts)
@@ -121,14 +131,14 @@ internal sealed class InstanceTable
         {
             Floor = Floor.Union(floor);
             See(floor);
-            SaveMarks();
+            SaveBounds();
         }
     }
 
     public void BeginAt(long firstOwn)
     {
         FirstOwn = firstOwn;
-        SaveMarks();
+        SaveBounds();
     }
 
     /// <summary>Truncates these instances, which the floor must cover.</summary>
@@ -145,7 +155,7 @@ internal sealed class InstanceTable
             }
         }
 
-        SaveMarks();
+        SaveBounds();
     }
 
     /// <summary>Builds a frontier from one index of each column.</summary>
@@ -164,11 +174,11 @@ internal sealed class InstanceTable
         return Frontier.Of(lasts[..count]);
     }
 
-    private void Keep(InstanceState state, Proposal proposal)
+    private void SetProposal(InstanceState state, Proposal proposal)
     {
         this[state.Id.Owner].SetProposal(state, proposal);
         Clock = Math.Max(Clock, proposal.Clock);
     }
 
-    private void SaveMarks() => _outbox.Write(EPaxosJournal.Marks(Floor, Cut, FirstOwn));
+    private void SaveBounds() => _outbox.Write(EPaxosJournal.Marks(Floor, Cut, FirstOwn));
 }

@@ -7,10 +7,16 @@ using Paxi.Remoting.Scheduling;
 
 namespace Paxi.Actors.Scheduling;
 
+// The thread that brings work to an idle dispatcher determines where the roles run:
+//
+//   an application's thread, inside a client call (IsInCall)   on the thread pool, because the caller may hold locks
+//   any other thread in an inline run (IsRunning)              on that thread
+//   a thread outside an inline run                             on the dedicated thread
+
 /// <summary>
 /// The dispatcher of a replica's roles. It runs one actor at a time, so a message between roles needs no context
 /// switch. When it is idle, the thread that delivers a message from a socket, the disk or a timer runs the resulting
-/// work inline (<see cref="InlineExecution"/>). All other work, and work that exceeds the inline limit, runs on a
+/// work inline (<see cref="InlineExecution"/>). Most other work, and work that exceeds the inline limit, runs on a
 /// dedicated thread, so under load the sockets and the roles run in parallel.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -63,7 +69,7 @@ public sealed class RoleDispatcher : MessageDispatcher, IRunnable
     protected override void ExecuteTask(IRunnable run)
     {
         _queue.Enqueue(run);
-        if (Interlocked.Increment(ref _count) > 1 && !TakeOver())
+        if (Interlocked.Increment(ref _count) > 1 && !TryTakeFromPool())
         {
             return;
         }
@@ -93,11 +99,12 @@ public sealed class RoleDispatcher : MessageDispatcher, IRunnable
         }
     }
 
-    private bool TakeOver() => Volatile.Read(ref _isLeftToPool) == 1 && Interlocked.Exchange(ref _isLeftToPool, 0) == 1;
+    private bool TryTakeFromPool() =>
+        Volatile.Read(ref _isLeftToPool) == 1 && Interlocked.Exchange(ref _isLeftToPool, 0) == 1;
 
     private void RunIfLeft()
     {
-        if (TakeOver())
+        if (TryTakeFromPool())
         {
             InlineExecution.Run(this);
         }
@@ -126,6 +133,7 @@ public sealed class RoleDispatcher : MessageDispatcher, IRunnable
                 return;
             }
 
+            // The delivering thread has work of its own again, such as a journal write.
             if (InlineExecution.IsCutShort)
             {
                 break;

@@ -15,13 +15,13 @@ namespace Paxi.Actors.Security;
 public sealed record CertificateExpiry(
     string Setting, string Subject, DateTimeOffset NotAfter, DateTimeOffset WarnAfter)
 {
-    private static readonly TimeSpan MaxNotice = TimeSpan.FromDays(30);
+    private static readonly TimeSpan MaxWarningPeriod = TimeSpan.FromDays(30);
 
     internal static CertificateExpiry Of(string setting, X509Certificate2 certificate)
     {
         var end = certificate.NotAfter.ToUniversalTime();
         var fifth = (end - certificate.NotBefore.ToUniversalTime()) / 5;
-        var notice = TimeSpan.FromTicks(Math.Clamp(fifth.Ticks, 0, MaxNotice.Ticks));
+        var notice = TimeSpan.FromTicks(Math.Clamp(fifth.Ticks, 0, MaxWarningPeriod.Ticks));
         return new CertificateExpiry(setting, Refused.Line(certificate.Subject), end, end - notice);
     }
 }

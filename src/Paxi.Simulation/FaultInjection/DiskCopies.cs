@@ -36,7 +36,7 @@ internal sealed class DiskCopies(SimulatedCluster cluster, FaultInjector injecto
         cluster.Copied = victim;
         if (fault.Moves)
         {
-            injector.Crash(victim, fault.For, tears: false);
+            injector.Crash(victim, fault.For, tearsLastWrite: false);
             cluster.Addresses[victim] = "the new machine";
             cluster.Joining.Add(victim);
         }
@@ -46,12 +46,12 @@ internal sealed class DiskCopies(SimulatedCluster cluster, FaultInjector injecto
         When(() => cluster.Started.All(other => other == victim || HasEvidence(other, victim, journal)), () =>
         {
             began();
-            injector.Crash(victim, fault.For, tears: false);
+            injector.Crash(victim, fault.For, tearsLastWrite: false);
             (_real, cluster.OnCopy) = (disk.TakeImage(), victim);
             disk.Restore(copy);
             When(() => HasStopped, () =>
             {
-                injector.Crash(victim, fault.For, tears: false);
+                injector.Crash(victim, fault.For, tearsLastWrite: false);
                 PutRealDiskBack();
             });
         });

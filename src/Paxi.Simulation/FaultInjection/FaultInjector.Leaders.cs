@@ -13,25 +13,29 @@ public sealed partial class FaultInjector
     /// <summary>How often a leader was deposed by competing proposers that it could not hear.</summary>
     public long RivalsWon { get; private set; }
 
-    private void Rival(RivalEvent fault, ReplicaId leader)
+    /// <summary>
+    /// Cuts the leader off from the rivals, so that they seek election while its followers still hear it. If a rival
+    /// wins, the old leader is cut off from the followers too, so that it does not learn that it was deposed.
+    /// </summary>
+    private void InjectRivals(RivalEvent fault, ReplicaId leader)
     {
         ImmutableArray<ReplicaId> rivals = [.. fault.Rivals.Where(replica => replica != leader)];
-        ImmutableArray<ReplicaId> others =
+        ImmutableArray<ReplicaId> followers =
             [.. _cluster.Started.Where(replica => replica != leader && !rivals.Contains(replica))];
-        Cut(fault, [leader], rivals, CutDirection.Both);
+        CountAndCutLinks(fault, [leader], rivals, CutDirection.Both);
         WhenOneOf(fault, rivals, Moment.Lead, _ =>
         {
             if (_cluster.Deposed == leader)
             {
                 RivalsWon++;
-                CutLinks(fault.For, [leader], others, CutDirection.Both);
+                CutLinks(fault.For, [leader], followers, CutDirection.Both);
             }
         });
         if (fault.Restart)
         {
             for (var time = 1; time <= Restarts; time++)
             {
-                After(fault.For * time / (Restarts + 1), () => Restart(others));
+                After(fault.For * time / (Restarts + 1), () => Restart(followers));
             }
         }
     }
@@ -45,7 +49,7 @@ public sealed partial class FaultInjector
             {
                 if (AnyLeader() is { } leader)
                 {
-                    Transfers.Strike(fault, leader);
+                    Transfers.TransferOnce(fault, leader);
                 }
             });
         }
@@ -55,11 +59,12 @@ public sealed partial class FaultInjector
     {
         foreach (var replica in replicas)
         {
-            Crash(replica, TimeSpan.FromMilliseconds(1), tears: false);
+            Crash(replica, TimeSpan.FromMilliseconds(1), tearsLastWrite: false);
         }
     }
 
+    /// <summary>Calls <paramref name="begin"/> when one of the replicas reaches the moment during the fault.</summary>
     internal void WhenOneOf(
         FaultEvent fault, ImmutableArray<ReplicaId> replicas, Moment moment, Action<ReplicaId> begin) =>
-        _armed.Add(new Armed(replicas.Contains, moment, begin, World.Now + fault.For));
+        _triggers.Add(new Trigger(replicas.Contains, moment, begin, World.Now + fault.For));
 }

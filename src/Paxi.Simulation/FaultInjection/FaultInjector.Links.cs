@@ -7,7 +7,7 @@ namespace Paxi.TestKit.Simulation;
 /// <summary>Injects the faults that cut links or make them lose messages.</summary>
 public sealed partial class FaultInjector
 {
-    private void Cut(
+    private void CountAndCutLinks(
         FaultEvent fault, ImmutableArray<ReplicaId> side, ImmutableArray<ReplicaId> others, CutDirection direction)
     {
         if (!side.IsEmpty && !others.IsEmpty)

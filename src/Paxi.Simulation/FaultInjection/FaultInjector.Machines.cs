@@ -18,12 +18,16 @@ public sealed partial class FaultInjector
     /// <summary>The replica that most recently lost its disk, and the epoch in which it did.</summary>
     private (ReplicaId Replica, long Epoch)? _lost;
 
-    internal void Crash(ReplicaId replica, TimeSpan span, bool tears)
+    internal void Crash(ReplicaId replica, TimeSpan span, bool tearsLastWrite)
     {
         var node = _cluster.Node(replica);
         var usual = node.Disk.Options;
         node.Disk.Options =
-            usual with { TornTail = tears ? 1.0 : 0.0, UnsyncedSurvival = tears ? 0.0 : usual.UnsyncedSurvival };
+            usual with
+            {
+                TornTail = tearsLastWrite ? 1.0 : 0.0,
+                UnsyncedSurvival = tearsLastWrite ? 0.0 : usual.UnsyncedSurvival,
+            };
         node.Crash();
         node.Disk.Options = usual;
         var hold = _holds[replica];
@@ -42,7 +46,7 @@ public sealed partial class FaultInjector
         Count(cut);
         for (var index = 0; index < cut.Replicas.Length; index++)
         {
-            Crash(cut.Replicas[index], cut.For + (cut.Stagger * index), tears: index % 2 == 0);
+            Crash(cut.Replicas[index], cut.For + (cut.Stagger * index), tearsLastWrite: index % 2 == 0);
         }
     }
 
@@ -55,7 +59,7 @@ public sealed partial class FaultInjector
             After(fault.Every * turn, () =>
             {
                 _cluster.Coverage["restarts in turn"]++;
-                Crash(replica, fault.Away, tears: false);
+                Crash(replica, fault.Away, tearsLastWrite: false);
             });
         }
     }
@@ -145,7 +149,7 @@ public sealed partial class FaultInjector
         Count(fault);
         if (fault.Restarts)
         {
-            Crash(Corruptor.Victim!.Value, fault.For, tears: false);
+            Crash(Corruptor.Victim!.Value, fault.For, tearsLastWrite: false);
         }
     }
 
@@ -161,7 +165,7 @@ public sealed partial class FaultInjector
         _lost = (replica, epoch.Number);
         _removed.WantBack([replica]);
         _cluster.Joining.Remove(replica);
-        Crash(replica, fault.For, tears: false);
+        Crash(replica, fault.For, tearsLastWrite: false);
         _cluster.Node(replica).Disk.Wipe();
         _cluster.Checks.LostDisk(replica);
         if (fault.IsNoticed)

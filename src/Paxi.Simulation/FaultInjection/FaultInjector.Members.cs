@@ -29,10 +29,10 @@ public sealed partial class FaultInjector
                 Leave(fault, zone);
                 return;
             case MembersChange.RemoveCrashed:
-                Crash(fault.Replica, fault.For, tears: false);
+                Crash(fault.Replica, fault.For, tearsLastWrite: false);
                 break;
             case MembersChange.Dies:
-                Crash(fault.Replica, fault.For, tears: false);
+                Crash(fault.Replica, fault.For, tearsLastWrite: false);
                 Return(fault, [fault.Replica]);
                 return;
             case MembersChange.IsCutOff:

@@ -23,7 +23,7 @@ public sealed partial class FaultInjector
     private readonly SimulatedCluster _cluster;
     private readonly TimeSpan _since;
     private readonly Conditions _conditions;
-    private readonly List<Armed> _armed = [];
+    private readonly List<Trigger> _triggers = [];
     private readonly SortedDictionary<ReplicaId, Hold> _holds = [];
     private readonly Dictionary<SimulatedLink, LinkHold> _links = [];
     private readonly Dictionary<int, int> _pauses = [];
@@ -106,16 +106,17 @@ public sealed partial class FaultInjector
                 WhenDone(suspension, suspension.Target, suspension.After, replica => Suspend(replica, suspension.For));
                 break;
             case PartitionEvent partition:
-                Cut(partition, partition.Side, partition.Others, partition.Direction);
+                CountAndCutLinks(partition, partition.Side, partition.Others, partition.Direction);
                 break;
             case LeaderPartitionEvent partition when AnyLeader() is { } leader:
                 var others = _cluster.Started.Where(
                     replica => replica != leader && !partition.Companions.Contains(replica));
-                Cut(partition, [leader, .. partition.Companions.Where(replica => replica != leader)], [.. others],
+                CountAndCutLinks(
+                    partition, [leader, .. partition.Companions.Where(replica => replica != leader)], [.. others],
                     partition.Direction);
                 break;
             case RivalEvent rival when AnyLeader() is { } leader:
-                Rival(rival, leader);
+                InjectRivals(rival, leader);
                 break;
             case GapsEvent gaps when AnyLeader() is { } leader:
                 Count(gaps);
@@ -166,7 +167,7 @@ public sealed partial class FaultInjector
     public void HealAll()
     {
         IsHealed = true;
-        _armed.Clear();
+        _triggers.Clear();
         _cluster.Network.Options = _conditions.Healed.Network(_cluster.Network.Options.Serializes);
         _cluster.Network.Heal();
         foreach (var node in _cluster.Nodes)
@@ -274,7 +275,7 @@ public sealed partial class FaultInjector
         if (moment >= Moment.Held)
         {
             // Only a transaction's coordinator reports these steps, so it counts as the leader.
-            _armed.Add(new Armed(replica => replica == (target.Replica ?? replica), moment, replica =>
+            _triggers.Add(new Trigger(replica => replica == (target.Replica ?? replica), moment, replica =>
             {
                 _cluster.Coverage[$"{fault.Kind} when {moment.ToString().ToLowerInvariant()}"]++;
                 Begin(replica);
@@ -284,7 +285,7 @@ public sealed partial class FaultInjector
         {
             // Target the leader of one random log at that step. If no log has a leader yet, target the latest one.
             var log = target.Replica is null && _cluster.LedLogs.Count > 0 ? AnyLog() : null;
-            _armed.Add(new Armed(
+            _triggers.Add(new Trigger(
                 replica => (target.Replica ?? (log is null ? _cluster.Leader : _cluster.LeaderOf(log))) is { } who
                     ? who == replica
                     : IsLeaderless,
@@ -304,16 +305,16 @@ public sealed partial class FaultInjector
 
     private void Step(Moment moment, ReplicaId replica)
     {
-        for (var index = 0; index < _armed.Count; index++)
+        for (var index = 0; index < _triggers.Count; index++)
         {
-            var armed = _armed[index];
+            var armed = _triggers[index];
             if (armed.Until < World.Now)
             {
-                _armed.RemoveAt(index--);
+                _triggers.RemoveAt(index--);
             }
             else if (armed.Moment == moment && armed.Meets(replica))
             {
-                _armed.RemoveAt(index);
+                _triggers.RemoveAt(index);
                 MomentsMet++;
                 armed.Begin(replica);
                 return;
@@ -321,5 +322,5 @@ public sealed partial class FaultInjector
         }
     }
 
-    private sealed record Armed(Func<ReplicaId, bool> Meets, Moment Moment, Action<ReplicaId> Begin, TimeSpan Until);
+    private sealed record Trigger(Func<ReplicaId, bool> Meets, Moment Moment, Action<ReplicaId> Begin, TimeSpan Until);
 }

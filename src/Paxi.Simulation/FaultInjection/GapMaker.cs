@@ -97,7 +97,7 @@ internal sealed class GapMaker
         _leader = null;
         if (_fault.Crashes)
         {
-            _injector.Crash(leader, _fault.Away, tears: false);
+            _injector.Crash(leader, _fault.Away, tearsLastWrite: false);
         }
         else
         {

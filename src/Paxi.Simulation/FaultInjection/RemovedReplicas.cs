@@ -68,7 +68,7 @@ internal sealed class RemovedReplicas
     {
         foreach (var voter in _cutsPower ? epoch.Voters : [])
         {
-            _injector.Crash(voter, s_powerCut, tears: false);
+            _injector.Crash(voter, s_powerCut, tearsLastWrite: false);
         }
 
         _cutsPower = false;
@@ -79,7 +79,7 @@ internal sealed class RemovedReplicas
         _cluster.Coverage["removed replicas exited"]++;
         if (_wanted.Contains(replica))
         {
-            _injector.Crash(replica, s_shutdown, tears: false);
+            _injector.Crash(replica, s_shutdown, tearsLastWrite: false);
         }
         else
         {

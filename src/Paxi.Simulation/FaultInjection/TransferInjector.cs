@@ -16,7 +16,7 @@ internal sealed class TransferInjector(SimulatedCluster cluster, FaultInjector i
     public bool IsStopping(SimulatedNode node) => node.IsUp && _stopping.Contains(node.System);
 
     /// <summary>Makes the leader hand over once. Protocols without transfers only get the orderly stop.</summary>
-    public void Strike(TransferEvent fault, ReplicaId leader)
+    public void TransferOnce(TransferEvent fault, ReplicaId leader)
     {
         if (!cluster.Node(leader).IsUp)
         {
@@ -30,7 +30,7 @@ internal sealed class TransferInjector(SimulatedCluster cluster, FaultInjector i
             cluster.HandOver(leader, () =>
             {
                 cluster.Coverage["orderly stops"]++;
-                injector.Crash(leader, fault.Away, tears: false);
+                injector.Crash(leader, fault.Away, tearsLastWrite: false);
             });
             return;
         }

@@ -19,7 +19,7 @@ internal sealed class DegradationGenerator(SeededRandom random, RunOptions optio
     private const int LargeShare = 50;
 
     /// <summary>A disk whose sync takes more than four election timeouts counts as hung.</summary>
-    private const double MaxSync = 3.5;
+    private const double MaxSyncTimeouts = 3.5;
 
     private bool JoinsSwarm =>
         options is { Faults.IsSwarm: true, Workload: WorkloadKind.Keys, StateMachine: null }
@@ -86,7 +86,7 @@ internal sealed class DegradationGenerator(SeededRandom random, RunOptions optio
         {
             MeetsLeader = random.Next(2) == 0,
             CutShare = 0.25 * (1 + random.Next(3)),
-            Sync = kind == DegradationKind.SlowDisks || slowsAll ? MaxSync * (1 + random.Next(20)) / 20 : 0,
+            Sync = kind == DegradationKind.SlowDisks || slowsAll ? MaxSyncTimeouts * (1 + random.Next(20)) / 20 : 0,
             SlowsAllDisks = slowsAll,
         };
     }

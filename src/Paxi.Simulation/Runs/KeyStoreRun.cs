@@ -23,11 +23,11 @@ internal sealed class KeyStoreRun(RunContext run, ProbeClients probes)
     /// <summary>Null unless the run watches keys that have their own logs.</summary>
     private KeyWatchRun? _keyWatches;
 
-    public List<IRunClient> StartClients(List<SimulatedClient> actors, SeededRandom random, Func<bool> mayBegin)
+    public List<IRunClient> StartClients(List<SimulatedClient> actors, SeededRandom random, Func<bool> tryBegin)
     {
         var clients = new List<IRunClient>();
         var beginsAt = random.Next(2) == 0 ? TimeSpan.Zero : FaultPlan.Horizon * (random.NextDouble() / 6);
-        _keys = new KeyStoreContext(run.Workload, run.Cluster, mayBegin, beginsAt);
+        _keys = new KeyStoreContext(run.Workload, run.Cluster, tryBegin, beginsAt);
         run.Cluster.Checks.Add(_keys.Revisions);
         run.Cluster.Checks.Add(_keys.Expiry);
         run.Cluster.Lives.Erased +=
@@ -96,7 +96,7 @@ internal sealed class KeyStoreRun(RunContext run, ProbeClients probes)
         {
             // The bound counts from the execution of each key's own last write, and no client sends any more.
             start = run.World.Now;
-            run.Advance(static () => false, bound);
+            run.RunFor(bound);
             left = ReadLeasedKeys(keys);
             late = left?.Find(key => _leaseWrittenAt.GetValueOrDefault(key) <= start);
         }

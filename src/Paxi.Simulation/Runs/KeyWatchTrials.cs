@@ -53,7 +53,7 @@ internal sealed class KeyWatchTrials(RunContext run, ProbeClients probes, KeyWat
         Write(probes.Add(others));
         SetCut(true);
         watches.Ask(probes.Add(others), KeyWatchRun.Probe.Put);
-        run.Advance(static () => false, s_partition);
+        run.RunFor(s_partition);
         SetCut(false);
         var areFresh = run.Reach(() => watches.IsAnswered, static () => "the watched keys cannot be written")
             && Arrive(s_freshness, $"{s_freshness.TotalSeconds:0} s after a partition of {replica}, under traffic, ");
@@ -79,7 +79,7 @@ internal sealed class KeyWatchTrials(RunContext run, ProbeClients probes, KeyWat
         watches.StartWatcher([replica, .. others]);
         if (run.Reach(() => watches.HaveStarted, static () => "a watch has not begun after a restart"))
         {
-            run.Advance(static () => false, RunContext.CatchUpTime);
+            run.RunFor(RunContext.CatchUpTime);
             watches.Ask(probes.Add(run.Healthy), KeyWatchRun.Probe.Delete);
             Arrive(run.Options.LivenessBound, $"after a restart of {replica}, ");
             run.Cluster.Coverage["watches of keys after a restart"]++;

@@ -42,7 +42,7 @@ internal sealed class LivenessPhase(
         if (!run.Reach(clients.AreDone, timeout, () => "clients still wait for the end of their operations")
             || !RepairDamage()
             || !RemoveMember()
-            || !(run.Workload.Own is { } own ? _customMachine.InvokeEverywhere(own) : StoreServes())
+            || !(run.Workload.CustomCommands is { } own ? _customMachine.InvokeEverywhere(own) : StoreServes())
             || !new LocalityProbe(run).ClientsReturn(clients.Homes)
             || !store.LeasesExpire()
             || !keys.WatchesCatchUp()
@@ -106,7 +106,7 @@ internal sealed class LivenessPhase(
                 () => run.Cluster.Epochs.Newest is var epoch
                     && (epoch.Lineup?.Members.Length ?? epoch.Voters.Length) == epoch.Voters.Length,
                 run.Options.LivenessBound);
-            run.Advance(static () => false, RunContext.CatchUpTime);
+            run.RunFor(RunContext.CatchUpTime);
         }
     }
 
@@ -126,7 +126,7 @@ internal sealed class LivenessPhase(
         for (var waited = TimeSpan.Zero; waited < run.Options.LivenessBound && !run.Injector.Copies.HasStopped;
             waited += ProbeClients.RetryInterval)
         {
-            run.Advance(static () => false, ProbeClients.RetryInterval);
+            run.RunFor(ProbeClients.RetryInterval);
         }
 
         if (!run.Injector.Copies.HasStopped)

@@ -18,7 +18,8 @@ internal sealed class LocalityProbe(RunContext run)
     /// <summary>Each client whose zone is healthy keeps reading until a replica of that zone serves it.</summary>
     public bool ClientsReturn(IEnumerable<(SimulatedClient Client, int Zone)> clients)
     {
-        if (!run.Cluster.Protocol.Promises.Owners || run.ZoneSizes.Length == 1 || run.Workload.Own is not null
+        if (!run.Cluster.Protocol.Promises.Owners || run.ZoneSizes.Length == 1
+            || run.Workload.CustomCommands is not null
             || ReadsTimeOut)
         {
             return true;

@@ -15,6 +15,10 @@ internal sealed class LostZonePhase(RunContext run, LockWorkload locks, ushort z
 {
     private const int Users = 3;
 
+    // The user IDs of the long lock's holders follow those of the workload. Users count from 1, and processes from 0.
+    private const int HolderBeforeLoss = Users + 2;
+    private const int HolderAfterLoss = Users + 3;
+
     /// <summary>A lock whose time to live exceeds the one given in the removal request.</summary>
     private const string LongLock = "long";
 
@@ -37,14 +41,14 @@ internal sealed class LostZonePhase(RunContext run, LockWorkload locks, ushort z
         }
 
         var holders = 0;
-        AcquireLongLock(Users + 2, () => holders++);
+        AcquireLongLock(HolderBeforeLoss, () => holders++);
         if (!run.Reach(() => holders == 1 && run.Cluster.HasConverged(), static () => "a free lock is not acquired"))
         {
             return;
         }
 
         var clients = locks.Start(_random.Fork("users"), Users, imports: true, () => _isWorking);
-        Lose();
+        LoseZone();
         RequestRemoval();
         if (!run.Reach(() => IsRemoved, () => $"the lost zone {zone} is not removed from {Epoch}"))
         {
@@ -52,8 +56,8 @@ internal sealed class LostZonePhase(RunContext run, LockWorkload locks, ushort z
         }
 
         run.Cluster.Coverage["lost zones removed"]++;
-        AcquireLongLock(Users + 3, () => holders++);
-        run.Advance(static () => false, locks.TimeToLive);
+        AcquireLongLock(HolderAfterLoss, () => holders++);
+        run.RunFor(locks.TimeToLive);
         _isWorking = false;
         run.Reach(
             () => holders == 2 && clients.TrueForAll(static client => client.IsDone), 3 * run.Options.LivenessBound,
@@ -64,13 +68,13 @@ internal sealed class LostZonePhase(RunContext run, LockWorkload locks, ushort z
         .Acquire(LongLock, _random.NextInt64(), 6 * locks.TimeToLive, locks.Check, user, _ => acquired());
 
     /// <summary>The zone still serves its clients for a moment, so there are writes that only it has.</summary>
-    private void Lose()
+    private void LoseZone()
     {
-        run.Advance(static () => false, locks.TimeToLive * _random.NextDouble());
+        run.RunFor(locks.TimeToLive * _random.NextDouble());
         var sides = run.Cluster.Started.ToLookup(replica => replica.Zone == zone, static replica => $"{replica}");
         run.Cluster.Network.CutOneWay([.. sides[true]], [.. sides[false]]);
         run.Cluster.Network.CutOneWay([.. sides[false]], [.. sides[true]]);
-        run.Advance(static () => false, locks.TimeToLive * _random.NextDouble());
+        run.RunFor(locks.TimeToLive * _random.NextDouble());
         foreach (var replica in sides[true])
         {
             run.Cluster.Node(replica).Crash();
@@ -84,6 +88,7 @@ internal sealed class LostZonePhase(RunContext run, LockWorkload locks, ushort z
     {
         if (!IsRemoved)
         {
+            // Only the thread that drives the simulated world may send.
             run.World.Adopt();
             run.Cluster.Tell(Survivors[0], new RemoveLostZone(zone, locks.TimeToLive), static _ => { });
             run.World.ScheduleOnce(TimeSpan.FromSeconds(1), RequestRemoval);
@@ -97,6 +102,8 @@ internal sealed class LostZonePhase(RunContext run, LockWorkload locks, ushort z
             run.Cluster.EpochBegan -= OnEpoch;
             run.Cluster.Coverage["removals that restored keys"]++;
             run.Cluster.Checks.RestartAfterLoss(locks.Check, KeyLives.Title);
+
+            // Lost slots are executed again, so the ledger cannot tell which execution is the first.
             locks.IgnoreLedger();
         }
     }

@@ -87,7 +87,7 @@ internal sealed class ObjectLogProbe(RunContext run, ProbeClients probes)
                             $"{replica} holds {held} bytes of votes at rest, and a checkpoint is due at {max / 2}"));
                 }
 
-                run.Advance(static () => false, RunContext.CatchUpTime);
+                run.RunFor(RunContext.CatchUpTime);
             }
         }
 
@@ -102,7 +102,7 @@ internal sealed class ObjectLogProbe(RunContext run, ProbeClients probes)
     public void SurviveZoneFailure()
     {
         if (run.Plan.Lasting is not { Kind: LastingKind.Zone, Candidates: [var any, ..] }
-            || run.Workload.Own is not null)
+            || run.Workload.CustomCommands is not null)
         {
             return;
         }
@@ -123,7 +123,7 @@ internal sealed class ObjectLogProbe(RunContext run, ProbeClients probes)
             [.. run.Broken.Select(static dead => $"{dead}")], [.. run.Healthy.Select(static living => $"{living}")]);
 
         // Until the failure is detected, an owner may start a handover that cannot complete.
-        run.Advance(static () => false, 3 * run.Cluster.Settings.GetTimeSpan("election-timeout"));
+        run.RunFor(3 * run.Cluster.Settings.GetTimeSpan("election-timeout"));
         var owned = Keys.Where(HasPhase2Quorum).Where(HasLivingOwner).ToArray();
         run.Cluster.Coverage["fault lasting"]++;
         run.Cluster.Coverage["to the end: zone"]++;

@@ -14,7 +14,10 @@ namespace Paxi.Simulation.Runs;
 internal sealed class PlacementGenerator(SeededRandom random, ImmutableArray<int> sizes)
 {
     /// <summary>One in this many runs of the default swarm has placement rules.</summary>
-    private const int Share = 4;
+    private const int OneIn = 4;
+
+    /// <summary>The rules change within this first fraction of the time in which faults occur.</summary>
+    private const double ChangePeriod = 0.7;
 
     /// <summary>The prefixes of the workloads' keys. Some are nested, and some split a transaction's keys.</summary>
     private static readonly string[] s_prefixes = ["k", "k0", "k1", "k10", "rev", "ttl", "fresh", "degraded"];
@@ -22,9 +25,10 @@ internal sealed class PlacementGenerator(SeededRandom random, ImmutableArray<int
     public FaultPlan Extend(FaultPlan plan, IProtocol protocol, RunOptions options)
     {
         var given = ConfigurationFactory.ParseString(options.Settings);
-        var isWanted = options.Faults.Families.Contains(FaultPlan.Placements)
-            || (options is { Faults.IsSwarm: true, StateMachine: null } && protocol.ChangesMembers
-                && !given.HasPath("grid") && !given.HasPath("placement") && random.Next(Share) == 0);
+        var isRequested = options.Faults.Families.Contains(FaultPlan.Placements);
+        var isConfigured = given.HasPath("grid") || given.HasPath("placement");
+        var isEligible = options is { Faults.IsSwarm: true, StateMachine: null } && protocol.ChangesMembers;
+        var isWanted = isRequested || (isEligible && !isConfigured && random.Next(OneIn) == 0);
         if (!isWanted || !protocol.Promises.PlacementRules || given.GetBoolean("grid.rows"))
         {
             return plan;
@@ -32,7 +36,7 @@ internal sealed class PlacementGenerator(SeededRandom random, ImmutableArray<int
 
         var settings = FaultPlanGenerator.With(plan.Settings, "grid.rows", "off");
 
-        // The victims of these faults are chosen so that the quorums of that moment survive them.
+        // Permanent faults, degradations and disk faults choose victims that the current quorums can tolerate.
         var mayChange = plan is { Lasting: null, Degradation: null }
             && !plan.Events.Any(static fault => fault is LostDiskEvent or DiskCopyEvent);
         if (!mayChange || random.Next(3) > 0)
@@ -41,10 +45,11 @@ internal sealed class PlacementGenerator(SeededRandom random, ImmutableArray<int
             settings = FaultPlanGenerator.With(settings, "placement", $"[{rules}]");
         }
 
+        // grid.fn is the number of failed replicas that a zone tolerates. -1 means a minority of the zone.
         var nodeFaults = Reference.Section(given.WithFallback(settings)).GetInt("grid.fn");
         var changes = Enumerable.Range(0, mayChange ? 1 + random.Next(4) : 0).Select(_ => new PlacementEvent(
-            FaultPlan.Horizon * (0.7 * random.NextDouble()),
-            TimeSpan.FromSeconds(2),
+            At: FaultPlan.Horizon * (ChangePeriod * random.NextDouble()),
+            For: TimeSpan.FromSeconds(2),
             new Placement(random.Next(sizes.Length), nodeFaults < 0 ? null : nodeFaults, SampleRules())));
         return FaultPlanGenerator.With(plan with { Settings = settings }, [.. changes]);
     }

@@ -79,7 +79,7 @@ internal sealed class RollingUpgrade(RunContext run)
         }
         else
         {
-            run.Injector.Crash(replica, s_downtime, tears: false);
+            run.Injector.Crash(replica, s_downtime, tearsLastWrite: false);
         }
     }
 }

@@ -33,26 +33,14 @@ internal sealed class RunClients(RunContext run, RollingUpgrade upgrade)
             : null;
         for (var index = 0; index < run.Workload.Clients; index++)
         {
-            var (actor, own) = (actors[index % actors.Count], random.Fork($"client {index}"));
-            if (run.Options.Workload == WorkloadKind.Scans && index % 3 == 1)
-            {
-                _clients.Add(new Scanner(run.Workload, run.Cluster, actor, own, index + 1, MayBegin));
-                continue;
-            }
-
-            _clients.Add(store is not null
-                ? StoreClient.Start(store, actor, own, index + 1)
-                : new WorkloadClient(
-                    run.Workload, run.Cluster, actor, own, index + 1, MayBegin, ZoneOf(index % actors.Count))
-                {
-                    Ended = _previousOwners is { } reader ? reader.Observe : null,
-                });
+            var actor = index % actors.Count;
+            _clients.Add(StartClient(index + 1, actors[actor], ZoneOf(actor), random.Fork($"client {index}"), store));
         }
 
         if (run.Plan.UsesKeyLeases
             || (run.Options.Workload == WorkloadKind.Store && run.Cluster.Protocol.Promises.HasKeyLogs))
         {
-            _clients.AddRange(keys.StartClients(actors, random.Fork("revisions"), MayBegin));
+            _clients.AddRange(keys.StartClients(actors, random.Fork("revisions"), TryBeginOperation));
         }
 
         if (run.HasLocks)
@@ -75,7 +63,8 @@ internal sealed class RunClients(RunContext run, RollingUpgrade upgrade)
         }
     }
 
-    public bool MayBegin()
+    /// <summary>Takes one operation from the budget, if any is left. That count also drives the upgrade.</summary>
+    public bool TryBeginOperation()
     {
         var isLeft = Started < Math.Min(run.Workload.Operations, run.Options.StopAfter ?? int.MaxValue);
         Started += isLeft ? 1 : 0;
@@ -106,6 +95,22 @@ internal sealed class RunClients(RunContext run, RollingUpgrade upgrade)
         }
 
         run.Cluster.Coverage["large values"] += _clients.Sum(static client => client.LargestValues);
+    }
+
+    private IRunClient StartClient(int id, SimulatedClient actor, int zone, SeededRandom random, StoreContext? store)
+    {
+        // Every third client scans, beginning with the second.
+        if (run.Options.Workload == WorkloadKind.Scans && id % 3 == 2)
+        {
+            return new Scanner(run.Workload, run.Cluster, actor, random, id, TryBeginOperation);
+        }
+
+        return store is not null
+            ? StoreClient.Start(store, actor, random, id)
+            : new WorkloadClient(run.Workload, run.Cluster, actor, random, id, TryBeginOperation, zone)
+            {
+                Ended = _previousOwners is { } reader ? reader.Observe : null,
+            };
     }
 
     private ClientSettings Adjust(ClientSettings settings)

@@ -77,6 +77,8 @@ internal sealed class RunContext(
         World.Run(() => IsOver || goal() || IsLivelocked(), within);
     }
 
+    public void RunFor(TimeSpan duration) => Advance(static () => false, duration);
+
     /// <summary>Runs until the goal is reached. Missing it within the liveness bound is a violation.</summary>
     /// <param name="missing">Says what has not happened.</param>
     public bool Reach(Func<bool> goal, Func<string> missing) => Reach(goal, Options.LivenessBound, missing);

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Paxi.Actors.Replicas;
 using Paxi.Simulation.Cluster;
 using Paxi.Simulation.Recording;
@@ -39,7 +40,7 @@ public sealed class SimulationRun : IDisposable
     internal const string KeysExpire = "keys expire in time";
 
     /// <summary>One in this many runs starts with empty replicas that must bootstrap the cluster.</summary>
-    private const int BootstrapShare = 4;
+    private const int BootstrapOneIn = 4;
 
     private readonly RunContext _run;
     private readonly SimulatedCluster _cluster;
@@ -56,43 +57,9 @@ public sealed class SimulationRun : IDisposable
         var random = new SeededRandom(options.Seed);
         var plan = options.Plan ?? DrawPlan(protocol, options);
         var sizes = plan.ZoneSizes.IsEmpty ? options.Sizes : plan.ZoneSizes;
-        var workload = Workload
-            .Draw(random.Fork("workload"), options.Operations, options.Clients, protocol.Promises, sizes.Length)
-            .With(plan.Focus, random.Fork("focus"));
-        workload = RunPlanner.Sweeps(plan) ? workload.WithDeadKeys() : workload;
-        workload = plan.StressesLeases ? workload.WithLeasedReads() : workload;
-        workload = plan.Conditions.Bandwidth is null ? workload : workload.OverLimitedLinks();
-        workload = (plan.Conditions.IsFar ? workload.OverLongLinks() : workload) with
-        {
-            Own = CustomMachineRun.Commands(protocol, options, plan, sizes),
-            Store = RunPlanner.HasRevisions(protocol, options) ? StoreMix.Draw(random.Fork("store")) : null,
-            SendsConditionals = options.Workload == WorkloadKind.Store && !RunPlanner.HasRevisions(protocol, options),
-        };
+        var workload = DrawWorkload(protocol, options, plan, sizes, random);
         var steps = options.Steps is { } output ? new StepWriter(output) : null;
-        _cluster = new SimulatedCluster(protocol, new ClusterOptions
-        {
-            IsNew = random.Fork("past").Next(BootstrapShare) == 0,
-            Seed = random.Fork("world").NextUInt64(),
-            ZoneSizes = sizes,
-            SpareZones = plan.HasSpares ? 1 : 0,
-            Settings = plan.Settings,
-            Network = plan.Conditions.Network(options.Serializes),
-            Disk = new DiskOptions
-            {
-                WriteDelay = plan.Conditions.DiskDelay,
-                SkipsEmptySyncs = plan.Conditions.SkipsEmptySyncs,
-            },
-            ShufflesReadyWork = plan.Conditions.ShufflesReadyWork,
-            Trace = options.Trace,
-            StateMachine = options.StateMachine,
-            Invariant = options.Invariant,
-            WrapStore = options.WrapStore,
-            MoreChecks = () => new Check?[]
-            {
-                steps, options.StateMachine is null ? new TransactionBytesCheck() : null,
-            }.OfType<Check>().Concat(options.MoreChecks?.Invoke() ?? []),
-            ReplicaInvariants = options.ReplicaInvariants,
-        });
+        _cluster = new SimulatedCluster(protocol, DrawCluster(options, plan, sizes, random, steps));
         _cluster.Tolerates = Tolerated.Everything;
         steps?.Describe(_cluster, options, workload);
         _run = new RunContext(options, plan, sizes, workload, _cluster);
@@ -105,7 +72,7 @@ public sealed class SimulationRun : IDisposable
         _verdict = new HistoryVerdict(_run);
         if (workload.Store is { } mix)
         {
-            _store.AddChecks(mix, _clients.MayBegin);
+            _store.AddChecks(mix, _clients.TryBeginOperation);
         }
     }
 
@@ -148,6 +115,52 @@ public sealed class SimulationRun : IDisposable
         return report;
     }
 
+    private static Workload DrawWorkload(
+        IProtocol protocol, RunOptions options, FaultPlan plan, ImmutableArray<int> sizes, SeededRandom random)
+    {
+        var workload = Workload
+            .Draw(random.Fork("workload"), options.Operations, options.Clients, protocol.Promises, sizes.Length)
+            .With(plan.Focus, random.Fork("focus"));
+        workload = RunPlanner.Sweeps(plan) ? workload.WithDeadKeys() : workload;
+        workload = plan.StressesLeases ? workload.WithLeasedReads() : workload;
+        workload = plan.Conditions.Bandwidth is null ? workload : workload.OverLimitedLinks();
+        return (plan.Conditions.IsFar ? workload.OverLongLinks() : workload) with
+        {
+            CustomCommands = CustomMachineRun.Commands(protocol, options, plan, sizes),
+            Store = RunPlanner.HasRevisions(protocol, options) ? StoreMix.Draw(random.Fork("store")) : null,
+            SendsConditionals = options.Workload == WorkloadKind.Store && !RunPlanner.HasRevisions(protocol, options),
+        };
+    }
+
+    private static ClusterOptions DrawCluster(
+        RunOptions options, FaultPlan plan, ImmutableArray<int> sizes, SeededRandom random, StepWriter? steps) => new()
+        {
+            IsNew = random.Fork("past").Next(BootstrapOneIn) == 0,
+            Seed = random.Fork("world").NextUInt64(),
+            ZoneSizes = sizes,
+            SpareZones = plan.HasSpares ? 1 : 0,
+            Settings = plan.Settings,
+            Network = plan.Conditions.Network(options.Serializes),
+            Disk = new DiskOptions
+            {
+                WriteDelay = plan.Conditions.DiskDelay,
+                SkipsEmptySyncs = plan.Conditions.SkipsEmptySyncs,
+            },
+            ShufflesReadyWork = plan.Conditions.ShufflesReadyWork,
+            Trace = options.Trace,
+            StateMachine = options.StateMachine,
+            Invariant = options.Invariant,
+            WrapStore = options.WrapStore,
+            MoreChecks = () => new Check?[]
+            {
+                steps, options.StateMachine is null ? new TransactionBytesCheck() : null,
+            }.OfType<Check>().Concat(options.MoreChecks?.Invoke() ?? []),
+            ReplicaInvariants = options.ReplicaInvariants,
+        };
+
+    private static bool NeedsPeers(string family) => family is "clog" or FaultPlan.LostDisks or FaultPlan.LastingFaults
+        or FaultPlan.Corruption or FaultPlan.OldDisks or FaultPlan.DuplicateDisks;
+
     private RunReport Run()
     {
         try
@@ -164,6 +177,7 @@ public sealed class SimulationRun : IDisposable
 
         if (World.FailureCount > 0)
         {
+            // The only failure that names its own check is a message that is larger than a frame.
             var failure = World.Failures[0];
             var (check, source) = failure.Check is { } other
                 ? (other, "Akka.Remote discards larger ones")
@@ -194,10 +208,9 @@ public sealed class SimulationRun : IDisposable
         _cluster.Coverage["runs with zones of unequal size"] += _run.ZoneSizes.Distinct().Count() > 1 ? 1 : 0;
         _cluster.Coverage["epochs"] += _cluster.Epochs.Newest.Number - 1;
 
-        // These faults cannot occur with a single replica, so they must not be reported as never exercised.
-        foreach (var family in _run.Plan.Used.Where(family => _run.ZoneSizes is not [1]
-            || family is not ("clog" or FaultPlan.LostDisks or FaultPlan.LastingFaults or FaultPlan.Corruption
-                or FaultPlan.OldDisks or FaultPlan.DuplicateDisks)))
+        // A fault that cannot occur must not be reported as never exercised.
+        var hasPeers = _run.ZoneSizes is not [1];
+        foreach (var family in _run.Plan.Used.Where(family => hasPeers || !NeedsPeers(family)))
         {
             _cluster.Coverage[Coverage.PlannedPrefix + family] = 1;
         }

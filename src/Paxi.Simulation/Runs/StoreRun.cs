@@ -17,12 +17,12 @@ internal sealed class StoreRun(RunContext run, ProbeClients probes)
     /// <summary>Null unless the run has revisions.</summary>
     public StoreContext? Context { get; private set; }
 
-    public void AddChecks(StoreMix mix, Func<bool> mayBegin)
+    public void AddChecks(StoreMix mix, Func<bool> tryBegin)
     {
         var bounds = new StoreBounds(run.Cluster.Settings.GetSize("store.history-bytes")!.Value, MaxLifetime);
         var check = run.Cluster.StoreCheck = new StoreCheck(
             new StoreChoices(run.Cluster.Ledger.Reference), bounds, () => run.World.Now);
-        Context = new StoreContext(run.Workload, mix, run.Cluster, mayBegin);
+        Context = new StoreContext(run.Workload, mix, run.Cluster, tryBegin);
         run.Cluster.Ledger.ExecutedFirst += check.Apply;
         run.Cluster.Checks.Add(check);
         run.Cluster.Checks.Add(Context.Locks);

@@ -100,7 +100,7 @@ internal sealed partial class StoreCheck(StoreChoices choices, StoreBounds bound
             return;
         }
 
-        if (call.Min is not null && reply.Store is { Revision: > 0 } result)
+        if (call.Earliest is not null && reply.Store is { Revision: > 0 } result)
         {
             if (result.Revision < call.Revision)
             {
@@ -117,7 +117,7 @@ internal sealed partial class StoreCheck(StoreChoices choices, StoreBounds bound
         }
 
         var place = write is not null && reply.Outcome == Outcome.Done ? Claim(call, write, reply) : Find(call, reply);
-        _answered = call.Min is null ? _answered : Math.Max(_answered, place);
+        _answered = call.Earliest is null ? _answered : Math.Max(_answered, place);
     }
 
     /// <summary>
@@ -155,11 +155,11 @@ internal sealed partial class StoreCheck(StoreChoices choices, StoreBounds bound
         }
 
         // A stale read may match any state, and usually matches a recent one. Other reads take the earliest match.
-        var min = call.Min ?? 0;
+        var min = call.Earliest ?? 0;
         string? expected = null;
         for (var step = 0; step < _states.Count - min; step++)
         {
-            var place = call.Min is null ? _states.Count - 1 - step : min + step;
+            var place = call.Earliest is null ? _states.Count - 1 - step : min + step;
             if (reply.Store is { Revision: > 0 } result && result.Revision != _states[place].Revision)
             {
                 continue;
@@ -215,9 +215,9 @@ internal sealed partial class StoreCheck(StoreChoices choices, StoreBounds bound
     }
 
     /// <param name="Next">The first state that was created after it was sent.</param>
-    /// <param name="Min">The earliest state that it may be answered from; null for a read that may be stale.</param>
+    /// <param name="Earliest">The first state that it may be answered from; null for a read that may be stale.</param>
     /// <param name="Revision">The highest revision that was reported before it was sent.</param>
-    private sealed record Call(long Client, Command Command, TimeSpan Start, int Next, int? Min, long Revision)
+    private sealed record Call(long Client, Command Command, TimeSpan Start, int Next, int? Earliest, long Revision)
     {
         public Reply? Reply { get; set; }
 
@@ -226,7 +226,7 @@ internal sealed partial class StoreCheck(StoreChoices choices, StoreBounds bound
         public override string ToString() =>
             Text($"{Start.TotalMilliseconds:0.000} to ")
             + Text($"{(End is { } end ? Text($"{end.TotalMilliseconds:0.000}") : "?")} ms, ")
-            + Text($"client {Client}: {Cut(StoreText.Of(Command))}{(Min is null ? " (any)" : "")}")
+            + Text($"client {Client}: {Cut(StoreText.Of(Command))}{(Earliest is null ? " (any)" : "")}")
             + (Reply is null ? "" : $" → {Cut(StoreText.Of(Reply))}");
     }
 }

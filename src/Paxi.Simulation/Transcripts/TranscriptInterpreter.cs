@@ -19,7 +19,7 @@ namespace Paxi.Simulation.Transcripts;
 /// <param name="find">Finds a protocol by name, or throws <see cref="ArgumentException"/>.</param>
 internal sealed class TranscriptInterpreter(Func<string, IProtocol> find) : IDisposable
 {
-    private const int MaxRound = 10_000;
+    private const int MaxRounds = 10_000;
 
     /// <summary>Hidden messages take up to this long while time passes.</summary>
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(5);
@@ -279,7 +279,7 @@ internal sealed class TranscriptInterpreter(Func<string, IProtocol> find) : IDis
     {
         for (var round = 0; ReplicaLinks().Any(link => link.HeldCount > 0); round++)
         {
-            if (round == MaxRound)
+            if (round == MaxRounds)
             {
                 throw new ArgumentException("the replicas never stop sending messages");
             }
@@ -373,7 +373,7 @@ internal sealed class TranscriptInterpreter(Func<string, IProtocol> find) : IDis
     /// <summary>Delivers all waiting messages of the types that <c>hide</c> has named.</summary>
     private void PassHidden()
     {
-        for (var round = 0; round < MaxRound; round++)
+        for (var round = 0; round < MaxRounds; round++)
         {
             var passed = false;
             foreach (var link in ReplicaLinks())

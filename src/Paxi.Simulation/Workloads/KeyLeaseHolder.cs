@@ -98,7 +98,7 @@ internal sealed class KeyLeaseHolder(
     private void Send(TimeSpan at, StoreCommand command, Action<StoreResult?, TimeSpan> answered) =>
         context.Cluster.World.ScheduleOnce(at > Now ? at - Now : TimeSpan.FromMilliseconds(20), () =>
         {
-            IsDone = !context.MayBegin();
+            IsDone = !context.TryBeginOperation();
             if (IsDone)
             {
                 return;

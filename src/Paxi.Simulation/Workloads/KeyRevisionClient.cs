@@ -10,10 +10,10 @@ using Paxi.TestKit.Simulation;
 namespace Paxi.Simulation.Workloads;
 
 /// <summary>What the clients that use the revisions of single keys have in common.</summary>
-/// <param name="MayBegin">Takes one operation from the budget; false if none is left.</param>
+/// <param name="TryBeginOperation">Takes one operation from the budget; false if none is left.</param>
 /// <param name="BeginsAt">Until then they send only plain commands, so some keys have no revision yet.</param>
 internal sealed record KeyStoreContext(
-    Workload Workload, SimulatedCluster Cluster, Func<bool> MayBegin, TimeSpan BeginsAt)
+    Workload Workload, SimulatedCluster Cluster, Func<bool> TryBeginOperation, TimeSpan BeginsAt)
 {
     public KeyRevisionCheck Revisions { get; } = new();
 
@@ -45,7 +45,7 @@ internal sealed class KeyRevisionClient(
 
     private void Begin()
     {
-        IsDone = !context.MayBegin();
+        IsDone = !context.TryBeginOperation();
         if (IsDone)
         {
             return;

@@ -29,17 +29,17 @@ internal sealed class Scanner : IRunClient
     private readonly SimulatedCluster _cluster;
     private readonly SimulatedClient _client;
     private readonly SeededRandom _random;
-    private readonly Func<bool> _mayBegin;
+    private readonly Func<bool> _tryBegin;
     private readonly long _firstReader;
     private readonly string[] _keys;
     private ScanKeys? _next;
 
-    /// <param name="mayBegin">Takes one operation from the budget; false if none is left.</param>
+    /// <param name="tryBegin">Takes one operation from the budget; false if none is left.</param>
     public Scanner(
         Workload workload, SimulatedCluster cluster, SimulatedClient client, SeededRandom random, long number,
-        Func<bool> mayBegin)
+        Func<bool> tryBegin)
     {
-        (_workload, _cluster, _client, _random, _mayBegin) = (workload, cluster, client, random, mayBegin);
+        (_workload, _cluster, _client, _random, _tryBegin) = (workload, cluster, client, random, tryBegin);
         _firstReader = FirstReader + (number * ReadersEach);
         _keys = [.. Enumerable.Range(0, workload.Keys).Select(key => $"k{key.ToString(CultureInfo.InvariantCulture)}")];
         ScheduleNext();
@@ -62,7 +62,7 @@ internal sealed class Scanner : IRunClient
 
     private void Begin()
     {
-        if (!_mayBegin())
+        if (!_tryBegin())
         {
             IsDone = true;
             return;

@@ -11,8 +11,9 @@ using Paxi.TestKit.Simulation;
 namespace Paxi.Simulation.Workloads;
 
 /// <summary>What the clients of one run have in common.</summary>
-/// <param name="MayBegin">Takes one operation from the budget; false if none is left.</param>
-internal sealed record StoreContext(Workload Workload, StoreMix Mix, SimulatedCluster Cluster, Func<bool> MayBegin)
+/// <param name="TryBeginOperation">Takes one operation from the budget; false if none is left.</param>
+internal sealed record StoreContext(
+    Workload Workload, StoreMix Mix, SimulatedCluster Cluster, Func<bool> TryBeginOperation)
 {
     public LockCheck Locks { get; } = new();
 
@@ -169,7 +170,7 @@ internal abstract class StoreClient(StoreContext context, SimulatedClient client
         _pause = null;
         context.Cluster.World.ScheduleOnce(pause, () =>
         {
-            IsDone = !context.MayBegin();
+            IsDone = !context.TryBeginOperation();
             if (!IsDone)
             {
                 client.Send(command, reply => End(command, reply), number);

@@ -87,7 +87,7 @@ public sealed record Workload
     /// <summary>
     /// Generates the commands of a custom state machine, instead of those of the key-value store.
     /// </summary>
-    internal Func<Random, Invoke>? Own { get; init; }
+    internal Func<Random, Invoke>? CustomCommands { get; init; }
 
     /// <summary>The parameters of <see cref="WorkloadKind.Store"/> if the protocol has a total order.</summary>
     internal StoreMix? Store { get; init; }
@@ -175,7 +175,7 @@ public sealed record Workload
     }
 
     private string Mix => Store is not null ? $"{Store}, reads {string.Join('/', ReadModes)}"
-        : Own is not null ? $"of a custom state machine, reads {string.Join('/', ReadModes)}"
+        : CustomCommands is not null ? $"of a custom state machine, reads {string.Join('/', ReadModes)}"
         : string.Create(CultureInfo.InvariantCulture,
         $"on {Keys} keys: {Reads} % reads ({string.Join('/', ReadModes)}), {Deletes} % deletes, "
             + $"{Swaps} % compare-and-sets, "
@@ -208,7 +208,7 @@ internal sealed class WorkloadClient : IRunClient
     private readonly SimulatedCluster _cluster;
     private readonly SimulatedClient _client;
     private readonly SeededRandom _random;
-    private readonly Func<bool> _mayBegin;
+    private readonly Func<bool> _tryBegin;
     private readonly long _number;
     private readonly int _zone;
     private readonly Dictionary<string, ReadOnlyMemory<byte>?> _known = [];
@@ -219,14 +219,14 @@ internal sealed class WorkloadClient : IRunClient
     private int _awake;
     private TimeSpan _nextWakeAt;
 
-    /// <param name="mayBegin">Takes one operation from the budget; false if none is left.</param>
+    /// <param name="tryBegin">Takes one operation from the budget; false if none is left.</param>
     /// <param name="zone">The zone of the client.</param>
     public WorkloadClient(Workload workload, SimulatedCluster cluster, SimulatedClient client, SeededRandom random,
-        long number, Func<bool> mayBegin, int zone = 1)
+        long number, Func<bool> tryBegin, int zone = 1)
     {
         _zone = zone;
-        (_workload, _cluster, _client, _random, _number, _mayBegin) =
-            (workload, cluster, client, random, number, mayBegin);
+        (_workload, _cluster, _client, _random, _number, _tryBegin) =
+            (workload, cluster, client, random, number, tryBegin);
         _cluster.Elected += Wake;
         ScheduleNext(Pause(_workload.Think));
     }
@@ -273,7 +273,7 @@ internal sealed class WorkloadClient : IRunClient
     private void Begin()
     {
         _isIdle = false;
-        if (!_mayBegin())
+        if (!_tryBegin())
         {
             IsDone = true;
             return;
@@ -313,7 +313,7 @@ internal sealed class WorkloadClient : IRunClient
 
     private Command Next()
     {
-        if (_workload.Own is { } own)
+        if (_workload.CustomCommands is { } own)
         {
             return own(_random) with { Mode = _workload.ReadModes[_random.Next(_workload.ReadModes.Length)] };
         }

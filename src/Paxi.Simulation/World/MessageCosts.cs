@@ -19,7 +19,7 @@ public sealed record MessageCosts(TimeSpan Read, TimeSpan Write, TimeSpan Card);
 internal sealed class MessageProcessor(SimulatedNetwork network, MessageCosts costs) : Akka.Dispatch.IRunnable
 {
     /// <summary>The most messages that may wait to be read. TCP would block a real sender much earlier.</summary>
-    private const int MaxQueue = 1 << 20;
+    private const int MaxQueueLength = 1 << 20;
 
     private readonly Queue<NetworkDelivery> _waiting = new();
     private readonly HashSet<object> _written = new(ReferenceEqualityComparer.Instance);
@@ -64,7 +64,7 @@ internal sealed class MessageProcessor(SimulatedNetwork network, MessageCosts co
     /// </summary>
     public void Read(NetworkDelivery delivery)
     {
-        if (_waiting.Count >= MaxQueue)
+        if (_waiting.Count >= MaxQueueLength)
         {
             throw new InvalidOperationException(
                 $"{_waiting.Count} messages wait for the processor of {delivery.Link.To.Name}, which is the limit");

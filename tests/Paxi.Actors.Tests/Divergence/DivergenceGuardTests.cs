@@ -144,7 +144,7 @@ public sealed class DivergenceGuardTests
             Assert.True(admission.Has(StampFlags.Admits));
             if (isElsewhere)
             {
-                one.Guard.AnswerToOther(original.Id, admission, TimeSpan.Zero);
+                one.Guard.AnswerDuplicate(original.Id, admission, TimeSpan.Zero);
             }
             else
             {
@@ -167,9 +167,9 @@ public sealed class DivergenceGuardTests
         Assert.Contains(two.Id, one.Guard.ToAsk);
 
         one.Guard.SetEpoch(cluster: 5, [one.Id, new ReplicaId(1, 3)]);
-        Assert.False(one.Guard.HasQuestions);
+        Assert.False(one.Guard.NeedsStamps);
         Assert.False(Send(two, one));
-        Assert.False(one.Guard.HasQuestions);
+        Assert.False(one.Guard.NeedsStamps);
     }
 
     [Theory]
@@ -240,7 +240,7 @@ public sealed class DivergenceGuardTests
         for (var round = 0; round < 2; round++)
         {
             var stamp = duplicate.Guard.StampFor(one.Id, TimeSpan.Zero)!;
-            duplicate.Guard.Check(one.Id, one.Guard.AnswerToOther(two.Id, stamp, TimeSpan.Zero)!, TimeSpan.Zero);
+            duplicate.Guard.Check(one.Id, one.Guard.AnswerDuplicate(two.Id, stamp, TimeSpan.Zero)!, TimeSpan.Zero);
         }
 
         Assert.Empty(one.Events);

@@ -120,12 +120,13 @@ public sealed class ClusterInfoTests : ConfigurationFiles
     public void The_cluster_description_lists_the_current_members()
     {
         var roster = RosterOf("");
-        roster.See(new MembershipView([Member("2.1", 1, false), Member("2.2", 2, true), Member("2.3", 3, false)]));
-        roster.Begin(new Epoch(5, Ids("1.1 1.2 2.1")));
+        roster.UpdateMembers(
+            new MembershipView([Member("2.1", 1, false), Member("2.2", 2, true), Member("2.3", 3, false)]));
+        roster.SetEpoch(new Epoch(5, Ids("1.1 1.2 2.1")));
 
-        Assert.Equal("1.1 1.2 2.1 2.2", string.Join(' ', roster.Now.Replicas.Select(static replica => replica.Id)));
-        Assert.Equal(new Uri("http://127.0.0.1:81"), roster.Now.Replicas[2].Rest);
-        Assert.Equal(new Uri("https://127.0.0.1:91"), ClusterInfo.Parse(roster.Now.ToJson())!.Replicas[2].Etcd);
+        Assert.Equal("1.1 1.2 2.1 2.2", string.Join(' ', roster.Current.Replicas.Select(static replica => replica.Id)));
+        Assert.Equal(new Uri("http://127.0.0.1:81"), roster.Current.Replicas[2].Rest);
+        Assert.Equal(new Uri("https://127.0.0.1:91"), ClusterInfo.Parse(roster.Current.ToJson())!.Replicas[2].Etcd);
 
         static MemberView Member(string id, int port, bool isReachable) =>
             new(ReplicaId.Parse(id), new UniqueAddress(At(port), 1), "Up", isReachable)
@@ -235,17 +236,18 @@ public sealed class ClusterInfoTests : ConfigurationFiles
     public void A_saved_address_follows_the_links_and_not_akka_cluster()
     {
         var roster = RosterOf("");
-        var listed = roster.Now.Replicas[1];
+        var listed = roster.Current.Replicas[1];
         var elsewhere = listed.Remote.WithPort(9);
         var view = new MembershipView(
             [new MemberView(listed.Id, new UniqueAddress(elsewhere, 1), "Up", true) { Rest = "http://host:10" }]);
-        roster.See(view);
-        Assert.Equal(listed, roster.Now.Find(listed.Id));
+        roster.UpdateMembers(view);
+        Assert.Equal(listed, roster.Current.Find(listed.Id));
 
         roster.Move(listed.Id, elsewhere);
-        roster.See(view);
+        roster.UpdateMembers(view);
 
-        Assert.Equal(new ReplicaAddress(listed.Id, elsewhere, new Uri("http://host:10")), roster.Now.Find(listed.Id));
+        Assert.Equal(
+            new ReplicaAddress(listed.Id, elsewhere, new Uri("http://host:10")), roster.Current.Find(listed.Id));
     }
 
     [Fact]
@@ -265,14 +267,14 @@ public sealed class ClusterInfoTests : ConfigurationFiles
         ClusterInfo.Parse(
             (Told() with { Settings = ImmutableSortedDictionary<string, string>.Empty.Add(key, value) }).ToJson())!;
 
-    private ClusterInfo Told(string paxi = "") => ClusterInfo.Parse(RosterOf(paxi).Now.ToJson())!;
+    private ClusterInfo Told(string paxi = "") => ClusterInfo.Parse(RosterOf(paxi).Current.ToJson())!;
 
     private AddressBook RosterOf(string paxi)
     {
         var settings = LoadPaxi(paxi);
         var roster = new AddressBook(
             settings, Deployment.Of(settings).Protocol, settings.Ids[0], null, settings.Ids[0]);
-        roster.Begin(new Epoch(1, settings.Ids));
+        roster.SetEpoch(new Epoch(1, settings.Ids));
         return roster;
     }
 }

@@ -36,7 +36,7 @@ internal sealed class VoterEviction(
             return;
         }
 
-        foreach (var voter in liveness.Missed())
+        foreach (var voter in liveness.Unreachable())
         {
             if (liveness.IsSilentFor(voter, options.UnreachableAfter) && IsMissedByMajority(voter, recent)
                 && CanRemove(voter, recent))
@@ -66,7 +66,7 @@ internal sealed class VoterEviction(
     }
 
     private bool IsMissedByMajority(ReplicaId voter, ImmutableArray<ReplicaId> recent) =>
-        2 * recent.Count(other => liveness.Misses(other, voter)) > state.Current.Voters.Length;
+        2 * recent.Count(other => liveness.CannotReach(other, voter)) > state.Current.Voters.Length;
 
     private bool CanRemove(ReplicaId voter, ImmutableArray<ReplicaId> recent)
     {

@@ -91,7 +91,7 @@ internal sealed class InSyncSet(
         return members;
 
         bool IsDown(ReplicaId member) =>
-            2 * recent.Count(other => liveness.Misses(other, member)) > state.Current.Voters.Length;
+            2 * recent.Count(other => liveness.CannotReach(other, member)) > state.Current.Voters.Length;
 
         int BrokenLinks(ReplicaId member) => members.Count(other => other != member && IsLinkBroken(member, other));
     }
@@ -127,7 +127,7 @@ internal sealed class InSyncSet(
 
     /// <summary>Both must be alive: a voter that misses another may just be the first to notice its death.</summary>
     private bool IsLinkBroken(ReplicaId one, ReplicaId other) =>
-        IsAlive(one) && IsAlive(other) && (liveness.Misses(one, other) || liveness.Misses(other, one));
+        IsAlive(one) && IsAlive(other) && (liveness.CannotReach(one, other) || liveness.CannotReach(other, one));
 
     private bool IsAlive(ReplicaId voter) => liveness.WasAliveWithin(voter, options.LeavesOutAfter / 2);
 
@@ -138,7 +138,7 @@ internal sealed class InSyncSet(
     private bool AreConnected(ReplicaId member, ReplicaId voter) =>
         liveness.ObservedFor >= options.LeavesOutAfter + (2 * options.BeatInterval)
         && HasReported(member) && HasReported(voter)
-        && !liveness.Misses(member, voter) && !liveness.Misses(voter, member);
+        && !liveness.CannotReach(member, voter) && !liveness.CannotReach(voter, member);
 
     private bool HasReported(ReplicaId voter) =>
         voter == state.Self || (liveness.HasReported(voter) && peers.NumberOf(voter) == state.Number);

@@ -109,7 +109,8 @@ internal sealed class EpochHeartbeats(
             host.Send(to, new EpochRepairing(state.Self));
         }
 
-        host.Send(to, new EpochBeat(state.Self, ReportedNumber, state.IsSynced) { Missed = liveness.Missed() });
+        host.Send(
+            to, new EpochBeat(state.Self, ReportedNumber, state.IsSynced) { Missed = liveness.Unreachable() });
 
         // Without echoes, a replica that cannot store writes is dropped from the in-sync set.
         if (options.HasInSyncSet && !isDiskStalled())

@@ -5,15 +5,18 @@ using Paxi.Actors.Links;
 namespace Paxi.Actors.Epochs.Peers;
 
 /// <summary>
-/// Tracks when each voter was last alive, and which voters it reports as unreachable. It is used only where there is an
-/// in-sync set or where unreachable voters are removed.
+/// Tracks when each voter was last alive, and which voters it reports as unreachable. It has two modes. If the
+/// protocol has an in-sync set (<see cref="Lineup"/>), a voter proves that it is alive by echoing a message of this
+/// replica, and times out after <see cref="EpochOptions.LeavesOutAfter"/>. Otherwise, if unreachable voters are
+/// removed, any heartbeat is proof, and the timeout is <see cref="EpochOptions.UnreachableAfter"/>.
 /// </summary>
 internal sealed class VoterLiveness(IEpochHost host, IEpochState state, EpochOptions options, LinkSaturation links)
 {
     /// <summary>A voter's report is stale after this many heartbeat intervals.</summary>
     private const int RecentIntervals = 4;
 
-    private readonly SortedDictionary<ReplicaId, (TimeSpan AliveAt, ImmutableArray<ReplicaId> Missed)> _voters = [];
+    private readonly SortedDictionary<ReplicaId, (TimeSpan AliveAt, ImmutableArray<ReplicaId> Unreachable)>
+        _voters = [];
     private TimeSpan _resetAt;
     private TimeSpan _lastInterval;
 
@@ -47,8 +50,8 @@ internal sealed class VoterLiveness(IEpochHost host, IEpochState state, EpochOpt
     public void OnHeartbeat(EpochBeat heartbeat)
     {
         var epoch = state.Current;
-        var counts = options.HasInSyncSet ? heartbeat.Number >= epoch.Number : options.RemovesUnreachable;
-        if (counts && epoch.Voters.Contains(heartbeat.From))
+        var isRelevant = options.HasInSyncSet ? heartbeat.Number >= epoch.Number : options.RemovesUnreachable;
+        if (isRelevant && epoch.Voters.Contains(heartbeat.From))
         {
             // With an in-sync set, only an echo proves that the sender is alive.
             var aliveAt = options.HasInSyncSet ? AliveAt(heartbeat.From) : host.Now;
@@ -61,20 +64,20 @@ internal sealed class VoterLiveness(IEpochHost host, IEpochState state, EpochOpt
     {
         if (_voters.TryGetValue(voter, out var known) && at > known.AliveAt)
         {
-            _voters[voter] = (at, known.Missed);
+            _voters[voter] = (at, known.Unreachable);
         }
     }
 
     /// <summary>The voters that this replica reports as unreachable in its heartbeats.</summary>
-    public ImmutableArray<ReplicaId> Missed() =>
+    public ImmutableArray<ReplicaId> Unreachable() =>
         (options.RemovesUnreachable || options.HasInSyncSet) && !state.Current.IsJoint && state.IsVoter
-            ? [.. state.Current.Voters.Where(IsMissed)]
+            ? [.. state.Current.Voters.Where(IsUnreachable)]
             : [];
 
     /// <summary>Whether the voter, which may be this replica, reports the other one as unreachable.</summary>
-    public bool Misses(ReplicaId voter, ReplicaId other) => voter == state.Self
-        ? IsMissed(other)
-        : _voters.TryGetValue(voter, out var known) && known.Missed.Contains(other);
+    public bool CannotReach(ReplicaId voter, ReplicaId other) => voter == state.Self
+        ? IsUnreachable(other)
+        : _voters.TryGetValue(voter, out var known) && known.Unreachable.Contains(other);
 
     public bool HasReported(ReplicaId voter) => _voters.ContainsKey(voter);
 
@@ -88,7 +91,7 @@ internal sealed class VoterLiveness(IEpochHost host, IEpochState state, EpochOpt
     public ImmutableArray<ReplicaId> RecentVoters() =>
         [.. state.Current.Voters.Where(voter => WasAliveWithin(voter, RecentIntervals * options.BeatInterval))];
 
-    private bool IsMissed(ReplicaId voter) =>
+    private bool IsUnreachable(ReplicaId voter) =>
         IsSilentFor(voter, options.HasInSyncSet ? options.LeavesOutAfter : options.UnreachableAfter);
 
     private TimeSpan AliveAt(ReplicaId voter) => _voters.TryGetValue(voter, out var known) ? known.AliveAt : _resetAt;

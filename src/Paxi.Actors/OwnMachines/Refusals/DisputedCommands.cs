@@ -20,7 +20,7 @@ internal sealed class DisputedCommands
 
     private readonly HashSet<(ulong Session, long Sequence)> _commands = [];
     private readonly Queue<(ulong Session, long Sequence)> _order = new();
-    private TimeSpan? _allUntil;
+    private TimeSpan? _disputesAllUntil;
 
     public void Add(ulong session, long sequence)
     {
@@ -38,13 +38,13 @@ internal sealed class DisputedCommands
     /// <summary>
     /// Treats every refused command as disputed for a while, because there was no room to check some of them.
     /// </summary>
-    public void AddAll(TimeSpan now) => _allUntil = now + DisputeAllDuration;
+    public void AddAll(TimeSpan now) => _disputesAllUntil = now + DisputeAllDuration;
 
     /// <summary>Returns the results with the disputed commands marked.</summary>
-    public Executed Mark(Executed answers, IRoleHost host)
+    public Executed MarkResults(Executed answers, IRoleHost host)
     {
-        _allUntil = _allUntil is { } until && host.Now < until ? until : null;
-        if (_commands.Count == 0 && _allUntil is null)
+        _disputesAllUntil = _disputesAllUntil is { } until && host.Now < until ? until : null;
+        if (_commands.Count == 0 && _disputesAllUntil is null)
         {
             return answers;
         }
@@ -58,7 +58,7 @@ internal sealed class DisputedCommands
             {
                 var (sequence, status, result) = (reader.VarInt(), (CommandStatus)reader.Byte(), reader.Bytes());
                 var isDisputed = status == CommandStatus.Invalid
-                    && (_allUntil is not null || _commands.Contains((block.Session, sequence)));
+                    && (_disputesAllUntil is not null || _commands.Contains((block.Session, sequence)));
                 results.Add(sequence, isDisputed ? CommandStatus.Disputed : status, result.Span);
             }
         }

@@ -8,6 +8,15 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.Actors.OwnMachines.Refusals;
 
+// A refusal is first unconfirmed, then confirmed by a majority, and decided when the other voters have reported or
+// timed out. UnconfirmedRefusals tracks these states. They divide the results by the slot in which they were computed:
+//
+//   before FirstUndecided     All are sent. A refusal that another voter may have executed is sent as Disputed.
+//   before FirstUnconfirmed   The state is correct, so only the blocks of results that contain a refusal are held.
+//   all later slots           The state may be wrong, so all are held.
+//
+// If the verdict is that this replica has diverged, it drops the held results and copies the state of a peer.
+
 /// <summary>
 /// Repairs a custom state machine without versions that refused a command which other replicas executed.
 /// RefusalMessages.cs describes the protocol. After a refusal, no result is sent until a majority has refused the
@@ -23,7 +32,7 @@ internal sealed class RefusalRepair(
     private static readonly TimeSpan SnapshotBackoff = TimeSpan.FromMinutes(1);
 
     private readonly MachineMonitor _monitor = state.MachineMonitor!;
-    private readonly Repairs _history = state.MachineMonitor!.Repairs.GetOrAdd(
+    private readonly Repairs _repairs = state.MachineMonitor!.Repairs.GetOrAdd(
         context.LogName, static _ => new Repairs());
     private readonly HeldAnswers _heldResults = new();
 
@@ -42,8 +51,9 @@ internal sealed class RefusalRepair(
 
     public bool IsDiverged => _refusals.Diverged is not null;
 
-    public bool BlocksServing => _refusals.IsSplit || IsDiverged;
+    public bool BlocksServing => _refusals.MayHaveDiverged || IsDiverged;
 
+    /// <summary>The exact type is required, because a subclass may execute commands in its own way.</summary>
     public static bool AppliesTo(ReplicatedState state) =>
         state.MachineMonitor is { ComparesRefusals: true } && state.GetType() == typeof(ReplicatedState);
 
@@ -55,7 +65,7 @@ internal sealed class RefusalRepair(
 
     public void Start(StateHasher? hasher)
     {
-        (_hasher, _history.Learner) = (hasher, host.Self);
+        (_hasher, _repairs.Learner) = (hasher, host.Self);
         Check();
     }
 
@@ -77,7 +87,9 @@ internal sealed class RefusalRepair(
             case RefusalReport report when IsVoter(report.From):
                 _refusals.OnReport(report);
                 break;
-            case not (RefusalReport or CheckDue):
+            case RefusalReport or CheckDue:
+                break;
+            default:
                 return false;
         }
 
@@ -103,12 +115,12 @@ internal sealed class RefusalRepair(
 
     public Executed? Filter(Executed results)
     {
-        if (results.ExecutedTo < _refusals.First)
+        if (results.ExecutedTo < _refusals.FirstUndecided)
         {
-            return _refusals.Disputed.Mark(results, host);
+            return _refusals.Disputed.MarkResults(results, host);
         }
 
-        if (results.ExecutedTo >= _refusals.FirstUnsure)
+        if (results.ExecutedTo >= _refusals.FirstUnconfirmed)
         {
             Hold(_heldResults, results);
             return null;
@@ -123,7 +135,7 @@ internal sealed class RefusalRepair(
         return byRefusal.Contains(false) ? results with { Blocks = [.. byRefusal[false]] } : null;
     }
 
-    public bool MayCommitSnapshot(long slot) => slot < _refusals.First || learner.NeedsSnapshot;
+    public bool MayCommitSnapshot(long slot) => slot < _refusals.FirstUndecided || learner.NeedsSnapshot;
 
     public void OnProgress()
     {
@@ -156,26 +168,26 @@ internal sealed class RefusalRepair(
     {
         if (IsDiverged)
         {
-            _history.Count++;
-            _history.Pause(bytes, wasRead: true, host.Now);
+            _repairs.Count++;
+            _repairs.Pause(bytes, wasRead: true, host.Now);
             host.Log.Info("Replica {0} has replaced its state with that of {1} in {2}.",
                 context.Self, source, Describe(learner.Executed));
             _hasher?.Resume();
         }
 
         DropHeld();
-        (_refusals, _history.Problem) = (new UnconfirmedRefusals(_monitor, learner.Executed, source), null);
+        (_refusals, _repairs.Problem) = (new UnconfirmedRefusals(_monitor, learner.Executed, source), null);
         _queries.Values.ToList().ForEach(Report);
     }
 
     /// <summary>The next attempt may fail in the same way, so it waits as long as after a success.</summary>
-    public void OnReplacementFailed(long bytes) => _history.Pause(bytes, wasRead: false, host.Now);
+    public void OnReplacementFailed(long bytes) => _repairs.Pause(bytes, wasRead: false, host.Now);
 
     private void Check()
     {
         _refusals.Decide(context, host.Now, timeout);
         _refusals.Ask(context, host.Now, timeout);
-        foreach (var held in TakeHeld(_refusals.First, _refusals.FirstUnsure))
+        foreach (var held in TakeHeld(_refusals.FirstUndecided, _refusals.FirstUnconfirmed))
         {
             if (Filter(held) is { } results)
             {
@@ -189,11 +201,11 @@ internal sealed class RefusalRepair(
         }
         else
         {
-            _history.Problem = _refusals.IsSplit ? Perhaps(_refusals.First) : null;
+            _repairs.Problem = _refusals.MayHaveDiverged ? DescribeUncertain(_refusals.FirstUndecided) : null;
         }
 
         learner.OnVerdict();
-        if (_refusals.First != long.MaxValue && !host.IsTimerActive(typeof(CheckDue)))
+        if (_refusals.FirstUndecided != long.MaxValue && !host.IsTimerActive(typeof(CheckDue)))
         {
             host.StartTimer(new CheckDue(), timeout / 4);
         }
@@ -208,10 +220,10 @@ internal sealed class RefusalRepair(
             _hasher.Pause();
         }
 
-        _history.Problem = _refusals.IsPrecaution ? Perhaps(slot) : $"yes, in {Describe(slot)}";
-        if (!_history.IsLogged && !_refusals.IsPrecaution)
+        _repairs.Problem = _refusals.IsDivergenceAssumed ? DescribeUncertain(slot) : $"yes, in {Describe(slot)}";
+        if (!_repairs.IsLogged && !_refusals.IsDivergenceAssumed)
         {
-            _history.IsLogged = true;
+            _repairs.IsLogged = true;
             host.Log.Error("Replica {0} rejected a command in {1} that {2} executed, so it copies their state, "
                 + "and will do so whenever this happens again. Its state machine lacks the command or is not "
                 + "deterministic. Declare a state machine version to prevent missing commands.",
@@ -223,7 +235,7 @@ internal sealed class RefusalRepair(
     private void ReplaceStateWhenDue()
     {
         if (_refusals.Diverged is not var (_, executors) || learner.IsReplacingState || learner.IsWritingSnapshot
-            || !_history.IsDue(host.Now, isUrgent: learner.NeedsSnapshot))
+            || !_repairs.IsDue(host.Now, isUrgent: learner.NeedsSnapshot))
         {
             return;
         }
@@ -237,13 +249,16 @@ internal sealed class RefusalRepair(
 
     private void OnQuery(RefusalQuery query)
     {
-        if (query.Last <= learner.Executed || IsDiverged || !IsVoter(query.From) || !_queries.TryAdd(query.From, query))
+        // A voter's query waits until its slots are executed here. If the voter asks again, it gets a partial report.
+        var shouldWait = query.Last > learner.Executed && !IsDiverged && IsVoter(query.From);
+        if (shouldWait && !_queries.ContainsKey(query.From))
         {
-            Report(query);
+            _queries.Add(query.From, query);
+            learner.OnPeerWaiting(query.From, query.Last);
         }
         else
         {
-            learner.OnPeerWaiting(query.From, query.Last);
+            Report(query);
         }
     }
 
@@ -279,7 +294,7 @@ internal sealed class RefusalRepair(
     private string Describe(long slot) =>
         context.LogName.Length == 0 ? $"slot {slot}" : $"slot {slot} of {context.LogName}";
 
-    private string Perhaps(long slot) => $"perhaps, in {Describe(slot)}: too few voters have answered";
+    private string DescribeUncertain(long slot) => $"perhaps, in {Describe(slot)}: too few voters have answered";
 
     private sealed record CheckDue : INoSerializationVerificationNeeded;
 }

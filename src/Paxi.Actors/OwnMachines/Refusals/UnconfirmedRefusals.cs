@@ -12,11 +12,11 @@ namespace Paxi.Actors.OwnMachines.Refusals;
 /// <item>At least half of the voters executed the command, so this replica has <see cref="Diverged"/>.</item>
 /// <item>A majority refused it, so the refusal stands. The other voters are awaited briefly, because the client must
 /// not be told "failed" if one of them executed the command.</item>
-/// <item>One voter executed it, and the silent ones would make it half: <see cref="IsSplit"/> until they report. The
-/// same holds if the silent ones make half only together with voters that have installed their snapshots.</item>
+/// <item>One voter executed it, and the silent ones would make it half: <see cref="MayHaveDiverged"/> until they
+/// report. The same holds if they make half only together with voters that have installed their snapshots.</item>
 /// <item>
 /// A voter stays silent, and makes half together with those that have installed its snapshot. Their state is correct
-/// whatever it did, so this replica copies it (<see cref="IsPrecaution"/>).
+/// whatever it did, so this replica copies it (<see cref="IsDivergenceAssumed"/>).
 /// </item>
 /// <item>
 /// One voter executed it, and makes half with those that no longer know the slot. This replica copies their state.
@@ -33,12 +33,12 @@ internal sealed class UnconfirmedRefusals(MachineMonitor monitor, long begin, Re
     public const int MaxCommands = 1 << 18;
 
     /// <summary>A silent voter is waited for this many timeouts before a state is fetched without its report.</summary>
-    private const int TimeoutsBeforePrecaution = 8;
+    private const int MaxSilentTimeouts = 8;
 
     private readonly Queue<OpenSlot> _open = new();
 
     /// <summary>The tail of <see cref="_open"/>, from the first slot that no majority has refused.</summary>
-    private readonly Queue<OpenSlot> _unsure = new();
+    private readonly Queue<OpenSlot> _unconfirmed = new();
     private readonly Dictionary<ReplicaId, PeerState> _peers = [];
     private int _commands;
 
@@ -48,15 +48,17 @@ internal sealed class UnconfirmedRefusals(MachineMonitor monitor, long begin, Re
     public DisputedCommands Disputed { get; } = new();
 
     /// <summary>The first slot without a verdict, or the one that diverged. Later refusals are held.</summary>
-    public long First => Diverged?.Slot ?? (_open.TryPeek(out var open) ? open.Slot : long.MaxValue);
+    public long FirstUndecided => Diverged?.Slot ?? (_open.TryPeek(out var open) ? open.Slot : long.MaxValue);
 
     /// <summary>The first slot in which the state may be wrong. No result computed from there on may be sent.</summary>
-    public long FirstUnsure => Diverged?.Slot ?? (_unsure.TryPeek(out var open) ? open.Slot : long.MaxValue);
+    public long FirstUnconfirmed =>
+        Diverged?.Slot ?? (_unconfirmed.TryPeek(out var open) ? open.Slot : long.MaxValue);
 
-    public bool IsSplit { get; private set; }
+    /// <summary>Whether the reports of silent voters could still show that this replica has diverged.</summary>
+    public bool MayHaveDiverged { get; private set; }
 
     /// <summary>With <see cref="Diverged"/>: whether it is unknown if those voters executed the command.</summary>
-    public bool IsPrecaution { get; private set; }
+    public bool IsDivergenceAssumed { get; private set; }
 
     /// <summary>The slot, and the voters that executed what was refused there; null while they are too few.</summary>
     public (long Slot, ReplicaId[] Executors)? Diverged { get; private set; }
@@ -64,15 +66,15 @@ internal sealed class UnconfirmedRefusals(MachineMonitor monitor, long begin, Re
     /// <param name="refused">The refused commands of the entry, in order.</param>
     public void Add(LogEntry entry, List<(ulong Session, long Sequence)> refused, TimeSpan now)
     {
-        var (bits, commands, place) = (new byte[(entry.Batch.Count + 7) / 8], new List<Refused>(refused.Count), 0);
+        var (bits, commands, index) = (new byte[(entry.Batch.Count + 7) / 8], new List<Refused>(refused.Count), 0);
         for (var reader = new BatchReader(entry.Batch); reader.NextBlock();)
         {
-            for (; reader.NextCommand(); place++)
+            for (; reader.NextCommand(); index++)
             {
                 if (commands.Count < refused.Count && refused[commands.Count] == (reader.Session, reader.Sequence))
                 {
-                    bits[place >> 3] |= (byte)(1 << (place & 7));
-                    commands.Add(new Refused(reader.Session, reader.Sequence, place));
+                    bits[index >> 3] |= (byte)(1 << (index & 7));
+                    commands.Add(new Refused(reader.Session, reader.Sequence, index));
                 }
             }
         }
@@ -82,7 +84,7 @@ internal sealed class UnconfirmedRefusals(MachineMonitor monitor, long begin, Re
         {
             var open = new OpenSlot(entry.Slot, commands, now);
             _open.Enqueue(open);
-            _unsure.Enqueue(open);
+            _unconfirmed.Enqueue(open);
             _commands += commands.Count;
         }
         else if (Diverged is null)
@@ -97,10 +99,10 @@ internal sealed class UnconfirmedRefusals(MachineMonitor monitor, long begin, Re
         foreach (var peer in Diverged is null ? context.Members : [])
         {
             if (peer != context.Self && !monitor.NeverReports(peer, context.Epoch) && StateOf(peer) is var peerState
-                && peerState.Compared < History.Last && !(now - peerState.AskedAt < timeout))
+                && peerState.ComparedTo < History.Last && (peerState.AskedAt is not { } at || now - at >= timeout))
             {
-                (peerState.AskedAt, peerState.Asked) = (now, History.Last);
-                var query = new RefusalQuery(context.Self, context.LogName, peerState.Compared, History.Last);
+                (peerState.AskedAt, peerState.AskedTo) = (now, History.Last);
+                var query = new RefusalQuery(context.Self, context.LogName, peerState.ComparedTo, History.Last);
                 monitor.Role.Tell(new ToPeer(peer, query), null);
             }
         }
@@ -110,14 +112,14 @@ internal sealed class UnconfirmedRefusals(MachineMonitor monitor, long begin, Re
     public void OnReport(RefusalReport report)
     {
         var peerState = StateOf(report.From);
-        if (peerState.History != report.Book && peerState.History is not null)
+        if (peerState.HistoryId != report.Book && peerState.HistoryId is not null)
         {
-            _peers[report.From] = peerState = new PeerState { Compared = Math.Min(History.Since, First - 1) };
+            _peers[report.From] = peerState = NewPeerState();
         }
 
-        (peerState.History, peerState.IsDiverged) = (report.Book, report.IsDiverged);
+        (peerState.HistoryId, peerState.IsDiverged) = (report.Book, report.IsDiverged);
         var last = Math.Min(report.Last, History.Last);
-        if (report.After != peerState.Compared || last <= peerState.Compared)
+        if (report.After != peerState.ComparedTo || last <= peerState.ComparedTo)
         {
             return;
         }
@@ -128,16 +130,17 @@ internal sealed class UnconfirmedRefusals(MachineMonitor monitor, long begin, Re
         {
             if (open.Slot > report.Since)
             {
-                open.Reports[report.From] = new SlotReport(theirs.GetValueOrDefault(open.Slot, []), peerState.Counts);
+                open.Reports[report.From] =
+                    new SlotReport(theirs.GetValueOrDefault(open.Slot, []), peerState.MayBeCopied);
             }
             else
             {
-                open.Reports.TryAdd(report.From, new SlotReport(null, peerState.Counts, report.Source));
+                open.Reports.TryAdd(report.From, new SlotReport(null, peerState.MayBeCopied, report.Source));
             }
         }
 
-        (peerState.Compared, peerState.AskedAt) = (last, null);
-        peerState.IsLate &= last < peerState.Asked;
+        (peerState.ComparedTo, peerState.AskedAt) = (last, null);
+        peerState.IsLate &= last < peerState.AskedTo;
     }
 
     /// <summary>Decides every slot for which enough reports have arrived.</summary>
@@ -146,8 +149,8 @@ internal sealed class UnconfirmedRefusals(MachineMonitor monitor, long begin, Re
     /// </param>
     public void Decide(ReplicaContext context, TimeSpan now, TimeSpan timeout)
     {
-        IsSplit = false;
-        while (_open.TryPeek(out var open) && Stands(open, context, now - open.At, timeout))
+        MayHaveDiverged = false;
+        while (_open.TryPeek(out var open) && TryUphold(open, context, now - open.At, timeout))
         {
             _commands -= _open.Dequeue().Commands.Count;
         }
@@ -155,12 +158,12 @@ internal sealed class UnconfirmedRefusals(MachineMonitor monitor, long begin, Re
         if (Diverged is not null)
         {
             _open.Clear();
-            _unsure.Clear();
+            _unconfirmed.Clear();
         }
 
-        while (_unsure.TryPeek(out var open) && (open.Slot < First || MajorityRefused(open, context)))
+        while (_unconfirmed.TryPeek(out var open) && (open.Slot < FirstUndecided || MajorityRefused(open, context)))
         {
-            _unsure.Dequeue();
+            _unconfirmed.Dequeue();
         }
     }
 
@@ -170,7 +173,8 @@ internal sealed class UnconfirmedRefusals(MachineMonitor monitor, long begin, Re
                 && !open.Commands.Exists(reported.Executed)))
         > context.Members.Length;
 
-    private bool Stands(OpenSlot open, ReplicaContext context, TimeSpan waited, TimeSpan timeout)
+    /// <summary>Applies the rules above. Returns false if the slot must wait, or this replica has diverged.</summary>
+    private bool TryUphold(OpenSlot open, ReplicaContext context, TimeSpan waited, TimeSpan timeout)
     {
         var (voters, half) = (context.Members, (context.Members.Length + 1) / 2);
         var reported = open.Reports.Where(one => one.Value.Bits is not null && voters.Contains(one.Key)).ToList();
@@ -178,8 +182,8 @@ internal sealed class UnconfirmedRefusals(MachineMonitor monitor, long begin, Re
         var executors = executed
             .Select(command =>
                 WithSnapshotRecipients(
-                    from one in reported where one.Value.Counts && one.Value.Executed(command) select one.Key))
-            .MaxBy(static those => those.Length) ?? [];
+                    from one in reported where one.Value.MayBeCopied && one.Value.Executed(command) select one.Key))
+            .MaxBy(static replicas => replicas.Length) ?? [];
         if (executors.Length >= half)
         {
             Diverged = (open.Slot, [.. executors.Order()]);
@@ -193,49 +197,52 @@ internal sealed class UnconfirmedRefusals(MachineMonitor monitor, long begin, Re
         // the log going, so it suffices here too.
         var refusers = reported.Select(static one => one.Key).Append(context.Self).Select(context.Quorums.IndexOf)
             .Where(static index => index >= 0).Aggregate(VoteSet.Empty, static (set, index) => set.With(index));
-        var areEnough = refusers.Count + unreported.Count - awaited.Count > voters.Length - half
+        var enoughRefused = refusers.Count + unreported.Count - awaited.Count > voters.Length - half
             || context.Quorums.IsPhase2Quorum(refusers);
         if (waited >= timeout)
         {
             awaited.ForEach(static peerState => peerState.IsLate = true);
         }
-        else if (awaited.Exists(peerState => !peerState.IsLate || !areEnough || executed.Count > 0))
+        else if (awaited.Exists(peerState => !peerState.IsLate || !enoughRefused || executed.Count > 0))
         {
             return false;
         }
 
-        ReplicaId[] forgetful = executors.Length == 0 ? [] : [.. voters.Where(voter =>
+        ReplicaId[] withoutRecord = executors.Length == 0 ? [] : [.. voters.Where(voter =>
             open.Reports.TryGetValue(voter, out var slotReport)
-            && slotReport is { Bits: null, Counts: true } && !reported.Exists(one => one.Key == slotReport.Source))];
-        if (executors.Length + forgetful.Length >= half)
+            && slotReport is { Bits: null, MayBeCopied: true }
+            && !reported.Exists(one => one.Key == slotReport.Source))];
+        if (executors.Length + withoutRecord.Length >= half)
         {
-            (Diverged, IsPrecaution) = ((open.Slot, forgetful), true);
+            (Diverged, IsDivergenceAssumed) = ((open.Slot, withoutRecord), true);
             return false;
         }
 
-        var silent = unreported.FindAll(voter => !monitor.NeverReports(voter, context.Epoch) && StateOf(voter).Counts);
-        if (executors.Length + WithSnapshotRecipients(silent).Union(forgetful).Count() >= half
-            && (executors.Length > 0 || !areEnough))
+        var silent = unreported
+            .FindAll(voter => !monitor.NeverReports(voter, context.Epoch) && StateOf(voter).MayBeCopied);
+        if (executors.Length + WithSnapshotRecipients(silent).Union(withoutRecord).Count() >= half
+            && (executors.Length > 0 || !enoughRefused))
         {
-            IsSplit = executors.Length > 0 || silent.Count < half;
-            if (waited >= TimeoutsBeforePrecaution * timeout
+            MayHaveDiverged = executors.Length > 0 || silent.Count < half;
+            if (waited >= MaxSilentTimeouts * timeout
                 && silent.Select(voter => WithSnapshotRecipients([voter]))
-                    .FirstOrDefault(those => those.Length >= Math.Max(half, 2))
-                    is { } alike)
+                    .FirstOrDefault(replicas => replicas.Length >= Math.Max(half, 2))
+                    is { } sameState)
             {
-                (Diverged, IsPrecaution) = ((open.Slot, alike), true);
+                (Diverged, IsDivergenceAssumed) = ((open.Slot, sameState), true);
             }
 
             return false;
         }
 
-        (areEnough ? executed : open.Commands).ForEach(command => Disputed.Add(command.Session, command.Sequence));
+        (enoughRefused ? executed : open.Commands).ForEach(command => Disputed.Add(command.Session, command.Sequence));
         return true;
 
         // A voter that got the slot from another voter's snapshot has the same outcome as that voter.
-        ReplicaId[] WithSnapshotRecipients(IEnumerable<ReplicaId> those) => [.. those.SelectMany(voter => open.Reports
-            .Where(one => one.Value.Counts && one.Value.Source == voter && voters.Contains(one.Key))
-            .Select(static one => one.Key).Append(voter))];
+        ReplicaId[] WithSnapshotRecipients(IEnumerable<ReplicaId> sources) =>
+            [.. sources.SelectMany(voter => open.Reports
+                .Where(one => one.Value.MayBeCopied && one.Value.Source == voter && voters.Contains(one.Key))
+                .Select(static one => one.Key).Append(voter))];
     }
 
     /// <summary>
@@ -247,30 +254,30 @@ internal sealed class UnconfirmedRefusals(MachineMonitor monitor, long begin, Re
         foreach (var slot in own.Keys.Union(theirs.Keys.Where(slot => slot > after && slot <= last)).Order())
         {
             var bits = theirs.GetValueOrDefault(slot, []);
-            if (SlotRefusals.FirstDifference(own.GetValueOrDefault(slot, []), bits) is { } place)
+            if (SlotRefusals.FirstDifference(own.GetValueOrDefault(slot, []), bits) is { } index)
             {
-                return SlotRefusals.Has(bits, place);
+                return SlotRefusals.Has(bits, index);
             }
         }
 
         return null;
     }
 
-    private PeerState StateOf(ReplicaId peer) =>
-        _peers.GetValueOrDefault(peer)
-            ?? (_peers[peer] = new PeerState { Compared = Math.Min(History.Since, First - 1) });
+    private PeerState StateOf(ReplicaId peer) => _peers.GetValueOrDefault(peer) ?? (_peers[peer] = NewPeerState());
 
-    /// <param name="Place">The command's index in the decided batch.</param>
-    private readonly record struct Refused(ulong Session, long Sequence, int Place);
+    private PeerState NewPeerState() => new() { ComparedTo = Math.Min(History.Since, FirstUndecided - 1) };
+
+    /// <param name="Index">The command's index in the decided batch.</param>
+    private readonly record struct Refused(ulong Session, long Sequence, int Index);
 
     /// <param name="Bits">
     /// What a voter refused in the slot; null if it does not know, because it has the slot from a snapshot.
     /// </param>
-    /// <param name="Counts">As <see cref="PeerState.Counts"/>.</param>
+    /// <param name="MayBeCopied">As <see cref="PeerState.MayBeCopied"/>.</param>
     /// <param name="Source">Without bits: as <see cref="RefusalReport.Source"/>.</param>
-    private readonly record struct SlotReport(byte[]? Bits, bool Counts, ReplicaId? Source = null)
+    private readonly record struct SlotReport(byte[]? Bits, bool MayBeCopied, ReplicaId? Source = null)
     {
-        public bool Executed(Refused command) => !SlotRefusals.Has(Bits!, command.Place);
+        public bool Executed(Refused command) => !SlotRefusals.Has(Bits!, command.Index);
     }
 
     private sealed record OpenSlot(long Slot, List<Refused> Commands, TimeSpan At)
@@ -283,17 +290,18 @@ internal sealed class UnconfirmedRefusals(MachineMonitor monitor, long begin, Re
     /// </summary>
     private sealed class PeerState
     {
-        public ulong? History { get; set; }
+        public ulong? HistoryId { get; set; }
 
         /// <summary>The last slot that the voter's reports have covered.</summary>
-        public long Compared { get; set; }
+        public long ComparedTo { get; set; }
 
         /// <summary>The last slot of the last query.</summary>
-        public long Asked { get; set; }
+        public long AskedTo { get; set; }
 
         /// <summary>Null if no query is outstanding.</summary>
         public TimeSpan? AskedAt { get; set; }
 
+        /// <summary>Whether the voter has missed a timeout, so that its report is awaited only if required.</summary>
         public bool IsLate { get; set; }
 
         public bool IsDiverged { get; set; }
@@ -302,6 +310,6 @@ internal sealed class UnconfirmedRefusals(MachineMonitor monitor, long begin, Re
         public bool? RefusedFirst { get; set; }
 
         /// <summary>Whether this replica may copy the voter's state.</summary>
-        public bool Counts => !IsDiverged && RefusedFirst != true;
+        public bool MayBeCopied => !IsDiverged && RefusedFirst != true;
     }
 }

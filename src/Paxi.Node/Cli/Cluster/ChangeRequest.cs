@@ -67,7 +67,7 @@ internal sealed class ChangeRequest(IClusterAccess cluster, string query)
         using var api = new ReplicaApi(
             cluster.CreateHttpClient(), TimeSpan.FromSeconds(MembersEndpoint.MaxWaitSeconds) + ReplicaApi.CallTimeout)
         {
-            Substitute = EmbeddedCall.Over(cluster.Admin),
+            Substitute = EmbeddedCall.CreateSubstitute(cluster.Admin),
         };
         try
         {

@@ -45,7 +45,7 @@ internal sealed partial class SocketConnection
                     return;
                 }
 
-                if (run == MaxRun)
+                if (run == MaxSynchronousReads)
                 {
                     run = 0;
                     await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);

@@ -37,7 +37,7 @@ internal sealed partial class SocketConnection : AssociationHandle
     /// <summary>
     /// How many reads in a row may complete synchronously before the thread serves other connections.
     /// </summary>
-    private const int MaxRun = 16;
+    private const int MaxSynchronousReads = 16;
 
     /// <summary>After this many checks in a row without a TCP acknowledgement, the connection is closed.</summary>
     private const int MaxSilentChecks = 4;
@@ -324,7 +324,7 @@ internal sealed partial class SocketConnection : AssociationHandle
     {
         try
         {
-            for (var run = 0; run < MaxRun; run++)
+            for (var run = 0; run < MaxSynchronousReads; run++)
             {
                 if (NextPause() is { } pause && !IsClosed)
                 {

@@ -29,7 +29,7 @@ public sealed class VoterEvictionTests : EpochComponentSpec
         Start(s_evicts);
         Host.Pass(60);
         Hear(B, missed: C);
-        Assert.Equal([C], Parts.Liveness.Missed().ToArray());
+        Assert.Equal([C], Parts.Liveness.Unreachable().ToArray());
         Parts.Eviction.Check();
         Assert.Empty(Host.ToSelf);
     }

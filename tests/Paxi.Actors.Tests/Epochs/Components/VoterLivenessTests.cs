@@ -12,10 +12,10 @@ public sealed class VoterLivenessTests : EpochComponentSpec
         Host.Pass(2);
         Parts.Echoes.BeginRound();
         Parts.Liveness.OnHeartbeat(new EpochBeat(B, 1, IsSynced: true));
-        Assert.Equal([B, C], Parts.Liveness.Missed().ToArray());
+        Assert.Equal([B, C], Parts.Liveness.Unreachable().ToArray());
 
         Parts.Echoes.OnEcho(new EpochPulse(B, 1, Round: 5, Heard: Parts.Echoes.EchoTo(B).Round));
-        Assert.Equal([C], Parts.Liveness.Missed().ToArray());
+        Assert.Equal([C], Parts.Liveness.Unreachable().ToArray());
         Assert.Equal(5, Parts.Echoes.EchoTo(B).Heard);
     }
 
@@ -24,8 +24,8 @@ public sealed class VoterLivenessTests : EpochComponentSpec
     {
         Start(WithInSyncSet);
         Host.Pass(2);
-        Assert.Equal([B, C], Parts.Liveness.Missed().ToArray());
+        Assert.Equal([B, C], Parts.Liveness.Unreachable().ToArray());
         Parts.Liveness.OnInterval();
-        Assert.Empty(Parts.Liveness.Missed());
+        Assert.Empty(Parts.Liveness.Unreachable());
     }
 }
