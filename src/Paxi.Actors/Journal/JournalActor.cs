@@ -24,12 +24,12 @@ public sealed class JournalActor : UntypedActor
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly IJournalStore _store;
     private readonly IActorRef _replica;
-    private readonly SyncTimer? _timer;
+    private readonly SyncTimer? _syncTimer;
     private readonly Queue<Request> _waiting = new();
     private readonly List<Request> _inFlight = [];
     private long _inFlightRecords;
     private long _inFlightBytes;
-    private long _call;
+    private long _commitNumber;
     private long _commits;
     private long _records;
     private long _bytes;
@@ -39,7 +39,7 @@ public sealed class JournalActor : UntypedActor
     {
         _store = store;
         _replica = replica;
-        _timer = timer;
+        _syncTimer = timer;
     }
 
     /// <param name="store">The store. The caller disposes of it after the actor has stopped.</param>
@@ -59,8 +59,8 @@ public sealed class JournalActor : UntypedActor
                 break;
             case Persist:
                 break;
-            case CommitEnded ended when ended.Call == _call && _inFlight.Count > 0:
-                End(ended.Fault);
+            case CommitEnded ended when ended.Call == _commitNumber && _inFlight.Count > 0:
+                CompleteCommit(ended.Fault);
                 CommitWaiting();
                 break;
             case CommitEnded:
@@ -80,29 +80,29 @@ public sealed class JournalActor : UntypedActor
         while (_inFlight.Count == 0 && _waiting.Count > 0 && _fault is null)
         {
             var writes = TakeBatch();
-            var call = new CommitCall(Self, ++_call);
-            _timer?.Begin(hasWrites: writes.Count > 0);
+            var call = new CommitCall(Self, ++_commitNumber);
+            _syncTimer?.Begin(hasWrites: writes.Count > 0);
             try
             {
                 _store.Commit(writes, call.Done);
             }
             catch (Exception cause) when (cause is not JournalException)
             {
-                End(new JournalException($"the journal cannot write: {cause.Message}", cause));
+                CompleteCommit(new JournalException($"the journal cannot write: {cause.Message}", cause));
                 return;
             }
             catch (JournalException fault)
             {
-                End(fault);
+                CompleteCommit(fault);
                 return;
             }
 
-            if (!call.CompletedSynchronously)
+            if (call.TryMarkPending())
             {
                 return;
             }
 
-            End(call.Fault);
+            CompleteCommit(call.Fault);
         }
     }
 
@@ -134,7 +134,7 @@ public sealed class JournalActor : UntypedActor
         return writes;
     }
 
-    private void End(JournalException? fault)
+    private void CompleteCommit(JournalException? fault)
     {
         if (fault is not null)
         {
@@ -142,7 +142,7 @@ public sealed class JournalActor : UntypedActor
             return;
         }
 
-        _timer?.End();
+        _syncTimer?.End();
         _commits++;
         _records += _inFlightRecords;
         _bytes += _inFlightBytes;
@@ -174,7 +174,7 @@ public sealed class JournalActor : UntypedActor
             new("bytes", _bytes.ToString(CultureInfo.InvariantCulture)),
             new("waiting", (_waiting.Count + _inFlight.Count).ToString(CultureInfo.InvariantCulture)),
             new(StatusKeys.SyncAge,
-                ((long)(_timer?.Age.TotalMilliseconds ?? 0)).ToString(CultureInfo.InvariantCulture)),
+                ((long)(_syncTimer?.Age.TotalMilliseconds ?? 0)).ToString(CultureInfo.InvariantCulture)),
             new("fault", _fault?.Message ?? "none"),
         ]);
     }
@@ -192,22 +192,22 @@ public sealed class JournalActor : UntypedActor
     /// </summary>
     private sealed class CommitCall(IActorRef journal, long number)
     {
-        private const int Inside = 0;
+        private const int InCall = 0;
         private const int Returned = 1;
         private const int Ended = 2;
         private int _state;
 
         public JournalException? Fault { get; private set; }
 
-        /// <summary>Whether the commit completed synchronously. Read it once, after the call returns.</summary>
-        public bool CompletedSynchronously => Interlocked.CompareExchange(ref _state, Returned, Inside) == Ended;
+        /// <summary>Records that the store's call has returned. False if the commit has completed already.</summary>
+        public bool TryMarkPending() => Interlocked.CompareExchange(ref _state, Returned, InCall) != Ended;
 
         public void Done(JournalException? fault)
         {
-            if (Volatile.Read(ref _state) == Inside)
+            if (Volatile.Read(ref _state) == InCall)
             {
                 Fault = fault;
-                if (Interlocked.CompareExchange(ref _state, Ended, Inside) == Inside)
+                if (Interlocked.CompareExchange(ref _state, Ended, InCall) == InCall)
                 {
                     return;
                 }

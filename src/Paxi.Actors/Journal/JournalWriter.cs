@@ -6,6 +6,10 @@ namespace Paxi.Actors.Journal;
 /// <summary>
 /// The journal's writer thread, with a bounded queue of commits. It writes the queued commits as one batch, up to a
 /// size limit, and then calls their callbacks in order. After the first error, all commits fail with that error.
+/// <para>
+/// Every commit is synced before its callback. Only the <see cref="SyncedMark"/> is synced later. It is a separate file
+/// that counts the commits, so that a restart can detect a disk that has lost some.
+/// </para>
 /// </summary>
 /// <remarks>
 /// The thread also runs the actors that the callbacks wake (<see cref="InlineExecution"/>) until the next commit is
@@ -21,37 +25,37 @@ internal sealed class JournalWriter : IDisposable, IRunnable
     /// <summary>The size of keys and values at which a write takes no further commit.</summary>
     public const long BytesPerWrite = 8 * 1024 * 1024;
 
-    /// <summary>The time from a write to the deferred sync of the <see cref="SyncedMark"/>, under any load.</summary>
+    /// <summary>The time from a write to the sync of the <see cref="SyncedMark"/>, under any load.</summary>
     public const int SyncDelaySeconds = 1;
 
     private readonly object _gate = new();
 
     /// <summary>
-    /// Held from dequeuing commits to their last callback, and during the deferred sync. Acquire it before
+    /// Held from dequeuing commits to their last callback, and during the mark's sync. Acquire it before
     /// <see cref="_gate"/>.
     /// </summary>
     private readonly Lock _writing = new();
     private readonly Queue<Entry> _queue = new();
     private readonly List<Entry> _taken = [];
     private readonly List<IReadOnlyList<JournalWrite>> _writes = [];
-    private readonly Action<IReadOnlyList<IReadOnlyList<JournalWrite>>> _write;
-    private readonly Action _deferredSync;
+    private readonly Action<IReadOnlyList<IReadOnlyList<JournalWrite>>> _writeAndSync;
+    private readonly Action _syncMark;
     private readonly Thread _thread;
     private JournalException? _fault;
-    private long _dirtySince;
-    private bool _isDirty;
+    private long _markDirtySince;
+    private bool _isMarkDirty;
     private bool _closed;
 
     /// <param name="name">The name of the thread.</param>
     /// <param name="write">Writes and syncs a batch of commits, or throws <see cref="JournalException"/>.</param>
-    /// <param name="deferredSync">
-    /// The deferred sync. It runs about a second after a write, and on disposal. If it throws
+    /// <param name="syncMark">
+    /// Syncs the mark. It runs about a second after a write, and on disposal. If it throws
     /// <see cref="JournalException"/>, later commits fail.
     /// </param>
-    public JournalWriter(string name, Action<IReadOnlyList<IReadOnlyList<JournalWrite>>> write, Action deferredSync)
+    public JournalWriter(string name, Action<IReadOnlyList<IReadOnlyList<JournalWrite>>> write, Action syncMark)
     {
-        _write = write;
-        _deferredSync = deferredSync;
+        _writeAndSync = write;
+        _syncMark = syncMark;
         _thread = new Thread(Run) { Name = name, IsBackground = true };
         _thread.Start();
     }
@@ -71,6 +75,7 @@ internal sealed class JournalWriter : IDisposable, IRunnable
                 _queue.Enqueue(new Entry(writes, done));
                 if (isOwnThread)
                 {
+                    // An actor on the writer thread added this commit. The thread must stop running actors to write it.
                     InlineExecution.CutShort();
                 }
                 else
@@ -107,7 +112,7 @@ internal sealed class JournalWriter : IDisposable, IRunnable
         }
 
         Flush();
-        RunDeferredSync();
+        SyncMark();
     }
 
     void IRunnable.Run() => WriteWaiting();
@@ -119,14 +124,14 @@ internal sealed class JournalWriter : IDisposable, IRunnable
         while (Wait())
         {
             InlineExecution.Run(this);
-            if (_isDirty && JournalClock.SecondsSince(_dirtySince) >= SyncDelaySeconds)
+            if (_isMarkDirty && JournalClock.SecondsSince(_markDirtySince) >= SyncDelaySeconds)
             {
-                RunDeferredSync();
+                SyncMark();
             }
         }
     }
 
-    /// <summary>Waits until a commit is queued or the deferred sync may be due. Returns false when closed.</summary>
+    /// <summary>Waits until a commit is queued or the mark's sync may be due. Returns false when closed.</summary>
     private bool Wait()
     {
         lock (_gate)
@@ -135,8 +140,8 @@ internal sealed class JournalWriter : IDisposable, IRunnable
             {
                 // A wait may end a moment early.
                 var left = TimeSpan.FromSeconds(
-                    Math.Max(0.001, SyncDelaySeconds - JournalClock.SecondsSince(_dirtySince)));
-                Monitor.Wait(_gate, _isDirty ? left : Timeout.InfiniteTimeSpan);
+                    Math.Max(0.001, SyncDelaySeconds - JournalClock.SecondsSince(_markDirtySince)));
+                Monitor.Wait(_gate, _isMarkDirty ? left : Timeout.InfiniteTimeSpan);
             }
 
             return !_closed;
@@ -208,8 +213,8 @@ internal sealed class JournalWriter : IDisposable, IRunnable
         {
             if (_writes.Count > 0)
             {
-                _write(_writes);
-                MarkDirty();
+                _writeAndSync(_writes);
+                ScheduleMarkSync();
             }
         }
         catch (JournalException fault)
@@ -226,32 +231,32 @@ internal sealed class JournalWriter : IDisposable, IRunnable
     }
 
     /// <summary>
-    /// Schedules the deferred sync. If another thread has written, the writer thread may be waiting without a timeout,
+    /// Schedules the mark's sync. If another thread has written, the writer thread may be waiting without a timeout,
     /// so it is woken.
     /// </summary>
-    private void MarkDirty()
+    private void ScheduleMarkSync()
     {
-        if (!_isDirty)
+        if (!_isMarkDirty)
         {
             lock (_gate)
             {
-                (_dirtySince, _isDirty) = (JournalClock.Now, true);
+                (_markDirtySince, _isMarkDirty) = (JournalClock.Now, true);
                 Monitor.PulseAll(_gate);
             }
         }
     }
 
-    private void RunDeferredSync()
+    private void SyncMark()
     {
         lock (_writing)
         {
-            var isDue = _isDirty && _fault is null;
-            _isDirty = false;
+            var isDue = _isMarkDirty && _fault is null;
+            _isMarkDirty = false;
             try
             {
                 if (isDue)
                 {
-                    _deferredSync();
+                    _syncMark();
                 }
             }
             catch (JournalException fault)

@@ -23,7 +23,7 @@ public sealed class RocksDbJournalStore : IJournalStore
     private readonly JournalDirectory _directory;
     private readonly SyncedMark _mark;
     private readonly RocksDb _database;
-    private readonly WriteOptions _synced;
+    private readonly WriteOptions _syncOnWrite;
     private readonly JournalWriter _writer;
     private readonly BlobCollection _blobs;
     private readonly ManualCompaction _compaction;
@@ -49,7 +49,7 @@ public sealed class RocksDbJournalStore : IJournalStore
         ArgumentException.ThrowIfNullOrEmpty(directory);
         ArgumentNullException.ThrowIfNull(identity);
         RocksDbLibrary.Load();
-        _synced = new WriteOptions().SetSync(true);
+        _syncOnWrite = new WriteOptions().SetSync(true);
         _tag = new KeyValuePair<string, object?>("replica", identity.Replica.ToString());
         _directory = JournalDirectory.Open(directory, identity, joins);
         try
@@ -67,9 +67,10 @@ public sealed class RocksDbJournalStore : IJournalStore
 
         _blobs = new BlobCollection(_database);
         _compaction = new ManualCompaction(_database);
-        _writer = new JournalWriter($"journal {identity.Replica}", Write, SyncMark);
+        _writer = new JournalWriter($"journal {identity.Replica}", WriteAndSync, SyncMark);
         try
         {
+            // The settings must match the stored ones, except for grid quorums that placement rules have replaced.
             if (_directory.Mismatch is { } mismatch
                 && !(mismatch.IsGrid && EpochJournal.Find(this) is { HasPlacement: true }))
             {
@@ -186,9 +187,10 @@ public sealed class RocksDbJournalStore : IJournalStore
             while (reader.Valid())
             {
                 var stored = reader.Key();
-                if (stored.Length > JournalRecord.CommitsKey.Length || table != 0)
+                var isCommitCounter = table == 0 && stored.Length <= JournalRecord.CommitsKey.Length;
+                if (!isCommitCounter)
                 {
-                    yield return Pair(stored, reader.GetValueSpan());
+                    yield return DecodeRecord(stored, reader.GetValueSpan());
                     ObjectDisposedException.ThrowIf(_disposed, this);
                 }
 
@@ -206,7 +208,7 @@ public sealed class RocksDbJournalStore : IJournalStore
         }
     }
 
-    private KeyValuePair<byte[], byte[]> Pair(byte[] stored, ReadOnlySpan<byte> storedValue)
+    private KeyValuePair<byte[], byte[]> DecodeRecord(byte[] stored, ReadOnlySpan<byte> storedValue)
     {
         if (!JournalRecord.TryValue(stored, storedValue, out var value))
         {
@@ -238,7 +240,7 @@ public sealed class RocksDbJournalStore : IJournalStore
     /// <summary>
     /// Writes the commits as one batch with one sync. <see cref="JournalWriter"/> serializes the calls.
     /// </summary>
-    private void Write(IReadOnlyList<IReadOnlyList<JournalWrite>> commits)
+    private void WriteAndSync(IReadOnlyList<IReadOnlyList<JournalWrite>> commits)
     {
         using var batch = new WriteBatch();
         var records = 0;
@@ -257,7 +259,7 @@ public sealed class RocksDbJournalStore : IJournalStore
         try
         {
             var start = JournalClock.Now;
-            _database.Write(batch, _synced);
+            _database.Write(batch, _syncOnWrite);
             JournalMetrics.SyncDuration.Record(JournalClock.SecondsSince(start), _tag);
             _commits++;
             _records += (ulong)records;

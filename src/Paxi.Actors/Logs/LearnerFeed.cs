@@ -33,8 +33,8 @@ internal sealed class LearnerFeed(
         while (log.Decided < slot && log.TryGet(log.Decided + 1, out var entry))
         {
             log.AdvanceDecided();
-            var asked = proposer == context.Self ? entry.Batch : null;
-            Learner.Tell(new Learn(entry.Slot, entry.Ballot, entry.Batch, asked));
+            var clientBatch = proposer == context.Self ? entry.Batch : null;
+            Learner.Tell(new Learn(entry.Slot, entry.Ballot, entry.Batch, clientBatch));
         }
 
         if (log.Decided < slot)
@@ -62,11 +62,15 @@ internal sealed class LearnerFeed(
         return roles.KeeperDropsDamaged;
     }
 
+    /// <summary>
+    /// Sends three consecutive ranges: the entries that fit in the mailbox, then the slot numbers of the other durable
+    /// entries, and then the entries that are not durable yet.
+    /// </summary>
     /// <param name="answersFor">The proposer whose clients wait for results; null if no client waits.</param>
     private void SendDecided(long executed, ReplicaId? answersFor)
     {
         var next = Math.Max(log.Truncated, executed) + 1;
-        Send(MaxMailboxBytes);
+        next = SendEntries(next, MaxMailboxBytes, answersFor);
 
         // Reading a damaged entry truncates the log.
         next = Math.Max(next, log.Truncated + 1);
@@ -77,15 +81,18 @@ internal sealed class LearnerFeed(
         }
 
         // Entries that are not durable yet are in memory anyway, so they need no limit.
-        Send(long.MaxValue);
+        SendEntries(next, long.MaxValue, answersFor);
+    }
 
-        void Send(long maxBytes)
+    /// <returns>The first slot that was not sent.</returns>
+    private long SendEntries(long next, long maxBytes, ReplicaId? answersFor)
+    {
+        foreach (var entry in log.Read(next, log.Decided, maxBytes))
         {
-            foreach (var entry in log.Read(next, log.Decided, maxBytes))
-            {
-                Learner.Tell(LearnStored.Of(entry, answersFor));
-                next = entry.Slot + 1;
-            }
+            Learner.Tell(LearnStored.ToLearn(entry, answersFor));
+            next = entry.Slot + 1;
         }
+
+        return next;
     }
 }

@@ -16,7 +16,9 @@ internal sealed class LogExecutor
     private readonly LearnerSnapshots _snapshots;
     private readonly LogFetcher _fetcher;
     private readonly RoleCounter _unanswered;
-    private readonly EarlyLearns _early = new();
+
+    /// <summary>The slots that this replica decided as the leader, but cannot execute because of a gap.</summary>
+    private readonly EarlyLearns _decidedAhead = new();
 
     public LogExecutor(
         ReplicaContext context, LogOptions options, IRoleHost host, AppliedState applied, IDivergenceRepair repair,
@@ -30,8 +32,9 @@ internal sealed class LogExecutor
 
     public PendingReads Reads { get; }
 
+    /// <summary>A read under a lease must see all that this leader has decided, even beyond a gap.</summary>
     public void OnRead(ReadAt read) =>
-        Reads.Add(read.IsLeased && read.Slot < _early.Last ? read with { Slot = _early.Last } : read);
+        Reads.Add(read.IsLeased && read.Slot < _decidedAhead.Last ? read with { Slot = _decidedAhead.Last } : read);
 
     public void OnLearn(Learn learn)
     {
@@ -49,7 +52,7 @@ internal sealed class LogExecutor
 
             _fetcher.Want(learn.Slot, learn.Ballot.Owner);
         }
-        else if (learn.Asked is { } asked && _applied.State.Recall(asked) is { Count: > 0 } results)
+        else if (learn.Asked is { } clientBatch && _applied.State.Recall(clientBatch) is { Count: > 0 } results)
         {
             // The slot was learned from another replica, or in the previous epoch.
             Reply(learn.Slot, learn.Ballot, results);
@@ -62,7 +65,7 @@ internal sealed class LogExecutor
         var entries = LogJournal.ReadEntries(_context.Store, stored.First);
         foreach (var entry in entries.TakeWhile(entry => entry.Slot <= stored.Last))
         {
-            OnLearn(LearnStored.Of(entry, stored.Asked));
+            OnLearn(LearnStored.ToLearn(entry, proposer: stored.Asked));
         }
     }
 
@@ -79,7 +82,7 @@ internal sealed class LogExecutor
             if (entry.Slot == _applied.Slot + 1 && entry.Slot <= entries.Decided)
             {
                 learned.Add(entry);
-                Execute(entry, asked: null);
+                Execute(entry, clientBatch: null);
             }
         }
 
@@ -94,12 +97,13 @@ internal sealed class LogExecutor
             _fetcher.RequestNext();
         }
 
-        // The report does not wait for the end of the catch-up, which may need slots that the local proposer has yet
-        // to decide. It is also sent when nothing was missing: an acceptor sends an empty answer to a leader that
-        // proposes a truncated slot, and that leader may not know how far its learner is.
+        // An acceptor sends an empty answer to a leader that proposes a truncated slot. That leader may not know how
+        // far its learner is, so it gets a report although nothing was missing. The report does not wait for the end
+        // of the catch-up, which may need slots that the local proposer has yet to decide.
         var isEmpty = entries.Entries.Count == 0;
-        if ((isEmpty && entries.Decided <= _applied.Slot)
-            || (!_fetcher.Session.IsActive && (learned.Count > 0 || isEmpty)))
+        var wasNothingMissing = isEmpty && entries.Decided <= _applied.Slot;
+        var hasFetchEnded = !_fetcher.Session.IsActive && (learned.Count > 0 || isEmpty);
+        if (wasNothingMissing || hasFetchEnded)
         {
             ReportProgress();
         }
@@ -108,7 +112,7 @@ internal sealed class LogExecutor
     /// <summary>A snapshot has the effects of the slots that it covers, but not their results.</summary>
     public void OnSnapshotInstalled()
     {
-        _unanswered.Add(_early.DropTo(_applied.Slot));
+        _unanswered.Add(_decidedAhead.DropTo(_applied.Slot));
         CancelLateTimer(_applied.Slot);
     }
 
@@ -117,7 +121,7 @@ internal sealed class LogExecutor
     /// <summary>This replica leads but cannot execute what it decides. It steps down if that lasts too long.</summary>
     private void Defer(Learn learn)
     {
-        if (!_early.TryAdd(learn))
+        if (!_decidedAhead.TryAdd(learn))
         {
             _unanswered.Add(learn.Asked!.Count);
         }
@@ -128,15 +132,15 @@ internal sealed class LogExecutor
         }
     }
 
-    private void Execute(LogEntry entry, Batch? asked)
+    private void Execute(LogEntry entry, Batch? clientBatch)
     {
-        if (entry.Slot <= _early.Last)
+        if (entry.Slot <= _decidedAhead.Last)
         {
-            asked ??= _early.Take(entry);
+            clientBatch ??= _decidedAhead.Take(entry);
             CancelLateTimer(entry.Slot);
         }
 
-        var results = _applied.Apply(entry, asked);
+        var results = _applied.Apply(entry, clientBatch);
         _repair.OnExecuted(entry);
         if (results.Count > 0)
         {
@@ -158,7 +162,7 @@ internal sealed class LogExecutor
 
     private void CancelLateTimer(long executed)
     {
-        if (executed >= _early.Last)
+        if (executed >= _decidedAhead.Last)
         {
             _host.CancelTimer(typeof(LearnerLate));
         }

@@ -24,16 +24,20 @@ public sealed class LogKeeper : LogStore
     private readonly LearnerFeed _feed;
     private readonly LogQueries _queries;
 
-    /// <summary>Recovers the log from the journal.</summary>
+    /// <summary>Recovers the log from the journal, and executes the decided entries that leave memory.</summary>
     private LogKeeper(ReplicaContext context, LogOptions options, LogRecovery recovery, StartupReplay replay)
         : base(recovery, context.Store, options.RetainBytes,
-            entry => replay.Offer(context, options, recovery.Snapshot, entry))
+            entry => replay.ExecuteIfNext(context, options, recovery.Snapshot, entry))
     {
-        var isUncovered = Truncated > recovery.Snapshot;
-        var lost = recovery.Damage is var (slot, damage) ? LogLost.Damaged(slot, damage)
-            : isUncovered ? LogLost.Uncovered(Truncated)
-            : null;
-        if (isUncovered && !JournalRepair.HasPeers(context))
+        // A snapshot normally covers every truncated slot. Any other, like a damaged entry, must come from a peer.
+        var isTruncatedBeyondSnapshot = Truncated > recovery.Snapshot;
+        var lost = isTruncatedBeyondSnapshot ? LogLost.Uncovered(Truncated) : null;
+        if (recovery.Damage is var (slot, damage))
+        {
+            lost = LogLost.Damaged(slot, damage);
+        }
+
+        if (isTruncatedBeyondSnapshot && !JournalRepair.HasPeers(context))
         {
             throw new JournalException($"{lost!.Cause}; no other replica has a copy, so restore a backup");
         }
@@ -52,8 +56,8 @@ public sealed class LogKeeper : LogStore
         var snapshot = Math.Max(previous._truncator.SnapshotSlot, learner.SnapshotSlot);
 
         // The previous learner may have stopped before it received a report of damage.
-        var isUnreported = Truncated > Math.Max(snapshot, learner.Snapshots.Store.LostSlot);
-        var lost = isUnreported ? LogLost.Uncovered(Truncated) : null;
+        var lastReportedLoss = learner.Snapshots.Store.LostSlot;
+        var lost = Truncated > Math.Max(snapshot, lastReportedLoss) ? LogLost.Uncovered(Truncated) : null;
         _feed = new LearnerFeed(this, context, options.Roles, learner.Executed, lost, isNextEpoch: true);
         _writer = new LogWriter(this, context, _feed);
         _truncator = new LogTruncator(this, options, _writer, previous._truncator.JournalTruncated, snapshot);
@@ -161,6 +165,6 @@ public sealed class LogKeeper : LogStore
         }
     }
 
-    private protected override bool DropsDamaged(long slot, JournalException damage) =>
+    private protected override bool TryRequestRepair(long slot, JournalException damage) =>
         _feed.TryRequestRepair(slot, damage);
 }

@@ -18,7 +18,7 @@ public sealed class LogLearnerActor : UntypedActor, IWithTimers, IDisposable
     private readonly LogRoles _roles;
     private readonly RoleHost _host;
     private readonly LearnerComponents _parts;
-    private readonly SnapshotStore _store;
+    private readonly SnapshotStore _snapshotStore;
     private readonly JournalRepair _journalRepair;
 
     /// <summary>The previous step of the journal's repair found that the state was lost.</summary>
@@ -28,8 +28,9 @@ public sealed class LogLearnerActor : UntypedActor, IWithTimers, IDisposable
     {
         (_context, _roles, _host) = (context, options.Roles, new RoleHost(context, Context, this));
         _parts = new LearnerComponents(context, options, _host);
-        _store = _parts.Snapshots.Store;
-        _journalRepair = new JournalRepair(context, options, _store, Context, RepairJournal, () => _parts.Executed);
+        _snapshotStore = _parts.Snapshots.Store;
+        _journalRepair =
+            new JournalRepair(context, options, _snapshotStore, Context, RepairJournal, () => _parts.Executed);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -52,7 +53,7 @@ public sealed class LogLearnerActor : UntypedActor, IWithTimers, IDisposable
     protected override void PostStop()
     {
         // Until an installed snapshot is durable, the journal does not match the state.
-        if (_context.EndsEpoch && !_store.IsInstalling)
+        if (_context.EndsEpoch && !_snapshotStore.IsInstalling)
         {
             _parts.Snapshots.EndEpoch();
             _context.KeepForNextEpoch(_roles.Learner, _parts, hasStateMachine: true);
@@ -98,10 +99,10 @@ public sealed class LogLearnerActor : UntypedActor, IWithTimers, IDisposable
                 _parts.Refused.Add();
                 break;
             case SnapshotRequest request:
-                _store.Answer(request);
+                _snapshotStore.Answer(request);
                 break;
             case LogAsked asked:
-                _store.RetainFor(asked.FirstSlot);
+                _snapshotStore.RetainFor(asked.FirstSlot);
                 break;
             case Persisted persisted:
                 _parts.Installer.OnPersisted(persisted.Token);
@@ -131,11 +132,14 @@ public sealed class LogLearnerActor : UntypedActor, IWithTimers, IDisposable
                 _parts.Repair.Start(_parts.Applied.Hasher);
                 _journalRepair.Start();
                 break;
-            case var _ when _parts.Applied.Hasher?.Handle(message) == true || _parts.Repair.Handle(message)
-                || _journalRepair.Handle(message):
-                break;
             default:
-                Unhandled(message);
+                var isHandled = _parts.Applied.Hasher?.Handle(message) == true || _parts.Repair.Handle(message)
+                    || _journalRepair.Handle(message);
+                if (!isHandled)
+                {
+                    Unhandled(message);
+                }
+
                 break;
         }
     }
@@ -155,7 +159,7 @@ public sealed class LogLearnerActor : UntypedActor, IWithTimers, IDisposable
 
         if (snapshots.HasLostState)
         {
-            _parts.Fetcher.Want(_store.LostSlot, _context.Self);
+            _parts.Fetcher.Want(_snapshotStore.LostSlot, _context.Self);
         }
         else if (snapshots.MayWrite && _journalRepair.TryBeginWrite())
         {
@@ -166,17 +170,26 @@ public sealed class LogLearnerActor : UntypedActor, IWithTimers, IDisposable
         _parts.Executor.Reads.AnswerReady();
     }
 
+    private string DescribeCatchUp()
+    {
+        if (_snapshotStore.IsInstalling)
+        {
+            return $"{StatusValues.Snapshot} {_snapshotStore.LastSlot} to the disk";
+        }
+
+        var fetch = _parts.Fetcher.Session.State;
+        return _parts.Snapshots.HasLostState
+            ? $"{StatusValues.Snapshot} or log up to slot {_snapshotStore.LostSlot} to repair damage: {fetch}"
+            : fetch;
+    }
+
     private RoleStatus Status() => new(_roles.Learner,
     [
         new(StatusKeys.Executed, _parts.Executed.ToString(CultureInfo.InvariantCulture)),
         new("ballot", _parts.Applied.Ballot.ToString()),
         new("commands", _parts.Applied.Commands.ToString()),
-        new("snapshot", _store.DurableSlot.ToString(CultureInfo.InvariantCulture)),
-        new(StatusKeys.CatchUp, _store.IsInstalling ? $"{StatusValues.Snapshot} {_store.LastSlot} to the disk"
-            : _parts.Snapshots.HasLostState
-                ? $"{StatusValues.Snapshot} or log up to slot {_store.LostSlot} to repair damage: "
-                    + _parts.Fetcher.Session.State
-            : _parts.Fetcher.Session.State),
+        new("snapshot", _snapshotStore.DurableSlot.ToString(CultureInfo.InvariantCulture)),
+        new(StatusKeys.CatchUp, DescribeCatchUp()),
         new("reads_waiting", _parts.Executor.Reads.Count.ToString(CultureInfo.InvariantCulture)),
         new("unanswered", _parts.Unanswered.ToString()),
         new("refused", _parts.Refused.ToString()),

@@ -46,8 +46,8 @@ public sealed record Learn(long Slot, Ballot Ballot, Batch Batch, Batch? Asked =
 /// <param name="Asked">The proposer whose clients wait for results; null if no client waits.</param>
 internal sealed record LearnStored(long First, long Last, ReplicaId? Asked) : INoSerializationVerificationNeeded
 {
-    public static Learn Of(LogEntry entry, ReplicaId? asked) =>
-        new(entry.Slot, entry.Ballot, entry.Batch, entry.Ballot.Owner == asked ? entry.Batch : null);
+    public static Learn ToLearn(LogEntry entry, ReplicaId? proposer) =>
+        new(entry.Slot, entry.Ballot, entry.Batch, entry.Ballot.Owner == proposer ? entry.Batch : null);
 }
 
 /// <summary>

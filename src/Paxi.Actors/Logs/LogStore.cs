@@ -298,8 +298,8 @@ public class LogStore
         return entries;
     }
 
-    /// <summary>Whether to truncate the log up to a damaged decided entry. Otherwise the read throws.</summary>
-    private protected virtual bool DropsDamaged(long slot, JournalException damage) => false;
+    /// <summary>On true, the log is truncated up to the damaged decided entry. On false, the read throws.</summary>
+    private protected virtual bool TryRequestRepair(long slot, JournalException damage) => false;
 
     private Batch? Load(long slot) => Read(slot, slot, long.MaxValue) is [var entry] ? entry.Batch : null;
 
@@ -324,7 +324,7 @@ public class LogStore
         catch (JournalException damage)
         {
             stored.Dispose();
-            if (!damage.IsDamage || !DropsDamaged(slot, damage))
+            if (!damage.IsDamage || !TryRequestRepair(slot, damage))
             {
                 throw;
             }

@@ -26,7 +26,7 @@ internal sealed class StartupReplay
 
     /// <summary>Executes a decided entry if it is the next one after the snapshot.</summary>
     /// <param name="snapshot">The slot of the journal's snapshot; 0 if there is none.</param>
-    public void Offer(ReplicaContext context, LogOptions options, long snapshot, LogEntry entry)
+    public void ExecuteIfNext(ReplicaContext context, LogOptions options, long snapshot, LogEntry entry)
     {
         try
         {

@@ -114,9 +114,9 @@ internal sealed class CommandRunner(IStateMachine machine, int maxOutstanding, M
     }
 
     /// <summary>
-    /// Whether the command must be executed because the session does not know it yet. If not, this answers it.
+    /// Answers a duplicate, or a command that is too far ahead. Returns false for a new one, which must be executed.
     /// </summary>
-    public bool IsNew(Session session, in BatchReader command, ResultBlocks? results)
+    public bool TryAnswerFromSession(Session session, in BatchReader command, ResultBlocks? results)
     {
         var sequence = command.Sequence;
         if (sequence < session.Lowest)
@@ -133,10 +133,10 @@ internal sealed class CommandRunner(IStateMachine machine, int maxOutstanding, M
         }
         else
         {
-            return true;
+            return false;
         }
 
-        return false;
+        return true;
     }
 
     /// <param name="floor">The smallest id that may be opened.</param>

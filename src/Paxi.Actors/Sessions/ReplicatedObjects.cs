@@ -434,7 +434,7 @@ public sealed class ReplicatedObjects : ObjectStates
         {
             CommandRunner.Expired(command.Sequence, _large?.Floor ?? _place.Floor, results);
         }
-        else if (_runner.IsNew(_session, in command, results))
+        else if (!_runner.TryAnswerFromSession(_session, in command, results))
         {
             var status = refusal.IsEmpty ? _runner.Write(command.Body.Span) : _runner.Refuse(refusal);
             Record(objects[0], command.Sequence, status);

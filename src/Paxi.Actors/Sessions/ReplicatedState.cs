@@ -61,6 +61,8 @@ public class ReplicatedState
     internal ReplicatedState(IStateMachine machine, SessionLimits limits, MachineMonitor? monitor)
     {
         (Machine, _limits, _sessions) = (machine, limits.Checked(), new SessionTable(limits));
+
+        // Only protocols without a total order of commands evict sessions in the order of their opening.
         _guard = MachineGuard.Of(machine, monitor, hasTotalOrder: !limits.ForgetsFirstOpened);
         _runner = new CommandRunner(machine, limits.MaxOutstanding, _guard);
     }
@@ -82,7 +84,7 @@ public class ReplicatedState
     /// A reader that may have captured the state machine. It is disposed of before this class captures or replaces the
     /// state.
     /// </summary>
-    internal IDisposable? Yielding { get; set; }
+    internal IDisposable? PreemptibleReader { get; set; }
 
     /// <summary>Collects the writes that the state machine refuses, in order; null if they are not needed.</summary>
     internal List<(ulong Session, long Sequence)>? Refused { get; set; }
@@ -161,7 +163,7 @@ public class ReplicatedState
                 }
                 else if (session is not null)
                 {
-                    _runner.IsNew(session, in reader, results);
+                    _runner.TryAnswerFromSession(session, in reader, results);
                 }
             }
         }
@@ -183,7 +185,7 @@ public class ReplicatedState
     public virtual ReadOnlyMemory<byte> Snapshot()
     {
         var writer = new SegmentWriter(Name, Array.MaxLength);
-        Yielding?.Dispose();
+        PreemptibleReader?.Dispose();
         writer.Write(Header);
         _sessions.Write(writer);
         Machine.WriteSnapshot(writer);
@@ -227,7 +229,7 @@ public class ReplicatedState
             return new BufferedSnapshotParts(Snapshot());
         }
 
-        Yielding?.Dispose();
+        PreemptibleReader?.Dispose();
         var sessions = _sessions.Capture();
         try
         {
@@ -260,8 +262,8 @@ public class ReplicatedState
             ? parted.BeginRestore()
             : new BufferedSnapshotTarget(Name, ReadSnapshot);
         return new StateTarget(
-            _limits, target, version => MachineMonitor?.Require("a snapshot", version), () => Yielding?.Dispose(),
-            Restored);
+            _limits, target, version => MachineMonitor?.Require("a snapshot", version),
+            () => PreemptibleReader?.Dispose(), Restored);
     }
 
     private void ReadSnapshot(ReadOnlyMemory<byte> snapshot)
@@ -305,10 +307,11 @@ public class ReplicatedState
             CommandRunner.Expired(command.Sequence, _sessions.Floor, results);
             if (_limits.IsProposedOnce)
             {
+                // This second result tells the client that the replicas made no other copy that could have executed.
                 results?.Add(command.Sequence, CommandStatus.NotRepeated, default);
             }
         }
-        else if (_runner.IsNew(session, in command, results))
+        else if (!_runner.TryAnswerFromSession(session, in command, results))
         {
             var status = _runner.Write(command.Body.Span);
             if (status == CommandStatus.Invalid)

@@ -205,7 +205,7 @@ public sealed class ReplicatedLog
         while (Committed < slot && _keeper.TryGet(Committed + 1, out var entry))
         {
             _keeper.AdvanceDecided();
-            Learner.Tell(LearnStored.Of(entry, _context.Self));
+            Learner.Tell(LearnStored.ToLearn(entry, _context.Self));
         }
     }
 

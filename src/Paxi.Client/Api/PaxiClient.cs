@@ -70,7 +70,7 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
         _ownSystem = ownSystem;
         if (isLive)
         {
-            _intake = new ClientIntake(client, yields: true);
+            _intake = new ClientIntake(client, usesThreadPool: true);
             _ = CloseWithActorAsync();
         }
         else

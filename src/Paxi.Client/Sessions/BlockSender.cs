@@ -71,7 +71,8 @@ internal sealed class BlockSender(ReadMode mode, ClientSettings settings, IReque
             }
 
             command.AttemptsDiffer |= command.FirstLowest != lowest;
-            (command.Request, command.Target, command.RetryAt, command.WasRefused) = (request, target, retryAt, false);
+            (command.Request, command.Target, command.RetryAt) = (request, target, retryAt);
+            command.IsRefusedOrLost = false;
             _bodies.Add((command.Sequence, command.Body));
         }
 

@@ -40,6 +40,9 @@ namespace Paxi.Actors.Clients;
 // more than once. ClientSession.cs explains why retries are safe. A read that was sent and not answered is also
 // unknown, although it changes nothing. That is how a history records that it returned no value.
 //
+// The client has one session for each read mode that it uses. A lane (ClientLane) is a class of commands, such as lease
+// renewals or watches, that gets a further session when it would otherwise wait behind the ordinary commands.
+//
 // If only some keys lack a quorum, the replica refuses their commands with a QuorumNotice. They move to a separate
 // session and are retried there until their deadline, so that they do not fill the window of the other commands.
 
@@ -66,13 +69,16 @@ public sealed class ClientActor : UntypedActor, IWithTimers
     /// </summary>
     private const int MaxSpareSessions = 3;
 
+    private const int LaneCount = 7;
+    private const int ReadModeCount = 4;
+
     /// <summary>Deadlines and retries may be late by this much.</summary>
     private static readonly TimeSpan Granularity = TimeSpan.FromMilliseconds(10);
 
     private readonly IClientTransport _transport;
     private readonly AkkaTransport? _remote;
     private readonly Random _random;
-    private readonly ClientSession?[,] _byLaneAndMode = new ClientSession?[7, 4];
+    private readonly ClientSession?[,] _byLaneAndMode = new ClientSession?[LaneCount, ReadModeCount];
     private readonly List<ClientSession> _spares = [];
     private readonly long[] _outcomeCounts = new long[3];
     private readonly ILoggingAdapter _log = Context.GetLogger();
@@ -128,10 +134,10 @@ public sealed class ClientActor : UntypedActor, IWithTimers
                 break;
             case ClientRefusal refusal:
                 _home.OnRefusal(refusal, now);
-                Find(refusal.Session)?.OnRefusal(refusal, now);
+                FindSession(refusal.Session)?.OnRefusal(refusal, now);
                 break;
             case ClientInterrupted interrupted:
-                Find(interrupted.Session)?.OnInterrupted(now);
+                FindSession(interrupted.Session)?.OnInterrupted(now);
                 break;
             case DisassociatedEvent closed:
                 OnDisconnected(closed.RemoteAddress, now);
@@ -154,7 +160,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
                 OnRevisionsReply(reply, now);
                 break;
             case Tick:
-                Sweep(now);
+                OnTimer(now);
                 break;
             case StatusQuery:
                 Sender.Tell(Status());
@@ -264,8 +270,8 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         }
 
         // A session takes room at the replicas and a write to open, so a lane gets one only when it needs it.
-        if (command.Lane == ClientLane.Held
-            || (command.Lane != ClientLane.Ordinary && (isOverloaded || session.HasBacklog)))
+        var bypassesBacklog = command.Lane != ClientLane.Ordinary && (isOverloaded || session.HasBacklog);
+        if (command.Lane == ClientLane.Held || bypassesBacklog)
         {
             session = SessionOf(command.IsPinned ? ClientLane.Pinned : command.Lane, command.Mode, session.Target);
             isOverloaded = session.Waiting + session.Parked >= _settings.MaxWaiting
@@ -408,9 +414,9 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         {
             if (QuorumNotice.Read(replies) is not { } notice)
             {
-                Find(replies.Session)?.OnReplies(replies, now);
+                FindSession(replies.Session)?.OnReplies(replies, now);
             }
-            else if (Find(notice.Session) is { } session)
+            else if (FindSession(notice.Session) is { } session)
             {
                 Defer(session, notice, now);
             }
@@ -441,7 +447,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
     }
 
     /// <summary>Returns null for an earlier session, whose commands have all ended.</summary>
-    private ClientSession? Find(ulong id)
+    private ClientSession? FindSession(ulong id)
     {
         foreach (var session in _sessions)
         {
@@ -462,7 +468,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         }
     }
 
-    private void Sweep(long now)
+    private void OnTimer(long now)
     {
         _timerAt = long.MaxValue;
         foreach (var session in _sessions)
@@ -503,7 +509,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
             _transport is MemberTransport learned ? [new("replicas", learned.ToString())] : [];
         return new RoleStatus("client",
         [
-            new("session", log is null ? "none" : log.IsOpen ? "open" : "opening"),
+            new("session", log switch { null => "none", { IsOpen: true } => "open", _ => "opening" }),
             new("asks", (log?.Target ?? _settings.Replicas[0]).ToString()),
             new("waiting", Text(_sessions.Sum(session => session.Waiting))),
             new("outstanding", Text(_sessions.Sum(session => session.Outstanding))),

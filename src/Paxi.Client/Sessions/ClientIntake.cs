@@ -19,14 +19,14 @@ namespace Paxi.Client.Sessions;
 /// the socket itself.
 /// </remarks>
 /// <param name="client">The client actor.</param>
-/// <param name="yields">Whether to use the thread pool's queue. A simulated world has no pool.</param>
-internal sealed class ClientIntake(IActorRef client, bool yields = false)
+/// <param name="usesThreadPool">Whether to use the thread pool's queue. A simulated world has no pool.</param>
+internal sealed class ClientIntake(IActorRef client, bool usesThreadPool = false)
     : INoSerializationVerificationNeeded, IRunnable
 {
     /// <summary>How many commands the queue holds. Further ordinary commands fail as overloaded.</summary>
     public const int Capacity = 1 << 18;
 
-    /// <summary>Further room for the commands of the other lanes.</summary>
+    /// <summary>Further room for lease renewals, watches and priority commands (<see cref="ClientLane"/>).</summary>
     private const int Reserve = 1 << 16;
 
     private readonly ConcurrentQueue<PendingCommand> _queue = new();
@@ -38,13 +38,17 @@ internal sealed class ClientIntake(IActorRef client, bool yields = false)
     private int _count;
 
     private volatile bool _isClosed;
-    private volatile bool _isLone;
+    private volatile bool _hasAtMostOneCommand;
 
     /// <summary>
     /// The pool's empty execution context. A caller's context must not flow into the connections and timers that its
     /// command creates.
     /// </summary>
-    private ExecutionContext? _noContext;
+    private ExecutionContext? _emptyContext;
+
+    private static bool CanRunActorOnThisThread =>
+        !InlineExecution.IsRunning && SynchronizationContext.Current is null
+        && TaskScheduler.Current == TaskScheduler.Default;
 
     /// <summary>Adds a command. Thread-safe.</summary>
     public void Add(PendingCommand command)
@@ -69,7 +73,7 @@ internal sealed class ClientIntake(IActorRef client, bool yields = false)
 
     void IThreadPoolWorkItem.Execute()
     {
-        _noContext ??= ExecutionContext.Capture();
+        _emptyContext ??= ExecutionContext.Capture();
         InlineExecution.Run(this);
     }
 
@@ -83,10 +87,10 @@ internal sealed class ClientIntake(IActorRef client, bool yields = false)
     /// wake-up.
     /// </summary>
     /// <param name="count">The number of commands taken.</param>
-    /// <param name="isLone">Whether the client has no more than one command now.</param>
-    public bool Took(int count, bool isLone = false)
+    /// <param name="hasAtMostOneCommand">Whether the client has no more than one command now.</param>
+    public bool Took(int count, bool hasAtMostOneCommand = false)
     {
-        _isLone = isLone;
+        _hasAtMostOneCommand = hasAtMostOneCommand;
         return Interlocked.Add(ref _count, -count) > 0;
     }
 
@@ -104,14 +108,13 @@ internal sealed class ClientIntake(IActorRef client, bool yields = false)
     {
         // A caller that runs inline, as a scheduler's action does, may block on its reply. The actor must not be queued
         // behind it on the same thread.
-        if (!yields || !(Thread.CurrentThread.IsThreadPoolThread || InlineExecution.IsRunning))
+        if (!usesThreadPool || !(Thread.CurrentThread.IsThreadPoolThread || InlineExecution.IsRunning))
         {
             client.Tell(this, ActorRefs.NoSender);
         }
-        else if (_isLone && _noContext is { } none && !InlineExecution.IsRunning
-            && SynchronizationContext.Current is null && TaskScheduler.Current == TaskScheduler.Default)
+        else if (_hasAtMostOneCommand && _emptyContext is { } empty && CanRunActorOnThisThread)
         {
-            ExecutionContext.Run(none, static intake => InlineExecution.RunInCall((IRunnable)intake!), this);
+            ExecutionContext.Run(empty, static intake => InlineExecution.RunInCall((IRunnable)intake!), this);
         }
         else
         {

@@ -7,11 +7,18 @@ namespace Paxi.Client.Sessions;
 /// changes the number of one in flight, so nothing here can make a write execute twice. Replicas are named by their
 /// index in the settings, and times are ticks of the monotonic clock.
 /// </summary>
+/// <remarks>
+/// The target is the replica that gets new commands. While the session uses another zone than it prefers, it sometimes
+/// sends a block to a local replica instead. That block is a probe: if it is served, the session returns to its zone.
+/// </remarks>
 /// <param name="block">Its block is empty between two calls of this class.</param>
 internal sealed class CommandSender(
     SessionLifecycle session, CommandWindow window, BlockSender block, ReplicaSelector replicas, ReplyTimer timer,
     Backoff backoff)
 {
+    /// <summary>At this time every command is due, except those that must not be resent.</summary>
+    private const long LatestRetryTime = PendingCommand.NeverAgain - 1;
+
     public ReplicaSelector Replicas { get; private set; } = replicas;
 
     public int ReplicaCount => block.Replicas.Length;
@@ -55,14 +62,15 @@ internal sealed class CommandSender(
                 {
                     // A replica that has been silent for this long will not answer its latest requests either.
                     Replicas.AbandonTarget(now);
-                    due = PendingCommand.NeverAgain - 1;
+                    due = LatestRetryTime;
                 }
             }
 
             Resend(Unanswered(due), Replicas.RetryTarget, now);
         }
 
-        Resend(window.InFlight.Where(command => command.WasRefused && command.RetryAt <= now), Replicas.Target, now);
+        var refusedOrLost = window.InFlight.Where(command => command.IsRefusedOrLost && command.RetryAt <= now);
+        Resend(refusedOrLost, Replicas.Target, now);
     }
 
     /// <summary>Sends commands that are in flight again. They must ascend by their sequence numbers.</summary>
@@ -89,7 +97,7 @@ internal sealed class CommandSender(
     {
         foreach (var command in window.InFlight.Where(command => command.MayBeResent && isLost(command)))
         {
-            (command.WasRefused, command.RetryAt) = (true, Math.Max(now, backoff.Until));
+            (command.IsRefusedOrLost, command.RetryAt) = (true, Math.Max(now, backoff.Until));
         }
 
         if (!backoff.IsPaused(now))
@@ -115,7 +123,7 @@ internal sealed class CommandSender(
 
         foreach (var command in refused)
         {
-            (command.WasRefused, command.RetryAt) = (true, backoff.Until);
+            (command.IsRefusedOrLost, command.RetryAt) = (true, backoff.Until);
         }
     }
 
@@ -124,7 +132,7 @@ internal sealed class CommandSender(
     {
         foreach (var sequence in sequences)
         {
-            if (window.Find(sequence) is { WasRefused: false } command)
+            if (window.Find(sequence) is { IsRefusedOrLost: false } command)
             {
                 command.RetryAt = Math.Max(command.RetryAt, now + timer.Timeout);
             }
@@ -152,7 +160,7 @@ internal sealed class CommandSender(
     /// <summary>Sends new commands to the target, or to a local replica as a probe.</summary>
     private void SendNewBlock(long now)
     {
-        if (Replicas.IsAway && block.CanProbe)
+        if (Replicas.UsesOtherZone && block.CanProbe)
         {
             Replicas.PingHome(now);
             if (Replicas.FindProbeTarget(now) is { } local)
@@ -170,5 +178,5 @@ internal sealed class CommandSender(
         WakeAt(block.Send(session.Id, window.Lowest, target, timeout, now));
 
     private IEnumerable<PendingCommand> Unanswered(long due) =>
-        window.InFlight.Where(command => !command.WasRefused && command.RetryAt <= due);
+        window.InFlight.Where(command => !command.IsRefusedOrLost && command.RetryAt <= due);
 }

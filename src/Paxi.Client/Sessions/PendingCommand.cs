@@ -106,7 +106,7 @@ internal sealed class PendingCommand
     public bool MayBeResent => RetryAt != NeverAgain;
 
     /// <summary>Whether its last attempt was refused or is known to be lost.</summary>
-    public bool WasRefused { get; set; }
+    public bool IsRefusedOrLost { get; set; }
 
     /// <summary>The lowest outstanding number with which it was first sent.</summary>
     public long FirstLowest { get; set; }

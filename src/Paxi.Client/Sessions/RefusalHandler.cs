@@ -26,7 +26,7 @@ internal sealed class RefusalHandler(
             { Reason: RefusalReason.NoLeader, Leader: null } when mode != ReadMode.Any => FailureKind.NoQuorum,
             _ => ledger.TimeoutKind,
         };
-        var refused = window.InFlight.Where(one => one.Request == refusal.Request && !one.WasRefused).ToList();
+        var refused = window.InFlight.Where(one => one.Request == refusal.Request && !one.IsRefusedOrLost).ToList();
         if (refused.Count == 0)
         {
             return false;

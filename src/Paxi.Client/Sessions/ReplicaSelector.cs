@@ -57,7 +57,7 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
     public int RetryTarget { get; private set; } = first;
 
     /// <summary>Whether the session prefers its zone, and uses a replica of another.</summary>
-    public bool IsAway => !IsPreferred(Target);
+    public bool UsesOtherZone => !IsPreferred(Target);
 
     private bool StaysHome => settings.Own is not null || HasNoLeader || mode is ReadMode.Any or ReadMode.Quorum;
 
@@ -65,7 +65,7 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
     /// Whether the other zone has not answered either. The client may be cut off together with its own zone, which was
     /// silent only because the commands in flight have no quorum.
     /// </summary>
-    private bool MayBeCutOff => HasNoLeader && IsAway && _answeredBy != Target;
+    private bool MayBeCutOff => HasNoLeader && UsesOtherZone && _answeredBy != Target;
 
     public bool IsProbe(long request) => request == _probeRequest;
 
@@ -98,7 +98,7 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
     public void Follow(ReplicaId leader)
     {
         var index = settings.Replicas.IndexOf(leader);
-        if (index >= 0 && IsPreferred(index) && !IsAway)
+        if (index >= 0 && IsPreferred(index) && !UsesOtherZone)
         {
             Target = index;
         }
@@ -109,7 +109,7 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
     public void OnReplies(bool isIdle)
     {
         _answeredBy = Target;
-        if (StaysHome && !IsAway && (Target != _lastLocal || isIdle))
+        if (StaysHome && !UsesOtherZone && (Target != _lastLocal || isIdle))
         {
             (_lastLocal, RetryTarget) = (Target, Target);
         }
@@ -152,7 +152,7 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
     /// <summary>Replaces a silent target with the replica that gets the retries.</summary>
     public void AbandonTarget(long now)
     {
-        if (IsAway && _answeredBy == Target && home.FindReachable(_probeTarget, _triedAt) is { } local)
+        if (UsesOtherZone && _answeredBy == Target && home.FindReachable(_probeTarget, _triedAt) is { } local)
         {
             // Across a partition, the other zones cannot serve the keys that only this zone votes on.
             RetryTarget = _lastLocal = local;
@@ -161,7 +161,7 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
         _answeredBy = None;
         OnUnanswered(now);
         MoveTo(RetryTarget, now);
-        if (IsAway)
+        if (UsesOtherZone)
         {
             home.Ping(now);
         }
@@ -171,7 +171,7 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
     /// If another zone does not answer either, the key may have no quorum while the client's zone still serves other
     /// keys. The next block then probes that zone without the usual pause.
     /// </summary>
-    public void OnUnanswered(long now) => _probeAt = IsAway ? now : _probeAt;
+    public void OnUnanswered(long now) => _probeAt = UsesOtherZone ? now : _probeAt;
 
     /// <summary>Asks which local replicas are up, unless a session of this client has done so recently.</summary>
     public void PingHome(long now) => home.Ping(now);
@@ -194,7 +194,7 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
         // In the log, an error proves nothing, because a replica that cannot commit can still refuse. Outside the log
         // any result counts, because even a healthy replica refuses a watch position from another replica's feed.
         var isServed = mode != ReadMode.Log || status is CommandStatus.Done or CommandStatus.Continue;
-        if (IsProbe(request) && isServed && IsAway)
+        if (IsProbe(request) && isServed && UsesOtherZone)
         {
             (Target, RetryTarget, _probeRequest) = (_probeTarget, _probeTarget, None);
         }
@@ -219,7 +219,7 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
 
     private void MoveTo(int replica, long now)
     {
-        if (!IsAway && !IsPreferred(replica))
+        if (!UsesOtherZone && !IsPreferred(replica))
         {
             _leftAt = now;
             (_triedAt, _probeAt) = (now, Math.Max(_probeAt, now + settings.RetryInterval.Ticks));

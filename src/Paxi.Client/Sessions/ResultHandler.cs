@@ -8,8 +8,13 @@ namespace Paxi.Client.Sessions;
 
 /// <summary>
 /// Applies the results that replicas send for a session's commands. Most results complete their command. The others
-/// make the client send it again: in a new session if this one has expired, or with a <see cref="Continuation"/>.
+/// make the client send it again: in a new session if this one has expired, or with a <see cref="Continuation"/>. A
+/// continuation is a choice that a replica made for the command, such as a version, and that every retry must carry.
 /// </summary>
+/// <remarks>
+/// <see cref="PendingCommand.SentAttempts"/> counts only the attempts that may take effect. This class lowers it when a
+/// result proves that one had none. At zero, a write can safely fail or move to a new session.
+/// </remarks>
 internal sealed class ResultHandler(
     ReadMode mode, SessionLifecycle session, CommandQueue queue, CommandWindow window, CommandLedger ledger,
     CommandSender sender, ReplyTimer timer, StoreRetries storeRetries)
@@ -46,7 +51,7 @@ internal sealed class ResultHandler(
         }
 
         followUp.MaxWait = Math.Max(followUp.MaxWait, command.IsHeld ? 0 : now - command.SentAt);
-        if (Denials.IsOne(from, result.Status))
+        if (Denials.IsDenial(from, result.Status))
         {
             OnDenied(command, $"denied: {Encoding.UTF8.GetString(result.Body.Span)}");
         }

@@ -29,6 +29,6 @@ internal static class Denials
         return new ClientReplies(session, default, 0, Ballot.Zero, 0, denied.Count, results.WrittenMemory);
     }
 
-    public static bool IsOne(ClientReplies replies, CommandStatus status) =>
+    public static bool IsDenial(ClientReplies replies, CommandStatus status) =>
         status == CommandStatus.Refused && replies.Leader == default;
 }

@@ -29,7 +29,7 @@ internal static class ChangeReader
             : Math.Min(changes.Find(from) + read.FromIndex, changes.Find(from + 1));
         var chosen = new List<long>();
         var next = start == changes.End ? start : Choose(read, changes, start, chosen);
-        budget.Add(chosen.Count);
+        budget.WriteNumber(chosen.Count);
         foreach (var number in chosen)
         {
             var hasPrevious = read.WantsPrevious && !store.History.HasCompactedBefore(changes.RevisionOf(number));
@@ -41,8 +41,8 @@ internal static class ChangeReader
         }
 
         var revision = next == changes.End ? Math.Max(from, store.Revision + 1) : changes.RevisionOf(next);
-        budget.Add(revision);
-        budget.Add(next - changes.Find(revision));
+        budget.WriteNumber(revision);
+        budget.WriteNumber(next - changes.Find(revision));
     }
 
     /// <summary>Selects the changes of one page, and returns the number of the first change after it.</summary>

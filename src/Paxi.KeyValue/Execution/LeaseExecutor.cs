@@ -69,7 +69,7 @@ internal sealed class LeaseExecutor(MvccStore store, WorkBudget budget)
         {
             var number = _leases.Find(id);
             var lives = number >= 0 && !_leases.IsDue(_leases[number]) && IsInScope(number);
-            budget.Add(lives ? _leases[number].TimeToLive : 0);
+            budget.WriteNumber(lives ? _leases[number].TimeToLive : 0);
             if (lives)
             {
                 _leases.SetDeadline(number, 0);
@@ -89,10 +89,10 @@ internal sealed class LeaseExecutor(MvccStore store, WorkBudget budget)
     {
         var walk = _leases.From(list.From);
         var count = walk.Count;
-        budget.Add(Math.Min(count, StoreLimits.ListedLeases));
+        budget.WriteNumber(Math.Min(count, StoreLimits.ListedLeases));
         for (var listed = 0; listed < StoreLimits.ListedLeases && walk.TryNext(false, out var number); listed++)
         {
-            budget.Add(_leases[number].Id);
+            budget.WriteNumber(_leases[number].Id);
         }
 
         budget.Result.Bool(count > StoreLimits.ListedLeases);
@@ -117,8 +117,8 @@ internal sealed class LeaseExecutor(MvccStore store, WorkBudget budget)
 
         var hasWork = _leases.FirstWaiting >= 0 || _leases.FirstDue >= 0;
         IsBehind = counts ? hasWork : IsBehind;
-        budget.Add(_leases.LastTick);
-        budget.Add(_leases.Count);
+        budget.WriteNumber(_leases.LastTick);
+        budget.WriteNumber(_leases.Count);
         budget.Result.Bool(hasWork);
         budget.Result.Bool(counts);
     }
@@ -169,11 +169,11 @@ internal sealed class LeaseExecutor(MvccStore store, WorkBudget budget)
 
     private void Write(in Lease lease, int[] keys)
     {
-        budget.Add(lease.Id);
-        budget.Add(lease.TimeToLive);
-        budget.Add(
+        budget.WriteNumber(lease.Id);
+        budget.WriteNumber(lease.TimeToLive);
+        budget.WriteNumber(
             lease.Deadline == 0 ? lease.TimeToLive : Math.Clamp(lease.Deadline - _leases.Clock, 0, lease.TimeToLive));
-        budget.Add(keys.Length);
+        budget.WriteNumber(keys.Length);
         foreach (var key in keys)
         {
             budget.Result.Bytes(store.Keys.KeyOf(key));

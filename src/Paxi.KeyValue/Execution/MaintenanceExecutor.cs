@@ -12,10 +12,10 @@ internal sealed class MaintenanceExecutor(KeyValueStore owner, MvccStore store, 
 
     public void Get()
     {
-        budget.Add(store.Revision == 0 ? 0 : store.History.MaxBytes + 1);
-        budget.Add(owner.MaxVersions);
-        budget.Add((Retention.MaxOldVersionBytes + 1) ?? 0);
-        budget.Add(store.Keys.OldVersionBytes);
+        budget.WriteNumber(store.Revision == 0 ? 0 : store.History.MaxBytes + 1);
+        budget.WriteNumber(owner.MaxVersions);
+        budget.WriteNumber((Retention.MaxOldVersionBytes + 1) ?? 0);
+        budget.WriteNumber(store.Keys.OldVersionBytes);
         budget.Result.Bool(Retention.TrimFrom is not null);
     }
 

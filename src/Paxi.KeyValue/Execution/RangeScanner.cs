@@ -33,7 +33,7 @@ internal sealed class RangeScanner(MvccStore store, WorkBudget budget)
     {
         var revision = RevisionOf(scan);
         var count = Count(scan.Range, revision);
-        budget.Add(count);
+        budget.WriteNumber(count);
         _hasBinaryKey = false;
         var hasMore = !scan.CountOnly && count > 0
             && (scan.SortBy == EntryField.Key ? WriteByKey(scan, revision, count) : WriteSorted(scan, revision, count));
@@ -41,8 +41,8 @@ internal sealed class RangeScanner(MvccStore store, WorkBudget budget)
         budget.Result.Byte((byte)((hasMore ? 1 : 0) | (_hasBinaryKey ? 2 : 0)));
     }
 
-    /// <summary>Drops what was derived from the writes of a transaction that was rolled back.</summary>
-    public void Undo() => _indexes.Clear();
+    /// <summary>Drops what was derived from the keys, after a rollback or a restore.</summary>
+    public void ClearIndexes() => _indexes.Clear();
 
     private static bool Passes(Scan scan, in KeyMetadata metadata) =>
         metadata.Mod >= scan.MinModRevision && (scan.MaxModRevision == 0 || metadata.Mod <= scan.MaxModRevision)
@@ -166,7 +166,7 @@ internal sealed class RangeScanner(MvccStore store, WorkBudget budget)
     {
         var key = found.KeyIn(store);
         var isWritten = (written == 0 || written != scan.Limit)
-            && (budget.TryAdd(key, scan.KeysOnly ? new KeyState(state.Metadata, default) : state)
+            && (budget.TryWriteEntry(key, scan.KeysOnly ? new KeyState(state.Metadata, default) : state)
                 || (written == 0 ? throw budget.TooLong() : false));
         _hasBinaryKey |= isWritten && !Utf8.IsValid(key);
         return isWritten;

@@ -17,23 +17,23 @@ internal sealed class StoreExecutor
     private const string FirstPutRule = "the lease has ended, or has another key, or has none yet, and then only "
         + "PutAsync or TransactIfAsync of the client that holds it can give it one";
 
-    private readonly KeyValueStore _bounds;
+    private readonly KeyValueStore _owner;
     private readonly MvccStore _store;
     private readonly WorkBudget _budget;
     private readonly RangeScanner _scanner;
     private readonly LeaseExecutor _leases;
     private readonly MaintenanceExecutor _maintenance;
-    private readonly Queue<bool> _decisions = [];
+    private readonly Queue<bool> _conditionResults = [];
     private readonly List<int> _deleted = [];
     private readonly byte[] _key = new byte[KeyValueStore.MaxLargeKeyBytes];
 
-    /// <param name="bounds">The store whose limits apply.</param>
-    public StoreExecutor(KeyValueStore bounds, MvccStore store)
+    /// <param name="owner">The store whose limits apply.</param>
+    public StoreExecutor(KeyValueStore owner, MvccStore store)
     {
-        (_bounds, _store, _budget) = (bounds, store, new WorkBudget(store));
+        (_owner, _store, _budget) = (owner, store, new WorkBudget(store));
         _scanner = new RangeScanner(store, _budget);
         _leases = new LeaseExecutor(store, _budget);
-        _maintenance = new MaintenanceExecutor(bounds, store, _leases, _budget);
+        _maintenance = new MaintenanceExecutor(owner, store, _leases, _budget);
     }
 
     public StoreNotification Notification =>
@@ -44,6 +44,9 @@ internal sealed class StoreExecutor
 
     /// <inheritdoc cref="RangeScanner.SortWork"/>
     public long SortWork => _scanner.SortWork;
+
+    /// <summary>Where each key has its own log, revisions and leases belong to keys, and the store has none.</summary>
+    private bool HasPerKeyRevisions => _store.Revision == 0;
 
     /// <exception cref="InvalidCommandException">The command is rejected and had no effect.</exception>
     /// <param name="onlyKey">The key whose revision the result reports; null for the revision of the store.</param>
@@ -60,13 +63,13 @@ internal sealed class StoreExecutor
                 Execute(operation);
                 break;
             case ReadChanges read:
-                ChangeReader.Execute(read, _store, _budget, _bounds.Retention.ResetRevision);
+                ChangeReader.Execute(read, _store, _budget, _owner.Retention.ResetRevision);
                 break;
             case Compact compact:
                 Compact(compact.Revision);
                 break;
             case GrantLease grant:
-                _leases.Grant(grant, _bounds.MaxContentBytes);
+                _leases.Grant(grant, _owner.MaxContentBytes);
                 break;
             case RenewLeases renew:
                 _leases.Renew(renew);
@@ -96,30 +99,30 @@ internal sealed class StoreExecutor
                 _maintenance.Bump(bump);
                 break;
             case RestoreEntries restore:
-                EntryRestorer.Execute(restore, _store, _bounds.Retention, _bounds.MaxContentBytes);
-                _scanner.Undo();
+                EntryRestorer.Execute(restore, _store, _owner.Retention, _owner.MaxContentBytes);
+                _scanner.ClearIndexes();
                 break;
             case ExpireKey expire:
                 Expire(expire);
                 break;
             case GetStoreStatus:
-                _budget.Add(_store.History.Oldest);
-                _budget.Add(_store.Keys.Count);
-                _budget.Add(_store.Leases.Count);
-                _budget.Add(_store.Bytes + _store.History.Changes.Bytes);
+                _budget.WriteNumber(_store.History.Oldest);
+                _budget.WriteNumber(_store.Keys.Count);
+                _budget.WriteNumber(_store.Leases.Count);
+                _budget.WriteNumber(_store.Bytes + _store.History.Changes.Bytes);
                 break;
         }
 
         _store.Commit();
-        result.WriteVarUInt((ulong)(onlyKey is { } key ? _bounds.RevisionOf(key).Mod : _store.Revision));
+        result.WriteVarUInt((ulong)(onlyKey is { } key ? _owner.RevisionOf(key).Mod : _store.Revision));
         result.Write(_budget.Result.WrittenSpan);
     }
 
     private void Transact(Conditional conditional)
     {
         Conditions.CheckWrites(conditional, _store);
-        _decisions.Clear();
-        Conditions.Decide(conditional, _store, _budget, _decisions);
+        _conditionResults.Clear();
+        Conditions.Decide(conditional, _store, _budget, _conditionResults);
         _store.BeginUndoable();
         try
         {
@@ -128,7 +131,7 @@ internal sealed class StoreExecutor
         catch (InvalidCommandException)
         {
             _store.Undo();
-            _scanner.Undo();
+            _scanner.ClearIndexes();
             throw;
         }
     }
@@ -147,7 +150,7 @@ internal sealed class StoreExecutor
                 _scanner.Execute(scan);
                 break;
             case Conditional conditional:
-                var holds = _decisions.Dequeue();
+                var holds = _conditionResults.Dequeue();
                 _budget.Result.Bool(holds);
                 foreach (var part in holds ? conditional.Then : conditional.Else)
                 {
@@ -169,14 +172,14 @@ internal sealed class StoreExecutor
                 $"the key {Conditions.Shown(key)} is absent, so it has no value or lease to keep");
         }
 
-        if (_store.Revision == 0 && KeyLeases.IsRenewal(put))
+        if (HasPerKeyRevisions && KeyLeases.IsRenewal(put))
         {
             _store.PerKey.Renew(key);
-            _budget.Result.Bool(false);
+            _budget.WriteNoEntry();
             return;
         }
 
-        if (put.Lease != 0 && _store.Revision == 0)
+        if (put.Lease != 0 && HasPerKeyRevisions)
         {
             put = put with { Lease = LeaseOfKey(put.Lease, before.Metadata.Lease, key) };
         }
@@ -186,19 +189,19 @@ internal sealed class StoreExecutor
         }
 
         var value = put.KeepsValue ? before.Value.ToArray() : put.Value.Span;
-        var versionLimit = _bounds.VersionsWithRoom(key.Length, value.Length, versions);
+        var versionLimit = _owner.VersionsWithRoom(key.Length, value.Length, versions);
         if (versionLimit == 0)
         {
-            throw _store.Refusal(StoreFault.Full, $"{KeyValueLimits.Content(_bounds.MaxContentBytes)}");
+            throw _store.Refusal(StoreFault.Full, $"{KeyValueLimits.Content(_owner.MaxContentBytes)}");
         }
 
         if (put.WantsPrevious && number >= 0)
         {
-            _budget.Add(key, before);
+            _budget.WriteEntry(key, before);
         }
         else
         {
-            _budget.Result.Bool(false);
+            _budget.WriteNoEntry();
         }
 
         _store.Put(number, key, value, put.KeepsLease ? before.Metadata.Lease : put.Lease, versionLimit);
@@ -206,11 +209,20 @@ internal sealed class StoreExecutor
     }
 
     /// <summary>The lease that a put gives its key; see <see cref="KeyLeases"/>.</summary>
-    private long LeaseOfKey(long asked, long current, ReadOnlySpan<byte> key) =>
-        asked == current ? current
-        : KeyLeases.TimeToLiveOf(unchecked(-asked)) > TimeSpan.Zero ? -asked
-        : throw _store.Refusal(StoreFault.NoSuchLease,
-            $"the key {Conditions.Shown(key)} does not have the lease {asked:x}; {FirstPutRule}");
+    /// <param name="requested">The ID of the key's lease to keep it, or the negated ID of a lease to start.</param>
+    private long LeaseOfKey(long requested, long current, ReadOnlySpan<byte> key)
+    {
+        if (requested == current)
+        {
+            return current;
+        }
+
+        var newLease = unchecked(-requested);
+        return KeyLeases.TimeToLiveOf(newLease) > TimeSpan.Zero
+            ? newLease
+            : throw _store.Refusal(StoreFault.NoSuchLease,
+                $"the key {Conditions.Shown(key)} does not have the lease {requested:x}; {FirstPutRule}");
+    }
 
     private void Expire(ExpireKey expire)
     {
@@ -237,18 +249,18 @@ internal sealed class StoreExecutor
             throw TooMany(delete.Range, count);
         }
 
-        _budget.Add(count);
+        _budget.WriteNumber(count);
         _deleted.Clear();
         for (var walk = new RangeWalk(_store, delete.Range, RangeWalk.Now); walk.TryNext(out var found);)
         {
             _deleted.Add(found.Number);
             if (delete.WantsPrevious)
             {
-                _budget.Add(found.KeyIn(_store), found.StateIn(_store));
+                _budget.WriteEntry(found.KeyIn(_store), found.StateIn(_store));
             }
         }
 
-        _budget.Result.Bool(false);
+        _budget.WriteNoEntry();
         _store.Delete(CollectionsMarshal.AsSpan(_deleted));
     }
 

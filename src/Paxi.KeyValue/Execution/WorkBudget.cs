@@ -8,7 +8,7 @@ using Paxi.KeyValue.Mvcc;
 
 namespace Paxi.KeyValue.Execution;
 
-/// <summary>Limits the size of the current command's result and the number of keys that it visits.</summary>
+/// <summary>Writes the current command's result, and limits its size and the number of visited keys.</summary>
 internal sealed class WorkBudget(MvccStore store)
 {
     private long _visited;
@@ -47,7 +47,7 @@ internal sealed class WorkBudget(MvccStore store)
     }
 
     /// <summary>Writes 1 and the entry, if the result has room for it.</summary>
-    public bool TryAdd(ReadOnlySpan<byte> key, in KeyState state)
+    public bool TryWriteEntry(ReadOnlySpan<byte> key, in KeyState state)
     {
         if (Result.Length + BufferWriting.SizeOfBytes(key.Length) + state.Size > StoreLimits.PageBytes)
         {
@@ -62,15 +62,18 @@ internal sealed class WorkBudget(MvccStore store)
     }
 
     /// <exception cref="InvalidCommandException">The result has no room for it.</exception>
-    public void Add(ReadOnlySpan<byte> key, in KeyState state)
+    public void WriteEntry(ReadOnlySpan<byte> key, in KeyState state)
     {
-        if (!TryAdd(key, state))
+        if (!TryWriteEntry(key, state))
         {
             throw TooLong();
         }
     }
 
-    public void Add(long number) => Result.VarUInt((ulong)number);
+    /// <summary>Writes 0, which stands for an absent entry or ends a list of entries.</summary>
+    public void WriteNoEntry() => Result.Bool(false);
+
+    public void WriteNumber(long number) => Result.VarUInt((ulong)number);
 
     public InvalidCommandException TooLong() => store.Refusal(StoreFault.TooLarge,
         $"{StoreRefusals.LargeResult} {StoreLimits.PageBytes} bytes; this one would have more, so nothing was done");

@@ -306,7 +306,7 @@ internal sealed class VoterActor : RoleActor, IElectionHost, IHandoverHost
     private void Lead(Coordinator coordinator)
     {
         AcceptorRules.CheckLeader(_promised, coordinator.Slots.Ballot);
-        (_state, _fresh) = (coordinator, new FreshSlots(_promised, coordinator.Slots.Barrier + 1));
+        (_state, _fresh) = (coordinator, new FreshSlots(_promised, coordinator.Slots.LastRecoveredSlot + 1));
         if (_coordinatorId != _self)
         {
             _logger.Info("{0} coordinates with ballot {1} from slot {2}", _self, _promised, _log.Decided + 1);

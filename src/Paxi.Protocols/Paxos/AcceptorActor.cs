@@ -59,7 +59,10 @@ internal sealed class AcceptorActor : RoleActor
     /// <summary>The first slot of the last chunk that a candidate asked for.</summary>
     private long _askedFrom;
 
-    /// <summary>From the <see cref="Commit"/> with the highest ballot. Quorum reads depend on it.</summary>
+    /// <summary>
+    /// The slots after all votes that the latest leader's phase 1 found, from its <see cref="Commit"/>. An older vote
+    /// in them can never be decided, so quorum reads do not wait for it.
+    /// </summary>
     private FreshSlots _fresh;
 
     /// <summary>While true, a restart would find an empty journal and assume that no lease was granted.</summary>
@@ -161,10 +164,12 @@ internal sealed class AcceptorActor : RoleActor
                 _log.Handle(keys);
                 keys.PassOn(Sender);
                 break;
-            case var _ when _log.Handle(message):
-                break;
             default:
-                Unhandled(message);
+                if (!_log.Handle(message))
+                {
+                    Unhandled(message);
+                }
+
                 break;
         }
     }
@@ -263,22 +268,34 @@ internal sealed class AcceptorActor : RoleActor
             Tell(PaxosRoles.Leader, new DiskBehind(accept.Ballot));
         }
 
-        var proposal = new LogEntry(accept.Slot, accept.Ballot, accept.Batch);
         AdvanceDecided(accept.Ballot, accept.Commit);
+        VoteIfAllowed(accept, isLocal);
+    }
 
-        // The entry is read first, because reading a damaged one truncates the log. An entry above the promise was
-        // learned, so it is decided, and this accept may carry a batch that lost.
-        if ((_log.TryGet(accept.Slot, out var present) && present.Ballot > accept.Ballot)
-            || accept.Slot <= _log.Truncated)
+    /// <summary>Compares a proposal with the log's entry in its slot. Usually there is none, and it votes.</summary>
+    private void VoteIfAllowed(Accept accept, bool isLocal)
+    {
+        var proposal = new LogEntry(accept.Slot, accept.Ballot, accept.Batch);
+
+        // The entry is read first, because reading a damaged one truncates the log.
+        var hasEntry = _log.TryGet(accept.Slot, out var present);
+        var hasSameBallot = hasEntry && present.Ballot == accept.Ballot;
+
+        // An entry above the promise was learned, so it is decided, and this accept may carry a batch that lost.
+        var isAlreadyDecided = (hasEntry && present.Ballot > accept.Ballot) || accept.Slot <= _log.Truncated;
+
+        // Both calls limit how far ahead the slot is. Only a remote leader is also limited in undecided bytes.
+        var fitsInLog = isLocal ? _log.CanHold(accept.Slot) : _log.HasRoomFor(accept.Slot);
+        if (isAlreadyDecided)
         {
             AskToCatchUp(accept.From);
         }
-        else if (!(isLocal ? _log.CanHold(accept.Slot) : _log.HasRoomFor(accept.Slot)))
+        else if (!fitsInLog)
         {
             _refused.Add();
             Tell(PaxosRoles.Learner, new CommitSeen(accept.Commit, accept.From));
         }
-        else if (present.Ballot == accept.Ballot && !present.Batch.ContentEquals(accept.Batch))
+        else if (hasSameBallot && !present.Batch.ContentEquals(accept.Batch))
         {
             _refused.Add();
             _logger.Error(
@@ -290,7 +307,7 @@ internal sealed class AcceptorActor : RoleActor
             _refused.Add();
             _logger.Error(AcceptorRules.Contradiction, accept.From, accept.Slot, accept.Ballot);
         }
-        else if (present.Ballot == accept.Ballot && accept.Ballot == _state.Ballot)
+        else if (hasSameBallot && accept.Ballot == _state.Ballot)
         {
             OnRepeatedAccept(accept);
         }
@@ -321,7 +338,8 @@ internal sealed class AcceptorActor : RoleActor
     /// </summary>
     private void OnRepeatedAccept(Accept accept)
     {
-        if (_log.IsDurable(accept.Slot) && (accept.Ballot <= _answered || Unwritten == 0))
+        var areEarlierAnswersSent = accept.Ballot <= _answered || Unwritten == 0;
+        if (_log.IsDurable(accept.Slot) && areEarlierAnswersSent)
         {
             SendAccepted(accept);
         }

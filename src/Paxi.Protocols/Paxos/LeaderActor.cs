@@ -17,6 +17,10 @@ namespace Paxi.Protocols.Paxos;
 /// The proposer of Multi-Paxos. It queues the clients' requests, runs an <see cref="Election"/> when one is due, and
 /// proposes them through a <see cref="Leadership"/> while it leads. It also tells the gateway and the reader who leads.
 /// </summary>
+/// <remarks>
+/// Normally one replica leads until it fails, and the others forward requests to it. With <c>ephemeral-leader</c>,
+/// there is no stable leader: each replica campaigns whenever it has requests of its own.
+/// </remarks>
 internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
 {
     private const int MaxBackOffDoublings = 6;
@@ -35,16 +39,16 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
     private Leadership? _leadership;
 
     /// <summary>The ballot of the known leader, or zero.</summary>
-    private Ballot _known;
+    private Ballot _leaderBallot;
 
     /// <summary>
     /// A leader that was heard while this replica was a candidate with a higher ballot, or zero. The detector reports
-    /// it only once.
+    /// it only once, so it is kept here and becomes the known leader if the campaign fails.
     /// </summary>
-    private Ballot _ignoredLeader;
+    private Ballot _fallbackLeader;
 
     /// <summary>Leaderships and elections lost since a slot was last decided here.</summary>
-    private int _lost;
+    private int _consecutiveLosses;
 
     public LeaderActor(ReplicaContext context, PaxosOptions options)
     {
@@ -60,7 +64,7 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
     public Ballot Promised { get; private set; }
 
     /// <summary>An ephemeral leader has nothing to hand over.</summary>
-    public Ballot Leader => _options.IsEphemeralLeader ? Ballot.Zero : _known;
+    public Ballot Leader => _options.IsEphemeralLeader ? Ballot.Zero : _leaderBallot;
 
     public bool CanTakeOver => _election.CanTakeOver;
 
@@ -84,8 +88,8 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
     public void OnResumed() => _leadership?.Fill();
 
     /// <summary>
-    /// The reader's mailbox has the end of the lease before any peer hears of it. Reads that are ahead in the mailbox
-    /// therefore arrived before the successor could decide anything.
+    /// Gives up the leadership in a handover. Stepping down tells the local reader that the lease has ended, before any
+    /// peer hears of it. So every read that still uses the lease arrived before the successor could decide anything.
     /// </summary>
     public void Resign()
     {
@@ -97,7 +101,7 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
     {
         _election.Observe(ballot);
         _context.Role(PaxosRoles.Acceptor).Tell(new LeaseReleased(ballot), Self);
-        if (_known == ballot)
+        if (_leaderBallot == ballot)
         {
             AnnounceLeader(Ballot.Zero);
         }
@@ -138,8 +142,20 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
             case HandOver when _options.IsEphemeralLeader:
                 Sender.Tell(HandedOver.Instance, Self);
                 break;
-            case var _ when _handover.Handle(message):
+            default:
+                if (!_handover.Handle(message))
+                {
+                    OnEvent(message);
+                }
+
                 break;
+        }
+    }
+
+    private void OnEvent(object message)
+    {
+        switch (message)
+        {
             case Promise promise:
                 OnPromise(promise);
                 break;
@@ -152,16 +168,6 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
             case BallotRaised raised:
                 OnHigherBallot(raised.Ballot);
                 break;
-            default:
-                OnEvent(message);
-                break;
-        }
-    }
-
-    private void OnEvent(object message)
-    {
-        switch (message)
-        {
             case AcceptorReady ready:
                 OnReady(ready);
                 break;
@@ -169,12 +175,15 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
                 OnLeaderHeard(heard.Ballot);
                 break;
             case LeaderSuspected suspected:
-                if (suspected.Ballot == _known)
+                if (suspected.Ballot == _leaderBallot)
                 {
                     AnnounceLeader(Ballot.Zero);
                 }
 
-                _ignoredLeader = suspected.Ballot == _ignoredLeader ? Ballot.Zero : _ignoredLeader;
+                if (suspected.Ballot == _fallbackLeader)
+                {
+                    _fallbackLeader = Ballot.Zero;
+                }
 
                 break;
             case ContactChanged changed when _leadership?.Ballot == changed.Ballot:
@@ -182,7 +191,7 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
                 break;
             case Installing when _options.IsEphemeralLeader:
                 _election.Handle(message);
-                AnnounceLeader(_known);
+                AnnounceLeader(_leaderBallot);
                 CampaignIfEphemeral();
                 break;
             case LearnerLate late when _leadership?.Ballot == late.Ballot:
@@ -204,10 +213,14 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
                 _election.Campaign();
                 break;
             case BackOffEnded or Tick or Leadership.CommitDue or ContactChanged or LearnerLate or DiskBehind:
-            case var _ when _election.Handle(message):
+                // The message belongs to a campaign or a ballot that has ended, or needs no action now.
                 break;
             default:
-                Unhandled(message);
+                if (!_election.Handle(message))
+                {
+                    Unhandled(message);
+                }
+
                 break;
         }
     }
@@ -228,13 +241,13 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
             return;
         }
 
-        if (_lost == 0)
+        if (_consecutiveLosses == 0)
         {
             _election.Campaign();
         }
         else
         {
-            var longest = (1 << Math.Min(_lost, MaxBackOffDoublings)) * _options.HeartbeatInterval / 4;
+            var longest = (1 << Math.Min(_consecutiveLosses, MaxBackOffDoublings)) * _options.HeartbeatInterval / 4;
             Timers.StartSingleTimer(BackOffEnded.Instance, BackOffEnded.Instance, _election.RandomBelow(longest));
         }
     }
@@ -258,6 +271,7 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
         }
         else
         {
+            // A slot that is still open in this ballot was learned from a peer, so another leader may have decided it.
             _election.StepDown(lost: false);
         }
     }
@@ -285,7 +299,7 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
         _log.Info("{0} leads with ballot {1} from slot {2}", _self, slots.Ballot, slots.Decided + 1);
         _context.Observer.Led(_self, "", slots.Ballot);
         AnnounceLeader(slots.Ballot);
-        _context.Role(PaxosRoles.Reader).Tell(new LeadershipWon(slots.Ballot, slots.Barrier), Self);
+        _context.Role(PaxosRoles.Reader).Tell(new LeadershipWon(slots.Ballot, slots.LastRecoveredSlot), Self);
         Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, _options.HeartbeatInterval);
         _leadership.Fill();
         OnTick(_leadership);
@@ -307,7 +321,7 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
         }
         else if (_leadership?.Ballot == accepted.Ballot && _leadership.OnAccepted(accepted.Slot, member))
         {
-            _lost = 0;
+            _consecutiveLosses = 0;
         }
     }
 
@@ -328,7 +342,11 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
         _election.Observe(ballot);
         if (ballot < _election.OwnBallot)
         {
-            _ignoredLeader = _leadership is null ? ballot : _ignoredLeader;
+            if (_leadership is null)
+            {
+                _fallbackLeader = ballot;
+            }
+
             return;
         }
 
@@ -366,30 +384,33 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
             _context.Role(KernelRoles.Detector).Tell(GiveWay.Instance, Self);
         }
 
-        if (ballot > _known)
+        if (ballot > _leaderBallot)
         {
             // The former leader has lost this acceptor, and the next one will announce itself.
             AnnounceLeader(Ballot.Zero);
-            _ignoredLeader = ballot > _ignoredLeader ? Ballot.Zero : _ignoredLeader;
+            if (ballot > _fallbackLeader)
+            {
+                _fallbackLeader = Ballot.Zero;
+            }
         }
     }
 
     public void OnSteppedDown()
     {
-        var left = _leadership;
+        var ended = _leadership;
         _leadership = null;
-        _lost++;
+        _consecutiveLosses++;
         Timers.CancelAll();
-        if (_ignoredLeader > _known)
+        if (_fallbackLeader > _leaderBallot)
         {
             // The other replicas kept following it, so it still leads.
-            AnnounceLeader(_ignoredLeader);
+            AnnounceLeader(_fallbackLeader);
         }
 
-        _ignoredLeader = Ballot.Zero;
-        if (left is not null)
+        _fallbackLeader = Ballot.Zero;
+        if (ended is not null)
         {
-            if (_known.Owner == _self)
+            if (_leaderBallot.Owner == _self)
             {
                 AnnounceLeader(Ballot.Zero);
             }
@@ -400,7 +421,7 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
         if (_options.IsEphemeralLeader)
         {
             // Clients wait for what was in flight. If it is decided already, the duplicate has no effect.
-            left?.Requeue();
+            ended?.Requeue();
             CampaignIfEphemeral();
         }
         else
@@ -409,18 +430,16 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
         }
     }
 
-    private ReplicaId? KnownLeader => _known.IsZero ? null : _known.Owner;
+    private ReplicaId? KnownLeader => _leaderBallot.IsZero ? null : _leaderBallot.Owner;
 
-    /// <summary>
-    /// With <c>ephemeral-leader</c>, a replica campaigns for its requests instead of forwarding them.
-    /// </summary>
+    /// <summary>An ephemeral leader forwards its requests only while it installs a snapshot.</summary>
     private bool LeadsOnDemand => _options.IsEphemeralLeader && !_election.IsInstalling;
 
     private bool WantsToLead => LeadsOnDemand && !_waiting.IsEmpty && _election.State == ElectionState.Follower;
 
     private void AnnounceLeader(Ballot ballot)
     {
-        _known = ballot;
+        _leaderBallot = ballot;
 
         var leader = LeadsOnDemand ? _self : KnownLeader;
         _context.Role(KernelRoles.Gateway).Tell(new LeaderChanged(leader, ballot), Self);
@@ -476,7 +495,7 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
             ElectionState.Candidate => "phase 1",
             _ => "leading",
         }),
-        ("ballot", _election.OwnBallot ?? _known),
+        ("ballot", _election.OwnBallot ?? _leaderBallot),
         ("leader", KnownLeader?.ToString() ?? "none"),
         ("decided", (object?)_leadership?.Slots.Decided ?? "-"),
         ("pipeline", _leadership?.InFlight ?? 0),

@@ -63,12 +63,12 @@ internal sealed class Leadership(
         {
             if (slots.HasSlotsToRecover)
             {
-                Propose(slots.NextRecovered(), asked: null);
+                Propose(slots.NextRecovered(), clientBatch: null);
                 hasProposed = true;
             }
             else if (!waiting.IsEmpty && !handover.IsDraining && IsTimeToPropose())
             {
-                hasProposed |= Serve(waiting.TakeJoined());
+                hasProposed |= ProposeOrConfirm(waiting.TakeJoined());
             }
             else
             {
@@ -88,9 +88,9 @@ internal sealed class Leadership(
             return false;
         }
 
-        while (slots.TakeDecided(out var slot, out var batch, out var asked))
+        while (slots.TakeDecided(out var slot, out var batch, out var clientBatch))
         {
-            _decided.Add(new Learn(slot, Ballot, batch, asked));
+            _decided.Add(new Learn(slot, Ballot, batch, clientBatch));
         }
 
         // The local acceptor is told first, so it knows of the decision when the learner's messages reach it.
@@ -131,7 +131,7 @@ internal sealed class Leadership(
 
     public void SendCommit(bool toPeers)
     {
-        var commit = new Commit(_self, Ballot, slots.Decided, slots.Barrier + 1);
+        var commit = new Commit(_self, Ballot, slots.Decided, slots.LastRecoveredSlot + 1);
         context.Links.Send(_self, commit);
         if (toPeers)
         {
@@ -150,7 +150,8 @@ internal sealed class Leadership(
         }
 
         var others = VoteSet.All(context.Members.Length).Without(_index);
-        for (var slot = 0L; slots.TryFindOverdue(slot + 1, now - timeout, now, out slot, out var batch, out var votes);)
+        var slot = 0L;
+        while (slots.TryFindOverdue(from: slot + 1, before: now - timeout, now, out slot, out var batch, out var votes))
         {
             _retransmittedAt = now;
             var accept = new Accept(_self, Ballot, slot, slots.CommitFor(slot), batch);
@@ -178,7 +179,8 @@ internal sealed class Leadership(
     private bool IsTimeToPropose()
     {
         // The cores are idle while a slot waits for disks, so overlapping pays if the next batch is large already.
-        var isEnough = waiting.IsFullBatch || (waiting.IsGathered && !context.Store.IsVolatile);
+        var isBatchedByClients = waiting.IsGathered;
+        var isEnough = waiting.IsFullBatch || (isBatchedByClients && !context.Store.IsVolatile);
         return flusher.IsDue(Pacing.Wait(InFlight == 0, isEnough, _proposedAt, options.Pace, clock.MonotonicClock));
     }
 
@@ -188,27 +190,30 @@ internal sealed class Leadership(
     /// elected when they arrived.
     /// </summary>
     /// <returns>Whether there was a write, and so a slot.</returns>
-    private bool Serve(Batch asked)
+    private bool ProposeOrConfirm(Batch clientBatch)
     {
-        var writes = Filter.WithoutReads(asked);
+        var writes = Filter.WithoutReads(clientBatch);
         if (!writes.IsNoOp)
         {
-            Propose(writes, asked);
+            Propose(writes, clientBatch);
             return true;
         }
 
         _proposedAt = clock.MonotonicClock;
         var confirm = new Confirm(_self, Ballot, ++_lastReadRound);
-        _reads.Add(new ReadRound(confirm, asked, Math.Max(slots.Decided, slots.Barrier)) { SentAt = _proposedAt });
+        var readSlot = Math.Max(slots.Decided, slots.LastRecoveredSlot);
+        _reads.Add(new ReadRound(confirm, clientBatch, readSlot) { SentAt = _proposedAt });
         SendToAcceptors(confirm);
         return false;
     }
 
-    private void Propose(Batch batch, Batch? asked)
+    /// <param name="batch">The writes to store in the slot.</param>
+    /// <param name="clientBatch">The request to answer, with its reads; null for an entry that phase 1 found.</param>
+    private void Propose(Batch batch, Batch? clientBatch)
     {
         _proposedAt = clock.MonotonicClock;
-        var slot = slots.Propose(batch, asked, _proposedAt);
-        counters.AddSlot((asked ?? batch).Count);
+        var slot = slots.Propose(batch, clientBatch, _proposedAt);
+        counters.AddSlot((clientBatch ?? batch).Count);
         SendToAcceptors(new Accept(_self, Ballot, slot, slots.Decided, batch));
     }
 

@@ -186,9 +186,9 @@ public sealed partial class SocketTransport
     {
         try
         {
-            var (place, other) = await _settings.ResolveAsync(replica.Host, replica.Port ?? 0)
+            var (endpoint, other) = await _settings.ResolveAsync(replica.Host, replica.Port ?? 0)
                 .WaitAsync(cancellation).ConfigureAwait(false);
-            using var socket = await ConnectAsync(place, other, cancellation).ConfigureAwait(false);
+            using var socket = await Dialer.ConnectAsync(endpoint, other, cancellation).ConfigureAwait(false);
             // An older replica hands the connection to Akka, which must not take it for this system's real one.
             var origin = _address!.WithPort(((IPEndPoint)socket.LocalEndPoint!).Port);
             var probe = new HandshakeProbe(origin, chooseToken);

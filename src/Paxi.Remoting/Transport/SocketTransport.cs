@@ -27,6 +27,10 @@ namespace Paxi.Actors.Remoting;
 /// It is selected by <c>akka.remote.dot-netty.tcp.transport-class</c> and configured by that section. It uses TLS if
 /// <c>paxi.tls</c> is set, and enforces <c>paxi.access</c>.
 /// </summary>
+/// <remarks>
+/// This class only sets up connections, and SocketTransport.Peers.cs authenticates them. A
+/// <see cref="SocketConnection"/> then sends and receives the frames.
+/// </remarks>
 [SuppressMessage("Reliability", "CA1001", Justification = "Akka calls Shutdown, which closes the listener.")]
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class SocketTransport : Transport
@@ -39,19 +43,8 @@ public sealed partial class SocketTransport : Transport
     /// <summary>How often the TLS files and the access rules are read again.</summary>
     private static readonly TimeSpan RereadInterval = TimeSpan.FromSeconds(5);
 
-    /// <summary>
-    /// If a connection attempt has not succeeded after this long, another is started in parallel. TCP itself would back
-    /// off for 1 s, 2 s and 4 s.
-    /// </summary>
-    private static readonly TimeSpan NextTry = TimeSpan.FromSeconds(1);
-
     /// <summary>An address that stays silent for this long may be stale, so its name is resolved again.</summary>
     private static readonly TimeSpan ResolveInterval = TimeSpan.FromSeconds(4);
-
-    /// <summary>
-    /// The head start of the preferred address family, if a name has addresses of both (RFC 8305, section 5).
-    /// </summary>
-    private static readonly TimeSpan HeadStart = TimeSpan.FromMilliseconds(250);
 
     private readonly SocketSettings _settings;
     private readonly ILoggingAdapter _log;
@@ -72,6 +65,7 @@ public sealed partial class SocketTransport : Transport
     {
         (System, Config) = (system, config);
         _settings = new SocketSettings(config);
+        Dialer = new SocketDialer(_settings);
         _log = Logging.GetLogger(system, this);
         _trust = new TrustPolicy(system, config);
         if (_trust.Tls is null && config.GetBoolean("enable-ssl"))
@@ -109,20 +103,22 @@ public sealed partial class SocketTransport : Transport
         MaximumPayloadBytes = _settings.MaxFrameBytes;
     }
 
+    internal SocketDialer Dialer { get; }
+
     public override bool IsResponsibleFor(Address remote) => true;
 
     /// <exception cref="SocketException">The address is not this machine's, or in use.</exception>
     public override async Task<(Address, TaskCompletionSource<IAssociationEventListener>)> Listen()
     {
-        var (place, _) = await _settings.ResolveAsync(_settings.Host, _settings.Port).ConfigureAwait(false);
+        var (endpoint, _) = await _settings.ResolveAsync(_settings.Host, _settings.Port).ConfigureAwait(false);
         var ready = new TaskCompletionSource<IAssociationEventListener>(
             TaskCreationOptions.RunContinuationsAsynchronously);
-        _listeners = new ListeningSockets(_settings, place, _warnings, listener => _ = ready.Task.ContinueWith(
+        _listeners = new ListeningSockets(_settings, endpoint, _warnings, listener => _ = ready.Task.ContinueWith(
             task => AcceptAsync(listener, task.Result), CancellationToken.None,
             TaskContinuationOptions.OnlyOnRanToCompletion, TaskScheduler.Default));
         RetryGates.Watch(System);
         _silenceChecks = System.Scheduler.Advanced.ScheduleRepeatedlyCancelable(
-            SilenceCheckInterval, SilenceCheckInterval, EndSilent);
+            SilenceCheckInterval, SilenceCheckInterval, CloseDeadConnections);
 
         _trust.Access.Changed += _clusters.Refresh;
         _trust.Access.Replicas.Changed += _clusters.Refresh;
@@ -143,16 +139,17 @@ public sealed partial class SocketTransport : Transport
     /// <exception cref="InvalidAssociationException">The peer cannot be reached, or is refused.</exception>
     public override async Task<AssociationHandle> Associate(Address remoteAddress)
     {
+        // Akka knows an inbound client by an alias, which names its connection and cannot be dialled.
         if (remoteAddress.System.StartsWith(AliasedConnection.AliasPrefix, StringComparison.Ordinal))
         {
             throw new InvalidAssociationException($"{remoteAddress}: that client has disconnected");
         }
 
-        // Akka dials an application that has no alias, and a silent address takes several sockets at once.
+        // A peer that is not a replica counts against the limit of clients, with one socket for each parallel attempt.
         var clients = InboundAuthenticator.Clients;
-        var slot = _trust.MayHostReplica(remoteAddress)
+        var reservation = _trust.MayHostReplica(remoteAddress)
             ? null
-            : clients.TryTake(sockets: (int)(ResolveInterval / NextTry))
+            : clients.TryTake(sockets: (int)(ResolveInterval / SocketDialer.RetryInterval))
                 ?? throw new InvalidAssociationException($"{remoteAddress}: {clients.Refusal}");
         using var timeout = new CancellationTokenSource(_settings.ConnectTimeout);
 
@@ -162,11 +159,11 @@ public sealed partial class SocketTransport : Transport
         AssociationHandle? connection = null;
         try
         {
-            var socket = await DialAsync(() => ResolveAsync(route), ResolveInterval, timeout.Token)
+            var socket = await Dialer.DialAsync(() => ResolveAsync(route), ResolveInterval, timeout.Token)
                 .ConfigureAwait(false);
             _access.NoteDialled(route, fault: null);
             return connection = await AuthenticateOutboundAsync(
-                socket, remoteAddress, route, null, handoffs, slot, timeout.Token).ConfigureAwait(false);
+                socket, remoteAddress, route, null, handoffs, reservation, timeout.Token).ConfigureAwait(false);
         }
         catch (Exception cause) when (cause is SocketException or OperationCanceledException or ObjectDisposedException)
         {
@@ -181,7 +178,7 @@ public sealed partial class SocketTransport : Transport
             if (connection is null)
             {
                 handoffs.Dispose();
-                slot?.Dispose();
+                reservation?.Dispose();
             }
         }
     }
@@ -206,12 +203,12 @@ public sealed partial class SocketTransport : Transport
         return Task.FromResult(true);
     }
 
-    private async Task<(IPEndPoint Place, IPEndPoint? Other)> ResolveAsync(Address peer)
+    private async Task<(IPEndPoint Preferred, IPEndPoint? Other)> ResolveAsync(Address peer)
     {
         var found = await _settings.ResolveAsync(peer.Host, peer.Port ?? 0).ConfigureAwait(false);
         if (_clusters.HostsReplica && _trust.MayHostReplica(peer))
         {
-            _listeners?.OnDialling(found.Place, mayListen: _clusters.IsNode);
+            _listeners?.OnDialling(found.Preferred, mayListen: _clusters.IsNode);
         }
 
         return found;
@@ -219,6 +216,7 @@ public sealed partial class SocketTransport : Transport
 
     private void Reread()
     {
+        // This call reloads the TLS files, and reports those that are unusable.
         _trust.Tls?.Current();
         if (_clusters.HostsReplica)
         {
@@ -228,7 +226,7 @@ public sealed partial class SocketTransport : Transport
         }
     }
 
-    private void EndSilent()
+    private void CloseDeadConnections()
     {
         foreach (var connection in _connections.Keys)
         {
@@ -237,112 +235,6 @@ public sealed partial class SocketTransport : Transport
             {
                 connection.EndIfSilent();
             }
-        }
-    }
-
-    /// <summary>Connects to what a name resolves to, and resolves it again after each silent interval.</summary>
-    internal async Task<Socket> DialAsync(
-        Func<Task<(IPEndPoint Place, IPEndPoint? Other)>> resolve, TimeSpan interval, CancellationToken cancellation)
-    {
-        while (true)
-        {
-            var (place, other) = await resolve().WaitAsync(cancellation).ConfigureAwait(false);
-            using var attempt = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-            attempt.CancelAfter(interval);
-            try
-            {
-                return await ConnectAsync(place, other, attempt.Token).ConfigureAwait(false);
-            }
-            catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
-            {
-                // Only this attempt has timed out.
-            }
-        }
-    }
-
-    /// <summary>
-    /// Connects to either address family, because a port is often published for only one. If both fail, the first one's
-    /// error is thrown.
-    /// </summary>
-    /// <param name="other">Tried when <paramref name="place"/> fails or is slow.</param>
-    /// <param name="cancellation">Ends the attempt.</param>
-    internal async Task<Socket> ConnectAsync(
-        IPEndPoint place, IPEndPoint? other, CancellationToken cancellation = default)
-    {
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        var first = ConnectWithRetriesAsync(place, timeout.Token);
-        if (other is not null)
-        {
-            await Task.WhenAny(first, Task.Delay(HeadStart, timeout.Token)).ConfigureAwait(false);
-        }
-
-        if (other is null || first.IsCompletedSuccessfully)
-        {
-            return await first.ConfigureAwait(false);
-        }
-
-        var second = ConnectWithRetriesAsync(other, timeout.Token);
-        await Task.WhenAny(first, second).ConfigureAwait(false);
-        if (!first.IsCompletedSuccessfully && !second.IsCompletedSuccessfully)
-        {
-            // A peer that refuses may be back soon, so a firewall that drops the other family's packets must not delay
-            // the next attempt for long.
-            Task rest = first.IsCompleted ? Task.WhenAny(second, Task.Delay(NextTry, timeout.Token)) : first;
-            await rest.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-
-        var (taken, left) = second.IsCompletedSuccessfully && !first.IsCompletedSuccessfully
-            ? (second, first)
-            : (first, second);
-        await timeout.CancelAsync().ConfigureAwait(false);
-        Discard(left);
-        return await taken.ConfigureAwait(false);
-    }
-
-    private static void Discard(Task<Socket> late) =>
-        _ = late.ContinueWith(
-            static task => (task.Exception is null && !task.IsCanceled ? task.Result : null)?.Dispose(),
-            TaskScheduler.Default);
-
-    /// <summary>Starts overlapping attempts. The first one that succeeds or fails cancels the others.</summary>
-    private async Task<Socket> ConnectWithRetriesAsync(IPEndPoint place, CancellationToken cancellation)
-    {
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        var tries = new List<Task<Socket>>();
-        try
-        {
-            while (true)
-            {
-                tries.Add(TryAsync(place, timeout.Token));
-                var first = Task.WhenAny(tries);
-                if (await Task.WhenAny(first, Task.Delay(NextTry, timeout.Token)).ConfigureAwait(false) == first)
-                {
-                    var done = await first.ConfigureAwait(false);
-                    tries.Remove(done);
-                    return await done.ConfigureAwait(false);
-                }
-            }
-        }
-        finally
-        {
-            await timeout.CancelAsync().ConfigureAwait(false);
-            tries.ForEach(Discard);
-        }
-    }
-
-    private async Task<Socket> TryAsync(IPEndPoint place, CancellationToken timeout)
-    {
-        var socket = new Socket(place.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-        try
-        {
-            _settings.Apply(socket);
-            await socket.ConnectAsync(place, timeout).ConfigureAwait(false);
-            return socket;
-        }
-        catch
-        {
-            socket.Dispose();
-            throw;
         }
     }
 

@@ -67,7 +67,7 @@ public sealed class SessionPartsTests
         var replicas = new ReplicaSelector(ReadMode.Log, Settings with { Own = 2 }, home, first: 0);
         replicas.Follow(Settings.Replicas[2]);
         replicas.OnDisconnected(0, 0);
-        Assert.Equal((1, false), (replicas.Target, replicas.IsAway));
+        Assert.Equal((1, false), (replicas.Target, replicas.UsesOtherZone));
         replicas.OnDisconnected(1, 0);
         replicas.PingHome(0);
         Assert.Null(replicas.FindProbeTarget(Second));
@@ -78,7 +78,7 @@ public sealed class SessionPartsTests
         replicas.StartProbe(1, request: 7, Second);
         replicas.OnResult(7, CommandStatus.Refused);
         replicas.OnResult(6, CommandStatus.Done);
-        Assert.True(replicas.IsAway);
+        Assert.True(replicas.UsesOtherZone);
         replicas.OnResult(7, CommandStatus.Done);
         Assert.Equal(1, replicas.Target);
     }

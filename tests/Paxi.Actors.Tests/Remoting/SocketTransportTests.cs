@@ -233,10 +233,12 @@ public sealed class SocketTransportTests() : Akka.TestKit.Xunit2.TestKit(Setting
         // Again and again, as Akka calls: a busy machine may miss the time that the second address is given.
         await AwaitAssertAsync(async () =>
         {
-            using var socket = await (isFirst ? transport.ConnectAsync(open, closed) : transport.ConnectAsync(closed, open));
+            using var socket = await (isFirst
+                ? transport.Dialer.ConnectAsync(open, closed)
+                : transport.Dialer.ConnectAsync(closed, open));
             Assert.Equal(open, socket.RemoteEndPoint);
         }, Patience);
-        await Assert.ThrowsAsync<SocketException>(() => transport.ConnectAsync(closed, closed));
+        await Assert.ThrowsAsync<SocketException>(() => transport.Dialer.ConnectAsync(closed, closed));
     }
 
     [Fact]
@@ -285,7 +287,7 @@ public sealed class SocketTransportTests() : Akka.TestKit.Xunit2.TestKit(Setting
         var lookups = 0;
         using var timeout = new CancellationTokenSource(Patience);
 
-        using var socket = await transport.DialAsync(
+        using var socket = await transport.Dialer.DialAsync(
             () => Task.FromResult<(IPEndPoint, IPEndPoint?)>((lookups++ == 0 ? silent : open, null)),
             TimeSpan.FromMilliseconds(200), timeout.Token);
 

@@ -92,7 +92,8 @@ public sealed class DispatcherTests : Akka.TestKit.Xunit2.TestKit
         var client = Sys.ActorOf(Props.Create(() => new IntakeWitness(TestActor)).WithDispatcher(Client));
         for (var count = 0; count < 20; count++)
         {
-            var (intake, command) = (new ClientIntake(client, yields: true), PendingCommand.Of(new Get("k"), TestActor));
+            var intake = new ClientIntake(client, usesThreadPool: true);
+            var command = PendingCommand.Of(new Get("k"), TestActor);
             var caller = SocketThread.Run(() => SocketThread.Turn(() => intake.Add(command)));
             Assert.NotEqual(caller, ExpectMsg<Thread>(Patience).ManagedThreadId);
         }
@@ -289,7 +290,8 @@ public sealed class DispatcherTests : Akka.TestKit.Xunit2.TestKit
     }
 
     private ClientIntake IntakeOf(IActorRef role, bool isLone) =>
-        new(Sys.ActorOf(Props.Create(() => new CallWitness(role, isLone)).WithDispatcher(Client)), yields: true);
+        new(Sys.ActorOf(Props.Create(() => new CallWitness(role, isLone)).WithDispatcher(Client)),
+            usesThreadPool: true);
 
     /// <summary>From a thread of the pool; what the client saw, and then the role.</summary>
     private (bool IsInCall, string? Ambient)[] Call(ClientIntake intake)
@@ -325,7 +327,7 @@ public sealed class DispatcherTests : Akka.TestKit.Xunit2.TestKit
         protected override void OnReceive(object message)
         {
             var intake = (ClientIntake)message;
-            intake.Took(intake.TryTake(out _) ? 1 : 0, isLone: true);
+            intake.Took(intake.TryTake(out _) ? 1 : 0, hasAtMostOneCommand: true);
             to.Tell(Thread.CurrentThread);
         }
     }

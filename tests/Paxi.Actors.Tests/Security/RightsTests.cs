@@ -310,7 +310,7 @@ public sealed class RightsTests(RuledReplica replica) : IClassFixture<RuledRepli
 
         var write = new ClientRequests(5, 1, ReadMode.Log, BatchWriter.Block(5, 1, [(1, Body(new Set("dialled", new byte[1])))]));
         await dialled.SendAsync(Message($"{Node.Address}/user/links", write).ToFrame());
-        Assert.True(Denials.IsOne(Assert.IsType<ClientReplies>(await AnswerAsync(dialled)), CommandStatus.Refused));
+        Assert.True(Denials.IsDenial(Assert.IsType<ClientReplies>(await AnswerAsync(dialled)), CommandStatus.Refused));
         await dialled.SendAsync(Message($"{Node.Address}/user/links", PoisonPill.Instance).ToFrame());
         Assert.Null(await dialled.ReadMessageAsync());
     }

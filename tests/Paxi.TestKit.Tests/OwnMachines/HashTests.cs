@@ -117,7 +117,7 @@ public sealed class HashTests
     public void A_snapshot_takes_the_state_machine_from_a_hash_that_is_under_way()
     {
         var machine = new PartedFiles();
-        var state = new ReplicatedState(machine, new SessionLimits()) { Yielding = machine.BeginSnapshot() };
+        var state = new ReplicatedState(machine, new SessionLimits()) { PreemptibleReader = machine.BeginSnapshot() };
         using (state.BeginSnapshot())
         {
             Assert.True(state.IsCaptured);

@@ -168,7 +168,7 @@ public sealed class StateHasher : IDisposable
             if (_state.Machine is IPartedStateMachine parted)
             {
                 hashing.Parts = parted.BeginSnapshot();
-                _state.Yielding = this;
+                _state.PreemptibleReader = this;
                 _monitor.Role.Tell(hashing, _self);
             }
             else

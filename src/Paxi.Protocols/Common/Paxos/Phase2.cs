@@ -21,7 +21,7 @@ internal sealed class Phase2
         _phase1 = phase1;
         _quorums = quorums;
         Decided = phase1.First - 1;
-        Barrier = Math.Max(phase1.Last, Decided);
+        LastRecoveredSlot = Math.Max(phase1.Last, Decided);
         _proposals = new SlotRing<Proposal>(phase1.First, MaxSlots);
     }
 
@@ -31,7 +31,7 @@ internal sealed class Phase2
     /// <summary>
     /// The last slot that earlier leaders may have filled. Slots up to it get what phase 1 found, or a no-op.
     /// </summary>
-    public long Barrier { get; }
+    public long LastRecoveredSlot { get; }
 
     /// <summary>Every slot up to this one is decided.</summary>
     public long Decided { get; private set; }
@@ -43,7 +43,7 @@ internal sealed class Phase2
     public int Open => (int)(Last - Decided);
 
     /// <summary>Whether slots that phase 1 found remain to be proposed again.</summary>
-    public bool HasSlotsToRecover => Last < Barrier;
+    public bool HasSlotsToRecover => Last < LastRecoveredSlot;
 
     /// <summary>
     /// The batch for the next recovered slot: the vote of the highest ballot, or a no-op if there is none.
@@ -59,10 +59,10 @@ internal sealed class Phase2
     public long Propose(Batch batch, Batch? asked, TimeSpan now)
     {
         var slot = Last + 1;
-        if (slot <= Barrier && asked is not null)
+        if (slot <= LastRecoveredSlot && asked is not null)
         {
             throw new InvariantException("a new request gets no slot that an earlier leader may have filled",
-                $"one would get slot {slot}, and phase 1 found votes up to {Barrier}");
+                $"one would get slot {slot}, and phase 1 found votes up to {LastRecoveredSlot}");
         }
 
         _proposals.Set(slot) = new Proposal { Batch = batch, Asked = asked, SentAt = now, Commit = Decided };

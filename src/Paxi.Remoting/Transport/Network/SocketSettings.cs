@@ -92,7 +92,7 @@ internal sealed class SocketSettings
     /// both.
     /// </returns>
     /// <exception cref="SocketException">The name is not known.</exception>
-    public async Task<(IPEndPoint Place, IPEndPoint? Other)> ResolveAsync(string host, int port)
+    public async Task<(IPEndPoint Preferred, IPEndPoint? Other)> ResolveAsync(string host, int port)
     {
         var found = await NameResolver.Shared.ResolveAsync(host).ConfigureAwait(false);
         var address = Array.Find(found, one => one.AddressFamily == Family) ?? found[0];
