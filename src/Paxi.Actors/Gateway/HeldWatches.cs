@@ -82,7 +82,7 @@ internal sealed class HeldWatches(
 
         _lastReadAt = _ticks;
         var feed = _feed ??= Open();
-        if (feed.Peers.IsStale && !reads.TrueForAll(IsDecidedAlone))
+        if (feed.Peers.IsStale && !reads.TrueForAll(read => ReachesQuorumOfRule(feed, read)))
         {
             Redirect(batch);
             return null;
@@ -168,10 +168,11 @@ internal sealed class HeldWatches(
     private static KeyValuePair<string, string> Field(string name, long value) =>
         new(name, value.ToString(CultureInfo.InvariantCulture));
 
-    /// <summary>The only voter of a placement rule misses no change of its keys, even while it is cut off.</summary>
+    /// <summary>A quorum of a placement rule misses no change of its keys, even without the other zones.</summary>
     /// <remarks>The first range is the <see cref="WatchHold"/>, which would count as a key without a rule.</remarks>
-    private bool IsDecidedAlone(HeldRead held) => context.Epoch.HasPlacement && !context.IsDiskStalled
-        && held.Read.Ranges.Skip(1).All(range => context.KeyQuorums.Covering(range).HasBothQuorums([context.Self]));
+    private bool ReachesQuorumOfRule(OpenFeed feed, HeldRead held) =>
+        context.Epoch.HasPlacement && !context.IsDiskStalled && held.Read.Ranges.Skip(1)
+            .All(range => context.KeyQuorums.Covering(range).HasBothQuorums(feed.Peers.Reachable));
 
     private List<HeldRead>? ReadsOf(IncomingBatch batch)
     {
@@ -319,7 +320,7 @@ internal sealed class HeldWatches(
         while (_held.Oldest is { } held && _time.MonotonicClock - held.Since > WatchHold.MaxDuration - s_tick)
         {
             _held.Remove(held);
-            if (feed.Peers.IsStale && !IsDecidedAlone(held))
+            if (feed.Peers.IsStale && !ReachesQuorumOfRule(feed, held))
             {
                 Redirect(held.Batch);
             }

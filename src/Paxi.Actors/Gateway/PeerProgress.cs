@@ -32,11 +32,16 @@ internal sealed class PeerProgress(ReplicaContext context, ulong session, bool h
     /// <summary>Whether watchers should move to another replica.</summary>
     public bool IsStale { get; private set; }
 
+    /// <summary>This replica, and the voters that have answered recently.</summary>
+    public IReadOnlyList<ReplicaId> Reachable { get; private set; } = [];
+
     /// <summary>Evaluates the answers so far, and asks again.</summary>
     /// <param name="revision">This replica's current revision.</param>
     public void Ask(long revision)
     {
-        var hasQuorum = ReachesMajority(static _ => true)
+        Reachable = [.. context.Members
+            .Where((member, index) => member == context.Self || _round - _answeredIn[index] < ReachableRounds)];
+        var hasQuorum = ReachesMajority(static _ => true) || context.Quorums.HasBothQuorums(Reachable)
             || (!hasTotalOrder && ReachesMajority(member => member.Zone == context.Self.Zone));
 
         // A replica with a stalled disk reaches its peers, but cannot follow them into another epoch.
@@ -89,9 +94,7 @@ internal sealed class PeerProgress(ReplicaContext context, ulong session, bool h
     /// <summary>Whether a majority of the selected voters is reachable, with a peer unless it has none.</summary>
     private bool ReachesMajority(Func<ReplicaId, bool> counts)
     {
-        var reachable = context.Members
-            .Where((member, index) => member == context.Self || _round - _answeredIn[index] < ReachableRounds)
-            .Count(counts);
+        var reachable = Reachable.Count(counts);
         return 2 * reachable > context.Members.Count(counts) && reachable >= Math.Min(2, context.Members.Length);
     }
 }

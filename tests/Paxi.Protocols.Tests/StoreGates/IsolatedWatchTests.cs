@@ -41,6 +41,22 @@ public sealed class IsolatedWatchTests : IDisposable
         KeyListener Listen(string prefix) => new(_store, KeyRange.Prefix(prefix), replicas: ["1.1"]);
     }
 
+    [Theory]
+    [InlineData("grid.fz = 1")]
+    [InlineData("placement = [{ prefix = a/, zones = [1, 2], fz = 1 }]")]
+    public void A_quorum_that_is_no_majority_of_the_replicas_keeps_its_watchers(string settings)
+    {
+        using var store = new StoreCluster("wpaxos", new() { Zones = 3, ZoneSizes = [1, 1, 2], Settings = settings });
+        store.Do<PutResult>(new Put("a/old", default));
+        var listener = new KeyListener(store, KeyRange.Prefix("a/"), replicas: ["1.1"]);
+        store.SetCut(static replica => replica.Zone == 3, true);
+        store.Advance(6);
+        store.Do<PutResult>(new Put("a/k", "v"));
+        store.Advance(1);
+
+        Assert.Equal(["a/k 2 v"], listener.Heard);
+    }
+
     /// <summary>The client knows all replicas. Half of its watches of a/ begin before the partition.</summary>
     [Theory]
     [InlineData(0, true)]
