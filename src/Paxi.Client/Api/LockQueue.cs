@@ -63,7 +63,7 @@ public static class LockQueue
         {
             if (written is var (own, isNew))
             {
-                await lockKeys.LeaveAsync(own, isNew, later.Token)
+                await ((Task)lockKeys.LeaveAsync(own, isNew, later.Token))
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
 
