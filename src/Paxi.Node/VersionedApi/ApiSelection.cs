@@ -20,8 +20,7 @@ internal sealed class ApiSelection(bool isReserved, IReadOnlyList<ApiRoute> rout
     /// <param name="segment">The path without its first slash.</param>
     public bool TrySelect(HttpContext context, string segment)
     {
-        var isSelected = context.Request.Headers.ContainsKey(ApiVersion.Header)
-            || (isReserved && segment.StartsWith(ApiVersion.PathPrefix, StringComparison.Ordinal));
+        var isSelected = context.Request.Headers.ContainsKey(ApiVersion.Header) || (isReserved && IsBelowV1(segment));
         if (isSelected)
         {
             ApiVersion.Confirm(context.Response);
@@ -33,9 +32,9 @@ internal sealed class ApiSelection(bool isReserved, IReadOnlyList<ApiRoute> rout
     /// <summary>Checks a request for a key of the REST API. Returns the reason to refuse it, or null.</summary>
     public string? CheckKeyRequest(HttpRequest request, RestPath path)
     {
-        if (path.Segment.StartsWith(ApiVersion.PathPrefix, StringComparison.Ordinal))
+        if (IsBelowV1(path.Segment))
         {
-            WarnOnce(path.Segment);
+            WarnOnce(path.Segment.TrimStart('/'));
         }
 
         foreach (var header in ApiHeaders)
@@ -49,6 +48,10 @@ internal sealed class ApiSelection(bool isReserved, IReadOnlyList<ApiRoute> rout
 
         return null;
     }
+
+    /// <summary>A base URL with a trailing slash gives <c>//v1/</c>, which must not pass for a key either.</summary>
+    private static bool IsBelowV1(string segment) =>
+        segment.AsSpan().TrimStart('/').StartsWith(ApiVersion.PathPrefix, StringComparison.Ordinal);
 
     private void WarnOnce(string segment)
     {

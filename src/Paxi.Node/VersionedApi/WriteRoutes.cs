@@ -102,6 +102,13 @@ internal sealed class WriteRoutes(StoreClient store, IDetachedLocks locks, bool 
     /// <summary>Without a total order, no command deletes a range.</summary>
     private async Task<long> DeleteEachAsync(ApiRequest request, KeyRange range)
     {
+        KeyRange? guard = request.Handle() is { } handle ? locks.IsHeld(handle)[0].Range : null;
+        if (guard is not null)
+        {
+            // A lost lock is an error even if the range has no keys.
+            await ExecuteAsync(request, new([], [], []));
+        }
+
         var (deleted, batchSize) = (0L, 1);
         var scan = new Scan(range) { KeysOnly = true };
         try
@@ -110,13 +117,17 @@ internal sealed class WriteRoutes(StoreClient store, IDetachedLocks locks, bool 
             for (var hasMore = true; hasMore; batchSize = DeletesAtOnce)
             {
                 var page = await store.ScanPageAsync(scan with { Limit = batchSize }, request.Aborted);
-                var deletes = page.Entries.Select(entry => DeleteRangeAsync(request, KeyRange.Of(entry.Key)));
+                var deletes = page.Entries.Select(static entry => KeyRange.Of(entry.Key))
+                    .Where(key => key != guard).Select(key => DeleteRangeAsync(request, key));
                 deleted += (await Task.WhenAll(deletes)).Sum();
                 hasMore = page.HasMore;
                 scan = hasMore ? scan with { Range = range.After(page.Entries[^1].Key) } : scan;
             }
 
-            return deleted;
+            // The other deletes need the record of the lock, so it goes last.
+            return guard is { } record && range.Contains(record.Start.Span)
+                ? deleted + await DeleteRangeAsync(request, record)
+                : deleted;
         }
         catch (Exception fault) when (batchSize > 1 && fault is PaxiException or ApiException)
         {

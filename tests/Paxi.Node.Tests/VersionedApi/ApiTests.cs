@@ -305,6 +305,10 @@ public sealed class ApiTests(ApiReplicas replicas) : IClassFixture<ApiReplicas>
         Assert.Equal(70, (int?)(await api.ExpectAsync(200, "DELETE list/d/", held.LockHeader))["deleted"]);
         Assert.Equal(0, (int?)(await api.ExpectAsync(200, "DELETE list/d/"))["deleted"]);
         await api.ExpectAsync(200, "GET kv/d0");
+
+        await api.ExpectAsync(204, "PUT kv/deleter/z v");
+        Assert.Equal(2, (int?)(await api.ExpectAsync(200, "DELETE list/deleter/", held.LockHeader))["deleted"]);
+        await api.ExpectAsync(410, "DELETE list/d/", held.LockHeader);
     }
 
     [Fact]

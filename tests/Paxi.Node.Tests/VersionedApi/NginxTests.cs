@@ -34,6 +34,8 @@ public sealed class NginxTests
         await CurlAsync("PUT", "lock/l", "-H", $"Paxi-Lock: {handle!["handle"]}");
         using var waited = await http.PostAsync("lock/l?wait=300ms", content: null);
         Assert.Equal(409, (int)waited.StatusCode);
+        using var doubled = await http.PostAsync($"http://{_address}//v1/lock/l", content: null);
+        Assert.Equal(400, (int)doubled.StatusCode);
 
         using var largest = await http.PutAsync($"kv/{new string('é', 2048)}", new ByteArrayContent(new byte[3 << 19]));
         Assert.Equal(204, (int)largest.StatusCode);
