@@ -59,13 +59,13 @@ public sealed class OwnerTableTests
         Use("again");
         Use("once");
         Use("again");
-        Assert.Equal("once", _table.MaxIdleTime?.Key.ToString());
-        _table.Postpone(_table.MaxIdleTime!, TimeSpan.FromSeconds(++_now));
-        Assert.Equal("again", _table.MaxIdleTime?.Key.ToString());
-        _table.Remove(_table.MaxIdleTime!);
-        Assert.Equal("once", _table.MaxIdleTime?.Key.ToString());
-        _table.Remove(_table.MaxIdleTime!);
-        Assert.Null(_table.MaxIdleTime);
+        Assert.Equal("once", _table.LongestIdle?.Key.ToString());
+        _table.Postpone(_table.LongestIdle!, TimeSpan.FromSeconds(++_now));
+        Assert.Equal("again", _table.LongestIdle?.Key.ToString());
+        _table.Remove(_table.LongestIdle!);
+        Assert.Equal("once", _table.LongestIdle?.Key.ToString());
+        _table.Remove(_table.LongestIdle!);
+        Assert.Null(_table.LongestIdle);
     }
 
     private void Use(string name)

@@ -16,8 +16,13 @@ namespace Paxi.Protocols.WPaxos.Acceptor;
 internal sealed class AcceptorStorage(
     ReplicaContext context, AcceptorTable table, UndecidedVotes undecided, GrantedLeases? leases, IActorRef self)
 {
+    private static readonly object s_noToken = new();
+
     public long PendingWrites { get; private set; }
 
+    /// <summary>
+    /// Fills the table from the journal, unless the previous epoch's acceptor has passed the table on in memory.
+    /// </summary>
     public void Load()
     {
         if (RetainedTables.Take<RetainedAcceptor>(context) is not { } retained)
@@ -26,7 +31,7 @@ internal sealed class AcceptorStorage(
             return;
         }
 
-        Persist(retained.Writes);
+        Persist(retained.VoteDeletions);
         foreach (var key in table.Voted)
         {
             undecided.Track(ref table.Row(key), key);
@@ -36,7 +41,7 @@ internal sealed class AcceptorStorage(
     /// <summary>Makes the promise in memory, and returns the write that the caller must persist.</summary>
     public JournalWrite Promise(ref AcceptorRow row, ObjectKey key, Ballot ballot)
     {
-        See(ref row, key, ballot);
+        RaiseBallot(ref row, key, ballot);
         row.Promise(ballot);
         return WPaxosJournal.Promised(key, ballot);
     }
@@ -49,8 +54,11 @@ internal sealed class AcceptorStorage(
         return WPaxosJournal.Vote(proposal);
     }
 
-    /// <summary>Raises the object's ballot in memory only, if the given one is higher.</summary>
-    public void See(ref AcceptorRow row, ObjectKey key, Ballot ballot)
+    /// <summary>
+    /// Raises the object's ballot in memory only, if the given one is higher, and tells the router if it is another
+    /// replica's.
+    /// </summary>
+    public void RaiseBallot(ref AcceptorRow row, ObjectKey key, Ballot ballot)
     {
         if (ballot <= row.Ballot)
         {
@@ -70,11 +78,12 @@ internal sealed class AcceptorStorage(
     public void Persist(IReadOnlyList<JournalWrite> writes, object? token = null)
     {
         PendingWrites++;
-        context.Journal.Tell(new Persist(writes, token ?? this), self);
+        context.Journal.Tell(new Persist(writes, token ?? s_noToken), self);
     }
 
     public void OnPersisted() => PendingWrites--;
 
+    /// <summary>Deletes each object's votes up to the given slot, which its durable state now includes.</summary>
     public void OnCheckpointed(IReadOnlyList<Place> places)
     {
         var writes = new List<JournalWrite>();

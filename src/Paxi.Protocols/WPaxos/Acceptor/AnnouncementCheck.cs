@@ -53,7 +53,7 @@ internal sealed class AnnouncementCheck(ReplicaContext context)
         if (context.Quorums.IndexOf(from) is >= 0 and var member && !(round <= _owners[member].LastRound))
         {
             ref var owner = ref _owners[member];
-            owner.Checksum += Announced.Term(first);
+            owner.Checksum += Announced.HashOf(first);
             owner.LastRound = round ?? owner.LastRound;
         }
     }

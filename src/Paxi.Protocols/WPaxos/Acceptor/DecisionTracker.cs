@@ -32,7 +32,7 @@ internal sealed class DecisionTracker(
             }
 
             ref var row = ref table.Row(place.Object);
-            storage.See(ref row, place.Object, place.Ballot);
+            storage.RaiseBallot(ref row, place.Object, place.Ballot);
             DecideByVotes(ref row, place, learned);
             if (row.Decided < place.Slot)
             {
@@ -97,7 +97,7 @@ internal sealed class DecisionTracker(
     private void RecordDecided(Place place)
     {
         ref var row = ref table.Row(place.Object);
-        storage.See(ref row, place.Object, place.Ballot);
+        storage.RaiseBallot(ref row, place.Object, place.Ballot);
         if (place.Slot == row.Decided + 1)
         {
             table.Decide(ref row, place);

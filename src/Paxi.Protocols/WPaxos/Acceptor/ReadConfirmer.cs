@@ -51,7 +51,7 @@ internal sealed class ReadConfirmer(
             else if (hasLeases && place.Ballot > row.Ballot)
             {
                 // A later steal is reported only to the lease holder whose ballot is in the row.
-                storage.See(ref table.Row(place.Object), place.Object, place.Ballot);
+                storage.RaiseBallot(ref table.Row(place.Object), place.Object, place.Ballot);
             }
             else if (isQuorumRead && row.Ballot.Owner == context.Self && confirm.From != context.Self)
             {

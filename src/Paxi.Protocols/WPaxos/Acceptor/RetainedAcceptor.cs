@@ -7,7 +7,7 @@ namespace Paxi.Protocols.WPaxos.Acceptor;
 internal sealed record RetainedAcceptor(AcceptorTable Table, GrantedLeases? Leases)
 {
     /// <summary>The deletions of the votes that the last checkpoints cover.</summary>
-    public List<JournalWrite> Writes { get; } = [];
+    public List<JournalWrite> VoteDeletions { get; } = [];
 
     /// <summary>Brings the table to the state that loading the journal would give, with few lookups.</summary>
     /// <param name="slots">The sum of the slots of all checkpoints.</param>
@@ -19,7 +19,7 @@ internal sealed record RetainedAcceptor(AcceptorTable Table, GrantedLeases? Leas
         {
             if (Table.RowAt(index) is var row && (row.Votes is not null || row.Decided > row.Truncated))
             {
-                Table.Reset(checkpointOf(Table.KeyAt(index)), Writes);
+                Table.Reset(checkpointOf(Table.KeyAt(index)), VoteDeletions);
                 row = Table.RowAt(index);
             }
 
@@ -29,7 +29,7 @@ internal sealed record RetainedAcceptor(AcceptorTable Table, GrantedLeases? Leas
         // No row is ahead of its checkpoint, so a different sum means that the acceptor has missed a checkpoint.
         foreach (var checkpoint in slots == 0 ? [] : checkpoints)
         {
-            Table.Reset(checkpoint, Writes);
+            Table.Reset(checkpoint, VoteDeletions);
         }
     }
 

@@ -9,7 +9,14 @@ namespace Paxi.Protocols.WPaxos.Learner;
 
 /// <summary>
 /// Writes checkpoints, which are the states of the objects that have changed (are dirty), in slices of a bounded size.
-/// It tells the acceptor and the sync role when they are durable.
+/// It tells the acceptor and the sync role when they are durable. A checkpoint begins:
+/// <list type="bullet">
+/// <item>after the configured number of slots or bytes;</item>
+/// <item>after a delay, when many objects are dirty or results have expired;</item>
+/// <item>when the acceptor asks, so that it can delete votes;</item>
+/// <item>while the sync role waits for slots to become durable;</item>
+/// <item>on a <see cref="CheckpointRequest"/>, and when the epoch ends.</item>
+/// </list>
 /// </summary>
 /// <param name="self">The learner, which passes the journal's answers to <see cref="OnPersisted"/>.</param>
 internal sealed class Checkpointer(
@@ -41,7 +48,7 @@ internal sealed class Checkpointer(
     private readonly Queue<IActorRef> _requesters = new();
 
     /// <summary>The slots that the sync role waits for, by token. Each old voter has at most one entry.</summary>
-    private readonly SortedDictionary<long, Dictionary<ObjectKey, long>> _covering = [];
+    private readonly SortedDictionary<long, Dictionary<ObjectKey, long>> _awaitedSlots = [];
     private Slice? _writing;
     private int _leftToWrite;
     private long _slotsSince;
@@ -60,7 +67,8 @@ internal sealed class Checkpointer(
         MarkDirty(place);
         _slotsSince++;
         _bytesSince += bytes;
-        if (Math.Min(_slotsSince, _dirty.Count - _leftToWrite) >= ManyObjects && !(_rewriteAt <= now + s_maxDelay))
+        var isDueSooner = _rewriteAt is { } due && due <= now + s_maxDelay;
+        if (Math.Min(_slotsSince, _dirty.Count - _leftToWrite) >= ManyObjects && !isDueSooner)
         {
             _rewriteAt = now + s_maxDelay;
         }
@@ -84,7 +92,8 @@ internal sealed class Checkpointer(
     /// </summary>
     public void OnWanted()
     {
-        _isWanted = _writing is null;
+        var isRunning = _writing is not null;
+        _isWanted = !isRunning;
         WriteIfDue();
     }
 
@@ -105,9 +114,9 @@ internal sealed class Checkpointer(
     }
 
     /// <summary>Tells the sync role when the durable states have reached these slots.</summary>
-    public void OnCover(Cover cover)
+    public void AwaitDurable(Cover cover)
     {
-        var open = _covering[cover.Token] = [];
+        var open = _awaitedSlots[cover.Token] = [];
         var writing = _writing?.Places.Select(static place => place.Object).ToHashSet() ?? [];
         foreach (var place in cover.Places)
         {
@@ -118,14 +127,14 @@ internal sealed class Checkpointer(
             }
         }
 
-        ReportCovered(new Slice([], Bytes: 0));
+        ReportDurable(new Slice([], Bytes: 0));
         WriteIfDue();
     }
 
     public void WriteIfDue()
     {
         var isDue = _slotsSince >= options.SnapshotEverySlots || _bytesSince >= options.SnapshotEveryBytes
-            || ((_isWanted || _covering.Count > 0) && _dirty.Count > 0);
+            || ((_isWanted || _awaitedSlots.Count > 0) && _dirty.Count > 0);
         if (_writing is null && isDue)
         {
             (_slotsSince, _bytesSince, _leftToWrite, _isWanted, _rewriteAt) = (0, 0, _dirty.Count, false, null);
@@ -139,7 +148,7 @@ internal sealed class Checkpointer(
         {
             context.Role(WPaxosRoles.Acceptor).Tell(new Checkpointed(slice.Places), self);
             WriteSlice();
-            ReportCovered(slice);
+            ReportDurable(slice);
             WriteIfDue();
         }
     }
@@ -194,6 +203,7 @@ internal sealed class Checkpointer(
 
         while (_writing is null && _requesters.TryDequeue(out var requester))
         {
+            // The same message type serves as the reply, and means that the checkpoint is durable.
             requester.Tell(new CheckpointRequest(), self);
         }
     }
@@ -214,14 +224,14 @@ internal sealed class Checkpointer(
         return (places, writes);
     }
 
-    private void ReportCovered(Slice durable)
+    private void ReportDurable(Slice durable)
     {
-        if (_covering.Count == 0)
+        if (_awaitedSlots.Count == 0)
         {
             return;
         }
 
-        foreach (var (token, open) in _covering.ToArray())
+        foreach (var (token, open) in _awaitedSlots.ToArray())
         {
             var before = open.Count;
             foreach (var place in durable.Places)
@@ -239,7 +249,7 @@ internal sealed class Checkpointer(
 
             if (open.Count == 0)
             {
-                _covering.Remove(token);
+                _awaitedSlots.Remove(token);
                 context.Role(WPaxosRoles.Sync).Tell(new CoverReached(token), self);
             }
         }

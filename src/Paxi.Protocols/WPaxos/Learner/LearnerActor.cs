@@ -127,7 +127,7 @@ internal sealed class LearnerActor : RoleActor
                 break;
             case Cover cover:
                 _catchUp.FetchInBulk(cover.Peer, cover.Places);
-                _checkpointer.OnCover(cover);
+                _checkpointer.AwaitDurable(cover);
                 break;
             case CheckpointWanted:
                 _checkpointer.OnWanted();

@@ -79,8 +79,8 @@ internal sealed record Won(ObjectKey Object, Ballot Ballot, long Decided, Replic
     : INoSerializationVerificationNeeded;
 
 /// <summary>Owner → router: send this proposal to the acceptors.</summary>
-/// <param name="IsOwn">Whether it has commands from <see cref="Serve"/>, which then stop counting as waiting.</param>
-internal sealed record Offer(Proposal Proposal, bool IsOwn) : INoSerializationVerificationNeeded;
+/// <param name="HasQueuedCommands">Whether it has commands from <see cref="Serve"/>, which no longer wait.</param>
+internal sealed record Offer(Proposal Proposal, bool HasQueuedCommands) : INoSerializationVerificationNeeded;
 
 /// <summary>Owner → router: answer these reads, if the acceptors confirm that nobody has a higher ballot.</summary>
 /// <param name="Place">

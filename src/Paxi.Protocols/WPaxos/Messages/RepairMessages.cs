@@ -26,7 +26,7 @@ namespace Paxi.Protocols.WPaxos.Messages;
 /// <summary>Router → acceptors, after each batch of announcements. Each heartbeat repeats the last one.</summary>
 /// <param name="Start">As in <see cref="Accepts"/>.</param>
 /// <param name="Round">The sequence number, from the same counter as in <see cref="Accepts"/>.</param>
-/// <param name="Checksum">The sum of <see cref="Term"/> over all announcements to the receiver in this start.</param>
+/// <param name="Checksum">The sum of <see cref="HashOf"/> over all announcements to the receiver in this start.</param>
 /// <param name="HasCaughtUp">Whether the sender has caught up since its start. Only a heartbeat sets it.</param>
 /// <param name="HasSettled">As in <see cref="TableKnown"/>. Only a heartbeat sets it.</param>
 internal sealed record Announced(
@@ -36,7 +36,7 @@ internal sealed record Announced(
     public int SizeHint => 40;
 
     /// <summary>An announcement's term in the checksum. A message is lost as a whole, so one place is enough.</summary>
-    public static ulong Term(Place first) => StableHash.Mix(StableHash.Of(first.Object) + (ulong)first.Slot);
+    public static ulong HashOf(Place first) => StableHash.Mix(StableHash.Of(first.Object) + (ulong)first.Slot);
 }
 
 /// <summary>Peers → learner of another replica: in which objects have you recently executed slots?</summary>

@@ -37,17 +37,24 @@ public readonly record struct TransactionId(ulong Start, long Number);
 
 /// <summary>
 /// A transaction record in the log of one object. A replica needs only that object's state to execute it, because the
-/// record includes everything else.
+/// record includes everything else. A transaction is a two-phase commit, whose outcome is decided in the log of its
+/// first object (the home).
+/// <code>
+/// Kind         Standard term   In the log of    Locks   States
+/// Hold         prepare         another object   yes     all states before the transaction, with its own left empty
+/// brief Hold   prepare         another object   yes     its own state after the transaction, if that has changed
+/// Commit       commit          the home         yes     all states before the transaction, with its own left empty
+/// Release      apply           another object   no      none
+/// Abandon      abort           another object   no      none
+/// Refusal      reject          the home         no      one element, which is the reason in UTF-8
+/// </code>
 /// </summary>
 /// <param name="Places">
 /// The place of the commit, followed by those of the holds, ascending. They have the ballots in which the proposer
 /// owned the objects.
 /// </param>
 /// <param name="Command">The transaction's command in a hold, unless <see cref="IsBrief"/>; otherwise empty.</param>
-/// <param name="States">
-/// In a commit, and in a hold with a command, these are the objects' states before the transaction, with this object's
-/// left empty. In a refusal, the only element is the reason.
-/// </param>
+/// <param name="States">The encoded states of objects, or a reason, as the table shows.</param>
 public sealed record Share(ShareKind Kind, TransactionId Id, IReadOnlyList<Place> Places, Batch Command,
     IReadOnlyList<ReadOnlyMemory<byte>> States)
 {

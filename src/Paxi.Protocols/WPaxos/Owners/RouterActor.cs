@@ -31,7 +31,7 @@ internal sealed class RouterActor : RoleActor
 {
     private readonly ReplicaContext _context;
     private readonly WPaxosOptions _options;
-    private readonly RouterContext _router;
+    private readonly RouterContext _shared;
     private readonly Neighbours _neighbours;
     private readonly SweepFilter _sweepFilter;
     private readonly ObjectSplitter _splitter;
@@ -47,38 +47,38 @@ internal sealed class RouterActor : RoleActor
     private readonly OrderlyStop _stop;
     private readonly OwnershipChanges _changes;
 
-    /// <summary>Null where the owners are fixed.</summary>
-    private readonly Inheritance? _inheritance;
+    /// <summary>Takes over the objects of replicas that have left; null where the owners are fixed.</summary>
+    private readonly Inheritance? _orphans;
     private long _commands;
 
     /// <param name="map">The fixed owners; null if objects are stolen.</param>
     public RouterActor(ReplicaContext context, WPaxosOptions options, PartitionMap? map)
     {
         (_context, _options) = (context, options);
-        _router = new RouterContext(context, options, Context, this);
-        _neighbours = _router.Neighbours;
+        _shared = new RouterContext(context, options, Context, this);
+        _neighbours = _shared.Neighbours;
         _sweepFilter = new SweepFilter(context);
         _splitter = new ObjectSplitter(context, (IObjectStateMachine)context.OwnStateMachine, Route);
         var hasFixedOwners = map is not null;
         var retained = RetainedTables.Take<RetainedOwners>(context);
-        _owners = new OwnerPool(_router, Context, hasFixedOwners) { Table = retained?.Table ?? new() };
-        _quorumFilter = new QuorumFilter(_router, _owners);
-        _announcer = new Announcer(_router);
-        _leases = new OwnerLeases(_router, _owners);
-        _votes = new VoteRounds(_router, _owners, _announcer, _leases.OnVoted);
-        _reads = new ReadRounds(_router, _owners, _leases, Reroute);
-        _moves = new ObjectMoves(_router, _owners.Table, hasFixedOwners, _splitter.StaysWithHolder);
-        _routes = new Routes(_router, _owners, _reads, _moves, map);
-        _coordinator = new Coordinator(_router, _owners, _routes, _moves);
-        _stop = new OrderlyStop(_router, _owners, _coordinator, _votes, _announcer, hasFixedOwners);
-        _inheritance = map is null ? new Inheritance(_router, _owners) : null;
-        _changes = new OwnershipChanges(_router, _owners, _routes, _coordinator, _stop, _inheritance);
+        _owners = new OwnerPool(_shared, Context, hasFixedOwners) { Table = retained?.Table ?? new() };
+        _quorumFilter = new QuorumFilter(_shared, _owners);
+        _announcer = new Announcer(_shared);
+        _leases = new OwnerLeases(_shared, _owners);
+        _votes = new VoteRounds(_shared, _owners, _announcer, _leases.OnVoted);
+        _reads = new ReadRounds(_shared, _owners, _leases, Reroute);
+        _moves = new ObjectMoves(_shared, _owners.Table, hasFixedOwners, _splitter.StaysWithHolder);
+        _routes = new Routes(_shared, _owners, _reads, _moves, map);
+        _coordinator = new Coordinator(_shared, _owners, _routes, _moves);
+        _stop = new OrderlyStop(_shared, _owners, _coordinator, _votes, _announcer, hasFixedOwners);
+        _orphans = map is null ? new Inheritance(_shared, _owners) : null;
+        _changes = new OwnershipChanges(_shared, _owners, _routes, _coordinator, _stop, _orphans);
         if (retained is not null)
         {
-            _router.LastRound = retained.LastRound;
+            _shared.LastRound = retained.LastRound;
             _neighbours.Resume(retained.Neighbours);
             _leases.Resume(retained.Leases);
-            _inheritance?.IsComplete = retained.HasInherited;
+            _orphans?.IsComplete = retained.HasInherited;
         }
     }
 
@@ -86,6 +86,7 @@ internal sealed class RouterActor : RoleActor
     {
         switch (message)
         {
+            // Requests and phase 2.
             case Accepted accepted:
                 _votes.OnAccepted(accepted);
                 break;
@@ -107,6 +108,8 @@ internal sealed class RouterActor : RoleActor
             case Flush:
                 OnFlush();
                 break;
+
+            // Phase 1, which begins when an owner actor asks for its Prepare to be sent.
             case Solicit solicit:
                 _changes.OnSolicit(solicit);
                 break;
@@ -153,6 +156,8 @@ internal sealed class RouterActor : RoleActor
             case ReadByQuorum read:
                 OnReadByQuorum(read);
                 break;
+
+            // Moves of objects: on a peer's request, by the zones' demand, for stalled slots, or after an owner left.
             case Handover handover:
                 _changes.OnHandover(handover);
                 break;
@@ -163,8 +168,10 @@ internal sealed class RouterActor : RoleActor
                 _changes.OnUnsettled(unsettled);
                 break;
             case OrphansKnown known:
-                _inheritance?.OnOrphans(known);
+                _orphans?.OnOrphans(known);
                 break;
+
+            // Sweeps, which erase deleted keys, and queries.
             case Freeze freeze:
                 _sweepFilter.OnFreeze(freeze);
                 break;
@@ -177,6 +184,8 @@ internal sealed class RouterActor : RoleActor
             case OwnerQuery query:
                 Sender.Tell(_routes.OwnerOf(query.Object), Self);
                 break;
+
+            // Failure detection.
             case PeerSuspected suspected:
                 _neighbours.Suspect(suspected.Peer, suspected.IsSuspected);
                 break;
@@ -186,10 +195,13 @@ internal sealed class RouterActor : RoleActor
             case PeerReaches reach:
                 _neighbours.SetReach(reach.Peer, reach.Members);
                 break;
+
+            // Timers, start and stop.
             case AnnounceDue:
                 _announcer.OnDue();
                 break;
             case HandOver:
+                // This replica is about to stop. Unlike a Handover, this concerns all its objects.
                 _leases.End();
                 _stop.Begin(Sender);
                 break;
@@ -201,7 +213,7 @@ internal sealed class RouterActor : RoleActor
                 break;
             case RolesStarted:
                 Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, _options.HeartbeatInterval);
-                _inheritance?.Begin();
+                _orphans?.Begin();
                 _owners.ResumeInterrupted();
                 _leases.OnTick();
                 break;
@@ -221,17 +233,17 @@ internal sealed class RouterActor : RoleActor
     /// <summary>Saves the state for the next epoch. The owner actors have stopped by now.</summary>
     protected override void PostStop()
     {
-        _router.Counts.ShowOwned(0);
+        _shared.Counts.ShowOwned(0);
         var retained =
-            new RetainedOwners(_owners.Table, _neighbours, _leases, _router.LastRound, _announcer.Unexecuted());
-        RetainedTables.Keep(_context, retained with { HasInherited = _inheritance is { IsComplete: true } });
+            new RetainedOwners(_owners.Table, _neighbours, _leases, _shared.LastRound, _announcer.Unexecuted());
+        RetainedTables.Keep(_context, retained with { HasInherited = _orphans is { IsComplete: true } });
     }
 
     private void OnPropose(Propose propose)
     {
         if (_owners.Waiting + propose.Batch.Count > _options.MaxWaiting && _owners.Waiting > 0)
         {
-            _router.Counts.Refused += propose.Batch.Count;
+            _shared.Counts.Refused += propose.Batch.Count;
             _context.Role(KernelRoles.Gateway)
                 .Tell(new ProposalRefused(propose.Batch, RefusalReason.Overloaded, Leader: null), Self);
             return;
@@ -249,12 +261,12 @@ internal sealed class RouterActor : RoleActor
     {
         if (request.Hops == 0)
         {
-            _router.Demand?.Count();
+            _shared.Demand?.Count();
         }
 
         if (_quorumFilter.Refuses(part, request) || _sweepFilter.IsFrozen(part))
         {
-            _router.Counts.Dropped.Add(request.Batch.Count);
+            _shared.Counts.Dropped.Add(request.Batch.Count);
         }
         else if (part.Transaction is not { } objects)
         {
@@ -276,7 +288,7 @@ internal sealed class RouterActor : RoleActor
     {
         foreach (var (key, ballot) in read.Objects.Where(read => !_splitter.StaysWithHolder(read.Object)))
         {
-            _owners.Table.See(key, ballot, _router.Now);
+            _owners.Table.See(key, ballot, _shared.Now);
             if (_owners.Table[key].Ballot == ballot)
             {
                 _moves.Count(key, ballot, read.Reader);
@@ -286,20 +298,20 @@ internal sealed class RouterActor : RoleActor
 
     private void OnReturned(Returned returned)
     {
-        _owners.Unload(returned.Object, returned.Request.Batch.Count);
+        _owners.ReduceWaiting(returned.Object, returned.Request.Batch.Count);
         _routes.Route(returned.Object, returned.Request, hasLost: true);
     }
 
     private void OnDropped(Dropped dropped)
     {
-        _router.Counts.Dropped.Add(dropped.Commands);
-        _owners.Unload(dropped.Object, dropped.Commands);
+        _shared.Counts.Dropped.Add(dropped.Commands);
+        _owners.ReduceWaiting(dropped.Object, dropped.Commands);
     }
 
     /// <summary>The learner must get the decisions before the reads and queries that depend on them.</summary>
     private void OnFlush()
     {
-        _router.Flusher.OnFlush();
+        _shared.Flusher.OnFlush();
         _votes.Send();
         _reads.Send();
         _announcer.TellOwnRoles();
@@ -310,15 +322,15 @@ internal sealed class RouterActor : RoleActor
 
     private void OnDemand(Demand demand)
     {
-        if (_router.IsFromMember(demand.From))
+        if (_shared.IsFromMember(demand.From))
         {
-            _router.Demand?.Hear(demand, _router.Now);
+            _shared.Demand?.Hear(demand, _shared.Now);
         }
     }
 
     private void OnTick()
     {
-        if (_router.Demand?.Tick(_router.Now) is { } demand)
+        if (_shared.Demand?.Tick(_shared.Now) is { } demand)
         {
             _context.Links.Broadcast(demand);
         }
@@ -331,13 +343,13 @@ internal sealed class RouterActor : RoleActor
         _coordinator.OnTick();
         _owners.PassivateIdle();
         _moves.EndIdlePeriods();
-        _inheritance?.Inherit();
-        _router.Counts.ShowOwned(_owners.Table.Owned);
+        _orphans?.Inherit();
+        _shared.Counts.ShowOwned(_owners.Table.Owned);
     }
 
     protected override RoleStatus Status() => StatusOf(WPaxosRoles.Owners,
         (StatusKeys.Owned, _owners.Table.Owned),
-        (StatusKeys.StealsPerMinute, _router.Counts.RecentSteals.Count(_router.Now)),
+        (StatusKeys.StealsPerMinute, _shared.Counts.RecentSteals.Count(_shared.Now)),
         (StatusKeys.Owners, _owners.Table.Owners),
         ("objects", _owners.Table.Objects),
         ("active", _owners.Table.Active),
@@ -350,17 +362,17 @@ internal sealed class RouterActor : RoleActor
         ("quorum-reads", _reads.Quorum.Confirmed),
         ("quorum-reads-failed", _reads.Quorum.Failed),
         ("commands", _commands),
-        ("first-touches", _router.Counts.FirstTouches),
-        ("steals", _router.Counts.Steals),
-        ("losses", _router.Counts.Losses),
-        ("handovers", _router.Counts.Handovers),
-        ("inherited", _router.Counts.Inherited),
+        ("first-touches", _shared.Counts.FirstTouches),
+        ("steals", _shared.Counts.Steals),
+        ("losses", _shared.Counts.Losses),
+        ("handovers", _shared.Counts.Handovers),
+        ("inherited", _shared.Counts.Inherited),
         ("transactions", _coordinator.Count),
         ("committed", _coordinator.Committed),
         ("settled", _coordinator.Settled),
         ("failed", _coordinator.Failed),
-        ("passed-on", _router.Counts.PassedOn),
-        ("dropped", _router.Counts.Dropped),
-        ("resent", _router.Counts.Resent),
-        ("refused", _router.Counts.Refused));
+        ("passed-on", _shared.Counts.PassedOn),
+        ("dropped", _shared.Counts.Dropped),
+        ("resent", _shared.Counts.Resent),
+        ("refused", _shared.Counts.Refused));
 }

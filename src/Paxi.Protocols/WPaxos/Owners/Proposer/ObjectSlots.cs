@@ -26,7 +26,7 @@ internal sealed class ObjectSlots(Ballot ballot, long decided)
     public int Open => (int)(Last - Decided);
 
     /// <summary>The last slot in which a hold or a commit was proposed in this ballot; 0 when there is none.</summary>
-    public long LastTying { get; private set; }
+    public long LastLockingSlot { get; private set; }
 
     /// <summary>The size of the open proposals.</summary>
     public long Bytes { get; private set; }
@@ -44,16 +44,16 @@ internal sealed class ObjectSlots(Ballot ballot, long decided)
                 $"slot {slot} of object {key} is proposed in {proposed} after slot {Last} in {Ballot}");
         }
 
-        if (proposal.Decided < LastTying)
+        if (proposal.Decided < LastLockingSlot)
         {
             throw new InvariantException(
                 "a proposal follows a hold or a commit only when that is decided",
-                $"slot {slot} of object {key} is proposed while slot {LastTying} is open");
+                $"slot {slot} of object {key} is proposed while slot {LastLockingSlot} is open");
         }
 
         _open.Set(slot) = new Entry { Proposal = proposal, Requests = requests, IsOwn = isOwn };
         Bytes += proposal.Size;
-        LastTying = proposal.Share is { Ties: true } ? slot : LastTying;
+        LastLockingSlot = proposal.Share is { Ties: true } ? slot : LastLockingSlot;
     }
 
     public Proposal[] OpenProposals() =>

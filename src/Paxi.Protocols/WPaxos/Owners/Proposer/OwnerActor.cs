@@ -28,6 +28,7 @@ namespace Paxi.Protocols.WPaxos.Owners.Proposer;
 /// Idle, Ownership            → Retired   the router passivates the actor, and nothing is in progress
 /// Retired → Idle, Ownership              the router gives the actor another object, which is cheaper than a new actor
 /// </code>
+/// <c>Acquiring</c> means BackingOff or ChoosingBallot, and <c>Elected</c> means FetchingState or AwaitingLease.
 /// </summary>
 internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
 {
@@ -79,8 +80,9 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
         if (Start is { Interrupted: { } open, Context: var replica, Owned: var ballot, Decided: var decided })
         {
             var found = new ObjectPhase1(ballot, decided, replica.Quorums);
-            var outcome = found.Add(
-                replica.Quorums.IndexOf(replica.Self), new(replica.Self, Key, ballot, decided + 1, true, 0, 0, open));
+            var promise = new Promise(
+                replica.Self, Key, ballot, FirstSlot: decided + 1, IsLast: true, Truncated: 0, Decided: 0, Votes: open);
+            var outcome = found.Add(replica.Quorums.IndexOf(replica.Self), promise);
 
             // This replica has already waited for the previous owner's lease, so no holder is listed.
             var lease = new PreviousLease(this, ballot);
@@ -136,7 +138,7 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
                 BeginPhase2OrWait(awaiting);
                 break;
             case TieKnown known when known.Object == Key:
-                OnTieKnown(known);
+                OnLearnerReport(known);
                 break;
             case TieInquiry.RepeatDue:
                 OnInquiryDue();
@@ -148,7 +150,7 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
                 OnReserve(reserve);
                 break;
             case Put put when _state is Ownership ownership:
-                ownership.OnPut(put);
+                ownership.ProposeTransactionRecord(put);
                 break;
             case Unreserve unreserve:
                 OnUnreserve(unreserve);
@@ -172,7 +174,11 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
     [MemberNotNull(nameof(Start))]
     private void Assign(OwnerStart start)
     {
-        (Start, start.Stopped.Value, _highest, _losses, _random) = (start, null, start.Owned, 0, null);
+        Start = start;
+        start.Stopped.Value = null;
+        _highest = start.Owned;
+        _losses = 0;
+        _random = null;
         _state = start.Owned.IsZero
             ? OwnerState.Idle.Instance
             : Ownership.Resume(this, start.Owned, start.Decided, start.HasNewSlot);
@@ -367,7 +373,7 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
     }
 
     /// <summary>Handles the learner's report of the last executed slot, and of any transaction in it.</summary>
-    private void OnTieKnown(TieKnown known)
+    private void OnLearnerReport(TieKnown known)
     {
         switch (_state)
         {
@@ -417,6 +423,7 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
         switch (_state)
         {
             case OwnerState.Idle or OwnerState.BackingOff when !reserve.IsFirst:
+                // The transaction has already reserved other objects, and would lose them during a backoff.
                 Timers.Cancel(BackOffEnded.Instance);
                 ChooseBallot(mustSteal: true);
                 break;

@@ -8,8 +8,9 @@ namespace Paxi.Protocols.WPaxos.Owners.Proposer;
 
 /// <summary>
 /// Phase 2 of one object in one ballot, like a Raft leader's term. It first proposes the votes that phase 1 found
-/// again, and then the waiting requests. Without transactions, the object has no reservation, and its
-/// <see cref="TieState"/> is free. While a transaction has reserved the object, only that transaction proposes.
+/// again, and then the waiting requests. Requests wait while the <see cref="TransactionLock"/> blocks them. That is so
+/// while a transaction has reserved the object, or while its record (a <see cref="Share"/>) in the last slot may lock
+/// ("tie") the object.
 /// </summary>
 internal sealed class Ownership : OwnerState
 {
@@ -30,10 +31,7 @@ internal sealed class Ownership : OwnerState
 
     /// <summary>The votes that phase 1 found. It is null exactly when all of them have been proposed again.</summary>
     private ObjectPhase1? _recovery;
-    private TieState _tie;
-
-    /// <summary>A transaction's undecided proposal. It is the only open one, and can outlast its reservation.</summary>
-    private (long Slot, Put Put)? _openPut;
+    private TransactionLock _lock;
 
     private Ownership(IOwnerHost host, ObjectSlots slots, long lastRecovered, TieState tie)
     {
@@ -43,7 +41,8 @@ internal sealed class Ownership : OwnerState
                 "a replica proposes only in its own ballots", $"it owns object {host.Start.Object} in {slots.Ballot}");
         }
 
-        (_host, Slots, _lastRecovered, _tie) = (host, slots, lastRecovered, tie);
+        (_host, Slots, _lastRecovered) = (host, slots, lastRecovered);
+        _lock = new TransactionLock(host, slots, tie);
     }
 
     public ObjectSlots Slots { get; }
@@ -52,23 +51,21 @@ internal sealed class Ownership : OwnerState
     /// Whether reads may be answered from the decided state. This owner's later proposals do not matter: they are not
     /// acknowledged yet, so a read need not see them.
     /// </summary>
-    public bool CanRead => Slots.Decided >= _lastRecovered && _tie is TieState.Free && _host.Reservation is null;
+    public bool CanRead => Slots.Decided >= _lastRecovered && !_lock.BlocksRequests;
 
     /// <summary>
-    /// Whether a slot after those that phase 1 found is decided. A lease requires that, because the next owner finds
-    /// the lease holder by that slot's ballot. Others may know a slot that was only proposed again by an earlier
-    /// ballot.
+    /// Whether a slot that was first proposed in this ballot is decided. A read lease requires one, because the next
+    /// owner identifies the lease holder by that slot's ballot. A recovered slot is not enough, because other replicas
+    /// may know it under its earlier ballot.
     /// </summary>
-    public bool HasNewSlot
-    {
-        get => field || Slots.Decided > _lastRecovered;
-        private init;
-    }
+    public bool HasNewSlot => HadNewSlot || Slots.Decided > _lastRecovered;
 
     /// <summary>Whether the ballot and the last slot are all that must be kept to <see cref="Resume"/> later.</summary>
-    public bool IsAtRest => Slots.Open == 0 && _recovery is null && _tie is TieState.Free;
+    public bool IsAtRest => Slots.Open == 0 && _recovery is null && !_lock.MayBeTied;
 
-    public TieInquiry? Inquiry => _tie as TieInquiry;
+    public TieInquiry? Inquiry => _lock.Inquiry;
+
+    private bool HadNewSlot { get; init; }
 
     private ObjectKey Key => _host.Start.Object;
 
@@ -83,20 +80,20 @@ internal sealed class Ownership : OwnerState
     /// <param name="learned">The learner's last executed slot, which is at least that slot.</param>
     public static Ownership Begin(IOwnerHost host, ObjectPhase1 promises, long covered, TieKnown learned)
     {
-        promises.DiscardDeadVotes(learned.Executed, learned.Tie is not null);
-        var hasNewerVotes = promises.Last > learned.Executed;
+        // A vote that conflicts with a transaction's lock can never be decided, so it is not proposed again.
+        promises.DiscardDeadVotes(learned.Executed, isTied: learned.Tie is not null);
 
-        // A vote that ends a transaction frees the object only when it is decided again.
-        TieState tie = hasNewerVotes && promises.VoteIn(promises.Last)?.Share is null
-            ? TieState.Free.Instance
-            : TieState.Unknown.Instance;
+        // The last slot determines the lock. If it has a plain vote that is not executed yet, the object is free.
+        // Otherwise the learner must tell: now if nothing is recovered, or else when the recovered slots are decided.
+        var endsWithPlainVote = promises.Last > learned.Executed && promises.VoteIn(promises.Last)?.Share is null;
+        TieState tie = endsWithPlainVote ? TieState.Free.Instance : TieState.Unknown.Instance;
         var ownership = new Ownership(host, new ObjectSlots(promises.Ballot, covered), promises.Last, tie)
         {
             _recovery = promises.Last > covered ? promises : null,
         };
         if (ownership._recovery is null)
         {
-            ownership.SetTie(learned.Tie);
+            ownership._lock.SetTie(learned.Tie);
         }
 
         ownership.Fill();
@@ -105,7 +102,7 @@ internal sealed class Ownership : OwnerState
 
     /// <summary>Continues the phase 2 of an actor that was passivated while it was at rest.</summary>
     public static Ownership Resume(IOwnerHost host, Ballot ballot, long decided, bool hasNewSlot = false) =>
-        new(host, new ObjectSlots(ballot, decided), decided, TieState.Free.Instance) { HasNewSlot = hasNewSlot };
+        new(host, new ObjectSlots(ballot, decided), decided, TieState.Free.Instance) { HadNewSlot = hasNewSlot };
 
     /// <summary>The state for the next epoch; null while some votes of phase 1 have not been proposed again.</summary>
     public StoppedOwner? ToStopped() =>
@@ -130,7 +127,7 @@ internal sealed class Ownership : OwnerState
             && Options.HasLeasesIn(_host.Start.Context.Epoch))
         {
             // The read does not wait for this slot, which lets later ones use a lease.
-            Propose(Batch.NoOp, share: null, [], isOwn: false);
+            Propose(Batch.NoOp, share: null, [], needsReply: false);
         }
     }
 
@@ -147,10 +144,7 @@ internal sealed class Ownership : OwnerState
         for (; Slots.TakeDecided() is { } next; count++)
         {
             _host.TellRouter(next);
-            if (_openPut is var (slot, put) && slot == next.Proposal.Place.Slot)
-            {
-                OnPutDecided(put, slot);
-            }
+            _lock.OnDecided(next.Proposal.Place.Slot);
         }
 
         Fill();
@@ -160,28 +154,24 @@ internal sealed class Ownership : OwnerState
     private bool TryProposeNext()
     {
         var found = _recovery?.VoteIn(Slots.Last + 1);
-        if (Math.Max(Slots.Decided, found?.Decided ?? 0) < Slots.LastTying)
+        var knownDecided = Math.Max(Slots.Decided, found?.Decided ?? 0);
+        if (knownDecided < Slots.LastLockingSlot)
         {
-            // A proposal after a hold or a commit must record that slot as decided. See ObjectPhase1.DiscardDeadVotes.
+            // A proposal that follows a locking record must state that the record is decided. Otherwise the next owner
+            // would treat the two as conflicting (ObjectPhase1.DiscardDeadVotes).
             return false;
         }
 
         if (_recovery is not null)
         {
             // Paxos, rule P2c: propose the vote with the highest ballot, or a no-op if the slot has none.
-            Propose(found?.Batch ?? Batch.NoOp, found?.Share, [], isOwn: false, found?.Decided ?? 0);
+            Propose(found?.Batch ?? Batch.NoOp, found?.Share, [], needsReply: false, found?.Decided ?? 0);
             _recovery = Slots.Last < _lastRecovered ? _recovery : null;
             return true;
         }
 
-        InquireIfUnknown();
-        if (_host.Reservation is { } reservation)
-        {
-            ConfirmIfDrained(reservation);
-            return false;
-        }
-
-        if (_tie is not TieState.Free || !_host.Waiting.TryPeek(out var next))
+        _lock.Advance();
+        if (_lock.BlocksRequests || !_host.Waiting.TryPeek(out var next))
         {
             return false;
         }
@@ -223,116 +213,48 @@ internal sealed class Ownership : OwnerState
         OwnedRequest[] requests = [.. _batched];
         _batched.Clear();
         var joined = BatchWriter.Join(Array.ConvertAll(requests, static request => request.Batch));
-        Propose(joined, share: null, requests, isOwn: true);
+        Propose(joined, share: null, requests, needsReply: true);
     }
 
-    /// <param name="isOwn">Whether clients of this replica wait for the results.</param>
+    /// <param name="needsReply">Whether clients of this replica wait for the results.</param>
     /// <param name="decided">For a vote that is proposed again, the slot that it knew to be decided.</param>
-    private void Propose(Batch batch, Share? share, OwnedRequest[] requests, bool isOwn, long decided = 0)
+    private void Propose(Batch batch, Share? share, OwnedRequest[] requests, bool needsReply, long decided = 0)
     {
         var place = new Place(Key, Slots.Ballot, Slots.Last + 1);
         var proposal =
             WPaxosWire.WithCachedEncoding(new Proposal(place, batch, share, Math.Max(decided, Slots.Decided)));
-        Slots.Add(proposal, requests, isOwn);
-        _host.TellRouter(new Offer(proposal, requests.Length > 0));
+        Slots.Add(proposal, requests, needsReply);
+        _host.TellRouter(new Offer(proposal, HasQueuedCommands: requests.Length > 0));
     }
 
-    // Ties to transactions.
+    // Transactions. TransactionLock describes these operations.
 
-    /// <summary>Asks the router to resolve the transaction to which the object is tied, if there is one.</summary>
-    public void ReportTie()
+    public void ProposeTransactionRecord(Put record)
     {
-        if (_tie is TieState.TiedTo tied)
+        if (_lock.TryAssignSlot(record))
         {
-            _host.TellRouter(new Tied(Key, tied.Share));
-        }
-
-        InquireIfUnknown();
-    }
-
-    /// <summary>Asks the learner again. The transaction may be unresolved, or resolved without this replica.</summary>
-    public void RecheckTie()
-    {
-        if (_tie is TieState.TiedTo && _host.Reservation is null)
-        {
-            _tie = TieInquiry.Begin(_host, Slots.Decided);
+            var isOutcome = record.Share is { Kind: ShareKind.Commit or ShareKind.Refusal };
+            Propose(record.Batch, record.Share, [], needsReply: isOutcome);
         }
     }
 
-    /// <summary>Whether another replica resolved the transaction, in a ballot that this one has not seen.</summary>
-    public bool IsOvertaken(TieKnown known) =>
-        _tie is TieState.TiedTo && _host.Reservation is null && known.Executed > Slots.Decided;
+    public void OnUnreserved()
+    {
+        _lock.OnUnreserved();
+        Fill();
+    }
 
     public void OnTieKnown(TieKnown known)
     {
-        var isUpdate = _tie is TieInquiry
-            || (_tie is TieState.TiedTo tied && _host.Reservation is null && known.Tie?.Id != tied.Share.Id);
-        if (isUpdate && known.Executed == Slots.Decided)
+        if (_lock.TryUpdateTie(known))
         {
-            Inquiry?.End();
-            SetTie(known.Tie);
             Fill();
         }
     }
 
-    private void InquireIfUnknown()
-    {
-        if (_tie is TieState.Unknown && Slots.Open == 0)
-        {
-            _tie = TieInquiry.Begin(_host, Slots.Decided);
-        }
-    }
+    public void ReportTie() => _lock.ReportTie();
 
-    private void SetTie(Share? share)
-    {
-        _tie = share is null ? TieState.Free.Instance : new TieState.TiedTo(share);
-        if (share is not null && _host.Reservation is null)
-        {
-            _host.TellRouter(new Tied(Key, share));
-        }
-    }
+    public void RecheckTie() => _lock.RecheckTie();
 
-    // The reserving transaction.
-
-    public void OnPut(Put put)
-    {
-        if (_host.Reservation is not { IsConfirmed: true } reservation || reservation.Number != put.Number
-            || Slots.Open > 0)
-        {
-            return;
-        }
-
-        (_openPut, _tie) = ((Slots.Last + 1, put), TieState.Unknown.Instance);
-        Propose(put.Batch, put.Share, [], isOwn: put.Share is { Kind: ShareKind.Commit or ShareKind.Refusal });
-    }
-
-    /// <summary>
-    /// Resumes the requests. If the object is still tied, the learner is asked, and the tie is reported.
-    /// </summary>
-    public void OnUnreserved()
-    {
-        _tie = _tie is TieState.TiedTo ? TieState.Unknown.Instance : _tie;
-        Fill();
-    }
-
-    private void ConfirmIfDrained(Reservation reservation)
-    {
-        if (!reservation.IsConfirmed && _tie is TieState.Free or TieState.TiedTo && Slots.Open == 0)
-        {
-            reservation.IsConfirmed = true;
-            _host.TellRouter(
-                new Reserved(Key, reservation.Number, Slots.Ballot, Slots.Decided, (_tie as TieState.TiedTo)?.Share));
-        }
-    }
-
-    /// <summary>
-    /// The proposal that ends a transaction frees the object only when it is decided. Until then, no later slot may get
-    /// a vote.
-    /// </summary>
-    private void OnPutDecided(Put put, long slot)
-    {
-        _openPut = null;
-        _tie = put.Share is { Ties: true } ? _tie : TieState.Free.Instance;
-        _host.TellRouter(new PutDone(Key, put.Number, slot));
-    }
+    public bool IsOvertaken(TieKnown known) => _lock.IsOvertaken(known);
 }

@@ -3,19 +3,7 @@ using Paxi.Protocols.WPaxos.Messages;
 
 namespace Paxi.Protocols.WPaxos.Owners.Proposer;
 
-/// <summary>
-/// An owner's knowledge of whether a transaction locks its object. A hold or a commit in the last slot ties the object
-/// to that transaction, and no command may be proposed until the transaction is resolved.
-/// <code>
-/// Unknown    → TieInquiry      every proposal is decided, so the learner is asked
-/// Unknown    → Free            a proposal of the reserving transaction that does not tie is decided
-/// TieInquiry → Free, TiedTo    the learner has executed the last slot
-/// TiedTo     → TieInquiry      requests have waited too long
-/// TiedTo     → Free, TiedTo    the learner reports another content of the last slot
-/// TiedTo     → Unknown         a reservation ends
-/// any        → Unknown         the reserving transaction proposes
-/// </code>
-/// </summary>
+/// <summary>A state of a <see cref="TransactionLock"/>, which lists the transitions.</summary>
 internal abstract class TieState
 {
     public sealed class Unknown : TieState

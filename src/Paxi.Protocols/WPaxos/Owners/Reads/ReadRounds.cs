@@ -33,7 +33,7 @@ internal sealed class ReadRounds(
 
     public void OnOfferRead(OfferRead offer)
     {
-        owners.Unload(offer.Place.Object, offer.Request.Batch.Count);
+        owners.ReduceWaiting(offer.Place.Object, offer.Request.Batch.Count);
         Add(offer.Place, offer.Request, offer.HasNewSlot);
     }
 

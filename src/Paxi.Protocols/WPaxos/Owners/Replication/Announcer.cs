@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using Paxi.Actors.Compatibility;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.WPaxos.Messages;
@@ -8,9 +7,13 @@ using Paxi.Protocols.WPaxos.Owners.RouterState;
 namespace Paxi.Protocols.WPaxos.Owners.Replication;
 
 /// <summary>
-/// Announces the decisions of the owner actors. The local roles get them at the router's next flush, and the peers with
-/// the next round or after a short delay. While decisions are frequent, those for other zones share the packets of the
-/// heartbeats instead.
+/// Announces the decisions of the owner actors.
+/// <code>
+/// the local roles        places or proposals                   at the router's next flush
+/// members asked to vote  places (object, ballot and slot)      with their next round, or after a short delay
+/// the other members      proposals, which have the commands    after that delay
+/// </code>
+/// While decisions are frequent, the delay for other zones lasts until the next heartbeat, whose packets they share.
 /// </summary>
 internal sealed class Announcer(RouterContext router)
 {
@@ -25,13 +28,8 @@ internal sealed class Announcer(RouterContext router)
     /// <summary>The unsent announcements, keyed by the members that were asked to vote for them.</summary>
     private readonly Dictionary<VoteSet, Pending> _announcements = [];
 
-    /// <summary>The checksum of all announcements to each member, with which it detects a lost one.</summary>
-    private readonly ulong[] _checksums = new ulong[router.Replica.Members.Length];
-
+    private readonly AnnouncementChecksums _checksums = new(router);
     private readonly Queue<ExecuteDecided> _sent = new();
-
-    /// <summary>The last checksum that each member was sent.</summary>
-    private Announced[] _announced = [];
 
     /// <summary>Until then, announcements for other zones wait for the next heartbeat.</summary>
     private TimeSpan _batchUntil = TimeSpan.MinValue;
@@ -50,14 +48,14 @@ internal sealed class Announcer(RouterContext router)
     {
         _decided.Add((decided.Proposal, decided.IsOwn));
         router.Flusher.Queue();
-        var asked = decided.Notified;
-        var pending = CollectionsMarshal.GetValueRefOrAddDefault(_announcements, asked, out _) ??= new(new(), new());
-        pending.Local.Add(decided.Proposal, toOthers: !OwnZone.Except(asked).IsEmpty);
-        pending.Remote.Add(decided.Proposal, toOthers: !OtherZones.Except(asked).IsEmpty);
+        var targets = decided.Notified;
+        var pending = CollectionsMarshal.GetValueRefOrAddDefault(_announcements, targets, out _) ??= new(new(), new());
+        pending.Local.Add(decided.Proposal, toOthers: !OwnZone.Except(targets).IsEmpty);
+        pending.Remote.Add(decided.Proposal, toOthers: !OtherZones.Except(targets).IsEmpty);
         if (Math.Max(pending.Local.Bytes, pending.Remote.Bytes) >= MaxBytes)
         {
-            Announce(asked, pending.Local, OwnZone);
-            Announce(asked, pending.Remote, OtherZones);
+            Announce(targets, pending.Local, OwnZone);
+            Announce(targets, pending.Remote, OtherZones);
         }
         else if (!router.Timers.IsTimerActive(AnnounceDue.Instance))
         {
@@ -112,16 +110,17 @@ internal sealed class Announcer(RouterContext router)
             return [];
         }
 
-        waiting.Local.TakePlaces();
+        // The round also reaches this zone's voters, and the remote places include the local ones.
+        _ = waiting.Local.TakePlaces();
         var places = waiting.Remote.TakePlaces();
-        AddToChecksums(targets, places[0]);
+        _checksums.Add(targets, places[0]);
         return places;
     }
 
     public void OnDue()
     {
         // A decision that only this zone has voted for would be lost with the zone, so it does not wait.
-        if (router.Now >= _batchUntil || _announcements.Keys.Any(asked => asked.Except(OwnZone).IsEmpty))
+        if (router.Now >= _batchUntil || _announcements.Keys.Any(targets => targets.Except(OwnZone).IsEmpty))
         {
             AnnounceAll();
             return;
@@ -129,12 +128,12 @@ internal sealed class Announcer(RouterContext router)
 
         TellOwnRoles();
         var informed = VoteSet.Empty;
-        foreach (var (asked, pending) in _announcements)
+        foreach (var (targets, pending) in _announcements)
         {
-            informed = informed.Union(Announce(asked, pending.Local, OwnZone));
+            informed = informed.Union(Announce(targets, pending.Local, OwnZone));
         }
 
-        SendChecksums(informed);
+        _checksums.Send(informed);
         _awaitsHeartbeat = true;
     }
 
@@ -150,65 +149,34 @@ internal sealed class Announcer(RouterContext router)
     {
         // A peer that finds a gap asks the learner, which must know these decisions by then.
         TellOwnRoles();
-        foreach (var (asked, pending) in _announcements)
+        foreach (var (targets, pending) in _announcements)
         {
-            Announce(asked, pending.Local, OwnZone);
-            Announce(asked, pending.Remote, OtherZones);
+            Announce(targets, pending.Local, OwnZone);
+            Announce(targets, pending.Remote, OtherZones);
         }
 
         _announcements.Clear();
         _awaitsHeartbeat = false;
-        SendChecksums(router.Neighbours.All);
+        _checksums.Send(router.Neighbours.All);
         if (router.Options.HeartbeatInterval <= MaxDelaysPerHeartbeat * router.Options.AnnounceDelay)
         {
             _batchUntil = router.Now + router.Options.HeartbeatInterval;
         }
     }
 
-    private void SendChecksums(VoteSet members)
-    {
-        if (FirstRelease.MayVoteIn(router.Replica.Epoch)
-            || router.Quorums.IndexOf(router.Self) is not (>= 0 and var self))
-        {
-            return;
-        }
-
-        var round = router.NextRound();
-        _announced =
-        [
-            .. _checksums.Select((sum, member) =>
-                members.Contains(member) ? new Announced(router.Self, router.Start, round, sum) : _announced[member]),
-        ];
-        foreach (var member in members.Without(self))
-        {
-            router.Replica.Links.Send(router.Replica.Members[member], _announced[member]);
-        }
-
-        router.Tell(WPaxosRoles.Peers, new AnnouncedHere(_announced));
-    }
-
-    private void AddToChecksums(VoteSet members, Place first)
-    {
-        var term = Announced.Term(first);
-        foreach (var member in members)
-        {
-            _checksums[member] += term;
-        }
-    }
-
     /// <returns>The receivers to which anything was sent.</returns>
-    private VoteSet Announce(VoteSet asked, Announcements announcements, VoteSet receivers)
+    private VoteSet Announce(VoteSet targets, Announcements announcements, VoteSet receivers)
     {
         var places = announcements.TakePlaces();
         var proposals = announcements.TakeProposals();
         var peers = receivers.Without(router.Quorums.IndexOf(router.Self));
-        var voters = places.Count > 0 ? peers.Intersect(asked) : VoteSet.Empty;
-        var others = proposals.Count > 0 ? peers.Except(asked) : VoteSet.Empty;
+        var voters = places.Count > 0 ? peers.Intersect(targets) : VoteSet.Empty;
+        var others = proposals.Count > 0 ? peers.Except(targets) : VoteSet.Empty;
         for (var (from, count) = (0, 0); from < places.Count; from += count)
         {
             count = WPaxosWire.CountFitting(places, from, places.Count, VoteRounds.MaxBytes, WPaxosWire.SizeOf);
             router.Send(voters, new DecidedUpTo(router.Self, places.GetRange(from, count)));
-            AddToChecksums(voters, places[from]);
+            _checksums.Add(voters, places[from]);
         }
 
         for (var (from, count) = (0, 0); from < proposals.Count; from += count)
@@ -216,7 +184,7 @@ internal sealed class Announcer(RouterContext router)
             count = WPaxosWire.CountFitting(
                 proposals, from, proposals.Count, VoteRounds.MaxBytes, static proposal => proposal.Size);
             router.Send(others, new Decided(router.Self, proposals.GetRange(from, count)));
-            AddToChecksums(others, proposals[from].Place);
+            _checksums.Add(others, proposals[from].Place);
         }
 
         return voters.Union(others);

@@ -39,9 +39,9 @@ internal sealed class VoteRounds(
 
     public void OnOffer(Offer offer, IActorRef owner)
     {
-        if (offer.IsOwn)
+        if (offer.HasQueuedCommands)
         {
-            owners.Unload(offer.Proposal.Place.Object, offer.Proposal.Batch.Count);
+            owners.ReduceWaiting(offer.Proposal.Place.Object, offer.Proposal.Batch.Count);
         }
 
         _offers.Add(offer.Proposal.Place.Object, (offer.Proposal, owner));

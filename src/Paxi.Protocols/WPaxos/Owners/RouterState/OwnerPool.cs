@@ -10,16 +10,17 @@ namespace Paxi.Protocols.WPaxos.Owners.RouterState;
 
 /// <summary>
 /// Starts the router's owner actors on demand, and passes requests and ballots to them. An idle actor is passivated:
-/// its state moves into a row of the <see cref="OwnerTable"/>, and the actor is stopped or reused.
+/// its state moves into a row of the <see cref="OwnerTable"/>, and the actor is stopped or reused. The pool asks
+/// for that with <see cref="Rest"/>, and the actor agrees with <see cref="Messages.Retire"/>.
 /// </summary>
 /// <param name="hasFixedOwners">Whether the owners are fixed by a <see cref="PartitionMap"/>.</param>
 internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool hasFixedOwners)
 {
-    /// <summary>The limit for spare actors, which is enough for those that one burst of requests evicts.</summary>
+    /// <summary>The limit for spare actors, which is enough for those that one burst of requests frees.</summary>
     private const int MaxSpares = 1024;
 
     /// <summary>
-    /// Retired actors, with their last objects. Starting and stopping an actor costs more than the rest of a write.
+    /// Passivated actors, with their last objects. Starting and stopping one costs more than the rest of a write.
     /// </summary>
     private readonly Queue<(IActorRef Actor, ObjectKey Last)> _spares = new();
     private TimeSpan _activatedAt;
@@ -53,7 +54,7 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool
         Table.Add(added);
         if (Table.NextToEvict(router.Options.MaxOwners) is { } oldest)
         {
-            RequestRetirement(oldest, now);
+            RequestPassivation(oldest, now);
         }
 
         return added;
@@ -61,7 +62,7 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool
 
     /// <summary>
     /// Reuses or starts an actor. An actor never gets the same object twice in a row. The requests that it returns
-    /// after retiring would otherwise pass <see cref="FindSender"/>, and be counted twice.
+    /// after passivation would otherwise pass <see cref="FindSender"/>, and be counted twice.
     /// </summary>
     private IActorRef ActorFor(OwnerStart start)
     {
@@ -72,7 +73,8 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool
                 FormattableString.Invariant($"owner-{++_started}"));
         }
 
-        // The epoch may end before the actor gets the message.
+        // The next epoch reads the actor's final state from this shared box. It is filled in advance, because the epoch
+        // may end before the actor gets the message.
         start.Stopped.Value = new StoppedOwner(start.Owned, start.Decided, start.HasNewSlot, IsAtRest: true, []);
         _spares.Dequeue().Actor.Tell(start, router.Actor);
         return spare.Actor;
@@ -85,7 +87,7 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool
         Table.Find(key) is { } owner && owner.Actor.Equals(parent.Sender) ? owner : null;
 
     /// <summary>Records that this many commands no longer wait in the sending owner actor.</summary>
-    public void Unload(ObjectKey key, int commands)
+    public void ReduceWaiting(ObjectKey key, int commands)
     {
         if (FindSender(key) is { } owner)
         {
@@ -150,10 +152,10 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool
     {
         var now = router.Now;
         for (var left = Table.Active;
-            left > 0 && Table.MaxIdleTime is { } owner && now - owner.UsedAt >= router.Options.OwnerIdle;
+            left > 0 && Table.LongestIdle is { } owner && now - owner.UsedAt >= router.Options.OwnerIdle;
             left--)
         {
-            RequestRetirement(owner, now);
+            RequestPassivation(owner, now);
         }
 
         while (now - _activatedAt >= router.Options.OwnerIdle && _spares.TryDequeue(out var spare))
@@ -162,16 +164,18 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool
         }
     }
 
-    private void RequestRetirement(ActiveOwner owner, TimeSpan now)
+    private void RequestPassivation(ActiveOwner owner, TimeSpan now)
     {
         Table.Postpone(owner, now);
-        if (now >= owner.RememberedUntil)
+
+        // Passivation would forget the recent lost ballots, which determine the backoff.
+        if (now >= owner.LossesExpireAt)
         {
             owner.Actor.Tell(Rest.Instance, router.Actor);
         }
     }
 
-    public void Retire(ActiveOwner owner, Retire retire)
+    public void Passivate(ActiveOwner owner, Retire retire)
     {
         var row = Table[retire.Object];
         Table[retire.Object] = row.IsOwned && row.Ballot == retire.Ballot

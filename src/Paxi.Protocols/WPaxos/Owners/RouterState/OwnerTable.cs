@@ -89,7 +89,7 @@ internal sealed class ActiveOwner(ObjectKey key, IActorRef actor)
     public TimeSpan BackOffUntil { get; set; }
 
     /// <summary>Until then, another loss counts as consecutive.</summary>
-    public TimeSpan RememberedUntil { get; set; }
+    public TimeSpan LossesExpireAt { get; set; }
 
     /// <summary>Set by the actor if it stops in phase 2. Read it only after that.</summary>
     public StrongBox<StoppedOwner?> Stopped { get; init; } = new();
@@ -136,7 +136,7 @@ internal sealed class OwnerTable
     /// <summary>The proposals that the last epoch has left open, until their objects have actors again.</summary>
     public Dictionary<ObjectKey, Proposal[]> Interrupted { get; } = [];
 
-    public ActiveOwner? MaxIdleTime => (_usedOnce.First?.Value, _usedAgain.First?.Value) switch
+    public ActiveOwner? LongestIdle => (_usedOnce.First?.Value, _usedAgain.First?.Value) switch
     {
         ({ } once, { } again) => once.UsedAt <= again.UsedAt ? once : again,
         var (once, again) => once ?? again,

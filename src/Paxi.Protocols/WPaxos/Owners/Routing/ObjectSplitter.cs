@@ -18,8 +18,8 @@ internal sealed class ObjectSplitter(
     public const long MaxForwardedBytes = 1 << 20;
 
     /// <summary>
-    /// The limit for a command plus twice the names of its objects. The rest is reserved for the other fields of a
-    /// proposal.
+    /// The limit for a command plus twice the names of its objects. A message such as a promise names an object
+    /// itself, and again in the proposal that it carries. The rest is reserved for the other fields.
     /// </summary>
     private const int MaxCommandBytes = WPaxosWire.MaxPartBytes - 1024;
 
@@ -99,16 +99,19 @@ internal sealed class ObjectSplitter(
         return null;
     }
 
+    /// <summary>Passes on one session's parts, each as a request.</summary>
+    /// <param name="isWhole">Whether the batch has only this session's block of commands.</param>
     protected override void GiveParts(ulong session, long lowest, Batch batch, bool isWhole)
     {
         foreach (var part in _parts)
         {
-            var own = isWhole && !_isStamped && part.Commands.Count == batch.Count
-                ? batch
-                : BatchWriter.Block(session, lowest, part.Commands);
-            take(part, new OwnedRequest(own, _propose!.Asked, _propose.Hops, part.IsRead)
+            var canReuseBatch = isWhole && !_isStamped && part.Commands.Count == batch.Count;
+            var commands = canReuseBatch ? batch : BatchWriter.Block(session, lowest, part.Commands);
+            take(part, new OwnedRequest(commands, _propose!.Asked, _propose.Hops, part.IsRead)
             {
                 Mode = Mode,
+
+                // Reads and expiries must not move a lock or an expiring key away from the client that holds it.
                 KeepsOwner = part.IsRead ? HasHolder(part.Object) : IsExpiry(part.Commands[0].Body.Span),
             });
         }

@@ -11,15 +11,29 @@ using Paxi.Protocols.WPaxos.Owners.Topology;
 namespace Paxi.Protocols.WPaxos.Owners.Routing;
 
 /// <summary>
-/// Decides where a request is served: by a local owner actor, or by a replica to which it is forwarded.
+/// Decides where a request is served: by a local owner actor, or by a replica to which it is forwarded. The first
+/// matching row applies. A request at the hop limit is not forwarded.
+/// <code>
+/// owned here, and a stop is not announced yet         serve
+/// a read that the acceptors can answer                read without an owner
+/// owners are fixed                                    forward to the fixed owner, or serve as that owner
+/// this replica stops, leaves or has no vote           forward to its successor
+/// a handover is in progress                           forward to its target
+/// owned here, but one of several rules has no quorum  drop
+/// owned here                                          serve
+/// another owner is preferred, or cannot be replaced   forward to it, unless phase 1 has begun here
+/// a lock's or expiring key's owner has failed         forward a read or an expiry to a substitute
+/// at the hop limit, and the owner cannot be replaced  drop
+/// otherwise                                           run phase 1
+/// </code>
 /// </summary>
 /// <param name="map">The fixed owners; null if objects are stolen.</param>
 internal sealed class Routes(
     RouterContext router, OwnerPool owners, ReadRounds reads, ObjectMoves moves, PartitionMap? map)
 {
     /// <summary>
-    /// The round trips from the first message of a new owner to its first reply: phase 1, phase 2 for what it found,
-    /// and a round for the request.
+    /// The round trips that a new owner is allowed until its first reply. It needs at least three if phase 1 finds
+    /// votes: phase 1, phase 2 for those votes, and a round for the request.
     /// </summary>
     private const int FirstRoundTrips = 4;
 
@@ -28,10 +42,6 @@ internal sealed class Routes(
 
     private readonly List<ForwardBatch> _forwards = [];
 
-    /// <summary>
-    /// Serves the request if this replica owns the object, forwards it if another live replica does, and otherwise
-    /// steals the object. The exceptions come first: a stopping or leaving replica, reads, and fixed owners.
-    /// </summary>
     /// <param name="hasLost">
     /// Whether this replica has just lost the object. If so, the winner should serve the request.
     /// </param>
@@ -57,10 +67,9 @@ internal sealed class Routes(
             {
                 Forward(fixedOwner, request);
             }
-            else if (mayForward && owners.Table[key].Ballot is var ballot
-                && MayServe(voters, ballot, isPreferred: false))
+            else if (mayForward && owners.Table[key].Ballot is var ballot && HasIrreplaceableOwner(voters, ballot))
             {
-                // Phase 1 has no quorum, so only the substitute that owns the object now can serve it.
+                // Phase 1 has no quorum, so only the replica that owns the object now can serve it.
                 Forward(ballot.Owner, request);
             }
             else
@@ -106,7 +115,7 @@ internal sealed class Routes(
             // The owner has failed, but the client that holds the lock or expiring key is probably still in its zone.
             Forward(substitute, request);
         }
-        else if (!mayForward && MayServe(voters, row.Ballot, isPreferred: false))
+        else if (!mayForward && HasIrreplaceableOwner(voters, row.Ballot))
         {
             // The request has reached the hop limit, and taking the object would leave it without an owner.
             router.Counts.Dropped.Add(request.Batch.Count);
@@ -178,12 +187,15 @@ internal sealed class Routes(
             ? isPreferred && !voters.IsGone(ballot.Owner)
             : router.Quorums.IndexOf(ballot.Owner) >= 0);
 
+    /// <summary>Whether another member owns the object while phase 1 has no quorum.</summary>
+    private bool HasIrreplaceableOwner(KeyVoters voters, Ballot ballot) => MayServe(voters, ballot, isPreferred: false);
+
     /// <summary>
     /// The replica to which a leaving replica forwards a request; null at a replica that stays. A leaving replica takes
     /// no more objects. It hands over each of its own by forwarding the first request to a remaining replica, which
     /// takes the object because its owner is leaving. Objects without requests follow after it has left
     /// (<see cref="Inheritance"/>). A replica outside the zones of the key's placement rule does the same. So does a
-    /// stopping replica, but it forwards to its heir.
+    /// stopping replica, but it forwards to <see cref="KeyVoters.Successor"/>.
     /// </summary>
     public ReplicaId? Successor(ObjectKey key)
     {
@@ -218,7 +230,7 @@ internal sealed class Routes(
     /// <summary>
     /// The replica that should get the object's open slots decided: the ballot's owner or a substitute.
     /// </summary>
-    public ReplicaId Settler(ObjectKey key, Ballot ballot) =>
+    public ReplicaId Resolver(ObjectKey key, Ballot ballot) =>
         FixedOwnerOf(key)
         ?? (ballot.IsZero || router.VotersOf(key).IsGone(ballot.Owner)
             ? router.VotersOf(key).FallbackOwner(key) ?? router.Self

@@ -127,7 +127,7 @@ internal sealed class OwnershipChanges(
         {
             WindowOf(owner).End(owner, isWon: false);
             router.Counts.Losses.Add();
-            owners.Unload(lost.Object, lost.Waited);
+            owners.ReduceWaiting(lost.Object, lost.Waited);
             BackOff(owner);
             owner.IsPreparing = false;
             var row = owners.Table[lost.Object];
@@ -164,20 +164,20 @@ internal sealed class OwnershipChanges(
     private void BackOff(ActiveOwner owner)
     {
         var now = router.Now;
-        owner.Losses = now > owner.RememberedUntil ? 1 : owner.Losses + 1;
+        owner.Losses = now > owner.LossesExpireAt ? 1 : owner.Losses + 1;
         var unit = Math.Max(router.Options.HeartbeatInterval.Ticks, router.Options.RetransmitInterval.Ticks / 2);
         var longest = Neighbours.MaxBackOff(owner.Losses, TimeSpan.FromTicks(unit), router.Neighbours.MaxRoundTrip);
         owner.BackOffUntil = now + TimeSpan.FromTicks(router.Random.NextInt64(longest.Ticks));
 
         // The actor is not passivated before then, so that the next loss finds this one.
-        owner.RememberedUntil = owner.BackOffUntil + longest;
+        owner.LossesExpireAt = owner.BackOffUntil + longest;
     }
 
     public void OnRetire(Retire retire)
     {
         if (owners.FindSender(retire.Object) is { } owner)
         {
-            owners.Retire(owner, retire);
+            owners.Passivate(owner, retire);
             inheritance?.End(retire.Object, isOurs: false);
         }
     }
@@ -222,15 +222,15 @@ internal sealed class OwnershipChanges(
 
             // Every acceptor detects this. If each took the object, they would steal it from each other forever over
             // slow links.
-            if (routes.Settler(key, ballot) is var settler
-                && (settler == router.Self || unsettled.AreOverlooked
+            if (routes.Resolver(key, ballot) is var resolver
+                && (resolver == router.Self || unsettled.AreOverlooked
                     || (draws-- > 0 && router.Random.Next(TakeOverOdds) == 0)))
             {
                 owners.TakeOver(key);
             }
             else
             {
-                router.Replica.Links.Send(settler, new Handover(router.Self, key, ballot));
+                router.Replica.Links.Send(resolver, new Handover(router.Self, key, ballot));
             }
         }
     }

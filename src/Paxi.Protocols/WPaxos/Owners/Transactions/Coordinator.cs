@@ -454,10 +454,11 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
 
         var mayReserve = MayReserve(tie.Objects());
         var settlement = new Settlement(++_lastNumber, found, tie, mayReserve ? failures : 0);
-        if (failures == 0 && routes.Settler(tie.Home.Object, tie.Home.Ballot) is var settler && settler != router.Self)
+        if (failures == 0 && routes.Resolver(tie.Home.Object, tie.Home.Ballot) is var resolver
+            && resolver != router.Self)
         {
             router.Replica.Links.Send(
-                settler, new Handover(router.Self, tie.Home.Object, owners.Table[tie.Home.Object].Ballot));
+                resolver, new Handover(router.Self, tie.Home.Object, owners.Table[tie.Home.Object].Ballot));
             RetryLater(settlement);
         }
         else if (mayReserve)

@@ -1,0 +1,141 @@
+using Paxi.Protocols.WPaxos.Messages;
+
+namespace Paxi.Protocols.WPaxos.Owners.Proposer;
+
+/// <summary>
+/// Tracks whether a transaction keeps the owner from serving requests. It can do so in two ways.
+/// <para>
+/// A <see cref="Reservation"/> is a lock in memory, held by this replica's coordinator. It is confirmed when all
+/// earlier proposals are decided. The coordinator then proposes its records one at a time, each with a
+/// <see cref="Put"/>, and ends the reservation.
+/// </para>
+/// <para>
+/// A tie is a lock in the log: the last slot has a prepare record (a hold) or a commit record. It outlasts a change of
+/// the owner, so the owner asks the learner about it. A tie without a reservation is reported to the router, which
+/// resolves the transaction. The owner's knowledge of the tie changes as follows:
+/// </para>
+/// <code>
+/// Unknown    → TieInquiry      every proposal is decided, so the learner is asked
+/// Unknown    → Free            a proposal of the reserving transaction that does not tie is decided
+/// TieInquiry → Free, TiedTo    the learner has executed the last slot
+/// TiedTo     → TieInquiry      requests have waited too long
+/// TiedTo     → Free, TiedTo    the learner reports another content of the last slot
+/// TiedTo     → Unknown         a reservation ends
+/// any        → Unknown         the reserving transaction proposes
+/// </code>
+/// </summary>
+/// <remarks>This is a mutable struct, so that activating an object does not allocate it. Do not copy it.</remarks>
+internal struct TransactionLock(IOwnerHost host, ObjectSlots slots, TieState initial)
+{
+    private TieState _tie = initial;
+
+    /// <summary>A transaction's undecided proposal. It is the only open one, and can outlast its reservation.</summary>
+    private (long Slot, Put Record)? _undecided;
+
+    public readonly bool MayBeTied => _tie is not TieState.Free;
+
+    public readonly bool BlocksRequests => MayBeTied || host.Reservation is not null;
+
+    public readonly TieInquiry? Inquiry => _tie as TieInquiry;
+
+    /// <summary>The record that ties the object, unless this replica's coordinator has reserved the object.</summary>
+    private readonly Share? UnreservedTie => host.Reservation is null ? (_tie as TieState.TiedTo)?.Share : null;
+
+    /// <summary>Once all proposals are decided, asks the learner for the tie, or confirms a reservation.</summary>
+    public void Advance()
+    {
+        InquireIfUnknown();
+        var isTieKnown = _tie is TieState.Free or TieState.TiedTo;
+        if (host.Reservation is { IsConfirmed: false } reservation && isTieKnown && slots.Open == 0)
+        {
+            reservation.IsConfirmed = true;
+            var record = (_tie as TieState.TiedTo)?.Share;
+            host.TellRouter(new Reserved(host.Start.Object, reservation.Number, slots.Ballot, slots.Decided, record));
+        }
+    }
+
+    /// <summary>Assigns the next slot to the record, if its transaction has the confirmed reservation.</summary>
+    public bool TryAssignSlot(Put record)
+    {
+        if (host.Reservation is not { IsConfirmed: true } reservation || reservation.Number != record.Number
+            || slots.Open > 0)
+        {
+            return false;
+        }
+
+        _undecided = (slots.Last + 1, record);
+        _tie = TieState.Unknown.Instance;
+        return true;
+    }
+
+    /// <summary>
+    /// The proposal that ends a transaction frees the object only when it is decided. Until then, no later slot may get
+    /// a vote.
+    /// </summary>
+    public void OnDecided(long decided)
+    {
+        if (_undecided is var (slot, record) && slot == decided)
+        {
+            _undecided = null;
+            _tie = record.Share is { Ties: true } ? _tie : TieState.Free.Instance;
+            host.TellRouter(new PutDone(host.Start.Object, record.Number, slot));
+        }
+    }
+
+    /// <summary>Forgets a remaining tie, so that the learner is asked again and the tie is reported.</summary>
+    public void OnUnreserved() => _tie = _tie is TieState.TiedTo ? TieState.Unknown.Instance : _tie;
+
+    /// <summary>Asks the router to resolve the transaction to which the object is tied, if there is one.</summary>
+    public void ReportTie()
+    {
+        if (_tie is TieState.TiedTo tied)
+        {
+            host.TellRouter(new Tied(host.Start.Object, tied.Share));
+        }
+
+        InquireIfUnknown();
+    }
+
+    /// <summary>Asks the learner again. The transaction may be unresolved, or resolved without this replica.</summary>
+    public void RecheckTie()
+    {
+        if (UnreservedTie is not null)
+        {
+            _tie = TieInquiry.Begin(host, slots.Decided);
+        }
+    }
+
+    /// <summary>Whether another replica resolved the transaction, in a ballot that this one has not seen.</summary>
+    public readonly bool IsOvertaken(TieKnown known) => UnreservedTie is not null && known.Executed > slots.Decided;
+
+    /// <summary>Applies the learner's report if it is about the last decided slot and has new information.</summary>
+    public bool TryUpdateTie(TieKnown known)
+    {
+        var isUpdate = _tie is TieInquiry || (UnreservedTie is { } record && known.Tie?.Id != record.Id);
+        if (!isUpdate || known.Executed != slots.Decided)
+        {
+            return false;
+        }
+
+        Inquiry?.End();
+        SetTie(known.Tie);
+        return true;
+    }
+
+    private void InquireIfUnknown()
+    {
+        if (_tie is TieState.Unknown && slots.Open == 0)
+        {
+            _tie = TieInquiry.Begin(host, slots.Decided);
+        }
+    }
+
+    public void SetTie(Share? share)
+    {
+        _tie = share is null ? TieState.Free.Instance : new TieState.TiedTo(share);
+        if (share is not null && host.Reservation is null)
+        {
+            host.TellRouter(new Tied(host.Start.Object, share));
+        }
+    }
+}
