@@ -94,11 +94,11 @@ public sealed class ResultBlocks(int commands)
 
     /// <summary>
     /// Omits the large result of a read while the heap is nearly full, because no budget counts results on their way to
-    /// a port. The client repeats the read. Each batch still returns its first block, so all reads make progress.
+    /// a port. The client repeats the read. Each batch still returns a few megabytes, so all reads make progress.
     /// </summary>
     internal bool TryOmitRead(int bytes, long busyHeapBytes)
     {
-        if (bytes <= SmallResultBytes || _earlierBytes + _writer.Length < MaxBlockBytes
+        if (bytes <= SmallResultBytes || _earlierBytes + _writer.Length < Math.Max(MaxBlockBytes, busyHeapBytes / 64)
             || GC.GetTotalMemory(forceFullCollection: false) < busyHeapBytes)
         {
             return false;
