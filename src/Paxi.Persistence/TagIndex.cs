@@ -8,12 +8,15 @@ using static Paxi.Persistence.StoredFormat;
 
 namespace Paxi.Persistence;
 
-/// <summary>The tags of all events below a prefix, and the index from each tag to its events.</summary>
+/// <summary>
+/// The tags of all events below a prefix, and the index from each tag to its events. A record holds events of one
+/// persistence ID that were written together. LAST is the sequence number of its last event.
+/// </summary>
 /// <remarks>
 /// <code>
 /// %offset               the highest offset, which TagSequencer advances
 /// %tags/TAG/OFFSET      a pointer to a record in which some event has this tag
-/// ID/tags/LAST-OFFSET   the EventTags of the record ID/events/LAST
+/// ID/tags/LAST-OFFSET   the EventTags of the record ID/events/LAST; a hyphen joins the two numbers
 /// </code>
 /// OFFSET belongs to the last event of the record, and the events before it have the preceding offsets. No encoded
 /// persistence ID starts with <c>%o</c> or <c>%t</c>. All keys are written together with their record, but are deleted
@@ -62,7 +65,7 @@ internal sealed class TagIndex(IPaxiClient client, string root, string? marker =
     public Task WaitForAppendAsync(string tag, long revision, CancellationToken cancellation) =>
         client.WaitForChangeAsync(KeyRange.Prefix(PointersOf(root, tag)), revision, cancellation);
 
-    /// <summary>Frees the keys of the records that end at or before a sequence number. It needs no put.</summary>
+    /// <summary>Unindexes the records up to a sequence number. It only deletes, so it works in a full store.</summary>
     public async Task DeleteAsync(string persistenceId, long to, CancellationToken cancellation)
     {
         await foreach (var page in PagesAsync(TagsBetween(persistenceId, 0, to), cancellation).ConfigureAwait(false))

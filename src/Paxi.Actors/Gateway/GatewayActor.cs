@@ -86,7 +86,8 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
     {
         if (!protocol.Promises.TakesCopies)
         {
-            // Create it before a role creates another instance, because the last one created counts as the replica's.
+            // The router will need the state machine to remove duplicate writes, and this getter creates it. The last
+            // instance created counts as the replica's, so it must be created before a role creates another.
             _ = context.OwnStateMachine;
         }
 
@@ -270,6 +271,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
             batch = WithoutLease(batch);
         }
 
+        // The watches keep the reads that must wait. The rest goes to the next stage, which passes it on in turn.
         if ((_watches is null ? batch : _watches.Take(batch)) is { } remaining)
         {
             _replies.Sample(remaining);
@@ -278,7 +280,10 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
         }
     }
 
-    /// <summary>Falls back to log reads at a non-voter, because an older voter may refuse leader reads.</summary>
+    /// <summary>
+    /// Warns once that leases are off. A voter serves the block unchanged. A non-voter forwards it, and an older voter
+    /// may refuse leader reads, so there it becomes a log read.
+    /// </summary>
     private IncomingBatch WithoutLease(IncomingBatch batch)
     {
         if (!_hasWarnedOfLeases)
@@ -318,6 +323,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
             return;
         }
 
+        // This throws if a command needs a newer version of a custom state machine than this replica has.
         _admission.Meet(forward.Batch);
         _served.RecordArrival(forward.Batch, forward.Mode);
         _router.ProposeForPeer(forward);

@@ -15,12 +15,14 @@ namespace Paxi.Actors.Gateway;
 /// <remarks>
 /// The first row that applies decides where a block goes:
 /// <code>
+/// it only retries commands on a saturated link      nowhere; the first copy will be answered
 /// a local read, or a quorum read at a voter         the local reader
 /// this replica is no voter                          the gateway of a voter
 /// this replica leads, or every replica proposes     the local proposer, or the local reader
 /// another replica leads                             the leader's gateway
 /// no leader is known                                held until one is known, and refused after 2 s
 /// </code>
+/// A block that is forwarded here is admitted again by its receiver. One that a proposer passes on is not.
 /// </remarks>
 internal sealed class RequestRouter
 {
@@ -31,6 +33,8 @@ internal sealed class RequestRouter
     private readonly ServedCommands _served;
     private readonly Forwarder _forwarder;
     private readonly bool _isVoter;
+
+    /// <summary>Whether clients should stay with this replica even if another one serves their requests.</summary>
     private readonly bool _keepsClients;
 
     /// <summary>

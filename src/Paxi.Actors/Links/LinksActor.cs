@@ -25,6 +25,8 @@ namespace Paxi.Actors.Links;
 /// To a peer       Outbound --> EnvelopeSender.Queue, then Flush --> the transport
 /// From a peer     Envelope --> EnvelopeFilter --> RoleRouter --> the role
 /// </code>
+/// An envelope may have a stamp, which describes the sender's journal and logs. <c>StampExchange</c> passes stamps to a
+/// guard that detects old or diverged disks. <c>PeerLocator</c> searches for the addresses of silent voters.
 /// </remarks>
 public sealed partial class LinksActor : UntypedActor, IWithTimers
 {
@@ -112,7 +114,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
     {
         if (outbound.Start is not 0 && outbound.Start != _local.StartNumber)
         {
-            // The sender belongs to roles that are being stopped. Its message would get the epoch of their successors.
+            // The sender belongs to an earlier start of the roles. Its message would get the epoch of the current one.
             return;
         }
 

@@ -36,6 +36,7 @@ internal sealed class LogExecutor
     public void OnRead(ReadAt read) =>
         Reads.Add(read.IsLeased && read.Slot < _decidedAhead.Last ? read with { Slot = _decidedAhead.Last } : read);
 
+    /// <summary>Executes the next slot, or fetches a gap. <c>Asked</c> is the request to answer, if any.</summary>
     public void OnLearn(Learn learn)
     {
         if (learn.Slot == _applied.Slot + 1 && !_fetcher.AwaitsSnapshot)
@@ -154,6 +155,7 @@ internal sealed class LogExecutor
 
     private void Reply(long slot, Ballot ballot, IReadOnlyList<ResultBlock> results)
     {
+        // The repair of a custom state machine may withhold results, and send or drop them later.
         if (_repair.Filter(new Executed(slot, ballot, _applied.Slot, results)) is { } released)
         {
             _host.Tell(KernelRoles.Gateway, released);

@@ -11,6 +11,8 @@ namespace Paxi.Actors.Logs;
 /// <summary>
 /// Executes the decided slots in order, writes snapshots, answers reads from the state, and fetches missing entries
 /// and snapshots from other replicas. A slot is executed as soon as it is learned, so one number describes both.
+/// <c>LearnerComponents</c> holds the parts that do this, and passes to the next epoch. Its <c>Repair</c> handles a
+/// diverged custom state machine, whereas <c>JournalRepair</c> replaces damaged data on disk with a new snapshot.
 /// </summary>
 public sealed class LogLearnerActor : UntypedActor, IWithTimers, IDisposable
 {
@@ -102,12 +104,14 @@ public sealed class LogLearnerActor : UntypedActor, IWithTimers, IDisposable
                 _snapshotStore.Answer(request);
                 break;
             case LogAsked asked:
+                // A peer is fetching the log from this slot on.
                 _snapshotStore.RetainFor(asked.FirstSlot);
                 break;
             case Persisted persisted:
                 _parts.Installer.OnPersisted(persisted.Token);
                 break;
             case LearnedKept kept:
+                // The fetched entries are durable, so more may be requested.
                 _parts.Fetcher.OnStored(kept.Bytes);
                 break;
             case CatchUpTimeout:
@@ -152,7 +156,7 @@ public sealed class LogLearnerActor : UntypedActor, IWithTimers, IDisposable
         var snapshots = _parts.Snapshots;
         if ((snapshots.HasLostState || _hadLostState) && !_parts.Fetcher.AwaitsSnapshot)
         {
-            // The entries that the keeper sent in the meantime were skipped.
+            // Entries are skipped while the state is lost, so they are requested again, and once more after its return.
             _host.Tell(_roles.Keeper, new LogWanted(_parts.Executed));
             _hadLostState = snapshots.HasLostState;
         }

@@ -80,6 +80,7 @@ public sealed class ReplicatedObjects : ObjectStates
                 {
                     if (!isOpen)
                     {
+                        // A transaction has several objects, and the first one's sessions record its outcome.
                         _cursor.Open(objects[0], reader.Session, reader.Lowest);
                         isOpen = true;
                     }
@@ -146,6 +147,8 @@ public sealed class ReplicatedObjects : ObjectStates
         _guard?.AfterChange();
         _sessions.Restore(key, sessions);
     }
+
+    // Maintenance, which ObjectStates describes: the loss of a zone, result expiry, and the erasure of dead keys.
 
     public override void RaiseAbove(ZoneLoss loss, ObjectKey key)
     {

@@ -13,7 +13,9 @@ namespace Paxi.Actors.Hosting;
 /// <summary>Registers one <see cref="IPaxiClient"/> for the entire application.</summary>
 public static class PaxiServiceCollectionExtensions
 {
-    /// <summary>The name of the options of <see cref="AddPaxiClient(IServiceCollection)"/>.</summary>
+    /// <summary>
+    /// A configuration key. It also names the options of <see cref="AddPaxiClient(IServiceCollection)"/>.
+    /// </summary>
     private const string FromConnectionString = $"ConnectionStrings:{PaxiConnectionOptions.ConnectionStringName}";
 
     /// <summary>
@@ -75,7 +77,8 @@ public static class PaxiServiceCollectionExtensions
     }
 
     /// <summary>
-    /// Resolves a required service. Unlike the container's error, this one names the call that registers it.
+    /// Resolves a service that the method <c>user</c> needs. Unlike the container's error, this one names the
+    /// <c>call</c> that registers it.
     /// </summary>
     internal static T Needed<T>(this IServiceProvider services, string user, string call)
         where T : class =>

@@ -64,8 +64,9 @@ public sealed class ClientActor : UntypedActor, IWithTimers
     private const long MaxLaneBytes = 16 << 20;
 
     /// <summary>
-    /// How many blocked sessions of one read mode may be set aside. A key remembers 32,768 commands, which is four full
-    /// windows of the default size. With more sessions, one client could make a busy key evict those of others.
+    /// How many blocked sessions of one read mode may be set aside. To detect retries, a per-object protocol keeps the
+    /// outcomes of 32,768 commands for each key, which is four full windows of the default size. With more sessions,
+    /// one client could make a busy key evict the outcomes of other clients.
     /// </summary>
     private const int MaxSpareSessions = 3;
 
@@ -269,7 +270,8 @@ public sealed class ClientActor : UntypedActor, IWithTimers
             isOverloaded = IsOverloaded(command);
         }
 
-        // A session takes room at the replicas and a write to open, so a lane gets one only when it needs it.
+        // A session takes room at the replicas and a write to open, so a lane gets one only when it needs it. Reads
+        // that a replica may hold always do. That session's own limits then replace the client's.
         var bypassesBacklog = command.Lane != ClientLane.Ordinary && (isOverloaded || session.HasBacklog);
         if (command.Lane == ClientLane.Held || bypassesBacklog)
         {
@@ -312,8 +314,9 @@ public sealed class ClientActor : UntypedActor, IWithTimers
     }
 
     /// <summary>
-    /// Continues in another session while a blocked one retries its overdue commands. Sessions are used again, because
-    /// a key forgets the commands of a session only when it gets a later one from the same session.
+    /// Without a total order, a few overdue commands can block a session's window. That session is set aside as a spare
+    /// to retry them, and the queued commands continue in another. Spares are used again, because a key forgets the
+    /// commands of a session only when it gets a later one from the same session.
     /// </summary>
     private void ReplaceIfBlocked(ReadMode mode, long now)
     {
@@ -391,7 +394,10 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         }
     }
 
-    /// <summary>The deferred commands have the same limits as the others, but are counted separately.</summary>
+    /// <summary>
+    /// Checks the limits for queued and parked commands; the latter wait for revisions to be enabled. Deferred
+    /// commands, whose keys lack a quorum, have the same limits but are counted separately.
+    /// </summary>
     private bool IsOverloaded(PendingCommand command, bool isDeferred = false)
     {
         var waiting = 0;

@@ -13,10 +13,14 @@ namespace Paxi.Client.Sessions;
 /// own.
 /// </summary>
 /// <remarks>
-/// On a pool thread, the wake-up goes through the pool's queue. One reply completes many commands, whose continuations
-/// are in that queue and are about to send the next commands, so a wake-up behind them finds a larger batch. But
-/// queuing wakes a second pool thread, so while commands come one at a time, the caller's thread writes its command to
-/// the socket itself.
+/// This object is also the wake-up message, and the work item that sends it. There are three ways to wake the actor:
+/// <code>
+/// outside the thread pool       an ordinary message
+/// in it, one command at a time  the caller's thread runs the actor and writes to the socket, so no other thread wakes
+/// in it, under load             a work item in the pool's queue
+/// </code>
+/// One reply completes many commands. Their continuations are in the pool's queue and are about to send the next
+/// commands, so a work item behind them finds a larger batch.
 /// </remarks>
 /// <param name="client">The client actor.</param>
 /// <param name="usesThreadPool">Whether to use the thread pool's queue. A simulated world has no pool.</param>

@@ -5,10 +5,10 @@ using Paxi.Actors.Store;
 namespace Paxi.Core.Commands;
 
 /// <summary>
-/// The prefix that a client puts before a <see cref="StoreCommand"/>, and that only <c>StoreAdmission</c>
-/// removes. If a replica of an earlier release lets the prefixed command into the log, all releases reject it
-/// identically, including what their sessions store. The prefix also distinguishes these commands from those of a
-/// custom state machine.
+/// The prefix that a client puts before a <see cref="StoreCommand"/>. Replicas would diverge if some executed a command
+/// that an earlier release rejects. So only <c>StoreAdmission</c> removes the prefix, once all voters support the
+/// command. If an earlier release lets a prefixed command into the log, all releases reject it and store the same error
+/// in their sessions. The prefix also distinguishes these commands from those of a custom state machine.
 /// <code>
 /// request := mark{12}, command
 /// </code>
@@ -17,7 +17,7 @@ internal static class StoreRequest
 {
     private static readonly byte[] s_unknown = Encoding.UTF8.GetBytes($"{First} {StoreRefusals.NotACommand}");
 
-    /// <summary>Arbitrary bytes that no other command starts with by accident.</summary>
+    /// <summary>An unused opcode, and arbitrary bytes that no other command starts with by accident.</summary>
     public static ReadOnlySpan<byte> Mark => [First, 0x52, 0xB7, 0x0E, 0x84, 0xF1, 0x3D, 0x6A, 0xD0, 0x29, 0x95, 0x4C];
 
     /// <summary>The error of the key-value store for a request whose prefix no gateway has removed.</summary>

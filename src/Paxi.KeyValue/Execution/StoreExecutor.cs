@@ -19,6 +19,8 @@ internal sealed class StoreExecutor
 
     private readonly KeyValueStore _owner;
     private readonly MvccStore _store;
+
+    /// <summary>Limits a command's work, and also holds the result that is being written.</summary>
     private readonly WorkBudget _budget;
     private readonly RangeScanner _scanner;
     private readonly LeaseExecutor _leases;
@@ -161,6 +163,7 @@ internal sealed class StoreExecutor
         }
     }
 
+    /// <summary>A key's number is its index in the store, and is negative if the key is absent.</summary>
     private void Put(Put put)
     {
         var key = _key.AsSpan(0, KeyEncoding.GetBytes(put.Key, _key));
@@ -189,6 +192,8 @@ internal sealed class StoreExecutor
         }
 
         var value = put.KeepsValue ? before.Value.ToArray() : put.Value.Span;
+
+        // The number of versions that the key may keep is 0 if not even the new value fits.
         var versionLimit = _owner.VersionsWithRoom(key.Length, value.Length, versions);
         if (versionLimit == 0)
         {
@@ -217,6 +222,7 @@ internal sealed class StoreExecutor
             return current;
         }
 
+        // The ID of a per-key lease encodes its time to live.
         var newLease = unchecked(-requested);
         return KeyLeases.TimeToLiveOf(newLease) > TimeSpan.Zero
             ? newLease
@@ -295,6 +301,8 @@ internal sealed class StoreExecutor
         }
 
         _store.History.Compact(revision);
+
+        // Once a client has compacted, the keys' versions from before the history are hidden too.
         _store.History.HidesVersions |= revision > 1;
     }
 }

@@ -10,10 +10,10 @@ using Paxi.Node.HttpCommon;
 
 namespace Paxi.Node.Backups;
 
-// A per-key backup stores the replicas' lists of keys in temporary files. A replica pauses to go through all its keys
-// once for about every million keys that it lists.
-
-/// <summary>Backs up a store without scans: a quorum of replicas list their keys, and a client reads each.</summary>
+/// <summary>
+/// Backs up a store without scans: a quorum of replicas list their keys, and a client reads each. The lists are stored
+/// in temporary files. For about every million keys that it lists, a replica pauses to go through all its keys.
+/// </summary>
 internal sealed class ListedKeys : IDisposable
 {
     private const int Attempts = 3;
@@ -158,6 +158,8 @@ internal sealed class ListedKeys : IDisposable
                 continue;
             }
 
+            // The replicas know the quorums. The second request fetches no keys: it asks the last replica whether the
+            // lists of its epoch are enough, and returns an epoch only if they are.
             KeyList[] together = [.. _all.Where(list => epoch.Matches(list.Epoch))];
             using var judge = new KeyList(last.Replica, _admin);
             await judge.FetchAsync(http, [.. together.Select(static list => list.Replica.Id)], cancellation);

@@ -15,14 +15,17 @@ internal sealed class ConnectionMemory(HttpConnections port, Action abort)
     /// <summary>The estimate for a result with several values, until the same request has been answered once.</summary>
     public const int UnknownPageBytes = 512 << 10;
 
-    /// <summary>Many equal requests could each copy a large value before the first response shows its size.</summary>
+    /// <summary>
+    /// Many equal requests could each copy a large value before the first response shows its size. Beyond this many,
+    /// each therefore reserves at least <c>UnknownBurstBytes</c>.
+    /// </summary>
     private const int BurstRequests = 16;
     private const int UnknownBurstBytes = 128 << 10;
 
-    /// <summary>Leaves time for a new connection's first request, and for the last response to be sent.</summary>
+    /// <summary>A connection is idle after this time, which allows for a first request or last response.</summary>
     private const int IdleMilliseconds = 1000;
 
-    /// <summary>A refused caller only has to receive its short response.</summary>
+    /// <summary>The same after a refusal, when the caller only has to receive a short response.</summary>
     private const int RefusedMilliseconds = 20;
 
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(10);
@@ -104,7 +107,9 @@ internal sealed class ConnectionMemory(HttpConnections port, Action abort)
         }
     }
 
-    /// <summary>A connection whose small body is late counts as idle, because no other limit applies to it.</summary>
+    /// <summary>
+    /// Small bodies have no budget, so a connection whose body is late counts as idle and may be closed.
+    /// </summary>
     public void BeginBody() => BecomeIdleIn(IdleMilliseconds);
 
     /// <summary>Waits until a large body may be read. TCP holds its sender back meanwhile.</summary>
@@ -149,7 +154,8 @@ internal sealed class ConnectionMemory(HttpConnections port, Action abort)
     public async ValueTask<MemoryBudget.Reservation?> ReserveAsync(
         MemoryBudget budget, long bytes, long heldBytes, CancellationToken cancellation)
     {
-        // A slow transfer keeps its connection just as a wait does. An expected result does not depend on the caller.
+        // A caller can hold its connection with a slow transfer, so every reservation counts as a waiting request. The
+        // caller cannot delay a result, so a result may take free memory even when no further request may wait.
         var (share, mayWait) = (budget.ShareOf(User), TryBeginWait(WaitKind.Memory));
         var isResult = budget == Node.Results || budget == Node.CutOffResults;
         var reservation = mayWait || isResult ? share.TryReserve(bytes) : null;

@@ -11,7 +11,7 @@ namespace Paxi.Node.Budgets;
 /// <param name="refuse">Closes the connection when the budget has no room.</param>
 internal sealed class HeaderMeter(PipeReader input, MemoryBudget budget, Action refuse) : PipeReader
 {
-    /// <summary>The first step is not counted.</summary>
+    /// <summary>Memory is reserved for each full step of this size, so shorter headers reserve none.</summary>
     private const int StepBytes = 8 << 10;
 
     /// <summary>Kestrel and the handler keep a target as three UTF-16 strings.</summary>

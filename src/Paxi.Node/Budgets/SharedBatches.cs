@@ -42,7 +42,7 @@ internal sealed class SharedBatches
         }
     }
 
-    /// <summary>Each page decodes its own strings, so batches with the same string object share their values.</summary>
+    /// <summary>Each page decodes its own strings, so the same key instance means the same page of values.</summary>
     private readonly record struct Identity(string FirstKey, long Bytes)
     {
         public bool Equals(Identity other) => ReferenceEquals(FirstKey, other.FirstKey) && Bytes == other.Bytes;

@@ -39,7 +39,9 @@ internal static class RestClient
         return client;
     }
 
-    /// <summary>The message of a replica that denies this caller; null for any other response.</summary>
+    /// <summary>
+    /// The start of a replica's denial, and for 401 how to pass credentials; null for other responses.
+    /// </summary>
     public static string? Denial(HttpResponseMessage response, string body) =>
         response.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden
         && response.Headers.WwwAuthenticate.Any(static challenge => challenge.Scheme == "Bearer")
@@ -79,7 +81,8 @@ internal static class RestClient
     }
 
     /// <summary>
-    /// The handler uses a TLS stream as it is. Its own TLS options would stay those of the first connection forever.
+    /// The handler would keep the TLS options of its first connection forever. The handshake is therefore done here, so
+    /// that renewed certificates apply. The handler skips its own when it gets a TLS stream.
     /// </summary>
     private static async ValueTask<Stream> ConnectAsync(
         SocketsHttpConnectionContext context, TlsFiles? tls, TimeSpan timeout, CancellationToken cancellation)

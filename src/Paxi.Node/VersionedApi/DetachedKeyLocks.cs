@@ -20,7 +20,7 @@ internal sealed class DetachedKeyLocks(StoreClient store) : IDetachedLocks
     {
         while (await _locks.ContinueAsync(name, id, options, waits, cancellation) is { OwnRecord: { } own } attempt)
         {
-            // The time to live of another attempt's record may have begun before this request was sent.
+            // If an earlier attempt wrote the record, part of its time to live has passed, so it is renewed first.
             var handle = new LockHandle(name, own.Fence, id, own.TimeToLive);
             if (attempt.Tenure is not null || await RenewAsync(handle, leaseScope: null, cancellation) > TimeSpan.Zero)
             {
@@ -48,7 +48,7 @@ internal sealed class DetachedKeyLocks(StoreClient store) : IDetachedLocks
                     StatusCodes.Status503ServiceUnavailable, "other requests keep renewing this lock; try again");
             }
 
-            // Only this write counts. A later record of the same holder may have been written before this request.
+            // Another record of this holder may predate this request, so only this write proves a full time to live.
             var result = await SendAsync(new LockTenure(tenure.Keys, _locks.Clock, record).Renewal(), cancellation);
             if (result.Succeeded)
             {

@@ -20,7 +20,7 @@ internal sealed class DetachedLeaseLocks(StoreClient store) : IDetachedLocks
 
     public async Task<TimeSpan> RenewAsync(LockHandle handle, RangeSet? leaseScope, CancellationToken cancellation)
     {
-        // The lease outlives a key that somebody has deleted.
+        // The lease survives a deletion of the lock's key, so the key is checked too.
         var check = CheckAsync(handle, cancellation);
         var renewal = store.DoAsync<RenewResult>(
             new RenewLeases([handle.Holder]) { LeaseScope = leaseScope }, cancellation);
@@ -30,7 +30,7 @@ internal sealed class DetachedLeaseLocks(StoreClient store) : IDetachedLocks
 
     public async Task ReleaseAsync(LockHandle handle, RangeSet? leaseScope)
     {
-        // A handle that was never issued may name the lease of other keys.
+        // A handle that was never issued may name the lease of other keys, so it is checked before the revocation.
         if (!(await CheckAsync(handle, CancellationToken.None)).Succeeded)
         {
             return;

@@ -37,7 +37,7 @@ internal static class EntityTags
             _ => throw ApiException.Invalid("If-None-Match must be *, and cannot be combined with If-Match"),
         };
 
-    /// <summary>A condition has only one revision, so a read chooses among several.</summary>
+    /// <summary>A condition compares one revision. If the header lists several, a read finds the current one.</summary>
     private static async ValueTask<long> ChooseAsync(ApiRequest request, string key, long[] listed, StoreClient store)
     {
         if (listed is [] || listed.Contains(0))

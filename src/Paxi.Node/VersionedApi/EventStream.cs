@@ -43,7 +43,7 @@ internal sealed class EventStream(HttpResponse response, Func<long> clock, Cance
         await WriteAsync(name, id, json => EntryJson.WriteStale(json, isStale));
         await response.BodyWriter.FlushAsync(cancellation);
 
-        // A watch that has waited for memory sends reset or ready before the batch that needs it.
+        // A watch that has waited for memory sends reset or ready before its batch, so it must keep that memory.
         if (name is "reset" or "ready")
         {
             Memory?.ReleaseIfUsed();

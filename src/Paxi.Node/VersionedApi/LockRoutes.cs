@@ -30,7 +30,7 @@ internal sealed class LockRoutes(
     /// <summary>The longest key of a lock adds a slash and a lease ID to its name.</summary>
     private const int KeySuffixBytes = 17;
 
-    /// <summary>In an outage, the client would keep trying for the lock's whole time to live.</summary>
+    /// <summary>Limits an attempt. In an outage, the client would otherwise try for the whole time to live.</summary>
     private static readonly TimeSpan AttemptTimeout = TimeSpan.FromSeconds(30);
 
     /// <returns>Null if another caller holds the lock.</returns>
@@ -189,14 +189,14 @@ internal sealed class LockRoutes(
     {
         try
         {
-            // The attempt after the wait distinguishes a held lock from an outage.
+            // A wait times out both for a held lock and in an outage. A last attempt without waiting tells them apart.
             return (wait > TimeSpan.Zero ? await WaitAsync(attempt, wait, aborted) : null)
                 ?? await TryAsync(attempt, aborted);
         }
         catch (PaxiFailedException fault)
             when (Problem.Of(fault.Reply, isRead: false).Status == StatusCodes.Status503ServiceUnavailable)
         {
-            // Only the last command has failed. An earlier one may have taken the lock.
+            // An acquisition has several commands. The last one has failed, but an earlier one may have taken the lock.
             throw new PaxiUnknownOutcomeException(fault.Reply with { Outcome = Outcome.Unknown });
         }
     }

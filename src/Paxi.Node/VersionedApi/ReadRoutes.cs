@@ -29,7 +29,7 @@ internal sealed class ReadRoutes(StoreClient store, ReadMode clusterMode, Func<K
             entry = await store.GetEntryAsync(key, request.Aborted);
         }
 
-        // The store returns the value even if the response is 304 or 412.
+        // The store returns the value even if the response is 304 or 412, so the next read must reserve its size.
         ConnectionMemory.Of(request.Context)?.RecordResult(entry?.Value.Length ?? 0);
         MarkIfStale(request, scan);
         if (entry is null)

@@ -92,7 +92,7 @@ internal sealed class StreamedWatch(
                 await events.WriteAsync(changes[index], IdOf(complete));
             }
 
-            // The keys that a cut-off zone can still write may change so often that no progress is ever due.
+            // Only a quiet watch gets progress, and a cut-off zone may keep writing. So staleness is reported now.
             if (isStale != wasStale)
             {
                 await events.SendAsync("progress", IdOf(revision), wasStale = isStale);

@@ -13,7 +13,7 @@ internal sealed class WatchRoute(
 {
     public const string Header = "Last-Event-ID";
 
-    /// <summary>The client would retry forever, although the reader may be able to reach a better replica.</summary>
+    /// <summary>Ends a silent watch, so its reader can try another replica. The client would retry forever.</summary>
     private static readonly TimeSpan SilenceTimeout = TimeSpan.FromSeconds(10);
 
     public async Task HandleAsync(ApiRequest request)
@@ -39,7 +39,8 @@ internal sealed class WatchRoute(
             {
                 await RunWhileRoomAsync();
 
-                // Any other watch continues with a reset, and never reads the dropped changes again.
+                // The watch has dropped a batch for lack of memory. If it will read that data again, it first waits for
+                // room. Any other watch continues with a reset.
                 if (hasTotalOrder || wantsState)
                 {
                     await memory!.WaitAsync(ended.Token);

@@ -99,7 +99,7 @@ internal sealed class WriteRoutes(StoreClient store, IDetachedLocks locks, bool 
     private async Task<long> DeleteRangeAsync(ApiRequest request, KeyRange range) =>
         ((DeleteResult)(await ExecuteAsync(request, new([], [new DeleteRange(range)], []))).Results[0]).Deleted;
 
-    /// <summary>Without a total order, no command deletes a range.</summary>
+    /// <summary>Without a total order, no command deletes a range, so this scans it and deletes each key.</summary>
     private async Task<long> DeleteEachAsync(ApiRequest request, KeyRange range)
     {
         KeyRange? guard = request.Handle() is { } handle ? locks.IsHeld(handle)[0].Range : null;
@@ -200,7 +200,8 @@ internal sealed class WriteRoutes(StoreClient store, IDetachedLocks locks, bool 
         Condition[] when = [.. guard, .. transaction.When];
         request.Authorize(transaction with { When = when });
 
-        // The guard cannot enclose the transaction, because only the outermost branch may have a time to live.
+        // Only the outermost branch may have a time to live, so the guard cannot enclose the transaction. It joins the
+        // conditions instead, and the else branch tests it again to tell a lost lock from an unmet condition.
         var (then, otherwise) = (WithRevisionReads(transaction.Then), WithRevisionReads(transaction.Else));
         var command = new Conditional(when, then, guard is [] ? otherwise : [new Conditional(guard, otherwise, [])]);
         var result = await store.DoAsync<ConditionalResult>(command, request.Aborted);

@@ -10,9 +10,10 @@ using Paxi.Shared;
 namespace Paxi.Protocols.EPaxos;
 
 /// <summary>
-/// Executes committed instances (see EPaxosMessages.cs), answers local clients, and takes snapshots. A peer's snapshot
-/// may lack instances that were executed here. It is installed if it covers the last local snapshot, and the missing
-/// instances are then executed again.
+/// Executes committed instances (see EPaxosMessages.cs), answers local clients, and takes snapshots. There is no common
+/// slot order, so each snapshot has a label: the set of instances that it covers. A peer's snapshot may lack instances
+/// that were executed here. It is installed if it covers the last local snapshot, and the missing instances are then
+/// executed again.
 /// </summary>
 internal sealed class LearnerActor : RoleActor, ILabelledState, IDisposable
 {
@@ -112,6 +113,7 @@ internal sealed class LearnerActor : RoleActor, ILabelledState, IDisposable
         }
     }
 
+    /// <summary>Creates an empty graph that continues after these instances.</summary>
     private ExecutionGraph GraphBehind(ExecutedSet executed) => new(executed, _context.OwnStateMachine, Apply);
 
     private void ListKeys(KeysQuery query)
@@ -130,6 +132,7 @@ internal sealed class LearnerActor : RoleActor, ILabelledState, IDisposable
 
     private void OnCommit(Execute commit)
     {
+        // IsAsked means that a client of this replica waits for the results.
         if (commit.IsAsked && _graph.Executed.Contains(commit.Instance))
         {
             Instances.Tell(new Answered(commit.Instance.Index));
@@ -165,6 +168,7 @@ internal sealed class LearnerActor : RoleActor, ILabelledState, IDisposable
     private void Answer(long index, IReadOnlyList<ResultBlock> results) =>
         _context.Role(KernelRoles.Gateway).Tell(new Executed(index, Ballot.Zero, _graph.Executed.Count, results));
 
+    /// <summary>A peer has truncated the instances in <c>Gone</c>, so a snapshot here must cover them too.</summary>
     private void OnNeeded(SnapshotNeeded needed)
     {
         if (!_graph.Executed.Prefix.Covers(needed.Gone) && !_snapshots.IsBusy)

@@ -15,6 +15,8 @@ namespace Paxi.Protocols.Paxos;
 /// <para>
 /// A promise or vote takes effect in memory at once, and is answered when it is durable. The journal completes writes
 /// in order, so the answers leave in order.
+/// A ballot is Promised to its owner, or Adopted from the old voters during a membership change (a joint epoch). A
+/// request is rejected if its ballot is too low, and refused without an answer if it is invalid or does not fit.
 /// </para>
 /// <code>
 /// State        Event                                          Next state; answer
@@ -60,8 +62,8 @@ internal sealed class AcceptorActor : RoleActor
     private long _askedFrom;
 
     /// <summary>
-    /// The slots after all votes that the latest leader's phase 1 found, from its <see cref="Commit"/>. An older vote
-    /// in them can never be decided, so quorum reads do not wait for it.
+    /// The latest leader's <see cref="Commit"/> names the "fresh" slots, which follow all votes that its phase 1 found.
+    /// An older vote in them can never be decided, so quorum reads do not wait for it.
     /// </summary>
     private FreshSlots _fresh;
 
@@ -254,15 +256,15 @@ internal sealed class AcceptorActor : RoleActor
             return;
         }
 
-        // A slow disk drops the accepts of other replicas, which retransmit. The local leader does not retransmit to
-        // this acceptor, and no catch-up would fetch what its learner already has.
+        // Remote leaders retransmit, so their accepts are dropped while the disk is behind. The local leader's are
+        // kept: it does not retransmit to this acceptor, and no catch-up would fetch what its learner already has.
         var isLocal = accept.From == _self;
         if (_log.IsDiskBehind && !isLocal)
         {
             return;
         }
 
-        // The local leader's pipeline bounds its accepts, unless the others decide without this disk.
+        // The pipeline bounds local accepts, unless the others decide without this disk. The leader then steps down.
         if (_log.IsDiskBehind && _log.Unwritten > 2 * _options.Pipeline)
         {
             Tell(PaxosRoles.Leader, new DiskBehind(accept.Ballot));
@@ -333,8 +335,9 @@ internal sealed class AcceptorActor : RoleActor
     }
 
     /// <summary>
-    /// A retransmission costs no second write. The entry may have been learned while the promise and lower votes were
-    /// still being written. The answer must not overtake theirs, so in that case the leader has to ask again.
+    /// Answers a retransmission without a second write. The entry may have been learned while the promise and lower
+    /// votes were still being written. Answering ahead of them would make this acceptor report a lower ballot after a
+    /// higher one, so in that case the leader has to ask again.
     /// </summary>
     private void OnRepeatedAccept(Accept accept)
     {

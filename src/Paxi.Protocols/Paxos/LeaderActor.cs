@@ -20,6 +20,8 @@ namespace Paxi.Protocols.Paxos;
 /// <remarks>
 /// Normally one replica leads until it fails, and the others forward requests to it. With <c>ephemeral-leader</c>,
 /// there is no stable leader: each replica campaigns whenever it has requests of its own.
+/// A step-down with <c>lost: true</c> delays this replica's next election. <c>Election.OwnBallot</c> is null at a
+/// follower, so no ballot is above or below it there.
 /// </remarks>
 internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
 {
@@ -47,7 +49,7 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
     /// </summary>
     private Ballot _fallbackLeader;
 
-    /// <summary>Leaderships and elections lost since a slot was last decided here.</summary>
+    /// <summary>Leaderships and campaigns that ended, for any reason, since a slot was last decided here.</summary>
     private int _consecutiveLosses;
 
     public LeaderActor(ReplicaContext context, PaxosOptions options)
@@ -63,7 +65,7 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
 
     public Ballot Promised { get; private set; }
 
-    /// <summary>An ephemeral leader has nothing to hand over.</summary>
+    /// <summary>The leader's ballot, for handovers. An ephemeral leader hands nothing over, so it has zero.</summary>
     public Ballot Leader => _options.IsEphemeralLeader ? Ballot.Zero : _leaderBallot;
 
     public bool CanTakeOver => _election.CanTakeOver;

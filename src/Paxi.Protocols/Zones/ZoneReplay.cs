@@ -6,7 +6,11 @@ using Paxi.Protocols.PaxosGroups;
 
 namespace Paxi.Protocols.Zones;
 
-/// <summary>Replays a stopped replica's two groups (ZoneMessages.cs), and keeps each object's newer state.</summary>
+/// <summary>
+/// Rebuilds the store from a stopped replica's journal. A replica is in two Paxos groups: that of its zone, and the
+/// wide group of all replicas, which has log 0. Objects move between groups (ZoneMessages.cs), so both logs are
+/// replayed, and each object gets the newer state among the groups that hold one.
+/// </summary>
 internal static class ZoneReplay
 {
     public static void Run(JournalReplay replay, ZoneRules rules)
@@ -16,7 +20,7 @@ internal static class ZoneReplay
         foreach (var (number, log) in GroupStore.LogsIn(replay.Journal))
         {
             var (zone, store) = (number == 0 ? ZoneRules.Wide : replay.Identity.Replica.Zone, replay.CreateStore());
-            // The clock stands still, so no result expires.
+            // The clock stands still, so no result expires. No role runs, so the callbacks do nothing.
             var table = new GroupTable(zone, rules, new ReplicatedObjects(store, limits), static _ => { },
                 retention: TimeSpan.FromHours(1), now: static () => TimeSpan.Zero);
             LogReplay.Run(replay, log, new GroupState(table, store, limits, static _ => { }));

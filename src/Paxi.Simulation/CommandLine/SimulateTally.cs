@@ -34,13 +34,14 @@ internal sealed class SimulateTally(ulong first, int count)
     /// <inheritdoc cref="RunReport.SkippedChecks"/>
     public IReadOnlyList<string> SkippedChecks { get; private set; } = [];
 
-    /// <summary>The number of seeds that skipped them.</summary>
+    /// <summary>The number of seeds that skipped some checks.</summary>
     public int SeedsWithoutVotes { get; private set; }
 
     public long Operations { get; private set; }
 
     public long Messages { get; private set; }
 
+    /// <summary>The simulated time of all runs.</summary>
     public TimeSpan Virtual { get; private set; }
 
     public long Steps { get; private set; }

@@ -2,9 +2,6 @@ using Paxi.Actors.Epochs.Messages;
 
 namespace Paxi.Actors.Epochs.Peers;
 
-// A voter that was removed before it first started cannot stop the new cluster. A cluster that has stopped because it
-// is smaller resumes when enough voters return, or when the other cluster has been silent for 35 s.
-
 /// <summary>Tracks the peers with another cluster ID, and decides whether this replica must stop serving.</summary>
 /// <remarks>
 /// <para>
@@ -14,11 +11,13 @@ namespace Paxi.Actors.Epochs.Peers;
 /// A majority of empty replicas can bootstrap a cluster while the voter with the data is down. That voter has never
 /// taken part in the new cluster, so the epoch lists no journal for it. When it appears as a voter of another cluster,
 /// the new cluster stops, however many replicas it has. A voter that did take part had a journal of this cluster, so
-/// whatever answers under its ID now does not hold this cluster's past and gets no such veto.
+/// whatever answers under its ID now does not hold this cluster's past and gets no such veto. Neither does a voter
+/// that was removed before it first started.
 /// </para>
 /// <para>
 /// Otherwise the clusters are compared: first by whether a majority of the voters was heard, then by how many were
 /// heard, the number of voters, the epoch and the ID. Both sides compute the same order, so exactly one stops.
+/// It resumes when enough voters return, or when the other cluster has been silent for 35 s.
 /// </para>
 /// </remarks>
 internal sealed class ForeignPeers
@@ -26,7 +25,7 @@ internal sealed class ForeignPeers
     /// <summary>Peers can send under any replica ID, so only this many summaries are kept.</summary>
     private const int MaxSummaries = 1024;
 
-    /// <summary>A cluster is forgotten when all its replicas have missed three idle heartbeats.</summary>
+    /// <summary>A cluster is forgotten when all its replicas have been silent for 3.5 idle heartbeat periods.</summary>
     private const int SilentIntervals = 7 * EpochOptions.IdleHeartbeatIntervals / 2;
 
     /// <summary>The last identity of each peer in another cluster.</summary>
@@ -48,7 +47,10 @@ internal sealed class ForeignPeers
         epoch.Voters.Where(voter => epoch.Identity?.JournalOf(voter) == 0);
 
     /// <summary>Whether the sender's journal holds an epoch of another cluster than <paramref name="own"/>.</summary>
-    /// <remarks>A journal from release 0.1.0 has no cluster ID. It is ours only if it predates our ID.</remarks>
+    /// <remarks>
+    /// <c>Deployment</c> is the cluster ID. A journal from release 0.1.0 has none, and belongs to this cluster only if
+    /// its epoch number is below the one in which this cluster got its ID.
+    /// </remarks>
     public static bool IsForeign(EpochIdentity identity, DeploymentIdentity? own) =>
         identity.Deployment != 0 ? identity.Deployment != own?.Id : identity.Number >= own?.Since;
 
@@ -108,8 +110,8 @@ internal sealed class ForeignPeers
 
     /// <summary>A voter that this cluster was bootstrapped without and that votes in another, or null.</summary>
     /// <remarks>
-    /// Clocks can be wrong after a power cut, so ages count only where the clusters differ in size and therefore come
-    /// from different configurations.
+    /// A voter whose cluster is known to be younger is ignored. Clocks can be wrong after a power cut, so that applies
+    /// only where the clusters differ in size and therefore come from different configurations.
     /// </remarks>
     public EpochIdentity? FindEarlier(Epoch epoch, Func<JournalSummary> own) => NeverJoined(epoch)
         .Select(voter => _peers.GetValueOrDefault(voter))

@@ -58,6 +58,7 @@ internal static class StatusSubcommands
             {
                 if (all.Replicas.All(replica => replica.Id != one))
                 {
+                    // This throws the error for an unknown replica.
                     cluster.Settings.Find(one);
                 }
 
@@ -82,6 +83,7 @@ internal static class StatusSubcommands
                 }
             }
 
+            // A problem with the access rules is printed here, unless --check prints it below as its verdict.
             if (!parsed.GetValue(json) && ClusterVerdict.OfAccessRules(all) is { } access
                 && (quorum is null || ClusterVerdict.Of(all, quorum) != access))
             {
@@ -90,6 +92,7 @@ internal static class StatusSubcommands
 
             if (quorum is null)
             {
+                // Without --check, any answer is a success.
                 return status.Answering > 0 ? ExitStatus.Good : ExitStatus.Failed;
             }
 

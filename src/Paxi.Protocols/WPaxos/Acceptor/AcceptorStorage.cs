@@ -69,7 +69,7 @@ internal sealed class AcceptorStorage(
         row.See(ballot);
         if (ballot.Owner != context.Self)
         {
-            // This must precede the promise, from which the new owner concludes that this replica's lease has ended.
+            // The new owner takes a promise as proof that this replica's lease has ended, so the router is told first.
             context.Role(WPaxosRoles.Owners).Tell(new BallotSeen(key, ballot), self);
         }
     }

@@ -13,7 +13,7 @@ internal sealed class AcceptorSweep(ReplicaContext context, AcceptorTable table,
     /// </summary>
     private const int MinAge = 4;
 
-    /// <summary>The deferred chunks, by token. The sync role has at most one in progress for each voter.</summary>
+    /// <summary>The deferred chunks of other voters' tables, by token. Each voter has at most one.</summary>
     private readonly SortedDictionary<long, Adopt> _deferred = [];
 
     public FrozenKeys Frozen { get; } = new(context);

@@ -122,8 +122,8 @@ internal sealed class AcceptorTable
     }
 
     /// <summary>
-    /// Returns the proposal with the name instance from the object's row, if there is one. The learner keeps the name
-    /// of the first proposal that it executes, so the replica then holds one copy of it instead of two.
+    /// The learner keeps the object's name from the first proposal that it executes. This returns that proposal with
+    /// the name instance from the object's row, if there is one, so that the replica holds one copy instead of two.
     /// </summary>
     public Proposal InternKey(Proposal proposal)
     {

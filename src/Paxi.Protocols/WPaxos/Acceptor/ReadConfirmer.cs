@@ -50,7 +50,7 @@ internal sealed class ReadConfirmer(
             }
             else if (hasLeases && place.Ballot > row.Ballot)
             {
-                // A later steal is reported only to the lease holder whose ballot is in the row.
+                // A steal is reported only to the lease holder whose ballot is in the row, so this ballot is recorded.
                 storage.RaiseBallot(ref table.Row(place.Object), place.Object, place.Ballot);
             }
             else if (isQuorumRead && row.Ballot.Owner == context.Self && confirm.From != context.Self)

@@ -94,8 +94,8 @@ internal sealed class UndecidedVotes(
     }
 
     /// <summary>
-    /// Whether a later owner has won phase 1 without this acceptor, and so does not know the vote that it was asked to
-    /// get decided. Stealing the object from that owner is worthwhile only if such votes use much memory.
+    /// A later owner that wins phase 1 without this acceptor does not know its vote, so only a steal gets that slot
+    /// decided. Returns whether this has happened, and such votes use enough memory to justify the steal.
     /// </summary>
     private bool IsOverlooked(in AcceptorRow row, TimeSpan since) =>
         table.Bytes - table.DecidedBytes >= options.SnapshotEveryBytes && Now - since > 8 * options.ElectionTimeout

@@ -64,9 +64,9 @@ internal sealed class VoteLimit(
     }
 
     /// <summary>
-    /// The learner counts only what it has executed since its start. The votes held here may be older, and would
-    /// accumulate over restarts with little work in between. The request is rate-limited, because no checkpoint covers
-    /// what the learner has not executed yet.
+    /// Asks for a checkpoint when the decided votes reach the threshold. The learner's own count begins at its start,
+    /// so older votes would otherwise accumulate over restarts. A checkpoint removes only executed votes, so the
+    /// threshold may stay exceeded, and the request is rate-limited.
     /// </summary>
     public void RequestCheckpointIfDue(IActorRef self)
     {

@@ -24,7 +24,9 @@ internal sealed class BulkFetch(ReplicaContext context, WPaxosOptions options, L
     /// <summary>The limit for requests in flight to one source. The answers fill at most half a link's queue.</summary>
     private const int MaxRequests = 8;
 
-    /// <summary>Clients may wait for the other objects in <see cref="StateFetch"/>, so it gets few at a time.</summary>
+    /// <summary>
+    /// Clients may wait for objects in <see cref="StateFetch"/>, so this class fills it only this far.
+    /// </summary>
     private const int MaxSingleFetches = 4 * StateFetch.MaxPerRequest;
 
     /// <summary>An answer that takes more retransmit intervals has waited in a queue, which delays votes too.</summary>

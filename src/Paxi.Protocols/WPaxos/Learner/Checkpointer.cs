@@ -67,6 +67,8 @@ internal sealed class Checkpointer(
         MarkDirty(place);
         _slotsSince++;
         _bytesSince += bytes;
+
+        // Only changes since the last checkpoint began count, and not the objects that it has yet to write.
         var isDueSooner = _rewriteAt is { } due && due <= now + s_maxDelay;
         if (Math.Min(_slotsSince, _dirty.Count - _leftToWrite) >= ManyObjects && !isDueSooner)
         {
@@ -74,13 +76,17 @@ internal sealed class Checkpointer(
         }
     }
 
-    /// <summary>A checkpoint writes all dirty objects, so expiry causes at most one per retention period.</summary>
+    /// <summary>
+    /// Schedules a checkpoint that removes the expired results from the journal too. A checkpoint writes all dirty
+    /// objects, so expiry causes at most one per retention period.
+    /// </summary>
     public void OnResultsExpired(ObjectKey key, TimeSpan now)
     {
         MarkDirty(table.Find(key));
         _rewriteAt ??= now + options.ResultRetention;
     }
 
+    /// <summary>Begins the delayed checkpoint if its time has come.</summary>
     public void RewriteIfDue(TimeSpan now)
     {
         _isWanted |= _rewriteAt <= now;
@@ -88,7 +94,8 @@ internal sealed class Checkpointer(
     }
 
     /// <summary>
-    /// Begins a checkpoint for the acceptor, unless one is running. The acceptor repeats its request.
+    /// Begins a checkpoint for the acceptor. If one is running, the request is dropped: that checkpoint may free enough
+    /// votes, and otherwise the acceptor asks again.
     /// </summary>
     public void OnWanted()
     {
@@ -155,7 +162,8 @@ internal sealed class Checkpointer(
 
     /// <summary>
     /// Writes one slice when the epoch ends. In the next epoch, an owner proposes every slot again that no checkpoint
-    /// covers, and requests wait for that. The write also deletes the covered votes, because the acceptor is stopping.
+    /// covers, and requests wait for that, so this write shortens the pause. The write also deletes the covered votes,
+    /// because the acceptor is stopping.
     /// </summary>
     public void WriteAtEnd()
     {
@@ -183,6 +191,7 @@ internal sealed class Checkpointer(
         }
     }
 
+    /// <summary>Advances the table to this slot, and queues the object for the next checkpoint.</summary>
     private void MarkDirty(Place place)
     {
         if (table.Advance(place, isDirty: true))

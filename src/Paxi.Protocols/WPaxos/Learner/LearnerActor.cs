@@ -12,9 +12,33 @@ using Paxi.Shared;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// The learner of every object, which holds the replica's state machine. It passes each message to the class that
-/// handles it. A write goes through <see cref="InOrderExecutor"/>, which orders the decided slots, and
-/// <see cref="LearnerStates"/>, which applies them. <see cref="Checkpointer"/> later writes the state to the journal.
+/// The learner of every object, which holds the replica's state machine. It passes each message to one of its parts.
+/// <para>
+/// A plain decision arrives as <c>ExecuteDecided</c>: from the router at the owner, and from the acceptor elsewhere.
+/// <see cref="InOrderExecutor"/> waits for the object's earlier slots, and <see cref="LearnerStates"/> applies the slot
+/// to <c>ObjectStates</c> (the state machine and its sessions). At the owner, the results go to the gateway.
+/// <see cref="Checkpointer"/> later writes the object's state to the journal, and the acceptor then deletes its votes.
+/// </para>
+/// The other parts are:
+/// <code>
+/// LearnerTable    has each object's last executed slot
+/// LearnerReads    answers the reads and scans of clients
+/// ObjectChanges   reports changes to watches
+/// ObjectResults   expires the results that are kept for retries
+/// Ties            tracks the objects that transactions have locked
+/// LearnerCatchUp  fetches an object's state from a peer if slots are missing
+/// StateReader     serializes states for such peers, and for transactions
+/// TableComparer   finds missing slots by comparing the table with a peer's
+/// RecentObjects   lists the last executed objects, which spares a peer that comparison
+/// LearnerSweep    erases dead keys between epochs, and so also passes the tables to the next learner
+/// </code>
+/// An actor lives for one epoch. It has these states, of which <c>LearnerReadiness</c> tracks the middle two:
+/// <code>
+/// starting     takes the previous learner's tables from memory, or else loads the checkpoints
+/// catching up  executes decisions, but watches, health checks and sweeps wait
+/// caught up    has compared its table with a peer's, and the votes in the journals have been decided again
+/// stopping     saves the states if another epoch follows
+/// </code>
 /// </summary>
 internal sealed class LearnerActor : RoleActor
 {
@@ -40,6 +64,8 @@ internal sealed class LearnerActor : RoleActor
     {
         _context = context;
         var clock = Context.System.Scheduler;
+
+        // The previous epoch's learner may have left its tables in memory. Otherwise they are empty until PreStart.
         var retained = RetainedTables.Find<RetainedLearner>(context);
         _table = retained?.Table ?? new LearnerTable();
         var states = retained?.States
@@ -66,7 +92,8 @@ internal sealed class LearnerActor : RoleActor
         _reader = new StateReader(context, _table, states, _ties, _states.Executor, _retained);
         _readiness = new LearnerReadiness(context, _table, _changes, fetch, bulk, _comparer, recovered)
         {
-            // All voters begin an epoch together. If they had to catch up again, none of them would serve watches.
+            // All voters begin an epoch together. If they had to catch up again, none of them would serve watches. So a
+            // voter that had caught up in the previous epoch still counts as caught up.
             HasCaughtUp = context.IsNextEpoch && IsMember(context.Self)
                 && (_changes.HasCaughtUp || TableKnown.HadCaughtUp(context)),
         };
@@ -121,11 +148,13 @@ internal sealed class LearnerActor : RoleActor
                 _checkpointer.OnPersisted(persisted.Token);
                 break;
             case TableQuery query:
+                // The peers role asks with each heartbeat, so its query also serves as the timer for these two.
                 _readiness.Update(query, Now);
                 _checkpointer.RewriteIfDue(Now);
                 Sender.Tell(_readiness.Summary() with { Reached = query.Reached }, Self);
                 break;
             case Cover cover:
+                // For a membership change, the sync role needs durable states that include these slots.
                 _catchUp.FetchInBulk(cover.Peer, cover.Places);
                 _checkpointer.AwaitDurable(cover);
                 break;
@@ -207,7 +236,7 @@ internal sealed class LearnerActor : RoleActor
     /// <summary>At the end of an epoch, saves the states for the learner of the next one.</summary>
     protected override void PostStop()
     {
-        // If handling a message failed, the state may be partially updated.
+        // The flag is still set if a handler threw. The state may then be partially updated, and must not be saved.
         if (!_context.EndsEpoch || _isHandlingMessage)
         {
             return;
@@ -215,20 +244,23 @@ internal sealed class LearnerActor : RoleActor
 
         if (RetainedTables.AreWanted(_context))
         {
+            // The key-value store's tables pass to the next learner in memory. If TryKeep cannot arrange that, the next
+            // learner loads the journal and must catch up again.
             _readiness.HasCaughtUp &= _sweep.TryKeep(_checkpointer, _retained.Expiry);
             RetainedTables.Keep(_context, _recent);
         }
         else if (_context.NextEpoch is { } next
             && (next.Placement is not null || next.Voters.SequenceEqual(_context.Epoch.Before)))
         {
-            // If a zone is lost, this replica's memory may hold the only copy of that zone's decisions. This epoch
-            // change may be the zone's removal, a rollback, or a change under other placement rules. All of those are
-            // possible while a zone is lost, so every changed state is written.
+            // The next learner loads the journal. This epoch change may happen while a zone is lost, because it has
+            // placement rules or is a rollback. This replica's memory may then hold the only copy of that zone's
+            // decisions. So the usual slice is followed by all remaining changed states.
             _checkpointer.WriteAtEnd();
             _checkpointer.WriteAllAtEnd();
         }
         else
         {
+            // One slice is enough. The next epoch decides the remaining slots again from the votes.
             _checkpointer.WriteAtEnd();
         }
 

@@ -18,7 +18,7 @@ internal sealed class LearnerReadiness(
 
     private bool HasMissedMany => _isFarBehind && bulk.Missed.AreMany;
 
-    /// <summary>Whether the learner is catching up in a way that a sweep of this urgency must not interrupt.</summary>
+    /// <summary>Whether a sweep of this urgency must wait, because it would interrupt the catch-up.</summary>
     public bool DelaysSweep(bool isUrgent) =>
         !HasCaughtUp || (isUrgent ? HasMissedMany : _isFarBehind) || !recovered.AreSettled;
 

@@ -56,7 +56,7 @@ internal sealed class LearnerReads(
             }
         }
 
-        // A leader read with a slot but no executed position shows its client that there is no leader to follow.
+        // WPaxos has no single leader. A leader read tells its client so with a slot but no executed position.
         var last = table.Find(reads.Places[^1].Object);
         var executedTo = reads.Mode == ReadMode.Leader ? 0 : last.Slot;
         Gateway.Tell(new Executed(last.Slot, last.Ballot, executedTo, states.Read(reads.Reads)), self);

@@ -48,7 +48,7 @@ internal sealed class LearnerSweep(
             freeze.Kind == FreezeKind.Seal ? [.. dead.Sessions] : [], freeze.LeasesEndAt));
     }
 
-    /// <summary>Call this when the epoch ends. It writes all changed states that the next epoch needs.</summary>
+    /// <summary>At the end of an epoch, writes the changed states and keeps the tables for the next learner.</summary>
     /// <returns>False if too many keys were erased, so that the next roles must start from the journal.</returns>
     public bool TryKeep(Checkpointer checkpointer, ResultExpiry expiry)
     {

@@ -9,8 +9,8 @@ using Paxi.Protocols.WPaxos.Shared;
 namespace Paxi.Protocols.WPaxos.Learner;
 
 /// <summary>
-/// Settles the votes that a replica finds in its journal at a start, which means that it has their slots decided again.
-/// If all replicas have restarted, acknowledged writes may exist only in such votes.
+/// Decisions are not stored, so after a restart of all replicas, an acknowledged write may exist only as votes. This
+/// class settles the votes that a starting replica finds in its journal: it has their slots decided again.
 /// </summary>
 internal sealed class RecoveredVotes(ReplicaContext context, WPaxosOptions options, LearnerTable table)
 {

@@ -57,7 +57,8 @@ internal sealed class StateReader(
         WPaxosWire.WriteTied(key, states, ties.Of(key), writer);
         if (writer.Length > WPaxosWire.MaxPartBytes)
         {
-            // The transaction's proposer checked the size on its own replica, where more results may have expired.
+            // The state includes results that are kept for retries. A transaction's proposer checked its size on
+            // another replica, where more of them may have expired. They are dropped here too, so that the state fits.
             results.ExpireAll(key);
             writer.Clear();
             WPaxosWire.WriteTied(key, states, ties.Of(key), writer);

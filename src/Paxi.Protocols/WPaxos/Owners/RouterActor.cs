@@ -171,7 +171,7 @@ internal sealed class RouterActor : RoleActor
                 _orphans?.OnOrphans(known);
                 break;
 
-            // Sweeps, which erase deleted keys, and queries.
+            // Sweeps, which erase deleted keys, the end of the sync role's copy, and queries.
             case Freeze freeze:
                 _sweepFilter.OnFreeze(freeze);
                 break;
@@ -296,6 +296,7 @@ internal sealed class RouterActor : RoleActor
         }
     }
 
+    /// <summary>Routes a request again whose owner actor has lost the object or was passivated.</summary>
     private void OnReturned(Returned returned)
     {
         _owners.ReduceWaiting(returned.Object, returned.Request.Batch.Count);

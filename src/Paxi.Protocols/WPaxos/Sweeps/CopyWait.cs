@@ -16,7 +16,7 @@ namespace Paxi.Protocols.WPaxos.Sweeps;
 /// <param name="progressTimeout">How long it counts after a progress report, or with requests alone.</param>
 internal sealed class CopyWait(TimeSpan silenceTimeout, TimeSpan progressTimeout)
 {
-    /// <summary>The progress timeouts for which a vote is expected. A replica asks each voter for up to one.</summary>
+    /// <summary>A vote is expected for this many progress timeouts. A replica spends up to one on each voter.</summary>
     private const int ExpectedTimeouts = 2;
 
     /// <summary>A replica that has not copied for this many progress timeouts is forgotten.</summary>

@@ -14,6 +14,7 @@ namespace Paxi.Protocols.WPaxos.Sweeps;
 internal sealed class SweepDriver(
     ReplicaContext context, ulong id, IReadOnlyList<DeadKey> keys, long minBytes, VoteSet invited, TimeSpan began)
 {
+    /// <summary>The indexes of the candidates that some participant has refused. They are not erased.</summary>
     private readonly SortedSet<int> _staying = [];
     private IReadOnlyList<DeadKey> _keys = keys;
     private TimeSpan _repeatAt = began;

@@ -12,7 +12,7 @@ namespace Paxi.Protocols.WPaxos.Sweeps;
 /// <param name="Configured">The setting <c>store.reclaim-bytes</c>.</param>
 internal readonly record struct SweepTrigger(long Dead, long Used, long? Quota, long Configured)
 {
-    /// <summary>An almost full store would otherwise pause for every few deletes.</summary>
+    /// <summary>Sets the lowest threshold. An almost full store would otherwise pause for every few deletes.</summary>
     private const int MaxSweepsPerQuota = 32;
 
     /// <summary>A large quota does not postpone a sweep beyond this, which is enough for a full list.</summary>
@@ -26,7 +26,7 @@ internal readonly record struct SweepTrigger(long Dead, long Used, long? Quota, 
     /// <summary>Whether dead keys take half of the room that the live keys leave.</summary>
     public bool IsUrgent => Dead >= Quota - Used;
 
-    /// <summary>Young keys are left alone unless the store fills faster than they age.</summary>
+    /// <summary>Which dead keys to erase. Young ones count only if the store fills faster than they age.</summary>
     public DeadKeyAge Wanted => Dead < Threshold ? DeadKeyAge.None
         : Dead / 2 >= Threshold || IsUrgent ? DeadKeyAge.Acknowledged
         : DeadKeyAge.Old;

@@ -68,7 +68,8 @@ internal sealed class SweepVoter(ReplicaContext context, IActorRef self, ulong i
             context.Links.Send(step.From, answer);
         }
 
-        // A voter that has restarted and received duplicates of the steps may have frozen fewer keys than it reported.
+        // Only the next step is taken, and only if it omits every key that is not frozen here. A voter that has
+        // restarted and received duplicates of the steps may have frozen fewer keys than it first reported.
         if (IsSealed || step.Number != last.Number + 1 || answer.Staying.Except(step.Staying).Any())
         {
             return;

@@ -132,7 +132,7 @@ internal sealed class SweeperActor : RoleActor
         }
     }
 
-    /// <summary>An epoch that aborts a sweep pauses the cluster too, so it must not reset the backoff.</summary>
+    /// <summary>An epoch that aborts a sweep also pauses requests, so the backoff is kept across it.</summary>
     protected override void PostStop()
     {
         _context.KeepForNextEpoch(WPaxosRoles.Sweeper,
@@ -342,6 +342,7 @@ internal sealed class SweeperActor : RoleActor
 
     private void OnStep(SweepStep step, VoteSet absent)
     {
+        // A voter may join if it is idle, if a lower ID displaces an unsealed sweep, or if its driver begins again.
         if (step is { Number: 0, Candidates: [] } && IsVoter(step.From) && step.From != _context.Self
             && (_state is Idle || (Voter is { IsSealed: false, Driver: { } other } && step.From < other)
                 || (Voter is { HasFrozenKeys: false } waiting && waiting.Driver == step.From)))
@@ -389,7 +390,7 @@ internal sealed class SweeperActor : RoleActor
         }
     }
 
-    /// <summary>A sweep that has frozen nothing has delayed no request, so it may be repeated soon.</summary>
+    /// <summary>A sweep that has frozen no key has delayed no request, so it does not lengthen the backoff.</summary>
     private void Leave(SweepVoter voter, VoteSet blocking)
     {
         _failures += voter.HasFrozenKeys ? 1 : 0;

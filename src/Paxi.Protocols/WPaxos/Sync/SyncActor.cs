@@ -70,7 +70,7 @@ internal sealed class SyncActor : RoleActor
         switch (message)
         {
             case RolesStarted when SweepJournal.ReadSessions(_context.Store, _context.Epoch) is null:
-                // The sweeper first fetches the erased sessions. Otherwise all replicas that have them could leave.
+                // The replicas with the erased sessions may leave after the sync, so the sweeper fetches those first.
                 break;
             case RolesStarted or ErasedSessionsKnown:
                 OnStarted();
@@ -152,7 +152,7 @@ internal sealed class SyncActor : RoleActor
         EndIfEnough();
     }
 
-    /// <summary>Conditions (a) and (b) of the argument in SyncMessages.cs, or step 3 in LossPlanner.cs.</summary>
+    /// <summary>Whether enough voters were read: (a) and (b) in SyncMessages.cs, or step 3 in LossPlanner.cs.</summary>
     private bool IsCopied(KeyGroup group) => _survivors is { } all
         ? all.Except(_done).IsEmpty
         : group.Old.IsPhase1Quorum(_done) && group.Old.BlocksPhase1(_done);

@@ -16,7 +16,9 @@ namespace Paxi.Protocols.WPaxos.Sync;
 internal sealed class SyncSession(
     ReplicaContext context, WPaxosOptions options, ITimeProvider clock, ReplicaId peer, int member, long round)
 {
-    /// <summary>A table with several chunks has large answers, which should not be sent twice on a long link.</summary>
+    /// <summary>
+    /// The minimum timeout after the first chunk. Large answers should not be sent twice on a long link.
+    /// </summary>
     private const int LaterChunkIntervals = 4;
 
     /// <summary>The limit of the backoff. A voter that is loading its journal later answers every duplicate.</summary>

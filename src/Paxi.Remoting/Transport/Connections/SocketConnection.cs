@@ -18,7 +18,7 @@ namespace Paxi.Remoting.Transport.Connections;
 /// <summary>
 /// A connection of <see cref="SocketTransport"/>. The thread that has a frame writes it, unless another thread is
 /// already writing and takes it along. The frames of one read are delivered in one inline run. The connection closes
-/// once, for any reason, and notifies its listener.
+/// once, for any reason, and notifies its listener. SocketConnection.Tls.cs has the part for TLS.
 /// </summary>
 [SuppressMessage("Reliability", "CA1001", Justification = "An operation may still end when the socket is closed; "
     + "after that the arguments hold nothing but memory.")]
@@ -127,12 +127,12 @@ internal sealed partial class SocketConnection : AssociationHandle
     /// <summary>Reports when Akka no longer reads this connection; null if that cannot happen.</summary>
     public ReadHandoffs.Entry? Handoffs { get; init; }
 
-    /// <summary>A client's share for a large frame that is arriving. Without room, reading pauses.</summary>
+    /// <summary>A client's memory budget for a large frame that is arriving. Without room, reading pauses.</summary>
     public FrameBudget.Share? Received { get; init; }
 
     /// <summary>
-    /// A client's share for unsent frames. Without room, a frame is dropped and the client repeats its request, because
-    /// Akka would keep refused frames without any limit.
+    /// A client's memory budget for unsent frames. Akka keeps refused frames without any limit, so a frame without room
+    /// is dropped but reported as written. The client then repeats its request.
     /// </summary>
     public FrameBudget.Share? Unsent { get; init; }
 
@@ -146,6 +146,7 @@ internal sealed partial class SocketConnection : AssociationHandle
     /// <returns>False if the connection is closed or its send buffer is full.</returns>
     public bool WriteUnchecked(ByteString payload)
     {
+        // The link that produced this frame counts this connection's unsent bytes for its backpressure.
         LinkBytes.Attach(_unsent);
         lock (_gate)
         {

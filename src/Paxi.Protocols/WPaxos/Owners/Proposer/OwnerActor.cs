@@ -19,9 +19,9 @@ namespace Paxi.Protocols.WPaxos.Owners.Proposer;
 /// BackingOff     → ChoosingBallot   the backoff ends
 /// ChoosingBallot → Preparing        the local acceptor has reported the highest ballot; phase 1 begins
 /// ChoosingBallot → Idle             that ballot is another replica's, and the request need not steal
-/// Preparing      → Ownership        a phase-1 quorum has promised, and no state covers any slot; phase 2 begins
-/// Preparing      → FetchingState    a phase-1 quorum has promised, and a state covers the first slots
-/// FetchingState  → Ownership        the local learner has that state; phase 2 begins
+/// Preparing      → Ownership        a phase-1 quorum has promised, and none has a checkpoint; phase 2 begins
+/// Preparing      → FetchingState    a phase-1 quorum has promised, and a checkpoint covers the first slots
+/// FetchingState  → Ownership        the local learner has executed or fetched those slots; phase 2 begins
 /// either of them → AwaitingLease    instead of Ownership, if the previous owner may still read under a lease
 /// AwaitingLease  → Ownership        that replica has promised too, or its lease has expired; phase 2 begins
 /// Preparing and later states → Idle      a higher ballot is seen, or a timeout ends
@@ -74,7 +74,10 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
 
     public void TellRole(string role, object message) => Start.Context.Role(role).Tell(message, Self);
 
-    /// <summary>Repeats the proposals that an epoch change interrupted, as if phase 1 had just found them.</summary>
+    /// <summary>
+    /// Repeats the proposals that an epoch change interrupted. The ballot is still this replica's, so no phase 1 is
+    /// needed. They are wrapped in a local promise only to reuse the code that proposes the votes of phase 1 again.
+    /// </summary>
     protected override void PreStart()
     {
         if (Start is { Interrupted: { } open, Context: var replica, Owned: var ballot, Decided: var decided })
@@ -352,6 +355,7 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
 
     // Phase 2.
 
+    /// <summary>Every won phase 1 ends here. The argument becomes the state only if a lease is still running.</summary>
     private void BeginPhase2OrWait(AwaitingLease awaiting)
     {
         if (!awaiting.IsOver)

@@ -65,6 +65,7 @@ internal sealed class Ownership : OwnerState
 
     public TieInquiry? Inquiry => _lock.Inquiry;
 
+    /// <summary>The value of <c>HasNewSlot</c> when the object was last passivated.</summary>
     private bool HadNewSlot { get; init; }
 
     private ObjectKey Key => _host.Start.Object;
@@ -157,8 +158,8 @@ internal sealed class Ownership : OwnerState
         var knownDecided = Math.Max(Slots.Decided, found?.Decided ?? 0);
         if (knownDecided < Slots.LastLockingSlot)
         {
-            // A proposal that follows a locking record must state that the record is decided. Otherwise the next owner
-            // would treat the two as conflicting (ObjectPhase1.DiscardDeadVotes).
+            // A proposal states the last slot that it knows to be decided. If slot 5 locks the object and slot 6 stated
+            // only 4, the next owner would see a conflict (ObjectPhase1.DiscardDeadVotes). So slot 6 waits for slot 5.
             return false;
         }
 

@@ -25,10 +25,13 @@ internal sealed class Announcer(RouterContext router)
 
     private readonly List<(Proposal Proposal, bool IsOwn)> _decided = [];
 
-    /// <summary>The unsent announcements, keyed by the members that were asked to vote for them.</summary>
+    /// <summary>The unsent announcements, keyed by their targets: the members that were asked to vote.</summary>
     private readonly Dictionary<VoteSet, Pending> _announcements = [];
 
+    /// <summary>Lets a peer detect lost announcements. A message is lost whole, so its first place suffices.</summary>
     private readonly AnnouncementChecksums _checksums = new(router);
+
+    /// <summary>The messages to the learner, until it sets <c>IsReceived</c> on the shared instance.</summary>
     private readonly Queue<ExecuteDecided> _sent = new();
 
     /// <summary>Until then, announcements for other zones wait for the next heartbeat.</summary>
@@ -164,6 +167,7 @@ internal sealed class Announcer(RouterContext router)
         }
     }
 
+    /// <summary>Sends places to the receivers that are targets, and whole proposals to the other receivers.</summary>
     /// <returns>The receivers to which anything was sent.</returns>
     private VoteSet Announce(VoteSet targets, Announcements announcements, VoteSet receivers)
     {

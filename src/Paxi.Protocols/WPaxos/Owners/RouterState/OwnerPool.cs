@@ -73,8 +73,8 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool
                 FormattableString.Invariant($"owner-{++_started}"));
         }
 
-        // The next epoch reads the actor's final state from this shared box. It is filled in advance, because the epoch
-        // may end before the actor gets the message.
+        // Stopped is a cell in which the actor leaves its final state for the next epoch. The epoch may end before a
+        // reused actor gets this message, so the cell is filled in advance.
         start.Stopped.Value = new StoppedOwner(start.Owned, start.Decided, start.HasNewSlot, IsAtRest: true, []);
         _spares.Dequeue().Actor.Tell(start, router.Actor);
         return spare.Actor;
@@ -114,8 +114,8 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool
     }
 
     /// <summary>
-    /// Takes the object over. One that is already owned here may be tied to an abandoned transaction, which its owner
-    /// actor reports.
+    /// Acquires the object without a request. If it is already owned here, an abandoned transaction may have locked it,
+    /// which its owner actor then reports.
     /// </summary>
     public void TakeOver(ObjectKey key) => Claim(key).Tell(Messages.TakeOver.Instance, router.Actor);
 
@@ -133,7 +133,7 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool
 
         if (ballot.Owner == router.Self)
         {
-            // The ballot predates a crash: others promised it, but the local promise was not durable yet.
+            // An own ballot above the last one prepared predates a crash: only other replicas stored the promise.
             if (Table.Find(key) is { } owner && ballot > owner.Solicited && ballot > Table[key].Ballot)
             {
                 Tell(key, new BallotSeen(key, ballot));

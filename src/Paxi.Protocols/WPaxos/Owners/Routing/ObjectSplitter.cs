@@ -8,7 +8,10 @@ using Paxi.Protocols.WPaxos.Messages;
 
 namespace Paxi.Protocols.WPaxos.Owners.Routing;
 
-/// <summary>Splits a batch of client commands by object, because each object has its own log and owner.</summary>
+/// <summary>
+/// Splits a batch of client commands by object, because each object has its own log and owner. For each session's
+/// block, the base class calls <c>Place</c> with each command, and then <c>GiveParts</c>.
+/// </summary>
 /// <param name="take">Receives one session's commands for one object, or one transaction.</param>
 internal sealed class ObjectSplitter(
     ReplicaContext context, IObjectStateMachine machine, Action<OwnedPart, OwnedRequest> take)
@@ -45,7 +48,7 @@ internal sealed class ObjectSplitter(
         _propose = null;
     }
 
-    /// <summary>Whether the object is a lock or has a time to live.</summary>
+    /// <summary>Whether the object is a lock or has a time to live, and so stays near its client.</summary>
     public bool StaysWithHolder(ObjectKey key) => HasHolder(key);
 
     /// <summary>
@@ -54,6 +57,7 @@ internal sealed class ObjectSplitter(
     protected override (CommandStatus Status, byte[] Result)? Place(
         long sequence, ReadOnlyMemory<byte> body, IReadOnlyList<ObjectKey> objects)
     {
+        // A key that was erased or lost must not reuse a revision or a fence, so a write carries their lower bounds.
         if (_floors.Stamp(body.Span) is { } stamped)
         {
             (body, _isStamped) = (stamped, true);

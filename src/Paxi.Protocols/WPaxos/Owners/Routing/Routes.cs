@@ -106,6 +106,8 @@ internal sealed class Routes(
         else if (active is not { IsPreparing: true } && mayForward
             && MayServe(voters, row.Ballot, hasLost || router.Options.IsAdaptive || request.KeepsOwner || IsNew(row)))
         {
+            // The owner is irreplaceable or preferred. It is preferred if it has just won, if owners decide the moves
+            // (the adaptive policy), or if the request must not move the object.
             Forward(row.Ballot.Owner, request);
             CorrectRoute(key, row.Ballot.Owner, request);
         }
@@ -155,7 +157,8 @@ internal sealed class Routes(
 
     /// <summary>
     /// Sends the current ballot to a replica that has missed it, and so still forwards the object's requests here. It
-    /// would otherwise take this detour forever, even if the owner can hear it but not this replica.
+    /// would otherwise take this detour forever, even if the owner can hear it but not this replica. A <c>Reject</c>
+    /// carries the ballot, although nothing is rejected.
     /// </summary>
     /// <param name="to">The replica to which the request is forwarded.</param>
     public void CorrectRoute(ObjectKey key, ReplicaId to, OwnedRequest request)
@@ -177,8 +180,9 @@ internal sealed class Routes(
         router.Now - row.SeenAt < (FirstRoundTrips + objects) * router.Neighbours.EstimatedRoundTrip;
 
     /// <summary>
-    /// Whether the ballot's owner should serve a request. It may be alive although it is suspected. While phase 1 has
-    /// no quorum, only an existing owner can commit, and a higher ballot would leave the object without any owner.
+    /// Whether another replica owns the ballot and should serve a request. Normally it must be preferred and not gone.
+    /// While phase 1 has no quorum, a higher ballot would leave the object without any owner. The existing owner is
+    /// then irreplaceable, and gets the request even if it is suspected, because it may be alive.
     /// </summary>
     /// <param name="isPreferred">Whether to prefer that owner even while this replica could take the object.</param>
     public bool MayServe(KeyVoters voters, Ballot ballot, bool isPreferred) =>
