@@ -23,7 +23,7 @@ internal sealed class OffsetClock
     private long _atTimeZero = long.MinValue;
     private long _nextClockStep;
 
-    /// <summary>The revision from which the floor is outdated, or 0 before the first observation.</summary>
+    /// <summary>The revision at which the floor next rises, or 0 before the first observation.</summary>
     public long NextStep { get; private set; }
 
     /// <summary>The lower bound of a new process's offsets, even if the store has lost all offsets.</summary>
@@ -38,8 +38,8 @@ internal sealed class OffsetClock
         var floor = ClockFloor.At(wallTime);
         if (floor >= _nextClockStep)
         {
-            // A process that has been running needs only the start of the step. It counts from there as the others do,
-            // so that it costs them no attempt.
+            // // A new process starts at the exact floor. A running one counts from the start of the floor's current
+            // step, as all running ones do, so it does not overtake them and make their transactions fail.
             var step = StepOf(floor);
             var min = _nextClockStep == 0 ? Scaled(floor) : Scaled(step) + (floor - step);
             _atTimeZero = Math.Max(_atTimeZero, min + 1 - Microseconds(now));

@@ -75,7 +75,9 @@ internal sealed class PaxiJournal(Config config) : AsyncWriteJournal
         }
     }
 
-    /// <summary>Only events that cannot be encoded are rejected. Every error of the store is a failure.</summary>
+    /// <summary>
+    /// Rejects only writes that cannot be encoded. A store error is a failure, which stops the actor.
+    /// </summary>
     protected override async Task<IImmutableList<Exception?>?> WriteMessagesAsync(
         IEnumerable<AtomicWrite> messages, CancellationToken cancellationToken)
     {

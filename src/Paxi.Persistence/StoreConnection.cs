@@ -56,7 +56,7 @@ internal sealed class StoreConnection : IExtension
     public async ValueTask<PersistenceIdList> IdsAsync(CancellationToken cancellation) =>
         new(await ClientAsync(cancellation).ConfigureAwait(false), Prefix, _marker);
 
-    /// <summary>An unavailable cluster is no error, because the first embedded replica starts alone.</summary>
+    /// <summary>An unavailable cluster only causes a warning, since the first embedded replica starts alone.</summary>
     public async Task CheckAtStartupAsync()
     {
         if (_options.Client is null && _connection is null && !ActorRegistry.For(_system).TryGet<PaxiClient>(out _))

@@ -15,7 +15,7 @@ namespace Paxi.Persistence;
 /// </remarks>
 internal sealed class TagSequencer(string root, ITimeProvider time)
 {
-    /// <summary>A transaction of more than 1,024 conditions and operations would raise the feature level.</summary>
+    /// <summary>More than 1,024 conditions and operations would raise the feature level, preventing rollback.</summary>
     private const int PartsPerGroup = 1016;
 
     private const int BytesPerGroup = 1 << 20;
@@ -87,7 +87,7 @@ internal sealed class TagSequencer(string root, ITimeProvider time)
         var maxBytes = group.Count == 0 ? BytesPerGroup : 0;
         for (var attempt = 1; Fill(group, maxBytes); attempt++)
         {
-            // The attempt after a read requires no history, so frequent compactions cannot starve the group.
+            // // An attempt fails if the known revision was compacted. After a fresh read it is 0, which cannot fail.
             var known = _revision;
             if (known == 0)
             {
@@ -150,8 +150,8 @@ internal sealed class TagSequencer(string root, ITimeProvider time)
         var hasFloor = new Condition(key, EntryField.ModRevision, Relation.Less) { Number = _clock.NextStep };
         var commit = new Conditional([hasFloor], operations, [new Scan(key)]);
 
-        // A bump of the revision raises the floor without writing any key, but it compacts the history. The key of
-        // this scan is never written, so the scan has no changes to walk through.
+        // // `paxi bump-revision` raises the floor of offsets without writing a key, but it compacts the history. So
+        // this scan of an unused key at the known revision fails after a bump, and the revision is read again.
         var probe = new Scan(_unusedKey) { Revision = known };
         var outer = await client
             .TransactIfAsync([isOvertaken], [new Scan(key)], [probe, commit], CancellationToken.None)

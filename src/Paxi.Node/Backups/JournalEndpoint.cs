@@ -22,7 +22,7 @@ internal sealed class JournalEndpoint(
 
     private static readonly byte[] ExtendedWrapper = [(byte)StoreCode.Extended, .. StoreBodies.Signature];
 
-    /// <summary>Each open reader keeps the database from deleting files.</summary>
+    /// <summary>1 during a transfer. Only one runs, because a reader keeps RocksDB from deleting files.</summary>
     private int _isSending;
 
     public static bool Serves(RestPath path) =>
@@ -106,7 +106,7 @@ internal sealed class JournalEndpoint(
     }
 
     private static async Task<T> AskAsync<T>(IActorRef actor, object message, HttpContext context) =>
-        // What follows must not run on the thread of the roles.
+        // // ForceYielding keeps the caller from continuing on the thread that runs the protocol's actors.
         await actor.Ask<T>(message, KeysEndpoint.RequestTimeout, context.RequestAborted)
             .ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
 }

@@ -40,7 +40,7 @@ internal sealed class JournalReaderActor(IJournalStore journal) : UntypedActor
         }
     }
 
-    /// <summary>An enumerator does not see later commits, and no role can commit during this call.</summary>
+    /// <summary>Opens all tables at one instant: no role commits meanwhile, and later commits are not seen.</summary>
     private void Open()
     {
         for (var table = 0; !_isOpen && table <= byte.MaxValue; table++)

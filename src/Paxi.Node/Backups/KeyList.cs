@@ -13,12 +13,12 @@ using Paxi.Remoting.Security;
 
 namespace Paxi.Node.Backups;
 
-/// <summary>The epoch in which a replica has begun to list its keys.</summary>
+/// <summary>The epoch (membership configuration) in which a replica began to list its keys.</summary>
 /// <param name="Epoch">See <see cref="KeyListing.EpochOf"/>.</param>
 /// <param name="Quorums">See <see cref="KeyListing.QuorumsOf"/>; null from an earlier release.</param>
 internal sealed record ListEpoch(string Epoch, string? Quorums)
 {
-    /// <summary>Whether the quorums have not changed between the two.</summary>
+    /// <summary>Whether both have the same quorums, so that their lists can be counted together.</summary>
     public bool Matches(ListEpoch? other) =>
         Epoch == other?.Epoch || (Quorums is not null && Quorums == other?.Quorums);
 }
@@ -71,7 +71,7 @@ internal sealed class KeyList(ReplicaAddress replica, AdminChannel? admin) : IDi
     }
 
     /// <summary>Downloads the list. It does not throw if the replica is down or the call is cancelled.</summary>
-    /// <param name="answered">If set, it only asks whether the lists of these replicas are enough.</param>
+    /// <param name="answered">If set, the call only asks whether these replicas' lists cover all keys.</param>
     public async Task FetchAsync(HttpClient http, ReplicaId[]? answered, CancellationToken cancellation)
     {
         if (replica.Rest is null && admin is null)

@@ -158,8 +158,8 @@ internal sealed class ListedKeys : IDisposable
                 continue;
             }
 
-            // The replicas know the quorums. The second request fetches no keys: it asks the last replica whether the
-            // lists of its epoch are enough, and returns an epoch only if they are.
+            // The replicas know the quorums. The second request fetches no keys: it asks this replica whether the lists
+            // of its epoch are enough, and returns an epoch only if they are.
             KeyList[] together = [.. _all.Where(list => epoch.Matches(list.Epoch))];
             using var judge = new KeyList(last.Replica, _admin);
             await judge.FetchAsync(http, [.. together.Select(static list => list.Replica.Id)], cancellation);

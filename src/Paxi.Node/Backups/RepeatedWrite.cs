@@ -13,7 +13,7 @@ internal static class RepeatedWrite
 
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
 
-    /// <returns>The last reply, unless it is a failure and an earlier attempt may have taken effect.</returns>
+    /// <returns>The successful reply; otherwise one with an unknown outcome, or else the last failure.</returns>
     public static async Task<Reply> SendAsync(Func<Task<Reply>> send, CancellationToken cancellation)
     {
         Reply? unknown = null;

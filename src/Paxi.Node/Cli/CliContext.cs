@@ -47,7 +47,7 @@ internal sealed class CliContext
 
     public bool ErrorIsFile { get; init; }
 
-    /// <summary>Opens standard output if it is a pipe, because the console's stream ignores a broken pipe.</summary>
+    /// <summary>Opens standard output so that a broken pipe throws. It is null for a file, and on Windows.</summary>
     public Func<Stream>? OpenPipe { get; init; }
 
     /// <summary>Whether something went to standard output since <see cref="BeginCommand"/>.</summary>
@@ -76,10 +76,10 @@ internal sealed class CliContext
     /// <summary>Opens the cluster of a configuration file. The shell's version reuses its connections.</summary>
     public required Func<string?, IClusterAccess> OpenCluster { get; init; }
 
-    /// <summary>The value of <see cref="AtOption.Variable"/>; null in the shell, which has its cluster.</summary>
+    /// <summary>The value of <see cref="AtOption.Variable"/>; null in the shell, which is already connected.</summary>
     public string? At { get; init; }
 
-    /// <summary>Whether a command without a file uses <see cref="LocalLookup"/>. The shell has its cluster.</summary>
+    /// <summary>Whether a command without a file uses <see cref="LocalLookup"/>; false in the shell.</summary>
     public bool FindsLocalCluster { get; init; }
 
     /// <summary>Creates a copy of this context for the subcommands that run inside the shell.</summary>

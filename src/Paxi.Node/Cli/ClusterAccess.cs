@@ -33,7 +33,7 @@ internal interface IClusterAccess : IAsyncDisposable
     Task FollowVotersAsync(CancellationToken cancellation) => Task.CompletedTask;
 
     /// <summary>Sends a command. A failed or unknown outcome is returned in the reply, and is not thrown.</summary>
-    /// <param name="first">The replica to try first; null for the first replica listed.</param>
+    /// <param name="first">The replica to try first; null for the nearest, or else the first one listed.</param>
     Task<Reply> SendAsync(Command command, ReplicaId? first, CancellationToken cancellation);
 
     /// <summary>Returns a client for a subcommand that sends many commands. This object disposes of it.</summary>

@@ -31,7 +31,7 @@ internal sealed class Subcommand : Command
     /// <summary>Whether the subcommand is available in <c>paxi shell</c>.</summary>
     public bool InShell { get; init; } = true;
 
-    /// <summary>Whether it deals with Ctrl-C itself, instead of being cancelled.</summary>
+    /// <summary>Whether Ctrl-C is left to the subcommand or the runtime, instead of cancelling its token.</summary>
     public bool KeepsInterrupts { get; init; }
 
     /// <summary>Sets an action that needs a cluster, and adds <c>--at</c> and the credential options.</summary>

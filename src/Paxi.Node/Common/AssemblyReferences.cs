@@ -54,7 +54,7 @@ internal static class AssemblyReferences
     private static string? VersionOf(string file) =>
         FileVersionInfo.GetVersionInfo(Path.GetFullPath(file)).ProductVersion?.Split('+')[0];
 
-    /// <summary>A project may have its tests beside its protocol, and those never run in this program.</summary>
+    /// <summary>Whether it refers to Paxi or Akka. Test kits are exempt, because tests never run here.</summary>
     private static bool IsShared(MetadataReader metadata, EntityHandle handle) => handle.Kind switch
     {
         HandleKind.TypeReference =>

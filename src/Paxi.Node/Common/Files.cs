@@ -37,9 +37,8 @@ internal static class Files
     }
 
     /// <summary>
-    /// Loads a configuration on another thread. The file may be a pipe with a slow writer or none, and an interrupt
-    /// must not wait for it. Subcommands need this because they can be interrupted only after they have returned their
-    /// task.
+    /// Runs blocking file I/O on another thread. The file may be a pipe with a slow writer or none, and Ctrl-C can
+    /// interrupt a subcommand only after it has returned its task.
     /// </summary>
     public static Task<T> LoadAsync<T>(Func<T> load, CancellationToken cancellation) =>
         Task.Run(load, cancellation).WaitAsync(cancellation);

@@ -50,7 +50,7 @@ internal static class KnownProtocols
         }
     }
 
-    /// <summary>A name is a key in HOCON and a part of the names of folders.</summary>
+    /// <summary>Why the name cannot be used, or null. It must be valid as a HOCON key and in folder names.</summary>
     private static string? FindFault(string name, ImmutableArray<(IProtocol Protocol, string File)> loaded) =>
         string.IsNullOrEmpty(name)
         || !name.All(static letter => char.IsAsciiLetterOrDigit(letter) || letter is '_' or '-')

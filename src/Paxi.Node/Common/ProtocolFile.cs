@@ -13,7 +13,6 @@ namespace Paxi.Node.Common;
 internal static class ProtocolFile
 {
     /// <summary>Creates each public class that implements <see cref="IProtocol"/> and needs no arguments.</summary>
-    /// <param name="path">As the user wrote it.</param>
     /// <exception cref="ConfigurationException">The file cannot be loaded, or has no protocol.</exception>
     public static IReadOnlyList<IProtocol> Load(string path)
     {

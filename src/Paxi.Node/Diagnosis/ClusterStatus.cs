@@ -38,7 +38,7 @@ internal sealed record ClusterStatus(
     public bool HasEqualReplicas =>
         ClusterOrder.IsLeaderless(Algorithm) || Replicas.Any(static replica => replica.Status?.Leaderless == true);
 
-    /// <summary>The voters that answer and can raise the level of the epochs.</summary>
+    /// <summary>The voters that answer and run a release that supports <c>paxi upgrade finish</c>.</summary>
     public ReplicaId[] UpgradedVoters =>
         [.. Replicas.Where(line => line.Epoch.Level is not null && !LacksVote(line)).Select(static line => line.Id)];
 
@@ -90,7 +90,7 @@ internal sealed record ClusterStatus(
         var newest = lines.Select(static line => line.Parsed.Gateway)
             .Where(static view => view is { Leader: not null, Ballot: not null }).MaxBy(static view => view.Ballot);
 
-        // A node that was removed from Akka.Cluster sees no members, or outdated ones.
+        // // A node that was removed from Akka.Cluster has a stale view, so use that of the node that most see as up.
         var answers = statuses.Select(static read => read.Status).OfType<NodeStatus>().ToList();
         var witness = answers.MaxBy(one => (
             answers.Count(other => SeesUp(other, one)),
@@ -125,8 +125,8 @@ internal sealed record ClusterStatus(
         observer.Members.Any(member => member is { Cluster: MemberState.Up } && member.Id == replica.Id);
 
     /// <summary>
-    /// The observing replica lists only the members in its own file. A replica that joined later reports its own state,
-    /// if it is in one cluster with the observer.
+    /// A replica's Akka.Cluster state as the witness sees it. The witness lists only the members in its own file, so a
+    /// replica that joined later reports its own state, provided that it sees the witness as up.
     /// </summary>
     private static string Seen(NodeStatus? witness, NodeStatus? own, ReplicaId id)
     {

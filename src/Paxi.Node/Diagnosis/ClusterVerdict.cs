@@ -28,7 +28,8 @@ internal sealed record ClusterVerdict(Severity Severity, string Title, string Ca
     {
         var verdict = OfService(status, quorum);
 
-        // An old copy takes the current one for the second process, so only the replicas with a quorum count, if any.
+        // // Of two processes with one ID, each reports the other as the duplicate, so prefer the reports of ready
+        // ones.
         var ready = status.Replicas.Where(static line => line.Health is null).ToList();
         var duplicates = (ready.Count > 0 ? ready : [.. status.Replicas])
             .SelectMany(static line => line.Parsed.Links.Duplicates)
@@ -82,7 +83,7 @@ internal sealed record ClusterVerdict(Severity Severity, string Title, string Ca
     }
 
     /// <summary>
-    /// Names the replicas that are open, cannot reload, or whose rules are not those of a majority; null for none.
+    /// Names the replicas that have no access rules, cannot reload them, or differ from most peers; null for none.
     /// Replicas that are too old to report their rules cause no warning, which would stop a rolling upgrade.
     /// </summary>
     public static ClusterVerdict? OfAccessRules(ClusterStatus status)

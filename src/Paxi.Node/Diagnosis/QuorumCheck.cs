@@ -10,13 +10,13 @@ namespace Paxi.Node.Diagnosis;
 /// <param name="HasQuorum">Null if the answers of the replicas do not determine it.</param>
 internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
 {
-    /// <summary>The prefixes of the rules that lack a quorum. That of the default rule is empty.</summary>
+    /// <summary>The key prefixes whose placement rules lack a quorum. The default rule's prefix is empty.</summary>
     public IReadOnlyList<string> Prefixes { get; init; } = [];
 
     /// <summary>If there is a quorum, the voters that do not count towards it.</summary>
     public IReadOnlyList<ReplicaId> Missing { get; init; } = [];
 
-    /// <summary>If there is a quorum, the voters of which it cannot lose any.</summary>
+    /// <summary>If there is a quorum, the voters whose single failure would lose it.</summary>
     public IReadOnlyList<ReplicaId> Critical { get; init; } = [];
 
     /// <summary>The prefixes that one more failure can stop. Empty if that applies to all prefixes.</summary>
@@ -81,8 +81,8 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
     }
 
     /// <summary>
-    /// Both ends of a cut link fail, because the answers do not show which one is broken, and a third voter must not
-    /// stop. Either end may, because the remaining voters do not use that link.
+    /// Both ends of a cut link count as unhealthy, because the answers do not show which is broken. Either end can
+    /// still be restarted, since the remaining voters do not use that link. A third voter must not stop.
     /// </summary>
     private string? DescribeCutLinks(ReplicaId id)
     {

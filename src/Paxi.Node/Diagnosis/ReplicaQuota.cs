@@ -8,7 +8,7 @@ namespace Paxi.Node.Diagnosis;
 /// <summary>What a replica reports about its quota. Sizes are in bytes.</summary>
 /// <param name="Default">The quota that its memory or its configuration gives.</param>
 /// <param name="Set">The quota that an operator has set; 0 for none.</param>
-/// <param name="Version">The version of the newest change that it has on disk.</param>
+/// <param name="Version">The sequence number of the last quota change that it has stored.</param>
 internal sealed record ReplicaQuota(ReplicaId Id, long Used, long Quota, long Default, long Set, long Version)
 {
     /// <summary>Whether <see cref="Default"/> is from the configuration.</summary>

@@ -19,7 +19,7 @@ namespace Paxi.Node.Embedded;
 /// </summary>
 internal sealed class AdminChannel(PaxiSettings settings) : IAsyncDisposable
 {
-    /// <summary>For one answer. The first one includes the handshake.</summary>
+    /// <summary>The timeout for one response. For the first one, it includes the handshake.</summary>
     public static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(10);
 
     private readonly Lazy<ActorSystem> _system = new(() => SystemConfiguration.Start(

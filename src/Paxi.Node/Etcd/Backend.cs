@@ -95,7 +95,7 @@ internal sealed class Backend(
     /// <summary>Whether a write returns the previous value.</summary>
     public bool KnowsPrevious { get; } = deployment.Protocol.Promises.CompareAndSet;
 
-    /// <summary>Whether each key has its own revisions, which etcd's clients would take for the store's.</summary>
+    /// <summary>Whether each key has its own revisions, which etcd clients would mistake for global ones.</summary>
     public bool HasKeyLogs { get; } = deployment.Protocol.Promises.HasKeyLogs;
 
     public string Protocol => deployment.Protocol.Name;

@@ -5,8 +5,8 @@ using Paxi.Core.Commands;
 namespace Paxi.Node.Etcd;
 
 /// <summary>
-/// Clients of etcd expect to delete a range of any size. A bulk delete needs a feature level that prevents a downgrade,
-/// so it is used only after the store has refused the ordinary delete, which then had no effect.
+/// Clients of etcd expect to delete a range of any size. A bulk delete raises the cluster's feature level, which
+/// prevents a downgrade. So it is used only after the store has refused the ordinary delete, without effect.
 /// </summary>
 internal static class BulkDeletes
 {

@@ -119,7 +119,7 @@ internal sealed partial class Dispatcher
         call.RequestMemory?.EndTransfer();
         if (method.Descriptor.Service != KV.Descriptor)
         {
-            // A campaign may wait for as long as its caller likes, so it has a budget of its own.
+            // // A campaign can wait indefinitely, so it must not hold this budget. ElectionService has one for it.
             call.RequestMemory?.Dispose();
         }
 
@@ -162,7 +162,7 @@ internal sealed partial class Dispatcher
 
     private async ValueTask BeginAsync(EtcdCall call)
     {
-        // Clients end a watch for good on "no leader", so a new stream gets the same time as one that runs.
+        // // "No leader" ends a client's watch permanently, so watches get LeaderProbe's grace period instead.
         if (LeaderProbe.IsRequired(call) && call.Method != "/etcdserverpb.Watch/Watch" && !await _leader.IsKnownAsync())
         {
             throw Errors.NoLeader;
@@ -187,7 +187,7 @@ internal sealed partial class Dispatcher
     {
         switch (fault)
         {
-            // An unknown outcome stays unknown, because a client with time left retries a call that was late.
+            // // This must not become DeadlineExceeded, which a client retries if its own deadline has not passed.
             case RpcException { StatusCode: StatusCode.Unknown } unknown:
                 return unknown;
             case var _ when call.IsLate:
@@ -209,7 +209,7 @@ internal sealed partial class Dispatcher
         }
     }
 
-    /// <summary>Only the calls of the KV service are timed. The others may wait for as long as they like.</summary>
+    /// <summary>Times only reads and writes of keys, because other calls may wait indefinitely.</summary>
     private void Record(EtcdCall call, StatusCode code, long began)
     {
         var series = call.Method switch

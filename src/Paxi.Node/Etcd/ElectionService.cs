@@ -9,10 +9,10 @@ namespace Paxi.Node.Etcd;
 /// <summary>etcd's Election service. An election is a lock whose key has a value.</summary>
 internal sealed class ElectionService(Backend backend, LockService locks) : Election.ElectionBase
 {
-    /// <summary>For the large values that waiting candidates hold, and again for those that observers hold.</summary>
+    /// <summary>The memory limit for the large values of waiting candidates. Observers have an equal one.</summary>
     private const int MaxHeldBytes = 64 << 20;
 
-    /// <summary>These calls may last indefinitely, so no call waits for their memory.</summary>
+    /// <summary>These budgets refuse instead of queueing, because a call may hold its memory indefinitely.</summary>
     private readonly MemoryBudget _candidates = new(backend.Memory.Heap.Of(MaxHeldBytes), 0);
     private readonly MemoryBudget _observers = new(backend.Memory.Heap.Of(MaxHeldBytes), 0);
 
@@ -35,7 +35,7 @@ internal sealed class ElectionService(Backend backend, LockService locks) : Elec
 
     public override async Task<HeaderResponse> Proclaim(ProclaimRequest request, ServerCallContext context)
     {
-        // A full store recognizes the key of an election by its lease.
+        // // A full store still accepts writes to lock keys, which it recognizes only if the put names the lease.
         var result = await AsLeaderAsync(
             request.Leader,
             key => LockWrites.IsNamedAfter(request.Leader.Key.Span, request.Leader.Lease)

@@ -44,10 +44,10 @@ internal sealed class EtcdCall : ServerCallContext, IDisposable
 
     public bool RequiresLeader { get; }
 
-    /// <summary>Null without access control.</summary>
+    /// <summary>Null without access control, or if the caller has no permissions.</summary>
     public Caller? Caller { get; init; }
 
-    /// <summary>Null without access control.</summary>
+    /// <summary>Null without access control, or if the caller has no permissions.</summary>
     public CommandAccess? Access => Caller is null ? null : new CommandAccess(Caller);
 
     /// <summary>Null without access control.</summary>
@@ -79,7 +79,7 @@ internal sealed class EtcdCall : ServerCallContext, IDisposable
     /// <summary>The time until the call's deadline, by the monotonic clock; null if it has none.</summary>
     public TimeSpan? TimeLeft => _timeout - Stopwatch.GetElapsedTime(_began);
 
-    /// <summary>A timer may fire slightly before the clock reaches the deadline.</summary>
+    /// <summary>Whether the deadline has passed, or its timer has fired slightly early.</summary>
     public bool IsLate =>
         TimeLeft <= TimeSpan.Zero || (_cancellation is { IsCancellationRequested: true } && !IsAborted);
 
@@ -161,7 +161,7 @@ internal sealed class EtcdCall : ServerCallContext, IDisposable
         throw new NotSupportedException();
 
     /// <param name="timeout">In gRPC's form, such as <c>250m</c>.</param>
-    /// <returns>Null if it is absent or malformed.</returns>
+    /// <returns>Null if it is absent, malformed, or too long for a timer.</returns>
     private static TimeSpan? TimeoutOf(string? timeout)
     {
         if (timeout is not [_, .., var unit]

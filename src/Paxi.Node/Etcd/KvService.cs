@@ -10,7 +10,7 @@ internal sealed class KvService(Backend backend) : KV.KVBase
 {
     private readonly RangeCompleter _ranges = new(backend);
 
-    /// <summary>Set once the store has said that the protocol has no total order.</summary>
+    /// <summary>Whether the protocol is known to have no total order, so only single-key commands work.</summary>
     private volatile bool _hasNoOrder = backend.HasKeyLogs;
 
     public override async Task<RangeResponse> Range(RangeRequest request, ServerCallContext context)

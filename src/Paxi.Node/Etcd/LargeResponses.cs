@@ -10,7 +10,7 @@ namespace Paxi.Node.Etcd;
 /// <param name="totalBytes">The budget for all responses. It is raised if needed, so that two fit.</param>
 internal sealed class LargeResponses(int totalBytes = LargeResponses.FullBytes)
 {
-    /// <summary>The total with a large heap.</summary>
+    /// <summary>The budget of a node with a large heap. Smaller heaps get a fraction of it.</summary>
     public const int FullBytes = 256 << 20;
 
     /// <summary>The usual limit of a response's keys and values. Only one response at a time may exceed it.</summary>
@@ -22,7 +22,7 @@ internal sealed class LargeResponses(int totalBytes = LargeResponses.FullBytes)
     private const int UnitBytes = 1 << 20;
     private const int UnitsAtEntry = (int)(MaxBytes / UnitBytes);
 
-    /// <summary>For the first and the current page, which a call holds in addition to what it has assembled.</summary>
+    /// <summary>The units for the first and the current page, which a call holds besides its response.</summary>
     private const int UnitsOfPages = 6;
 
     /// <summary>A client must take a response at this rate, after the first 30 seconds.</summary>

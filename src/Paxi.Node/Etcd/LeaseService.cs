@@ -25,7 +25,7 @@ internal sealed class LeaseService(Backend backend) : Lease.LeaseBase
 
     private static readonly WriteOptions Buffered = new(WriteFlags.BufferHint);
 
-    /// <summary>The leases of one tick expire together, so the store does not know which was granted first.</summary>
+    /// <summary>The order of recent grants. It breaks ties in a listing, because expiry times are coarse.</summary>
     private readonly ConcurrentQueue<long> _recentGrants = new();
 
     private readonly Renewals _renewals = new(ids => backend.SendAsync(new RenewLeases(ids), null));
@@ -124,7 +124,7 @@ internal sealed class LeaseService(Backend backend) : Lease.LeaseBase
             : ((LeaseResult)backend.Done(reply, isRepeatable: true).Store!).Remaining;
     }
 
-    /// <summary>A command has one scope, so a user who is limited to some keys does not share its renewals.</summary>
+    /// <summary>A command has one user's permissions, so a user limited to some keys gets separate batches.</summary>
     private Renewals RenewalsOf(ServerCallContext call) => EtcdCall.Of(call).Access?.WriteScope is null
         ? _renewals
         : new Renewals(ids => backend.SendAsync(new RenewLeases(ids), call));

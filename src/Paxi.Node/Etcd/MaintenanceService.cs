@@ -62,7 +62,7 @@ internal sealed class MaintenanceService(Backend backend) : Maintenance.Maintena
         return response;
     }
 
-    /// <summary>The alarm follows the quota and ends when there is room, so a request disarms nothing.</summary>
+    /// <summary>NOSPACE is derived from the quota and clears by itself, so disarming it does nothing.</summary>
     public override async Task<AlarmResponse> Alarm(AlarmRequest request, ServerCallContext context)
     {
         if (request.Action == AlarmRequest.Types.Action.Activate)
@@ -90,7 +90,7 @@ internal sealed class MaintenanceService(Backend backend) : Maintenance.Maintena
             throw Errors.NotLeader;
         }
 
-        // No replica has the ID 0.0.
+        // // An ID that is out of range becomes 0.0, which no replica has, so the transfer is refused.
         var target = request.TargetId <= uint.MaxValue ? ReplicaId.FromPacked((uint)request.TargetId) : default;
         var result = await LeaderTransfer.RequestAsync(access, target, context.CancellationToken);
         var text = LeaderTransfer.Explain(result, access.Self, access.Algorithm, target);

@@ -16,10 +16,10 @@ internal readonly record struct MethodAccess(Rights AnyOf, bool OnAnyKey = false
 
     public static MethodAccess Open { get; } = new(Rights.None);
 
-    /// <summary>Whether any entry in <c>keys</c> suffices. The store checks such a user's access to a lease.</summary>
+    /// <summary>Whether a permission on any key suffices. The store then checks access to the lease itself.</summary>
     private bool IsForLease { get; init; }
 
-    /// <summary>Only replicas may call a method that is not listed.</summary>
+    /// <summary>Returns the permissions for a method. One that is not listed may be called only by replicas.</summary>
     public static MethodAccess Of(MethodDescriptor method) => method.Name switch
     {
         _ when method.Service == Health.Descriptor => Open,

@@ -30,7 +30,7 @@ internal static class Responses
 
     public static TxnResponse Of(ConditionalResult result, Header header)
     {
-        // Each part names the revision that it has seen, which is the transaction's from the first write on.
+        // // Operations before the first write report the previous revision, and the others report the transaction's.
         var seen = HasWritten(result) ? Math.Max(0, result.Revision - 1) : result.Revision;
         return Of(result, header, ref seen);
     }

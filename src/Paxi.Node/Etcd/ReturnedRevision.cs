@@ -26,7 +26,7 @@ internal sealed class ReturnedRevision(ReplicaPosition replica)
         }
     }
 
-    /// <summary>Forgets that revision. Returns false if the node has returned a later one since.</summary>
+    /// <summary>Resets the value so that reads stop waiting for it. Fails if a later one has been returned.</summary>
     public bool TryForget(long revision) => Interlocked.CompareExchange(ref _value, 0, revision) <= revision;
 
     /// <summary>Waits briefly for the replica to execute the current <see cref="Value"/>.</summary>

@@ -8,7 +8,7 @@ namespace Paxi.Node.Etcd;
 /// <summary>Reads the store's current revision for one watch stream. One caller at a time.</summary>
 internal sealed class RevisionReader(Backend backend, ServerCallContext call)
 {
-    /// <summary>How long a read waits for a quorum, and how long after that the following ones do not try.</summary>
+    /// <summary>How long a read waits for a quorum. After a failure, reads stay local for the same time.</summary>
     private static readonly TimeSpan QuorumTimeout = TimeSpan.FromSeconds(1);
 
     private static readonly ReadChanges Now = new([KeyRange.All], FromRevision: 0);

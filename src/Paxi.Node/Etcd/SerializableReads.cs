@@ -8,7 +8,7 @@ namespace Paxi.Node.Etcd;
 
 /// <summary>
 /// A member of etcd applies a write before it answers, so clients expect its serializable reads to include every
-/// revision that it has returned. Here the read waits instead of the write.
+/// revision that it has returned. This node may answer before its replica applies the write, so the read waits.
 /// </summary>
 internal static class SerializableReads
 {

@@ -12,7 +12,7 @@ internal sealed class WatchService(Backend backend, CallGuard guard) : Watch.Wat
 
     private int _watchers;
 
-    /// <summary>For the events that wait to be sent, in all streams.</summary>
+    /// <summary>The node's memory budget for events that wait to be sent.</summary>
     public ConcurrencyLimiter Room => backend.Memory.Events.Units;
 
     public override Task Watch(

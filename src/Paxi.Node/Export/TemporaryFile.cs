@@ -49,7 +49,7 @@ internal static class TemporaryFile
     }
 }
 
-/// <summary>The cause is in the message only, since callers take an inner I/O error for one of the network.</summary>
+/// <summary>It has no inner exception, because callers treat an inner I/O error as a network failure.</summary>
 internal sealed class TemporaryFileException(Exception cause) : IOException(
     $"a temporary file cannot be written in {Path.GetTempPath()} "
     + $"({cause.Message.ReplaceLineEndings(" ").TrimEnd('.')}); "

@@ -6,8 +6,8 @@ using Paxi.Actors.Links;
 namespace Paxi.Node.Hosting;
 
 /// <summary>
-/// Makes a node's own client pay for the distance to a replica in another region, such as the leader. Its requests do
-/// not pass the links, and replies go straight to the client actor, so each request waits for the whole round trip.
+/// Emulates the latency between a node's own client and a replica in another region. Client traffic bypasses the
+/// delayed links between replicas, so each request is held for the whole round trip.
 /// </summary>
 internal sealed class DelayedClientTransport(
     IClientTransport inner, IScheduler scheduler, Func<ReplicaId, TimeSpan> roundTrip) : IClientTransport

@@ -10,12 +10,12 @@ namespace Paxi.Node.Hosting;
 /// <remarks>
 /// In each round, it asks the voters for their members, and joins the voter that most of them list. A node that was
 /// removed unnoticed, or that is in a second cluster, therefore attracts no others, and a rolling restart unites them.
-/// If no voter is a member, the seed nodes form the cluster. If one of those is lost, a voter forms it when a majority
-/// stays outside. It waits longer for each voter with a lower ID that runs.
+/// If no voter is a member, the seed nodes form the cluster. If they fail to, a voter forms it once it hears a majority
+/// of voters that have not joined. It waits longer for each voter with a lower ID that runs.
 /// </remarks>
 internal sealed class FormationActor : ReceiveActor, IWithTimers
 {
-    /// <summary>Its name under <c>/user</c>, where all releases ask.</summary>
+    /// <summary>The actor's name under <c>/user</c>. Other releases send to it, so it must not change.</summary>
     public const string Name = "return";
 
     /// <summary>Answered with the text of a <see cref="ClusterPicture"/>.</summary>

@@ -7,14 +7,13 @@ namespace Paxi.Node.Hosting;
 
 /// <summary>
 /// Downs the unreachable members of Akka.Cluster that are not at a voter's address: the machines of replaced, moved and
-/// removed replicas. They would otherwise keep restarted nodes outside for good.
+/// removed replicas. They would otherwise keep restarted nodes from ever rejoining.
 /// </summary>
 internal sealed class FormerMemberActor : ReceiveActor, IWithTimers
 {
-    /// <summary>Its name under <c>/user</c>.</summary>
     public const string Name = "former-members";
 
-    /// <summary>A joining node has no vote either, so a short outage does not count.</summary>
+    /// <summary>The seconds until a member is downed. A joining node has no vote, and may be briefly away.</summary>
     private const int UnreachableTicks = 10;
 
     private static readonly TimeSpan s_interval = TimeSpan.FromSeconds(1);

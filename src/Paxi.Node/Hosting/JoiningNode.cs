@@ -58,7 +58,8 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
         var file = new ClusterInfoFile(alone, self, output.Warning);
         var kept = file.Read();
 
-        // TLS is enabled while all replicas are stopped. The reverse needs an answer, because --config may be missing.
+        // // A restart may enable TLS with no peer running. It never disables TLS unasked, since --config may be
+        // missing.
         if (kept is not null && self.Remote.Protocol == ReplicaAddresses.Secure)
         {
             kept = kept.WithProtocol(ReplicaAddresses.Secure);
@@ -85,7 +86,7 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
         var (deployment, arrival) = Plan(discovered, source, isRestart: kept is not null);
         if (kept is not null && !GridOf(kept).SequenceEqual(GridOf(discovered)) && !CanOpenJournal(deployment))
         {
-            // The replica has missed the first placement, and needs its old grid until it has learned that epoch.
+            // // The journal predates the cluster's first placement, so it opens only with its old grid.fz and grid.fn.
             var settings = discovered.Settings.RemoveRange(GridOf(discovered).Select(static pair => pair.Key));
             (deployment, arrival) = Plan(discovered with { Settings = settings.AddRange(GridOf(kept)) }, source, true);
         }

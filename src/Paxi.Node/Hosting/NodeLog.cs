@@ -148,10 +148,8 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
 
     private void Warn(string line, TimeSpan after, string? key = null) => Show(LogLine.WarningLabel + line, after, key);
 
-    /// <param name="line">The text to show.</param>
     /// <param name="after">How long the line must have been repeating before it is shown.</param>
     /// <param name="key">Identifies repetitions of a line whose numbers vary; null to use the line itself.</param>
-    /// <param name="kind">The level of the line.</param>
     private void Show(string line, TimeSpan after, string? key = null, LineKind kind = LineKind.Warning)
     {
         var now = Environment.TickCount64;

@@ -44,7 +44,7 @@ internal sealed class NodeObserver : IReplicaObserver, IDisposable
     /// <summary>Called when an epoch begins here.</summary>
     public event Action<Epoch>? EpochBegan;
 
-    /// <summary>Called with the number of keys when this replica requests the epoch of a sweep.</summary>
+    /// <summary>Raised with the number of deleted keys when this replica requests an epoch to reclaim them.</summary>
     public event Action<int>? Sweeping;
 
     public bool NamesLogs => false;

@@ -74,7 +74,6 @@ internal static class NodeStores
         return Epoch.StoredIn(store);
     }
 
-    /// <summary>Where a replica's journal is.</summary>
     public static string DirectoryOf(PaxiSettings settings, ReplicaAddress replica) => Path.Combine(settings.DataDirectory, replica.Id.ToString());
 
     /// <summary>The data directory and those above it that are not there yet, the outermost first.</summary>

@@ -60,7 +60,7 @@ internal sealed record Readiness(int Running, ReplicaId? Leader, Ballot? Ballot,
         }
     }
 
-    /// <summary>Such a replica never catches up, so its requests for a vote would only block other changes.</summary>
+    /// <summary>Whether its zone was removed as lost. It cannot catch up, so it must not ask for a vote.</summary>
     public static async Task<bool> IsOfLostZoneAsync(ReplicaNode node, CancellationToken cancellation) =>
         await AskAsync(node, cancellation) is { IsInLostZone: true };
 

@@ -107,7 +107,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
             deployment.Settings, deployment.Protocol, self.Id, discovered,
             arrival?.Discovered?.Founder ?? deployment.Settings.Ids[0]);
 
-        // The cluster may live on at a listed replica that was replaced at another address.
+        // // The address book's replicas are seeds too, because the configured ones may have moved.
         _seeds = arrival is { IsHint: false } ? arrival.Seeds :
         [
             .. deployment.Settings.Seeds.Union(_roster.Initial.Select(static replica => replica.Remote))
@@ -163,7 +163,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
     /// <summary>The known addresses of the voters.</summary>
     public IEnumerable<Address> Voters() => _roster.AddressesOf(Epoch);
 
-    /// <summary>Cancelled when the actor system ends by itself.</summary>
+    /// <summary>Cancelled when the host stops, including when its actor system terminates unexpectedly.</summary>
     public CancellationToken Ended => _host.Lifetime.ApplicationStopping;
 
     public ActorSystem System => _host.Services.GetRequiredService<ActorSystem>();

@@ -48,7 +48,7 @@ internal sealed class StartDiagnosis(PaxiSettings settings, NodeConsole output)
     }
 
     /// <summary>Reports the problems of the replicas at each interval, until it is cancelled.</summary>
-    /// <param name="nodes">Started; one may be replaced by its successor.</param>
+    /// <param name="nodes">The nodes, which must have been started.</param>
     public async Task WatchAsync(
         IReadOnlyList<ReplicaNode> nodes, bool needsLeader, TimeSpan interval, CancellationToken cancellation)
     {

@@ -18,7 +18,7 @@ internal sealed class ConnectionGuard(RestLimits limits, Refused refused, bool e
 {
     private readonly ConnectionLimit _limit = new(limits.MaxUnauthenticated, limits.MaxUnauthenticated);
 
-    /// <summary>Those that were asked to close, which a client can delay with a call that does not end.</summary>
+    /// <summary>Limits the evicted connections, which a client can keep open with a call that does not end.</summary>
     private readonly ConnectionLimit _closing = new(limits.MaxUnauthenticated, limits.MaxUnauthenticated);
 
     /// <summary>The name of a peer in the log.</summary>
@@ -64,7 +64,7 @@ internal sealed class ConnectionGuard(RestLimits limits, Refused refused, bool e
         void Report(string reason) => refused.Report(Name(address), reason, "limit");
     }
 
-    /// <summary>A feature of a connection and of its requests.</summary>
+    /// <summary>The authentication state of one connection. Its requests find it among their features.</summary>
     internal sealed class Peer(ConnectionContext connection) : IDisposable
     {
         private readonly Lock _lock = new();

@@ -114,7 +114,7 @@ internal sealed class ReplicaApi : IDisposable
     }
 
     /// <summary>Queries all replicas concurrently. The answers are in the order of the replicas.</summary>
-    /// <exception cref="DeniedException">All reachable replicas deny the request.</exception>
+    /// <exception cref="DeniedException">A replica denies the request, and none succeeds or times out.</exception>
     public async Task<ImmutableArray<RestAnswer>> GetAllAsync(
         IEnumerable<ReplicaAddress> replicas, Func<ReplicaId, string> path, CancellationToken cancellation)
     {

@@ -24,7 +24,7 @@ internal sealed class PageEndpoint(IActorRef survey, Func<ReplicaId, Task<AdminE
 
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>How long a node has to say if it allows faults. Release 0.1.0 is silent, and gets the fault.</summary>
+    /// <summary>The wait for a node to refuse faults. Release 0.1.0 never answers, so silence allows them.</summary>
     private static readonly TimeSpan FaultsTimeout = TimeSpan.FromSeconds(1.5);
 
     /// <summary>How long the state is cached for all viewers: a little less than their polling interval.</summary>

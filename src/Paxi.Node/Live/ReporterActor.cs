@@ -22,7 +22,6 @@ namespace Paxi.Node.Live;
 internal sealed class ReporterActor(ReplicaHandle replica, Func<ClusterInfo> roster, ReplicaPaths paths, bool admin)
     : UntypedActor, IWithTimers
 {
-    /// <summary>Its name under <c>/user</c>.</summary>
     public const string Name = "reporter";
 
     public const string Question = "report";

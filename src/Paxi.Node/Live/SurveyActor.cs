@@ -17,7 +17,6 @@ internal sealed class SurveyActor(
     ReplicaAccess access, Func<ClusterInfo> roster, ReplicaPaths paths, IReadOnlyList<string> regions,
     HealthSummary health) : UntypedActor, IWithTimers
 {
-    /// <summary>Its name under <c>/user</c>.</summary>
     public const string Name = "survey";
 
     /// <summary>After this long without a viewer, the collected reports are discarded.</summary>

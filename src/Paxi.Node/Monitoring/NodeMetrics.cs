@@ -27,11 +27,11 @@ internal static class NodeMetrics
         Meter.CreateCounter<long>(
             "paxi.remoting.garbage", "{frame}", "Invalid frames received on the Akka.Remote port");
 
-    /// <summary>A connection to the remoting port carried no frame.</summary>
+    /// <summary>Counts an invalid frame on the Akka.Remote port.</summary>
     public static void GarbageReceived(string replica) =>
         Garbage.Add(1, new KeyValuePair<string, object?>("replica", replica));
 
-    /// <summary>Starts collecting. Call it once in each process, before the first replica starts.</summary>
+    /// <summary>Starts collecting. Call it before the first replica starts. Later calls do nothing.</summary>
     public static void Start() => _ = Bridge.Value;
 
     public static Task WriteAsync(HttpContext context)

@@ -23,7 +23,7 @@ namespace Paxi.Node.UnversionedApi;
 /// <param name="hasSlots">Whether the protocol gives a command a slot and a ballot for the answer to name.</param>
 internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool hasSlots)
 {
-    /// <summary>Null for a caller that may read and write.</summary>
+    /// <summary>The caller whose commands must be checked; null if it may read and write all keys.</summary>
     private (Caller Caller, AccessGuard Guard)? _limited;
 
     /// <summary>The read modes that the protocol has.</summary>

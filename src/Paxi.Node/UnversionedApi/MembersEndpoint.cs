@@ -15,7 +15,6 @@ namespace Paxi.Node.UnversionedApi;
 /// if it is complete, 409 if it was not made, 503 if its outcome is unknown, and 202 if it is still in progress after
 /// 2 s or the seconds in <c>wait</c>.
 /// </summary>
-/// <param name="access">The replica.</param>
 /// <param name="changes">Who may change the members.</param>
 internal sealed class MembersEndpoint(ReplicaAccess access, MemberChangeAccess changes)
 {
@@ -31,7 +30,7 @@ internal sealed class MembersEndpoint(ReplicaAccess access, MemberChangeAccess c
 
     public static bool Serves(string segment) => segment is "members";
 
-    /// <summary>Whether a request for it changes the voters, the leader, the placement or the formats.</summary>
+    /// <summary>Whether the request changes the voters, leader, placement, floors or upgrade state.</summary>
     public static bool Changes(RestPath path) => Serves(path.Segment)
         && (path.Parameter("add") ?? path.Parameter("remove") ?? path.Parameter(LeaderTransfer.Parameter)
             ?? path.Parameter(FloorsEndpoint.Parameter) ?? path.Parameter("upgrade")

@@ -30,7 +30,7 @@ internal sealed class PlacementEndpoint(ReplicaAccess access, Config settings)
 
     private static readonly TimeSpan s_askTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>How long a change and its rollback take at most, unless a copy keeps advancing.</summary>
+    /// <summary>The time for a change and its rollback. A state transfer in progress may take longer.</summary>
     private TimeSpan DefaultWait => EpochOptions.Create(settings).ChangeTimeout + TimeSpan.FromSeconds(10);
 
     public static bool Serves(RestPath path) => path.Parameter(Parameter) is not null
@@ -113,7 +113,7 @@ internal sealed class PlacementEndpoint(ReplicaAccess access, Config settings)
 
         var epoch = await EpochAsync(context);
 
-        // Sweeps change neither the voters nor the rules, so they may have overtaken the request.
+        // // A sweep of deleted keys advances the epoch but keeps the voters and rules, so it is not a conflict.
         var earliest = path.Parameter(DigestParameter) == StatusOf(epoch).Digest() ? 0
             : epoch.Number - (epoch.Generation.SweptEpoch == epoch.Number ? 1 : 0);
         if (!long.TryParse(basis, CultureInfo.InvariantCulture, out var seen) || seen < earliest || seen > epoch.Number)

@@ -36,7 +36,7 @@ internal sealed record PlacementDocument(int Fz, int Fn, RuleDocument?[] Rules)
 internal sealed record PlacementStatus(
     long Epoch, string? ClusterId, PlacedVoters Current, PlacedVoters? Next, bool Stored, bool OwnerLeases)
 {
-    /// <summary>Identifies the cluster, its voters and its rules. A sweep changes only the epoch.</summary>
+    /// <summary>A hash of the cluster ID, voters and rules, which may stay the same across epochs.</summary>
     public string Digest() => Convert.ToHexStringLower(SHA256.HashData(
         JsonSerializer.SerializeToUtf8Bytes(new { ClusterId, Current, Next }, PlacementDocument.Json)));
 
@@ -57,7 +57,7 @@ internal sealed record PlacementStatus(
     }
 }
 
-/// <summary>One side of an epoch as JSON.</summary>
+/// <summary>Voters and their placement as JSON. A joint epoch has an old and a new set.</summary>
 internal sealed record PlacedVoters(string[] Voters, PlacementDocument Placement)
 {
     public static PlacedVoters Of(IEnumerable<ReplicaId> voters, Placement placement) =>

@@ -128,7 +128,7 @@ internal sealed class StatusEndpoint(ReplicaAccess access, ReplicaMetrics? metri
 }
 
 /// <summary>The JSON body of <c>/status</c>.</summary>
-/// <param name="Ownership">Null where one leader proposes for all objects.</param>
+/// <param name="Ownership">Null unless each key has its own owner.</param>
 internal sealed record NodeStatus(
     string Id,
     string Algorithm,

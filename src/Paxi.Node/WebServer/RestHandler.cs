@@ -23,12 +23,8 @@ internal sealed class RestHandler(
     BrowserGuard browserGuard, KeysEndpoint lists, QuotaEndpoint quota, PlacementEndpoint placement,
     FloorsEndpoint floors, AccessGuard? accessGuard)
 {
-    /// <param name="access">The replica that serves the requests.</param>
-    /// <param name="settings">The settings of the cluster.</param>
     /// <param name="client">Sends the commands of the store.</param>
     /// <param name="local">Sends a command to this replica only.</param>
-    /// <param name="security">The TLS and access rules of the port.</param>
-    /// <param name="metrics">The metrics of the replica.</param>
     public static RestHandler Of(
         ReplicaAccess access, PaxiSettings settings, SendCommand client, SendCommand local, RestSecurity security,
         ReplicaMetrics metrics) => new(

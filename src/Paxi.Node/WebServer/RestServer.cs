@@ -20,7 +20,6 @@ namespace Paxi.Node.WebServer;
 /// </summary>
 internal static class RestServer
 {
-    /// <summary>Adds Kestrel on that address.</summary>
     public static void Configure(WebApplicationBuilder builder, IPEndPoint address, RestSecurity security)
     {
         builder.Services.TryAddSingleton(new ConnectionDrain(ConnectionDrain.DefaultDelay));

@@ -19,7 +19,7 @@ internal sealed class BackupFile(CliContext context, string path)
     public static string Leased(ExportSummary summary) =>
         summary.Leased == 0 ? "" : $"; {summary.Leased} of them with a lease, which a restore skips";
 
-    /// <param name="write">Writes a sealed export to the stream.</param>
+    /// <param name="write">Writes the export to the stream, with a header that announces the checksum.</param>
     public async Task<ExportSummary> WriteAsync(Func<Stream, Task<ExportSummary>> write, CancellationToken cancellation)
     {
         using var file = Path is null ? null : await Files.LoadAsync(() => new ReplacedFile(Path), cancellation);

@@ -263,7 +263,7 @@ internal static class BackupSubcommands
         }
     }
 
-    /// <returns>Null if the store can be scanned.</returns>
+    /// <returns>The key names from a quorum of replicas; null if the store can be scanned at one revision.</returns>
     private static async Task<ListedKeys?> ListUnlessScannedAsync(
         StoreCall call, IClusterAccess cluster, CancellationToken cancellation)
     {

@@ -96,7 +96,7 @@ internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId
         return raised;
     }
 
-    /// <summary>Warns if the numbers continue above a known one, because a later restore may not know it.</summary>
+    /// <summary>Warns if a number is so far ahead of the clock that a later restore could reuse numbers.</summary>
     public static void WarnIfAhead(CliContext context, long known, DateTimeOffset now)
     {
         var floor = ClockFloor.Above(known, now);

@@ -13,15 +13,15 @@ using Paxi.Shared;
 namespace Paxi.Node.Cli.Backups;
 
 /// <summary>
-/// <c>bump-revision</c> without a total order. The store applies its fence floor only to absent locks, and replicas of
-/// all releases must execute a write alike, so this command itself rewrites the records that exist.
+/// <c>bump-revision</c> for wpaxos. The fence floor (the lower bound of fencing tokens) affects only locks without a
+/// record, and all releases must execute a write identically, so this command rewrites the other locks.
 /// </summary>
 internal sealed class FloorBump(
     CliContext context, StoreCall call, IClusterAccess cluster, CancellationToken cancellation)
 {
     private const int LocksAtOnce = 128;
 
-    /// <summary>A lock that changes more often is in use.</summary>
+    /// <summary>The limit of compare-and-swap attempts. A lock that changes more often is still in use.</summary>
     private const int MaxWrites = 10;
 
     /// <param name="known">The highest revision or fencing token that clients saw, or 0.</param>

@@ -8,8 +8,8 @@ using Paxi.Shared;
 namespace Paxi.Node.Cli.Backups;
 
 /// <summary>
-/// Keeps a <see cref="RestoreMarker"/> in each journal of a file until all keys are written. A query would otherwise
-/// take the events that have not arrived yet for deleted ones.
+/// Keeps a <see cref="RestoreMarker"/> in each Paxi.Persistence journal of a file until all keys are written. A query
+/// would otherwise treat the events that have not arrived yet as deleted.
 /// </summary>
 internal sealed class JournalMarkers(CliContext context, StoreCall call, CancellationToken cancellation)
 {

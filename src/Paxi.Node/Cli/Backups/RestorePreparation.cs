@@ -23,11 +23,11 @@ internal sealed class RestorePreparation(
 
     private long Revision => Aged(Math.Max(summary.Revision, summary.Origin?.Revision ?? 0));
 
-    /// <summary>With a total order, a fencing token is a revision. The saved locks count only for themselves.</summary>
+    /// <summary>The bound on old fencing tokens, which may be revisions. Saved locks are raised separately.</summary>
     private long Fence => Aged(Math.Max(summary.Revision, summary.Origin?.Fence ?? 0));
 
-    /// <returns>Null with a total order.</returns>
-    /// <exception cref="PaxiFailedException">No key must be written.</exception>
+    /// <returns>The lower bound for the tokens of restored locks; null if the protocol has a total order.</returns>
+    /// <exception cref="PaxiFailedException">The restore must not proceed.</exception>
     public async Task<LockFloor?> BeforeRestoreAsync(
         StoreCall call, SavedPlacement? placement, CancellationToken cancellation)
     {
@@ -57,8 +57,8 @@ internal sealed class RestorePreparation(
     /// An import is a restore only for an empty cluster. Any other one continues its own revisions, because raising
     /// them would disturb the watches of other applications.
     /// </summary>
-    /// <returns>Null with a total order.</returns>
-    /// <exception cref="PaxiException">No key must be written.</exception>
+    /// <returns>The lower bound for the tokens of imported locks; null if the protocol has a total order.</returns>
+    /// <exception cref="PaxiException">The import must not proceed.</exception>
     public async Task<LockFloor?> BeforeImportAsync(StoreCall call, bool hasNoOrder, CancellationToken cancellation)
     {
         if (hasNoOrder)
@@ -110,7 +110,7 @@ internal sealed class RestorePreparation(
 
     private static PaxiFailedException Failed(string error) => new(Replies.Failed(error));
 
-    /// <summary>A backup without floors is still restored, because release 0.4.0 restores it.</summary>
+    /// <summary>Throws if the backup has floors. One without them is still restored, as in release 0.4.0.</summary>
     private void ReportUnreachableFloors()
     {
         const string Problem = "the floors of revisions and fencing tokens cannot be raised";
@@ -160,7 +160,7 @@ internal sealed class RestorePreparation(
         }
     }
 
-    /// <summary>It refuses only a file that cannot fit, in a protocol where every replica stores every key.</summary>
+    /// <summary>Rejects a file that exceeds the smallest quota, if every replica stores every key.</summary>
     private async Task CheckQuotaAsync(CancellationToken cancellation)
     {
         if (cluster.IsForwarded || KnownProtocols.Named(cluster.Settings.Algorithm)?.Promises

@@ -74,9 +74,7 @@ internal static class RevisionBump
         }
     }
 
-    /// <summary>
-    /// A cluster that cannot bump its revision, such as one of release 0.2.0, can still be restored into.
-    /// </summary>
+    /// <summary>Bumps the revision. A failure is at most a warning, because release 0.2.0 cannot bump.</summary>
     /// <param name="saved">The revision of the backup; 0 if it has none.</param>
     /// <returns>False if the protocol has no total order.</returns>
     /// <exception cref="PaxiException">The call was cancelled.</exception>

@@ -19,8 +19,7 @@ internal static class CheckSubcommands
             "check", HelpGroup.Break, "Check whether a history is linearizable", "paxi check history.jsonl")
         {
             InShell = false,
-            // The checker heeds only its own limits and has nothing to clean up, so a signal ends the process
-            // immediately.
+            // // The checker ignores cancellation and has nothing to clean up, so a signal ends the process at once.
             KeepsInterrupts = true,
             Notes =
             [

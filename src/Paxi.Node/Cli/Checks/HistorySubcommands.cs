@@ -16,9 +16,7 @@ namespace Paxi.Node.Cli.Checks;
 /// </summary>
 internal static class HistorySubcommands
 {
-    /// <summary>
-    /// Replicas that execute commands while they are read are read again, up to this many times and at this interval.
-    /// </summary>
+    /// <summary>How often the replicas are read while concurrent writes leave the comparison undecided.</summary>
     private const int MaxReadings = 6;
 
     private static readonly TimeSpan BetweenReadings = TimeSpan.FromMilliseconds(300);

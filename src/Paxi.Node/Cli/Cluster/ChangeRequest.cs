@@ -37,8 +37,8 @@ internal sealed record ChangeResult(ChangeOutcome Outcome, string Text)
 /// <summary>Requests a change of the voters or of the placement, and waits for its outcome.</summary>
 /// <remarks>
 /// The replica holds the request until the change ends, because only that response has the reason for a refusal. The
-/// replica also decides when a copy has stalled. So after the usual timeout, the command keeps waiting for as long as
-/// the replica holds the request and reports a joint epoch.
+/// replica also decides when a state transfer has stalled. So after the usual timeout, the command keeps waiting for as
+/// long as the replica holds the request and reports a joint epoch.
 /// </remarks>
 /// <param name="query">The parameters of <c>/members</c>, escaped.</param>
 internal sealed class ChangeRequest(IClusterAccess cluster, string query)
@@ -57,7 +57,7 @@ internal sealed class ChangeRequest(IClusterAccess cluster, string query)
 
     public TimeSpan PollInterval { get; init; } = TimeSpan.FromMilliseconds(500);
 
-    /// <param name="drivers">Are asked in turn, because each may accept changes only from its own machine.</param>
+    /// <param name="drivers">The voters to ask in turn. Each may accept changes only from its own machine.</param>
     /// <exception cref="OperationCanceledException">It was cancelled before anything was requested.</exception>
     public async Task<ChangeResult> SendAsync(IReadOnlyList<ReplicaId> drivers, CancellationToken cancellation)
     {

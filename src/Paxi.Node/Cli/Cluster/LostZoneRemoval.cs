@@ -6,7 +6,7 @@ using Paxi.Node.UnversionedApi;
 
 namespace Paxi.Node.Cli.Cluster;
 
-/// <summary><c>leave</c> for a zone that is lost. The replicas hold all state, so it can be repeated.</summary>
+/// <summary><c>leave</c> for a zone that is lost. The replicas track its progress, so it can be repeated.</summary>
 /// <param name="answers">The answers of all replicas to <c>/members</c>.</param>
 /// <param name="voters">The voters of the newest epoch; in a joint epoch, the old ones too.</param>
 internal sealed class LostZoneRemoval(
@@ -42,7 +42,7 @@ internal sealed class LostZoneRemoval(
     {
         if (!voters.Any(voter => voter.Zone == zone))
         {
-            // A mistyped number must not pass for the removal of the zone that is lost.
+            // // A mistyped zone number must not be reported as a successful removal.
             if (!cluster.Settings.Ids.Any(replica => replica.Zone == zone)
                 && (Survivors.Length == 0 || await ReportAsync(cancellation) is not null))
             {
@@ -54,7 +54,7 @@ internal sealed class LostZoneRemoval(
             return End(ExitStatus.Good, $"zone {zone} has no voter, so there is nothing to remove");
         }
 
-        // A zone that is only cut off from the others keeps acknowledging writes, and they cannot know that.
+        // // A partitioned zone may still acknowledge writes. The survivors cannot detect that, so it is checked here.
         var obstacle =
             Alive.Length > 0 ? $"zone {zone} still answers ({string.Join(", ", Alive)}); stop all its replicas first"
             : Survivors.Length == 0 ? "none of the remaining voters answers"
@@ -84,7 +84,7 @@ internal sealed class LostZoneRemoval(
     private static string NeedsUpgrade(string replica) =>
         $"{replica} runs a release that cannot remove a lost zone; upgrade the surviving replicas first";
 
-    /// <returns>Null if the report was printed; otherwise why there is none.</returns>
+    /// <returns>Null if the report of possible data loss was printed; otherwise why there is none.</returns>
     private async Task<string?> ReportAsync(CancellationToken cancellation)
     {
         var answer = await MemberSubcommands.AskAsync(

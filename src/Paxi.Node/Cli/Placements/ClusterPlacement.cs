@@ -9,7 +9,7 @@ namespace Paxi.Node.Cli.Placements;
 
 /// <summary>The placement of a running cluster, as its replicas report it.</summary>
 /// <param name="Status">The answer with the newest epoch.</param>
-/// <param name="Drivers">The voters that report these voters and rules, in the newest epoch first.</param>
+/// <param name="Drivers">The voters that report the same voters and rules, highest epoch first.</param>
 /// <param name="Outdated">The voters that run a release without placement rules.</param>
 internal sealed record ClusterPlacement(PlacementStatus Status, ReplicaId[] Drivers, ReplicaId[] Outdated)
 {
@@ -40,7 +40,7 @@ internal sealed record ClusterPlacement(PlacementStatus Status, ReplicaId[] Driv
             throw new NoAnswerException("the replicas belong to more than one cluster; run `paxi status`");
         }
 
-        // A sweep may end between two answers.
+        // // Compare digests, because a sweep of deleted keys advances the epoch without changing voters or rules.
         var voters = newest.Current.Read().Voters;
         var drivers = voters.Where(voter => reports.GetValueOrDefault(voter)?.Digest() == newest.Digest())
             .OrderByDescending(voter => reports[voter].Epoch);

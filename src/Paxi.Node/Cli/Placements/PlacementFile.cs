@@ -62,7 +62,7 @@ internal sealed class PlacementFile
         }
     }
 
-    /// <summary>Whether the file itself gives the fz of exactly this prefix.</summary>
+    /// <summary>Whether the file sets fz (the number of tolerated zone failures) for exactly this prefix.</summary>
     public bool StatesZoneFaults(string prefix) => prefix.Length == 0
         ? _section.HasPath("grid.fz")
         : Rules is { } list && HoconValues.ItemsOf(list)!.Select(static item => item.GetObject())

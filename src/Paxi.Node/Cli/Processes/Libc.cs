@@ -27,7 +27,7 @@ internal static unsafe partial class Libc
     private const short SpawnSetsDefaults = 0x04;
     private const short SpawnSetsMask = 0x08;
 
-    /// <summary>More than any of the C structures that are only passed on here.</summary>
+    /// <summary>A buffer size that fits each of the opaque C structures used here.</summary>
     private const int OpaqueBytes = 1024;
 
     /// <summary>
@@ -65,7 +65,7 @@ internal static unsafe partial class Libc
         return error;
     }
 
-    /// <summary>Waits until a child ends; null if none is left. The status is 128 + the signal that ended it.</summary>
+    /// <summary>Waits for a child; null if none is left. The status is its exit code, or 128 + the signal.</summary>
     public static (int Id, int Status)? Wait(int child)
     {
         while (true)
@@ -85,7 +85,7 @@ internal static unsafe partial class Libc
     /// <summary>Does nothing to a process that has ended or belongs to another user.</summary>
     public static void Signal(int id, int signal) => _ = Kill(id, signal);
 
-    /// <summary>Linux only.</summary>
+    /// <summary>Makes orphaned descendants become children of this process. Only Linux supports it.</summary>
     public static void SetSubreaper(bool isOn) => _ = ProcessControl(SetChildSubreaper, isOn ? 1u : 0u, 0, 0, 0);
 
     /// <summary>Sets the action for SIGCHLD, or the default for null, and returns the previous one.</summary>

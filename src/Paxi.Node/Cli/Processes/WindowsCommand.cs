@@ -9,7 +9,7 @@ internal sealed class WindowsCommand : IRunningCommand
 {
     private const int FileNotFound = 2;
 
-    /// <summary>For the last output of the command. A child that it left behind may keep the pipe open.</summary>
+    /// <summary>Limits the wait for the last output, because a surviving child may keep the pipe open.</summary>
     private static readonly TimeSpan OutputTimeout = TimeSpan.FromSeconds(1);
 
     private readonly Process _process;

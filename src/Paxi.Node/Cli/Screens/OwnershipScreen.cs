@@ -70,7 +70,7 @@ internal static class OwnershipScreen
         json.WriteEndArray();
     }
 
-    /// <summary>The leader of the group above the zones' groups, if there is one.</summary>
+    /// <summary>Names the top-level leader of a hierarchical protocol; empty for other protocols.</summary>
     private static string Above(ClusterStatus status)
     {
         var title = status.Replicas.Max(static replica => replica.Parsed.Protocol.TopLeaderTitle);

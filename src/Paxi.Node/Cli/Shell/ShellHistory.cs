@@ -12,7 +12,6 @@ internal sealed class ShellHistory
 
     public IReadOnlyList<string> Lines => _lines;
 
-    /// <summary>Where the history of this user is.</summary>
     public static string DefaultFile => Path.Combine(
         Environment.GetFolderPath(Environment.SpecialFolder.LocalApplicationData, Environment.SpecialFolderOption.DoNotVerify), "paxi", "shell-history");
 

@@ -40,7 +40,7 @@ internal sealed class ShellSession
 
     private Stream Input { get; }
 
-    /// <returns>The exit status of the last command.</returns>
+    /// <returns>The exit status of a script's last command; always 0 for an interactive session.</returns>
     public Task<int> RunAsync(CancellationToken cancellation) =>
         _context.Terminal && !Console.IsInputRedirected ? RunAtPromptAsync(cancellation) : RunLinesAsync(cancellation);
 

@@ -71,7 +71,7 @@ internal static class ExportSubcommands
             : $"{(path == "-" ? "standard input" : ValueText.Escape(path))}: {Files.Reason(problem)}");
 
     /// <param name="path">Null for standard output.</param>
-    /// <param name="isNamed">Whether a file was named. Only otherwise may a reader stop early, as head does.</param>
+    /// <param name="isNamed">Whether FILE was a name, such as /dev/stdout. A broken pipe is then an error.</param>
     private static async Task<int> ExportAsync(
         CliContext context, StoreCall call, RangeSnapshotSource snapshots, KeyRange range, string? path, bool isNamed,
         CancellationToken cancellation)
@@ -103,9 +103,7 @@ internal static class ExportSubcommands
         }
     }
 
-    /// <summary>
-    /// Batches are keyed, because a transaction cannot write a key twice. In an edited file, the later line wins.
-    /// </summary>
+    /// <summary>Keeps only a key's last line in each batch, because a transaction cannot write a key twice.</summary>
     public static IEnumerable<ExportedKey[]> Batches(
         IEnumerable<ExportedKey> entries, int maxKeys = KeysOfBatch, int maxBytes = BytesOfBatch)
     {

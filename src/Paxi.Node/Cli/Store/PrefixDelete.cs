@@ -17,7 +17,7 @@ internal sealed class PrefixDelete(CliContext context, StoreCall call)
     private long _deleted;
     private long _revision;
 
-    /// <exception cref="PaxiException">The first command is not done, for another reason than its size.</exception>
+    /// <exception cref="PaxiException">The first delete or scan did not succeed.</exception>
     public async Task<int> RunAsync(string prefix)
     {
         var range = KeyRange.Prefix(prefix);
@@ -37,7 +37,7 @@ internal sealed class PrefixDelete(CliContext context, StoreCall call)
         return call.Done($"deleted {_deleted}", Write);
     }
 
-    /// <summary>No bound follows the greatest possible key, so the range is then unchanged.</summary>
+    /// <summary>Ends the range just after the given key, unless that is the greatest possible key.</summary>
     private static KeyRange UpTo(KeyRange range, string last)
     {
         var head = range with { End = range.After(last).Start };

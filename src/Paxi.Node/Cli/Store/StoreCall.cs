@@ -27,7 +27,7 @@ internal sealed class StoreCall
 
     public TimeSpan? Timeout { get; }
 
-    /// <summary>Whether a write was sent. Only then can the outcome be unknown.</summary>
+    /// <summary>Whether the last command was a write. An unanswered read has no effect to be unsure of.</summary>
     private bool Writes { get; set; }
 
     /// <summary>A call without a <see cref="Client"/>, which only reports its outcome.</summary>
@@ -139,9 +139,7 @@ internal sealed class StoreCall
         return ExitStatus.Good;
     }
 
-    /// <summary>
-    /// The reply's error, with a remedy if the protocol lacks what the subcommand needs. An export has its own.
-    /// </summary>
+    /// <summary>The reply's error, with a remedy if the protocol has no total order. An export adds its own.</summary>
     public string? Why(Reply reply) => (reply.Store, _subcommand) switch
     {
         // The replica's text recommends a method of the .NET client.

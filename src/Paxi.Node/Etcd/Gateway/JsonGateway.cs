@@ -27,8 +27,8 @@ internal sealed class JsonGateway(Dispatcher dispatcher, BrowserGuard browsers)
         var isStream = false;
         try
         {
-            // Checked first, because a browser shows its certificate for any page. Reads are refused too: a page that
-            // rebinds its name could see their responses.
+            // // Checked first, because a browser sends its client certificate for any page. Reads are refused too,
+            // because a page could see their responses through DNS rebinding.
             if (browsers.RefuseChange(http.Request) is { } refusal && HttpMethods.IsPost(http.Request.Method))
             {
                 throw Errors.Of(StatusCode.PermissionDenied, $"paxi: {refusal}");

@@ -19,7 +19,7 @@ namespace Paxi.Node.Etcd.Server;
 internal sealed class EtcdServer(IPEndPoint place, RestSecurity security, ILoggerProvider log, RequestTimes times, Func<Backend> node)
     : IHostedService, IAsyncDisposable
 {
-    /// <summary>At shutdown, calls then get an unknown outcome. A bare disconnect could cause a write retry.</summary>
+    /// <summary>At shutdown, calls get an unknown outcome after this time. A disconnect would cause retries.</summary>
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(1.2);
 
     /// <summary>At shutdown, connections with unread responses are closed after this time.</summary>
