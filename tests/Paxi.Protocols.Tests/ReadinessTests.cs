@@ -3,6 +3,7 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Replicas;
 using Paxi.Core.Status;
+using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 using Xunit;
@@ -68,6 +69,7 @@ public sealed class ReadinessTests : IDisposable
     public void A_replica_with_different_settings_is_not_ready(string algorithm, string settings)
     {
         Start(algorithm, $"read = leader, {settings}");
+        _cluster.Tolerates = Tolerated.LoggedErrors;
         _cluster.OwnSettings[s_last] =
             ConfigurationFactory.ParseString("lease.duration = 450ms").WithFallback(_cluster.Settings);
         _cluster.Node(s_last).Restart();

@@ -4,6 +4,7 @@ using Paxi.Protocols.Tests.Planted;
 using Paxi.Protocols.WPaxos;
 using Paxi.Protocols.WPaxos.Messages;
 using Paxi.Protocols.WPaxos.Shared;
+using Paxi.Simulation.Cluster;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;
@@ -102,6 +103,7 @@ public sealed class SweepCounterexampleTests : SweepScenario
     private void Compare(PlantedBug bug, Func<bool> isCorrect)
     {
         Start($"{Eager}, {FarRule}, read = leader", bug);
+        Cluster.Tolerates = Tolerated.Everything;
         using (Cluster)
         {
             Assert.False(isCorrect(), "the schedule does not show the planted bug");
