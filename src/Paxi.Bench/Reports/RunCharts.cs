@@ -65,7 +65,8 @@ internal static class RunCharts
         }
 
         chart.Add(new Line("", Palette.Of(0),
-            [.. stretches.Select(static stretch => (stretch.At, stretch.Rate))]) { Dots = DotSize(stretches.Count) });
+            [.. stretches.Select(static stretch => (stretch.At, stretch.Rate))])
+        { Dots = DotSize(stretches.Count) });
         return chart;
     }
 
@@ -84,7 +85,8 @@ internal static class RunCharts
         chart.Add(new Line("errors", Palette.Of(1),
             [.. stretches.Select(static stretch => (stretch.At, stretch.Errors))]));
         chart.Add(new Line("unknown", Palette.Of(3),
-            [.. stretches.Select(static stretch => (stretch.At, stretch.Unknown))]) { IsDashed = true });
+            [.. stretches.Select(static stretch => (stretch.At, stretch.Unknown))])
+        { IsDashed = true });
         return chart;
     }
 
@@ -103,9 +105,11 @@ internal static class RunCharts
         };
         FaultMarks.Draw(chart, result, withText: false);
         chart.Add(new Line("99 %", Palette.Of(1),
-            [.. stretches.Select(static stretch => (stretch.At, stretch.P99))]) { Dots = DotSize(stretches.Count) });
+            [.. stretches.Select(static stretch => (stretch.At, stretch.P99))])
+        { Dots = DotSize(stretches.Count) });
         chart.Add(new Line("median", Palette.Of(0),
-            [.. stretches.Select(static stretch => (stretch.At, stretch.P50))]) { Dots = DotSize(stretches.Count) });
+            [.. stretches.Select(static stretch => (stretch.At, stretch.P50))])
+        { Dots = DotSize(stretches.Count) });
         return chart;
     }
 

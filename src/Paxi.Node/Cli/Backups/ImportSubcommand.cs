@@ -19,8 +19,8 @@ internal static class ImportSubcommand
         var common = new CommonOptions();
         var subcommand =
             new Subcommand("import", HelpGroup.Store, "Import the keys of an export file", "paxi import keys.jsonl")
-        {
-            Notes =
+            {
+                Notes =
             [
                 "The whole file is verified before anything is written. Its keys overwrite existing keys with the same "
                 + "names. Other keys are kept.",
@@ -30,7 +30,7 @@ internal static class ImportSubcommand
                 "Exit status: 0 success, 1 failed, 2 the file is truncated or damaged, 3 unknown whether the last keys "
                 + "were written.",
             ],
-        };
+            };
         subcommand.Add(file);
         common.AddTo(subcommand);
         subcommand.RunsOnCluster(context, common.Config, async (parsed, cluster, cancellation) =>

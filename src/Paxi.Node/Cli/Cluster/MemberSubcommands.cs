@@ -70,9 +70,9 @@ internal static class MemberSubcommands
                 Durations.TryParse(text, 0, RemoveLostZone.MaxSeconds, out seconds));
         var subcommand =
             new Subcommand("leave", HelpGroup.Run, "Remove all replicas of a zone from the voters", "paxi leave 4")
-        {
-            Notes = ["If the zone is lost, run the command without --accept-loss to see what may be lost.", .. s_notes],
-        };
+            {
+                Notes = ["If the zone is lost, run the command without --accept-loss to see what may be lost.", .. s_notes],
+            };
         subcommand.Add(zone);
         subcommand.Add(acceptLoss);
         subcommand.Add(lockTtl);
@@ -110,9 +110,9 @@ internal static class MemberSubcommands
         var id = Inputs.Replica("ID", "the replica to remove; it does not have to be running");
         var subcommand =
             new Subcommand("remove", HelpGroup.Run, "Remove one replica from the voters", "paxi remove 4.1")
-        {
-            Notes = s_notes,
-        };
+            {
+                Notes = s_notes,
+            };
         subcommand.Add(id);
         return Changes(context, subcommand, (parsed, found, cancellation) =>
         {

@@ -26,14 +26,14 @@ internal static class QuotaSubcommand
         var (config, json) = (Inputs.Config(), Inputs.Json());
         var subcommand =
             new Subcommand(Name, HelpGroup.Inspect, "Show or set the size limit of the store", "paxi quota")
-        {
-            Notes =
+            {
+                Notes =
             [
                 "A change needs a majority of the voters. Run the command on a replica's machine, "
                 + "unless the cluster sets paxi.epochs.changes = on or paxi.admin = on.",
                 "Exit status: 0 success, 1 not changed, 3 unknown whether the change will complete.",
             ],
-        };
+            };
         subcommand.Add(size);
         subcommand.Add(unit);
         subcommand.Add(config);

@@ -97,10 +97,10 @@ internal static class RunSubcommands
         var join = new JoinOptions();
         var subcommand =
             new Subcommand("server", HelpGroup.Run, "Run one replica in this process", "paxi server --id 1.1")
-        {
-            InShell = false,
-            Notes = JoinOptions.Notes,
-        };
+            {
+                InShell = false,
+                Notes = JoinOptions.Notes,
+            };
         subcommand.Add(id);
         var credentials = new CredentialOptions();
         shared.AddTo(subcommand, [.. join.All, .. credentials.All]);

@@ -30,11 +30,11 @@ internal static class PlacementSubcommand
         var (config, json) = (Inputs.Config(), Inputs.Json());
         var subcommand =
             new Subcommand(Name, HelpGroup.Inspect, "Show or set which zones vote on which keys", "paxi placement")
-        {
-            Notes = s_notes,
-            Arguments = { action, file },
-            Options = { dryRun, weaker, config, json },
-        };
+            {
+                Notes = s_notes,
+                Arguments = { action, file },
+                Options = { dryRun, weaker, config, json },
+            };
         subcommand.RunsOnReplicas(context, config, async (parsed, cluster, cancellation) =>
         {
             if (parsed.GetValue(action) is not { } word)

@@ -26,8 +26,8 @@ internal static class LeaseSubcommand
         var common = new CommonOptions();
         var subcommand =
             new Subcommand("lease", HelpGroup.Store, "Manage leases, which make keys expire", "paxi lease grant 60")
-        {
-            Notes =
+            {
+                Notes =
             [
                 "grant prints a lease ID for put --lease. renew resets the time to live once. "
                 + "revoke deletes the lease and its keys immediately.",
@@ -36,7 +36,7 @@ internal static class LeaseSubcommand
                 + "and pass --key to renew and revoke.",
                 StoreSubcommands.Outcomes,
             ],
-        };
+            };
         subcommand.Add(action);
         subcommand.Add(what);
         common.AddTo(subcommand, key);

@@ -20,15 +20,15 @@ internal static class RetentionSubcommand
         var common = new CommonOptions();
         var subcommand =
             new Subcommand("retention", HelpGroup.Store, "Show or set how much history is kept", "paxi retention")
-        {
-            Notes =
+            {
+                Notes =
             [
                 "Without options, the command shows the values of the replica that it asks.",
                 "A change is replicated, and needs the members permission. For the first change in an upgraded "
                 + "cluster, every voter must be running.",
                 StoreSubcommands.Outcomes,
             ],
-        };
+            };
         common.AddTo(subcommand, history, versions, old);
         subcommand.RunsOnCluster(context, common.Config, (parsed, cluster, cancellation) => StoreCall.RunAsync(
             context, common, parsed, cluster,

@@ -149,9 +149,9 @@ internal static class StoreSubcommands
         var common = new CommonOptions();
         var subcommand =
             new Subcommand("delete", HelpGroup.Store, "Delete a key, or all keys with a prefix", "paxi delete 42")
-        {
-            Notes = [Outcomes],
-        };
+            {
+                Notes = [Outcomes],
+            };
         subcommand.Aliases.Add("del");
         subcommand.Add(key);
         subcommand.Add(Inputs.Escaped());
