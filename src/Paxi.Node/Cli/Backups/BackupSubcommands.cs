@@ -29,11 +29,11 @@ internal static class BackupSubcommands
         var data = Inputs.Word(
             "--data", "DIR", "save the data of a stopped replica from its directory, which is not changed");
         var common = new CommonOptions();
-        var subcommand =
-            new Subcommand("backup", HelpGroup.Run, "Back up all keys of a running cluster", "paxi backup keys.backup")
-            {
-                InShell = false,
-                Notes =
+        var subcommand = new Subcommand(
+            "backup", HelpGroup.Run, "Back up all keys of a running cluster", "paxi backup keys.backup")
+        {
+            InShell = false,
+            Notes =
             [
                 "Clients can keep writing. The backup includes the effect of every write that was acknowledged before "
                 + "it started.",
@@ -43,7 +43,7 @@ internal static class BackupSubcommands
                 "When the backup goes to standard output, the summary goes to standard error.",
                 "Exit status: 0 success, 1 failed, 3 timed out.",
             ],
-            };
+        };
         subcommand.Add(file);
         common.AddTo(subcommand, read, data);
         subcommand.RunsOnCluster(
@@ -97,11 +97,11 @@ internal static class BackupSubcommands
         };
         var verify = new Option<bool>("--verify") { Description = "only check the file; this needs no cluster" };
         var common = new CommonOptions();
-        var subcommand =
-            new Subcommand("restore", HelpGroup.Run, "Restore a backup into a new cluster", "paxi restore keys.backup")
-            {
-                InShell = false,
-                Notes =
+        var subcommand = new Subcommand(
+            "restore", HelpGroup.Run, "Restore a backup into a new cluster", "paxi restore keys.backup")
+        {
+            InShell = false,
+            Notes =
             [
                 "The format and checksum are verified before anything is written. Keys that had a lease are skipped. "
                 + "A lock that is held or has been used since is not changed.",
@@ -113,7 +113,7 @@ internal static class BackupSubcommands
                 "Exit status: 0 success, 1 failed or the cluster already has keys, 2 the file is truncated or damaged, "
                 + "3 unknown whether the last keys were written.",
             ],
-            };
+        };
         subcommand.Add(file);
         common.AddTo(subcommand, overwrite, verify);
         subcommand.RunsOnCluster(context, common.Config, async (parsed, cluster, cancellation) =>

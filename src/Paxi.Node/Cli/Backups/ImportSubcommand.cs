@@ -17,10 +17,10 @@ internal static class ImportSubcommand
             "a file from paxi export, or a snapshot of a Paxi cluster from etcdctl snapshot save; "
             + "it may be gzipped; - reads standard input");
         var common = new CommonOptions();
-        var subcommand =
-            new Subcommand("import", HelpGroup.Store, "Import the keys of an export file", "paxi import keys.jsonl")
-            {
-                Notes =
+        var subcommand = new Subcommand(
+            "import", HelpGroup.Store, "Import the keys of an export file", "paxi import keys.jsonl")
+        {
+            Notes =
             [
                 "The whole file is verified before anything is written. Its keys overwrite existing keys with the same "
                 + "names. Other keys are kept.",
@@ -30,7 +30,7 @@ internal static class ImportSubcommand
                 "Exit status: 0 success, 1 failed, 2 the file is truncated or damaged, 3 unknown whether the last keys "
                 + "were written.",
             ],
-            };
+        };
         subcommand.Add(file);
         common.AddTo(subcommand);
         subcommand.RunsOnCluster(context, common.Config, async (parsed, cluster, cancellation) =>

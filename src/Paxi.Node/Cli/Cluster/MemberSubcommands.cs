@@ -68,11 +68,11 @@ internal static class MemberSubcommands
             $"a number of seconds, 0 to {RemoveLostZone.MaxSeconds}, or a duration such as 2m",
             static (string text, out double seconds) =>
                 Durations.TryParse(text, 0, RemoveLostZone.MaxSeconds, out seconds));
-        var subcommand =
-            new Subcommand("leave", HelpGroup.Run, "Remove all replicas of a zone from the voters", "paxi leave 4")
-            {
-                Notes = ["If the zone is lost, run the command without --accept-loss to see what may be lost.", .. s_notes],
-            };
+        var subcommand = new Subcommand(
+            "leave", HelpGroup.Run, "Remove all replicas of a zone from the voters", "paxi leave 4")
+        {
+            Notes = ["If the zone is lost, run the command without --accept-loss to see what may be lost.", .. s_notes],
+        };
         subcommand.Add(zone);
         subcommand.Add(acceptLoss);
         subcommand.Add(lockTtl);
@@ -108,11 +108,11 @@ internal static class MemberSubcommands
     private static Subcommand Remove(CliContext context)
     {
         var id = Inputs.Replica("ID", "the replica to remove; it does not have to be running");
-        var subcommand =
-            new Subcommand("remove", HelpGroup.Run, "Remove one replica from the voters", "paxi remove 4.1")
-            {
-                Notes = s_notes,
-            };
+        var subcommand = new Subcommand(
+            "remove", HelpGroup.Run, "Remove one replica from the voters", "paxi remove 4.1")
+        {
+            Notes = s_notes,
+        };
         subcommand.Add(id);
         return Changes(context, subcommand, (parsed, found, cancellation) =>
         {

@@ -24,16 +24,16 @@ internal static class QuotaSubcommand
             + "replica to its configured or automatic quota");
         var unit = Inputs.OptionalText("UNIT", "the unit of SIZE, if a space separates them");
         var (config, json) = (Inputs.Config(), Inputs.Json());
-        var subcommand =
-            new Subcommand(Name, HelpGroup.Inspect, "Show or set the size limit of the store", "paxi quota")
-            {
-                Notes =
+        var subcommand = new Subcommand(
+            Name, HelpGroup.Inspect, "Show or set the size limit of the store", "paxi quota")
+        {
+            Notes =
             [
                 "A change needs a majority of the voters. Run the command on a replica's machine, "
                 + "unless the cluster sets paxi.epochs.changes = on or paxi.admin = on.",
                 "Exit status: 0 success, 1 not changed, 3 unknown whether the change will complete.",
             ],
-            };
+        };
         subcommand.Add(size);
         subcommand.Add(unit);
         subcommand.Add(config);

@@ -95,12 +95,12 @@ internal static class RunSubcommands
         var shared = new SharedOptions();
         var id = Inputs.RequiredId("the ID of the replica to run, as zone.node, such as 1.1");
         var join = new JoinOptions();
-        var subcommand =
-            new Subcommand("server", HelpGroup.Run, "Run one replica in this process", "paxi server --id 1.1")
-            {
-                InShell = false,
-                Notes = JoinOptions.Notes,
-            };
+        var subcommand = new Subcommand(
+            "server", HelpGroup.Run, "Run one replica in this process", "paxi server --id 1.1")
+        {
+            InShell = false,
+            Notes = JoinOptions.Notes,
+        };
         subcommand.Add(id);
         var credentials = new CredentialOptions();
         shared.AddTo(subcommand, [.. join.All, .. credentials.All]);

@@ -26,10 +26,10 @@ internal static class StatusSubcommands
             Description = "fail unless enough voters are running and connected to read and write every key",
             Arity = ArgumentArity.Zero,
         };
-        var subcommand =
-            new Subcommand("status", HelpGroup.Inspect, "Show the state, role and lag of each replica", "paxi status")
-            {
-                Notes =
+        var subcommand = new Subcommand(
+            "status", HelpGroup.Inspect, "Show the state, role and lag of each replica", "paxi status")
+        {
+            Notes =
             [
                 "Columns: executed is the last slot that the replica executed, and lag is how many slots it is behind "
                 + "the most advanced replica. The cluster column shows each replica's Akka.Cluster status, "
@@ -40,7 +40,7 @@ internal static class StatusSubcommands
                 + "1 it has none or the replica of --id is not healthy, 3 that cannot be determined. "
                 + "Without --id, the check also exits with 1 if a replica cannot reload its access rules.",
             ],
-            };
+        };
         foreach (var option in (Option[])[id, check, timeout, config, json])
         {
             subcommand.Add(option);
@@ -154,10 +154,10 @@ internal static class StatusSubcommands
     private static Subcommand Owner(CliContext context)
     {
         var (key, config, json) = (Inputs.Key(), Inputs.Config(), Inputs.Json());
-        var subcommand =
-            new Subcommand("owner", HelpGroup.Inspect, "Show which replica is the leader for a key", "paxi owner 42")
-            {
-                Notes =
+        var subcommand = new Subcommand(
+            "owner", HelpGroup.Inspect, "Show which replica is the leader for a key", "paxi owner 42")
+        {
+            Notes =
             [
                 "If one leader serves all keys, as in paxos, the command prints that leader. Otherwise it asks the "
                 + "replicas for the key's owner, as in wpaxos, or for the leader of the key's group, "
@@ -165,7 +165,7 @@ internal static class StatusSubcommands
                 "Exit status: 0 the owner is known, or the protocol has no leader, as in abd; 1 no leader is known, "
                 + "or no replica answers.",
             ],
-            };
+        };
         subcommand.Add(key);
         subcommand.Add(config);
         subcommand.Add(json);

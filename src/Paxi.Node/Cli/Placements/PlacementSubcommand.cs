@@ -28,13 +28,13 @@ internal static class PlacementSubcommand
         var dryRun = Flag("--dry-run", "check the file and show the result, but change nothing");
         var weaker = Flag(PlacementApply.WeakerOption, "allow a lower fz for a prefix whose rule or fz the file omits");
         var (config, json) = (Inputs.Config(), Inputs.Json());
-        var subcommand =
-            new Subcommand(Name, HelpGroup.Inspect, "Show or set which zones vote on which keys", "paxi placement")
-            {
-                Notes = s_notes,
-                Arguments = { action, file },
-                Options = { dryRun, weaker, config, json },
-            };
+        var subcommand = new Subcommand(
+            Name, HelpGroup.Inspect, "Show or set which zones vote on which keys", "paxi placement")
+        {
+            Notes = s_notes,
+            Arguments = { action, file },
+            Options = { dryRun, weaker, config, json },
+        };
         subcommand.RunsOnReplicas(context, config, async (parsed, cluster, cancellation) =>
         {
             if (parsed.GetValue(action) is not { } word)

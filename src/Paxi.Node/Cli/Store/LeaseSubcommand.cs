@@ -24,10 +24,10 @@ internal static class LeaseSubcommand
         var key = Inputs.Word(
             "--key", "KEY", "for renew and revoke in a per-object protocol, such as wpaxos: the key of the lease");
         var common = new CommonOptions();
-        var subcommand =
-            new Subcommand("lease", HelpGroup.Store, "Manage leases, which make keys expire", "paxi lease grant 60")
-            {
-                Notes =
+        var subcommand = new Subcommand(
+            "lease", HelpGroup.Store, "Manage leases, which make keys expire", "paxi lease grant 60")
+        {
+            Notes =
             [
                 "grant prints a lease ID for put --lease. renew resets the time to live once. "
                 + "revoke deletes the lease and its keys immediately.",
@@ -36,7 +36,7 @@ internal static class LeaseSubcommand
                 + "and pass --key to renew and revoke.",
                 StoreSubcommands.Outcomes,
             ],
-            };
+        };
         subcommand.Add(action);
         subcommand.Add(what);
         common.AddTo(subcommand, key);

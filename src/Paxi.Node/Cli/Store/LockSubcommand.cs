@@ -24,11 +24,11 @@ internal static class LockSubcommand
             "--value", "V", "a value that other clients can read while this process holds the lock");
         var once = StoreInputs.Flag("--try", "fail instead of waiting if the lock is already held");
         var common = new CommonOptions("how long to wait for the lock, in seconds (default: no limit)");
-        var subcommand =
-            new Subcommand("lock", HelpGroup.Store, "Run a command while holding a lock", "paxi lock nightly -- date")
-            {
-                KeepsInterrupts = true,
-                Notes =
+        var subcommand = new Subcommand(
+            "lock", HelpGroup.Store, "Run a command while holding a lock", "paxi lock nightly -- date")
+        {
+            KeepsInterrupts = true,
+            Notes =
             [
                 "The command gets two environment variables: PAXI_LOCK_KEY, and the fencing token PAXI_LOCK_FENCE, "
                 + "which is greater than that of every earlier holder.",
@@ -39,7 +39,7 @@ internal static class LockSubcommand
                 "Exit status: that of the command, if it runs to its end. Otherwise: 0 released, 1 not acquired, "
                 + "2 the command cannot be started, 3 the lock was lost, 130 interrupted while waiting.",
             ],
-            };
+        };
         subcommand.Add(name);
         subcommand.Add(command);
         common.AddTo(subcommand, timeToLive, value, once);

@@ -18,17 +18,17 @@ internal static class RetentionSubcommand
                 "the number of versions to keep for each key, including the current one", 1, 10_000);
         var old = Size("--old-versions", "the maximum total size of the old versions of all keys");
         var common = new CommonOptions();
-        var subcommand =
-            new Subcommand("retention", HelpGroup.Store, "Show or set how much history is kept", "paxi retention")
-            {
-                Notes =
+        var subcommand = new Subcommand(
+            "retention", HelpGroup.Store, "Show or set how much history is kept", "paxi retention")
+        {
+            Notes =
             [
                 "Without options, the command shows the values of the replica that it asks.",
                 "A change is replicated, and needs the members permission. For the first change in an upgraded "
                 + "cluster, every voter must be running.",
                 StoreSubcommands.Outcomes,
             ],
-            };
+        };
         common.AddTo(subcommand, history, versions, old);
         subcommand.RunsOnCluster(context, common.Config, (parsed, cluster, cancellation) => StoreCall.RunAsync(
             context, common, parsed, cluster,

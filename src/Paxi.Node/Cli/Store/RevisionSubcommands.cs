@@ -16,10 +16,10 @@ internal static class RevisionSubcommands
             "--from", "R", "start with the changes of this revision (default: the next revision)");
         var limit = StoreInputs.Number("--limit", "N", "exit after this many changes");
         var common = new CommonOptions("how long to wait for the watch to start, in seconds (default: 10)");
-        var subcommand =
-            new Subcommand("watch", HelpGroup.Store, "Print changes as they happen", "paxi watch jobs/ --prefix")
-            {
-                Notes =
+        var subcommand = new Subcommand(
+            "watch", HelpGroup.Store, "Print changes as they happen", "paxi watch jobs/ --prefix")
+        {
+            Notes =
             [
                 "Each change is one tab-separated line: the revision, put or delete, the key and the value. "
                 + "With --json, each line is an object.",
@@ -27,7 +27,7 @@ internal static class RevisionSubcommands
                 "Exit status: 0 --limit was reached; 1 the watch was refused, its revision was compacted, "
                 + "or the store was reset; 3 it did not start in time, or the cluster was replaced; 130 Ctrl-C.",
             ],
-            };
+        };
         subcommand.Add(key);
         subcommand.Add(Inputs.Escaped());
         common.AddTo(subcommand, prefix, from, limit);
@@ -45,15 +45,15 @@ internal static class RevisionSubcommands
     {
         var revision = StoreInputs.Revision("the oldest revision to keep for reads and watches");
         var common = new CommonOptions();
-        var subcommand =
-            new Subcommand("compact", HelpGroup.Store, "Discard the history before a revision", "paxi compact 1000")
-            {
-                Notes =
+        var subcommand = new Subcommand(
+            "compact", HelpGroup.Store, "Discard the history before a revision", "paxi compact 1000")
+        {
+            Notes =
             [
                 "The store also compacts automatically when its history is full. Current values do not change.",
                 StoreSubcommands.Outcomes,
             ],
-            };
+        };
         subcommand.Add(revision);
         common.AddTo(subcommand);
         subcommand.RunsOnCluster(context, common.Config, (parsed, cluster, cancellation) => StoreCall.RunAsync(

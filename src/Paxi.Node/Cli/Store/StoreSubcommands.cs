@@ -147,11 +147,11 @@ internal static class StoreSubcommands
                 + "and runs in batches above that");
         var all = StoreInputs.Flag("--all", "with --prefix: allow an empty KEY (''), which deletes every key");
         var common = new CommonOptions();
-        var subcommand =
-            new Subcommand("delete", HelpGroup.Store, "Delete a key, or all keys with a prefix", "paxi delete 42")
-            {
-                Notes = [Outcomes],
-            };
+        var subcommand = new Subcommand(
+            "delete", HelpGroup.Store, "Delete a key, or all keys with a prefix", "paxi delete 42")
+        {
+            Notes = [Outcomes],
+        };
         subcommand.Aliases.Add("del");
         subcommand.Add(key);
         subcommand.Add(Inputs.Escaped());
