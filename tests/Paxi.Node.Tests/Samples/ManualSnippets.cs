@@ -44,12 +44,6 @@ internal static class ManualSnippets
 
     public static async Task UsePerObjectStoreAsync(IPaxiClient paxi)
     {
-        var colour = await paxi.GetEntryAsync("config/colour");
-        var result = await paxi.TransactIfAsync(
-            when: [Condition.ModifiedAt("config/colour", colour?.ModRevision ?? 0)],
-            then: [new Put("config/colour", "green"u8.ToArray())]);
-        Console.WriteLine(result.Succeeded);  // False if somebody wrote in between
-
         await foreach (var entry in paxi.ScanAsync("jobs/"))  // Complete
         {
             Console.WriteLine($"{entry.Key} = {entry.Text}");
