@@ -86,7 +86,7 @@ public sealed class LostAgainTests
         Assert.Equal("1.1 1.2 1.3", string.Join(' ', cluster.Newest.Voters));
     }
 
-    /// <summary>Right: roles act in an epoch that is on disk. Else a crash takes it, and the replica helps a quorum of the one before.</summary>
+    /// <summary>Otherwise a crash would lose the epoch, and the replica would vote in an earlier one again.</summary>
     [Fact]
     public void A_waiting_replica_does_not_start_in_an_epoch_that_is_not_yet_durable()
     {
@@ -104,9 +104,14 @@ public sealed class LostAgainTests
         cluster.Network.Link(fourth, s_first).IsCut = true;
         node.Start();
         Run(cluster, 5.7);
+        var started = cluster.Epochs.EpochOf(s_first);
         node.Crash();
         cluster.Network.Partition("1.1");
         node.Start();
+        var durable = EpochJournal.Find(node.Store)!.Number;
+
+        Assert.True(durable < 5, "The crash must happen before epoch 5 is durable.");
+        Assert.True(started <= durable, $"The roles started in epoch {started}, but the disk has epoch {durable}.");
         Run(cluster, 20);
     }
 
