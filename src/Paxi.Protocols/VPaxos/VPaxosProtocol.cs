@@ -38,7 +38,12 @@ public sealed class VPaxosProtocol : ZoneProtocol
     {
         var paxi = Own.WithDefaults(context.Settings);
         var rules = new VPaxosRules(Span(paxi, Own.PathOf("move-timeout"), 1, 600_000));
-        var policy = paxi.GetBoolean("steal.adaptive") ? StealPolicies.Read(paxi, "steal.") : static () => new ImmediatePolicy();
+
+        // A misspelled name is refused even while the policy is not in use.
+        _ = StealPolicies.ReadName(paxi, "steal.");
+        var policy = paxi.GetBoolean("steal.adaptive")
+            ? StealPolicies.Read(paxi, "steal.")
+            : static () => new ImmediatePolicy();
         return ZoneOptions.Create(context, Own, "master-zone", rules, policy);
     }
 }

@@ -71,6 +71,12 @@ internal sealed partial class SettingKind
             return new SettingKind(PreferredZonesSetting.MayBe, PreferredZonesSetting.Accepts);
         }
 
+        if (path == "steal.policy")
+        {
+            // The protocols have the list of policies, and check the name before a replica starts. One is named null.
+            return new SettingKind("a string", static text => text.Length > 0);
+        }
+
         if (path == QuotaKey)
         {
             return new("auto, or a size such as 512m or 20g", text => text == Auto || TryQuota(text, out _));
@@ -158,7 +164,6 @@ internal sealed partial class SettingKind
         ["read"] = ["log", "leader", "quorum", "any"],
         ["store.revisions"] = ["on-use", "on", "off"],
         ["epochs.changes"] = ["off", "local", "on"],
-        ["steal.policy"] = [Null, "immediate", "consecutive", "majority", "ema", "share"],
     };
 
     /// <summary>The ranges of the integer settings that do not simply accept any positive int.</summary>

@@ -1,6 +1,7 @@
 using Paxi.Actors;
 using Paxi.Protocols.WPaxos.Owners.Routing;
 using Paxi.Protocols.WPaxos.Policies;
+using Paxi.TestKit.Simulation;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;
@@ -79,6 +80,24 @@ public sealed class StealPolicyTests
     [InlineData("fair", 1, "paxi.steal.policy = fair; it must be one of: null, immediate, consecutive, majority, ema, share")]
     public void Invalid_settings_are_reported_in_one_line(string name, double threshold, string line) =>
         Assert.Equal(line, Assert.Throws<ArgumentException>(() => StealPolicies.Find(name, threshold)).Message);
+
+    /// <summary>The message shows that no other list of names is consulted before that of the policies.</summary>
+    [Theory]
+    [InlineData("wpaxos", "on")]
+    [InlineData("wpaxos", "off")]
+    [InlineData("m2paxos", "on")]
+    [InlineData("vpaxos", "on")]
+    [InlineData("vpaxos", "off")]
+    public void An_unknown_policy_is_refused_before_a_replica_starts(string algorithm, string adaptive)
+    {
+        var options = new RunOptions { Settings = $"steal.policy = fair, steal.adaptive = {adaptive}" };
+
+        var error = Assert.ThrowsAny<ArgumentException>(
+            () => SimulationRun.DrawPlan(ProtocolList.Find(algorithm), options));
+
+        var names = string.Join(", ", StealPolicies.All.Select(static policy => policy.Name));
+        Assert.Contains($"steal.policy = fair; it must be one of: {names}", error.Message, StringComparison.Ordinal);
+    }
 
     private static IStealPolicy Make(string name, double threshold) => StealPolicies.Find(name, threshold)!();
 }

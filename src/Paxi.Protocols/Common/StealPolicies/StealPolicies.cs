@@ -33,10 +33,15 @@ public static class StealPolicies
     public static Func<IStealPolicy>? Find(string name, double threshold) => Find(name, threshold, "steal.");
 
     /// <summary>Finds the policy from the keys <c>policy</c> and <c>threshold</c> under that prefix.</summary>
-    internal static Func<IStealPolicy>? Read(Config paxi, string prefix) => Find(
-        paxi.GetString($"{prefix}policy") is { Length: > 0 } name ? name : "null",
-        Number(paxi, $"{prefix}threshold", 0, 1e6),
-        prefix);
+    internal static Func<IStealPolicy>? Read(Config paxi, string prefix) =>
+        Find(ReadName(paxi, prefix), Number(paxi, $"{prefix}threshold", 0, 1e6), prefix);
+
+    /// <summary>Reads the key <c>policy</c> under that prefix. HOCON reads the word null as no value.</summary>
+    /// <exception cref="ArgumentException">There is no such policy.</exception>
+    internal static string ReadName(Config paxi, string prefix) =>
+        string.IsNullOrEmpty(paxi.GetString($"{prefix}policy"))
+            ? "null"
+            : Word(paxi, $"{prefix}policy", [.. All.Select(static policy => policy.Name)]);
 
     private static Func<IStealPolicy>? Find(string name, double threshold, string prefix)
     {

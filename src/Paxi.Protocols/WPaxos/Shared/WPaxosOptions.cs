@@ -18,11 +18,7 @@ public sealed record WPaxosOptions : ProtocolOptions
         NodeFaults = Whole(paxi, "grid.fn", -1, 63);
         HasRows = paxi.GetBoolean("grid.rows");
         Partition = paxi.GetString("partition") ?? "";
-
-        // HOCON reads the word null as no value.
-        Policy = string.IsNullOrEmpty(paxi.GetString("steal.policy"))
-            ? "null"
-            : Word(paxi, "steal.policy", [.. Policies.StealPolicies.All.Select(static policy => policy.Name)]);
+        Policy = Policies.StealPolicies.ReadName(paxi, "steal.");
         Threshold = Number(paxi, "steal.threshold", 0, 1e6);
         OwnerIdle = Span(paxi, "owners.idle", 1, 86_400_000);
         AnnounceDelay = Span(paxi, "owners.announce-delay", 1, 10_000);
