@@ -6,16 +6,20 @@ import { Player } from "./player";
 import { count } from "./words";
 
 const mostSuggestions = 1_000;
-const [key, slot, words] = ["key", "slot", "words"].map(id => byId<HTMLInputElement>(id));
+const [key, slot, words, periodic] = ["key", "slot", "words", "periodic"].map(id => byId<HTMLInputElement>(id));
 const boxes = (within: string) => [...byId(within).querySelectorAll<HTMLInputElement>("input[name]")];
 
-/** Goes where the address says. Without one, a failed run opens at its violation, filtered to the slot. */
+/**
+ * Goes where the address says. Without one, a failed run opens at its violation, filtered to the slot, and any other
+ * run opens at its first command.
+ */
 export function followAddress(player: Player): void {
     const { reel, violation, isTranscript } = player.film;
     const showsViolation = !location.hash && violation >= 0 && !isTranscript;
     const address = new URLSearchParams(
         showsViolation ? { slot: reel.violatedSlot, key: reel.violatedKey } : location.hash.slice(1));
-    player.setFilter(readFilter(player.film, address), Number(address.get("step")) || 0);
+    const step = Number(address.get("step") ?? player.film.firstCommand()) || 0;
+    player.setFilter(readFilter(player.film, address), step);
     if (showsViolation) player.goToViolation();
     showFilter(player);
 }
@@ -34,6 +38,7 @@ function showFilter({ scene: { filter }, film }: Player): void {
     if (key.value !== filter.key) key.value = filter.key;
     if (slot.value.trim() !== filter.slot) slot.value = filter.slot;
     words.checked = filter.words;
+    periodic.checked = filter.periodic;
     for (const box of boxes("menu")) box.checked = !filter.hidden.has(box.name);
     const shown = boxes("types").filter(box => box.checked).length;
     byId("shown").textContent = shown < film.types.size ? `Types ${shown}/${film.types.size}` : "Types";
@@ -75,10 +80,14 @@ function connectFilter(player: Player): void {
 
     const apply = () => {
         const hidden = new Set(boxes("menu").filter(box => !box.checked).map(box => box.name));
-        player.setFilter({ ...player.scene.filter, key: key.value, slot: slot.value.trim(), words: words.checked, hidden });
+        player.setFilter({
+            ...player.scene.filter,
+            key: key.value, slot: slot.value.trim(), words: words.checked, periodic: periodic.checked, hidden,
+        });
         showFilter(player);
     };
-    byId("filter").oninput = apply;
+    periodic.parentElement!.hidden = !film.reel.periodic.includes(1);
+    byId("filter").oninput = periodic.oninput = apply;
     byId("filter").onsubmit = event => event.preventDefault();
     for (const id of ["all", "none"]) {
         byId(id).onclick = () => {
@@ -98,8 +107,9 @@ function connectFilter(player: Player): void {
 function connectKeyboard(player: Player): void {
     addEventListener("keydown", event => {
         const target = event.target as HTMLElement;
-        if (event.ctrlKey || event.metaKey || event.altKey || target.matches("input:not([type=range]), select")) return;
-        if (event.key === " " && target.matches("button, summary")) return;
+        const usesKeys = target.matches("input:not([type=range], #periodic), select");
+        if (event.ctrlKey || event.metaKey || event.altKey || usesKeys) return;
+        if (event.key === " " && target.matches("button, summary, #periodic")) return;
         const stride = event.shiftKey ? 100 : 1;
         const actions: Record<string, (() => void) | undefined> = {
             " ": () => player.toggle(),

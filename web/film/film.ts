@@ -7,7 +7,7 @@ export enum Kind {
 interface Reel {
     title: string; note: string; verdict: string; dropped: number; culprit: number; hidden: string[]; lanes: string[];
     violatedSlot: string; violatedKey: string;
-    kind: Kind[]; lane: number[]; to: number[]; ticks: number[]; sent: number[];
+    kind: Kind[]; lane: number[]; to: number[]; ticks: number[]; sent: number[]; periodic: number[];
     name: number[]; text: number[]; log: number[]; ballot: number[]; subject: number[]; keys: number[]; slots: number[];
     lists: string[]; texts: string[];
 }
@@ -59,6 +59,14 @@ export class Film {
     subject(step: number): string { return this.reel.texts[this.reel.subject[this.origin(step)]]; }
     keys(step: number): string[] { return this.lists[this.reel.keys[this.origin(step)]]; }
     slots(step: number): string[] { return this.lists[this.reel.slots[this.origin(step)]]; }
+
+    isPeriodic(step: number): boolean { return this.reel.periodic[this.origin(step)] === 1; }
+
+    /** The step in which a client sends the first command of a run. A transcript is read from its beginning. */
+    firstCommand(): number {
+        const isRequest = (kind: Kind, step: number) => kind === Kind.Send && this.name(step) === "ClientRequests";
+        return this.isTranscript ? 0 : Math.max(0, this.reel.kind.findIndex(isRequest));
+    }
 
     isOfClients(step: number): boolean {
         return this.lane(this.origin(step)) === this.clients || (this.kind(step) <= Kind.Lose && this.to(step) === this.clients);

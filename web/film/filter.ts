@@ -6,6 +6,8 @@ export interface Filter {
     slot: string;
     /** Types of messages, and names of `marks`. */
     hidden: Set<string>;
+    /** Whether periodic messages, such as heartbeats, are shown. */
+    periodic: boolean;
     /** Whether the picture spells out commands. */
     words: boolean;
     /** Of a transcript, `3-7`: only what comes of its third to seventh command after `start`, not counting `hide`. */
@@ -22,6 +24,7 @@ export function readFilter(film: Film, address: URLSearchParams): Filter {
         key: address.get("key") ?? "",
         slot: address.get("slot") ?? "",
         hidden: new Set(address.get("hide")?.split(",").filter(Boolean) ?? film.reel.hidden),
+        periodic: address.has("periodic"),
         words: address.has("words"),
         commands: address.get("commands") ?? "",
     };
@@ -29,7 +32,8 @@ export function readFilter(film: Film, address: URLSearchParams): Filter {
 
 export function writeFilter(filter: Filter): URLSearchParams {
     const { key, slot, commands } = filter;
-    const given = Object.entries({ key, slot, commands, words: filter.words ? "1" : "" }).filter(([, value]) => value);
+    const [words, periodic] = [filter.words, filter.periodic].map(isOn => isOn ? "1" : "");
+    const given = Object.entries({ key, slot, commands, words, periodic }).filter(([, value]) => value);
     return new URLSearchParams([...given, ["hide", [...filter.hidden].join(",")]]);
 }
 
@@ -45,10 +49,11 @@ export function select(film: Film, filter: Filter): number[] {
     return steps;
 }
 
-function passes(film: Film, { key, slot, hidden }: Filter, step: number): boolean {
+function passes(film: Film, { key, slot, hidden, periodic }: Filter, step: number): boolean {
     const kind = film.kind(step);
     if (kind >= Kind.Up || kind === Kind.Epoch) return true;
     if (hidden.has(kind <= Kind.Lose ? film.name(step) : marks.get(kind) ?? "")) return false;
+    if (!periodic && film.isPeriodic(step)) return false;
     if (hidden.has("clients") && film.isOfClients(step)) return false;
     // Who leads a log matters to all its slots, and to all keys unless the log is another key's.
     if (kind === Kind.Promise || kind === Kind.Lead) return !key || !film.logs.has(key) || film.log(step) === key;

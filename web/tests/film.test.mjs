@@ -83,6 +83,23 @@ test("without an address, the film of a failed run opens at the violation, filte
     assert.match(await current(page), new RegExp(`violation of agreement: slot ${slot} `));
 });
 
+test("a run opens at its first command, and shows periodic messages only on request", async context => {
+    const page = await show(context, "seed");
+    const steps = () => current(page).then(async () => +await page.getAttribute("#position", "max") + 1);
+    const first = await current(page);
+    assert.match(first, / sends to .*: ClientRequests/);
+    const shown = await steps();
+    await page.check("#periodic");
+    assert.equal(await current(page), first);
+    const all = await steps();
+    assert.ok(shown < all, `${shown} of ${all} steps`);
+    assert.doesNotMatch(await page.textContent("#count"), /shown/);
+    await page.waitForURL(/periodic=1/);
+    await page.reload();
+    await page.waitForSelector("#current:not(:empty)");
+    assert.deepEqual([await steps(), await page.isChecked("#periodic")], [all, true]);
+});
+
 test("where a history is not linearizable it jumps to the answer that is impossible", async context => {
     const page = await show(context, "linearizability", "hide=answers");
     const [, keys] = /: key (\S+):/.exec(await page.textContent("#failure"));

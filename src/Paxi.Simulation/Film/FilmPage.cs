@@ -1,5 +1,6 @@
 using System.Globalization;
 using Paxi.Actors.Replicas;
+using Paxi.Simulation.Film;
 using Paxi.Simulation.Recording;
 using Paxi.Simulation.Transcripts;
 using Paxi.TestKit.Checks;
@@ -50,6 +51,7 @@ public sealed class FilmPage
 
     /// <summary>
     /// Runs a seed, exactly as <see cref="SimulationRun.Run(IProtocol, RunOptions)"/> does, and films it.
+    /// Unless the run fails, this also simulates an idle cluster, to find the periodic messages that the page hides.
     /// </summary>
     /// <param name="protocol">The protocol, which may have bugs.</param>
     /// <param name="options">The seed and the size; those of a <see cref="RunReport"/> repeat its run.</param>
@@ -67,6 +69,12 @@ public sealed class FilmPage
             reel.Culprit = reel.Steps.FirstOrDefault(step => step.Kind == StepKind.Answer
                 && step.Ticks >= end / TimeSpan.NanosecondsPerTick
                 && step.Client == impossible.Client)?.Number;
+        }
+
+        // A lost or late heartbeat can be the cause of a violation, so the film of a failed run hides nothing.
+        if (report.Violation is null)
+        {
+            PeriodicMessages.Mark(reel, PeriodicMessages.FindTypes(protocol, report));
         }
 
         var title = string.Create(CultureInfo.InvariantCulture, $"{protocol.Name}, seed {options.Seed}");

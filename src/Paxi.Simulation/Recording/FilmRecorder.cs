@@ -48,6 +48,9 @@ internal sealed partial class FilmRecorder : Check
 
     private int Clients => _cluster.Nodes.Length;
 
+    public static IEnumerable<object> MessagesOf(NetworkDelivery delivery) =>
+        delivery.Message is Envelope envelope ? envelope.Messages : new[] { delivery.Message };
+
     public void Fault(FaultEvent fault) =>
         Add(new FilmStep(StepKind.Fault) { Name = fault.Kind, Text = fault.ToString() });
 
@@ -148,12 +151,9 @@ internal sealed partial class FilmRecorder : Check
         var link = delivery.Link;
         var (from, to) =
             (_lanes.GetValueOrDefault(link.From.Name, Clients), _lanes.GetValueOrDefault(link.To.Name, Clients));
-        IEnumerable<object> messages = delivery.Message is Envelope envelope
-            ? envelope.Messages
-            : new[] { delivery.Message };
         FilmStep[] steps =
         [
-            .. messages.Select(message => new FilmStep(StepKind.Send, from)
+            .. MessagesOf(delivery).Select(message => new FilmStep(StepKind.Send, from)
             {
                 To = to,
                 Name = MessageText.NameOf(message),

@@ -121,6 +121,7 @@ internal sealed class FilmReel(int maxSteps = FilmReel.MaxSteps, int maxCharacte
         Column("ticks", (step, index) => step.Ticks - (index == 0 ? 0 : steps[index - 1].Ticks));
         Column("sent", (step, index) =>
             step.Kind is StepKind.Arrive or StepKind.Lose ? index - Array.BinarySearch(numbers, step.Sent) : 0);
+        Column("periodic", (step, _) => step.IsPeriodic ? 1 : 0);
         Column("name", (step, _) => texts.IndexOf(step.Name));
         Column("text", (step, _) => texts.IndexOf(step.Text));
         Column("log", (step, _) => texts.IndexOf(step.Log));

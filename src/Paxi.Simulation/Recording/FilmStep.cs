@@ -78,6 +78,9 @@ internal sealed class FilmStep(StepKind kind, int lane = -1)
     /// <summary>The lane that a message is for.</summary>
     public int To { get; init; }
 
+    /// <summary>Whether this step sends a periodic message, which the page hides by default.</summary>
+    public bool IsPeriodic { get; set; }
+
     /// <summary>The client that receives an answer.</summary>
     public long Client { get; init; }
 

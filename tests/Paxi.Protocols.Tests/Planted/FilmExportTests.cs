@@ -23,6 +23,7 @@ public sealed class FilmExportTests : IDisposable
         var film = FilmPage.OfRun(new PlantedProtocol(bug), report.Options);
         Assert.Equal((check, report.Violation?.ToString()), (report.Violation?.Check, film.Failure));
         Assert.Equal(check == SimulationRun.Linearizable, (int)Read(film.Html)["culprit"]! >= 0);
+        Assert.DoesNotContain(1, Read(film.Html)["periodic"]!.AsArray().GetValues<int>());
         if (Environment.GetEnvironmentVariable("PAXI_FILMS") is { } directory)
         {
             File.WriteAllText(Path.Combine(directory, $"{check}.html"), film.Html);
