@@ -18,6 +18,7 @@ public sealed class ConfigurationTests(ReplicaFixture replica) : IClassFixture<R
     private readonly ConcurrentQueue<Exception> _errors = new();
 
     [Fact]
+    [Trait("Category", "processes")]
     public async Task KeysBelowThePrefixAreReadAndFollowedByAClientOfItsOwn()
     {
         await WriteAsync(("Mail/Host", "a"), ("Mail/Port", "25"), ("", "nameless"));
@@ -49,6 +50,7 @@ public sealed class ConfigurationTests(ReplicaFixture replica) : IClassFixture<R
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "processes")]
     public async Task WithoutCompleteScansAPerObjectSourceStartsFollowsAndLaterReconciles(bool hangs)
     {
         await using var other = await TestKit.InMemoryReplica.StartAsync(Protocols.ProtocolList.Find("wpaxos"));

@@ -16,6 +16,7 @@ public sealed class FullStoreTests
     [Theory]
     [InlineData("paxos")]
     [InlineData("wpaxos")]
+    [Trait("Category", "processes")]
     public async Task AFullStoreRefusesTheCacheButServesLocksElectionsAndAkkaLeases(string algorithm)
     {
         await using var replica =

@@ -280,6 +280,7 @@ public sealed class LeaseTests(ReplicaFixture replica) : IClassFixture<ReplicaFi
     }
 
     [Fact]
+    [Trait("Category", "processes")]
     public async Task HostingSetsItUpForResolverAndSingleton()
     {
         var option = new PaxiLeaseOption

@@ -24,6 +24,7 @@ public sealed class LimitedBandwidthTests(ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(Recommended))]
+    [Trait("Category", "swarm")]
     public void A_burst_is_sent_once(string protocol) => AssertBurst(protocol, 3, Megabyte, megabits: 20, 1.5);
 
     [Theory]

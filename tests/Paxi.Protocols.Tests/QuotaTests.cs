@@ -95,6 +95,7 @@ public sealed class QuotaTests
 
     [Theory]
     [MemberData(nameof(Names))]
+    [Trait("Category", "swarm")]
     public void A_burst_of_ten_times_the_quota_is_cut_off_and_refused_writes_have_no_effect(string name)
     {
         using var cluster = Start(name);

@@ -178,6 +178,7 @@ public sealed class ReadinessTests : IDisposable
 
     [Theory]
     [MemberData(nameof(All))]
+    [Trait("Category", "swarm")]
     public void Replicas_stay_ready_when_idle_and_under_load_and_are_ready_after_a_restart(string algorithm)
     {
         Start(algorithm);
@@ -216,6 +217,7 @@ public sealed class ReadinessTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "swarm")]
     public void Sweeps_raise_no_alarm()
     {
         Start("wpaxos", "store.reclaim-bytes = 1, sessions.result-retention = 1s");

@@ -18,6 +18,7 @@ public sealed class SwapTests
     [InlineData("paxos", false)]
     [InlineData("wpaxos", true)]
     [InlineData("epaxos", true)]
+    [Trait("Category", "swarm")]
     public void The_new_voters_serve_alone_after_a_power_cut_at_the_end_of_a_swap(string algorithm, bool byAnswer)
     {
         using var cluster = new SimulatedCluster(

@@ -33,6 +33,7 @@ public sealed class OwnMachineTests
     [InlineData("epaxos")]
     [InlineData("sdpaxos")]
     [InlineData("raft")]
+    [Trait("Category", "swarm")]
     public void A_correct_state_machine_without_objects_passes(string algorithm) =>
         AssertPasses(algorithm, () => new Whole());
 
@@ -46,6 +47,7 @@ public sealed class OwnMachineTests
     [Theory]
     [InlineData("wpaxos")]
     [InlineData("epaxos")]
+    [Trait("Category", "swarm")]
     public void A_state_machine_that_adapts_to_per_object_order_passes(string algorithm) =>
         AssertPasses(algorithm, () => new Told());
 

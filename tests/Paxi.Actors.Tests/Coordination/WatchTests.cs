@@ -25,6 +25,7 @@ public sealed class WatchTests : IDisposable
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
+    [Trait("Category", "swarm")]
     public async Task Watches_that_begin_anywhere_see_every_change_once_while_half_of_the_reads_are_lost(int seed)
     {
         var random = new Random(seed);

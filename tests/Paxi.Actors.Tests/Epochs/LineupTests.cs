@@ -187,6 +187,7 @@ public sealed class LineupTests
     }
 
     [Fact]
+    [Trait("Category", "swarm")]
     public void Epochs_agree_whatever_is_lost()
     {
         for (var seed = 20UL; seed < 30; seed++)

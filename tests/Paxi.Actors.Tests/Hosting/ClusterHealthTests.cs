@@ -19,6 +19,7 @@ public sealed class ClusterHealthTests
     private static readonly ReplicaStatus Status = new(new ReplicaId(1, 1), ReplicaState.Running, "", []);
 
     [Fact]
+    [Trait("Category", "processes")]
     public async Task A_missing_voter_degrades_the_check()
     {
         int[] ports = [.. FreePorts.Take(3)];

@@ -30,6 +30,7 @@ public sealed class ServicesTests
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     [Fact]
+    [Trait("Category", "processes")]
     public async Task A_client_from_the_configuration_is_healthy_for_as_long_as_the_deployment_answers()
     {
         await using var replica = await InMemoryReplica.StartAsync(ProtocolList.Find("paxos"));
@@ -92,6 +93,7 @@ public sealed class ServicesTests
         StringComparison.Ordinal);
 
     [Fact]
+    [Trait("Category", "processes")]
     public async Task A_hosted_replica_is_ready_when_it_knows_a_leader_and_its_client_may_be_taken_before_the_start()
     {
         var addresses = FreePorts.Take(3).Select((port, index) =>
@@ -120,6 +122,7 @@ public sealed class ServicesTests
     }
 
     [Fact]
+    [Trait("Category", "processes")]
     public async Task A_diverged_replica_is_unhealthy_and_forwards_commands()
     {
         var addresses = FreePorts.Take(3).Select((port, index) =>

@@ -13,6 +13,7 @@ public sealed class JournalActorCrashTests
 
     /// <summary>Whatever was answered is there; and what is there is the first so many requests, each whole.</summary>
     [Fact]
+    [Trait("Category", "swarm")]
     public void Nothing_answered_is_lost_and_nothing_is_there_in_part()
     {
         var (answered, unanswered) = (0, 0);

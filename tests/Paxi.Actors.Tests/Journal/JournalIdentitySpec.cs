@@ -14,6 +14,7 @@ public sealed class JournalIdentitySpec : IDisposable
     [Theory]
     [InlineData("1.2", "paxos", "belongs to replica 1.1 (paxos) and cannot be opened as 1.2 (paxos)")]
     [InlineData("1.1", "wpaxos", "belongs to replica 1.1 (paxos) and cannot be opened as 1.1 (wpaxos)")]
+    [Trait("Category", "swarm")]
     public void Another_replica_or_algorithm_is_refused_and_nothing_changes(string id, string algorithm, string expected)
     {
         using (var store = new RocksDbJournalStore(_directory.Path, Mine))

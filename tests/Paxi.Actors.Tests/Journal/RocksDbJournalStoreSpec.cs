@@ -76,6 +76,7 @@ public sealed class RocksDbJournalStoreSpec : JournalStoreContract
     [InlineData("*.sst", 1_000, true)]
     [InlineData("*.blob", 500_000, false)]
     [InlineData("*.blob", 500_000, true)]
+    [Trait("Category", "swarm")]
     public void Damage_to_a_file_is_named(string files, int valueBytes, bool isMissing)
     {
         var value = new byte[valueBytes];

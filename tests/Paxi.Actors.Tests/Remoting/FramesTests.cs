@@ -16,6 +16,7 @@ public sealed class FramesTests
     [InlineData(5)]
     [InlineData(1000)]
     [InlineData(1 << 20)]
+    [Trait("Category", "processes")]
     public void Frames_come_out_as_they_went_in_wherever_they_are_cut(int piece)
     {
         var random = new Random(7);

@@ -152,6 +152,7 @@ public sealed class SocketTransportTests() : Akka.TestKit.Xunit2.TestKit(Setting
     /// data readable after a reset.
     /// </summary>
     [LinuxFact]
+    [Trait("Category", "processes")]
     public async Task Frames_that_arrived_before_a_write_failed_are_delivered()
     {
         using var listener = Listen();

@@ -64,6 +64,7 @@ public sealed class LargeHistoryTests
     }
 
     [Fact]
+    [Trait("Category", "swarm")]
     public void Watches_and_reads_of_the_past_get_whole_values_also_from_a_snapshot()
     {
         var (random, store, restored) = (new Random(1), Begun(), new KeyValueStore());

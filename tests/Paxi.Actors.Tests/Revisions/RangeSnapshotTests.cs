@@ -8,6 +8,7 @@ namespace Paxi.Actors.Tests.Revisions;
 public sealed class RangeSnapshotTests
 {
     [Fact]
+    [Trait("Category", "swarm")]
     public void Frozen_ranges_keep_their_revisions_under_any_commands_without_a_history()
     {
         var (finished, early) = (0, 0);

@@ -28,6 +28,7 @@ public sealed class RevisionsPropertyTests
     private static readonly Gen<ByteEdit> Edits = Gen.OneOf(ByteEdit.Of(Kinds), ByteEdit.Within(40, Kinds));
 
     [Fact]
+    [Trait("Category", "swarm")]
     public void A_store_and_its_restored_twin_do_what_the_model_does()
     {
         var faults = new HashSet<StoreFault>();

@@ -58,6 +58,7 @@ public sealed class AuthorityTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "processes")]
     public async Task Validity_constraints_usages_and_names_still_count()
     {
         var (expired, last) = (Ca("expired", _root, days: -1), Ca("last", _root, pathLength: 0));

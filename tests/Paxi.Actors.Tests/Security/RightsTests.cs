@@ -328,6 +328,7 @@ public sealed class RightsTests(RuledReplica replica) : IClassFixture<RuledRepli
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "processes")]
     public async Task Replicas_know_each_other_by_token_or_by_certificate(bool byCertificate)
     {
         var rules = !byCertificate ? RuledReplica.Rules

@@ -31,6 +31,7 @@ public sealed class TlsTests : IDisposable
     [Theory]
     [InlineData("", "", "")]
     [InlineData(SecureNode.Akkas, "", SecureNode.Akkas)]
+    [Trait("Category", "processes")]
     public async Task Replicas_and_a_client_work_over_TLS(string one, string other, string ofClient)
     {
         var ports = FreePorts.Take(2).ToArray();
@@ -47,6 +48,7 @@ public sealed class TlsTests : IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "processes")]
     public async Task An_application_embeds_a_replica_with_its_own_TLS_or_with_the_option(bool isOwn)
     {
         var (port, self, files) = (FreePorts.Take(1)[0], new ReplicaId(1, 1), _authority.IssuePkcs12("shop", "secret"));

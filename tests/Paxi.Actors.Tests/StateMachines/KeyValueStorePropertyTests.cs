@@ -15,6 +15,7 @@ public sealed class KeyValueStorePropertyTests
     [InlineData(1, 300, 3)]
     [InlineData(2_000, 200, 60)]
     [InlineData(KeyValueStore.MaxValueBytes, 120, 6)]
+    [Trait("Category", "swarm")]
     public void Every_reply_is_the_models(int longest, int commands, int seeds)
     {
         var refused = 0;

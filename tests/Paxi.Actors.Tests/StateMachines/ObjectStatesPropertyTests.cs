@@ -203,6 +203,7 @@ public sealed class ObjectStatesPropertyTests
 
     /// <summary>Whatever clients do, the state of an object stays within what a frame takes.</summary>
     [Fact]
+    [Trait("Category", "swarm")]
     public void Commands_that_nobody_acknowledges_do_not_grow_an_object_without_bound()
     {
         const int sessions = 8, each = 16_000;

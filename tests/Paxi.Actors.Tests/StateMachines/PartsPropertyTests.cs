@@ -13,6 +13,7 @@ public sealed class PartsPropertyTests
 
     /// <summary>Few names that meet often, many that fill blocks and let them split and join, values of all lengths.</summary>
     [Fact]
+    [Trait("Category", "swarm")]
     public void The_parts_of_a_store_are_its_snapshot_of_the_moment_whatever_is_executed_meanwhile()
     {
         for (var seed = 0; seed < Runs; seed++)

@@ -113,6 +113,7 @@ public sealed class PaxiSerializerTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "swarm")]
     public void Garbage_is_refused_and_nothing_else_happens()
     {
         var before = GC.GetAllocatedBytesForCurrentThread();

@@ -62,6 +62,7 @@ public sealed class QueueingTests
     [InlineData(0.3)]
     [InlineData(0.75)]
     [InlineData(0.9)]
+    [Trait("Category", "swarm")]
     public void The_error_of_a_mean_wait_is_what_simulated_queues_spread(double load)
     {
         const double Service = 0.1;

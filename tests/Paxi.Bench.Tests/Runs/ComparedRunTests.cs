@@ -44,6 +44,7 @@ public sealed class ComparedRunTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "swarm")]
     public async Task A_death_invalidates_the_run_and_what_was_measured_is_left()
     {
         var driver = new CountingDriver(200);
@@ -60,6 +61,7 @@ public sealed class ComparedRunTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "swarm")]
     public async Task An_interrupted_run_leaves_what_was_measured_even_when_processes_end_with_it()
     {
         using var interrupt = new CancellationTokenSource();

@@ -45,6 +45,7 @@ public class PaperTests
     public void ADifferenceHasASign(double expected, double measured, string text) => Assert.Equal(text, PaperPage.Difference(new PaperRow("", "", "", expected, measured, 2)));
 
     [Fact]
+    [Trait("Category", "swarm")]
     public void ThePageHasItsChartsAndShowsWhatIsOutside()
     {
         var folder = Directory.CreateTempSubdirectory("paxi-paper-");

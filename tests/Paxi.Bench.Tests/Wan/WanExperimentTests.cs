@@ -69,6 +69,7 @@ public class WanExperimentTests
     }
 
     [Fact]
+    [Trait("Category", "swarm")]
     public void ASaturatedReplicaDoesWhatItsMessagesCost()
     {
         var result = WanExperiment.Run(new WanSettings

@@ -51,6 +51,7 @@ public sealed class ReloadTests : CommandLineSpec
     }
 
     [Fact]
+    [Trait("Category", "processes")]
     public void A_file_that_is_cut_anywhere_keeps_the_rules()
     {
         var rules = _access.Rules;

@@ -44,6 +44,7 @@ public sealed class AtTests : CommandLineSpec
     }
 
     [Fact]
+    [Trait("Category", "processes")]
     public async Task A_forwarded_port_serves_the_store_but_no_REST_commands()
     {
         var inside = FreePorts.Take(1)[0];

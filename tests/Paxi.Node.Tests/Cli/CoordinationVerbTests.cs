@@ -149,6 +149,7 @@ public sealed class CoordinationVerbTests : CommandLineSpec, IClassFixture<Coord
     }
 
     [Fact]
+    [Trait("Category", "processes")]
     public async Task What_is_exported_in_pages_is_imported_as_it_was_but_for_keys_with_leases()
     {
         (string Key, byte[] Value)[] stored =

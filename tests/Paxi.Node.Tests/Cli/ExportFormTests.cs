@@ -47,6 +47,7 @@ public sealed class ExportFormTests : CommandLineSpec
     }
 
     [Fact]
+    [Trait("Category", "processes")]
     public async Task A_backup_that_is_cut_or_changed_anywhere_is_refused_with_and_without_gzip()
     {
         for (var at = 0; at < Backup.Length; at += at is > 110 and < 500 ? 50 : 1)

@@ -56,6 +56,7 @@ public sealed class LockImportTests : CommandLineSpec
     }
 
     [Fact]
+    [Trait("Category", "processes")]
     public async Task The_key_of_an_Akka_lease_keeps_its_owner()
     {
         await using var replica = await StartAsync("paxos");
@@ -67,6 +68,7 @@ public sealed class LockImportTests : CommandLineSpec
     [Theory]
     [InlineData("abd")]
     [InlineData("dynamo")]
+    [Trait("Category", "processes")]
     public async Task A_protocol_without_locks_stores_the_record(string algorithm)
     {
         await using var replica = await StartAsync(algorithm);

@@ -242,6 +242,7 @@ public sealed class BackupTests
     }
 
     [Fact]
+    [Trait("Category", "processes")]
     public async Task What_the_protocol_lacks_is_refused_with_a_way_out()
     {
         await using var cluster = new TestCluster(2, "algorithm = wpaxos\nclient.timeout = 30s\njournal = memory");

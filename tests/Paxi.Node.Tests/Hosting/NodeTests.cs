@@ -10,6 +10,7 @@ namespace Paxi.Node.Tests.Hosting;
 public sealed class NodeTests
 {
     [Fact]
+    [Trait("Category", "processes")]
     public async Task A_node_runs_with_what_its_configuration_says()
     {
         await using var cluster = new TestCluster(1, "journal = memory", "akka.remote.retry-gate-closed-for = 333ms");
@@ -28,6 +29,7 @@ public sealed class NodeTests
     }
 
     [Fact]
+    [Trait("Category", "processes")]
     public async Task Up_says_who_leads_and_what_to_try_and_ends_when_told()
     {
         await using var cluster = new TestCluster(3);
@@ -86,6 +88,7 @@ public sealed class NodeTests
 
     /// <summary>A reference that was resolved, or taken from a sender, would be dead for ever; an address book of paths is not.</summary>
     [Fact]
+    [Trait("Category", "processes")]
     public async Task A_peer_that_restarts_at_its_address_is_reached_again()
     {
         await using var cluster = new TestCluster(3);
@@ -203,6 +206,7 @@ public sealed class NodeTests
     }
 
     [IPv6Fact]
+    [Trait("Category", "processes")]
     public async Task Addresses_may_be_IPv6()
     {
         await using var cluster = new TestCluster(3, "journal = memory", host: "[::1]");
@@ -214,6 +218,7 @@ public sealed class NodeTests
     }
 
     [Fact]
+    [Trait("Category", "processes")]
     public async Task Addresses_may_be_names()
     {
         await using var cluster = new TestCluster(3, "journal = memory", host: "localhost");
@@ -225,6 +230,7 @@ public sealed class NodeTests
     }
 
     [Fact]
+    [Trait("Category", "processes")]
     public async Task A_value_at_the_limit_goes_through_the_frames()
     {
         await using var cluster = new TestCluster(3, "journal = memory");
@@ -237,6 +243,7 @@ public sealed class NodeTests
     }
 
     [Fact]
+    [Trait("Category", "processes")]
     public async Task An_injected_crash_stops_the_roles_and_starts_them_from_the_journal()
     {
         await using var cluster = new TestCluster(1);

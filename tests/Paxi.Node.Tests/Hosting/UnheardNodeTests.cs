@@ -10,6 +10,7 @@ public sealed class UnheardNodeTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "processes")]
     public async Task A_replica_serves_although_its_console_fails_or_blocks(bool standsStill)
     {
         await using var cluster = new TestCluster(3, "journal = memory");

@@ -12,6 +12,7 @@ namespace Paxi.Node.Tests.Live;
 public sealed class PageTests
 {
     [Fact]
+    [Trait("Category", "processes")]
     public async Task One_node_serves_the_page_tells_of_all_and_passes_faults_on()
     {
         await using var cluster = new TestCluster(2, "algorithm = paxos, journal = memory");

@@ -19,6 +19,7 @@ public sealed class ReadmeLoadTests
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     [Fact]
+    [Trait("Category", "processes")]
     public async Task TheEmbeddedSampleTakesLargeValuesAndManyAtOnce()
     {
         ReplicaId[] ids = [new(1, 1), new(1, 2), new(1, 3)];

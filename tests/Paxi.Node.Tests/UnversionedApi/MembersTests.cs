@@ -72,6 +72,7 @@ public sealed class MembersTests(RestFixture server) : IClassFixture<RestFixture
     [InlineData("remove=9.1&wait=600", 409, "a late refusal\n")]
     [InlineData("remove=8.1&wait=600", 503, "not within 60 s: no quorum\n")]
     [InlineData("remove=1.2&wait=0", 400, "use wait=S with 1 to 3600 seconds\n")]
+    [Trait("Category", "processes")]
     public async Task A_caller_can_wait_for_the_outcome(string query, int code, string body) =>
         Assert.Equal((code, body), Plain(await server.SendAsync("GET", $"/members?{query}")));
 

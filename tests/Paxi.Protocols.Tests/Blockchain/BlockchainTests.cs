@@ -52,6 +52,7 @@ public sealed class BlockchainTests
     [Theory]
     [InlineData("majority")]
     [InlineData("depth")]
+    [Trait("Category", "swarm")]
     public void A_restarted_miner_catches_up_and_the_idle_chain_stops_growing(string finality)
     {
         using var cluster = Start($"finality = {finality}");

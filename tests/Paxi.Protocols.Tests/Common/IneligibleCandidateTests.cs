@@ -27,6 +27,7 @@ public sealed class IneligibleCandidateTests
     [InlineData("hpaxos", true)]
     [InlineData("sdpaxos", false)]
     [InlineData("sdpaxos", true)]
+    [Trait("Category", "swarm")]
     public void A_replica_that_installs_a_snapshot_leaves_the_election_to_others(string algorithm, bool isDamaged)
     {
         using var cluster = new SimulatedCluster(

@@ -124,6 +124,7 @@ public sealed class FarNetworkTests
 
     /// <summary>What is under way is not sent again before it can be answered.</summary>
     [Fact]
+    [Trait("Category", "swarm")]
     public void Nothing_is_repeated_while_its_answer_is_under_way()
     {
         using var cluster = Start("far", inGroups: false, seed: 1);
@@ -181,6 +182,7 @@ public sealed class FarNetworkTests
     [Theory]
     [InlineData("far")]
     [InlineData("one far")]
+    [Trait("Category", "swarm")]
     public void A_lost_replica_catches_up_while_clients_write(string map)
     {
         using var cluster = Start(map, inGroups: false, seed: 1, settings: "snapshot { every-slots = 10, retain-slots = 0 }");

@@ -242,6 +242,7 @@ public sealed class LostAgainTests
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(4)]
+    [Trait("Category", "swarm")]
     public void Two_that_lose_their_disks_together_are_both_replaced(int seed)
     {
         using var cluster = new SimulatedCluster(new PaxosProtocol(), new ClusterOptions { Nodes = 5, Seed = (ulong)seed });
@@ -297,6 +298,7 @@ public sealed class LostAgainTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
+    [Trait("Category", "swarm")]
     public void Two_of_two_zones_that_lose_their_disks_together_are_both_replaced(int seed)
     {
         using var cluster = new SimulatedCluster(Paxi.Protocols.WPaxos.WPaxosProtocol.WPaxos, new ClusterOptions { Zones = 3, Nodes = 3, Seed = (ulong)seed });

@@ -29,6 +29,7 @@ public sealed class MemberChangeTests(ITestOutputHelper output) : MemberChangeSp
 
     /// <summary>However large the state is, a change costs no reading of it.</summary>
     [Fact]
+    [Trait("Category", "swarm")]
     public void Who_stays_a_member_goes_on_with_the_state_in_memory()
     {
         Start("snapshot.every-slots = 16, snapshot.every-bytes = 1");

@@ -134,6 +134,7 @@ public sealed class FirstUseTests
     [InlineData("paxos")]
     [InlineData("wpaxos")]
     [InlineData("epaxos")]
+    [Trait("Category", "swarm")]
     public void An_upgraded_cluster_needs_every_voter_for_the_first_use_and_for_no_later_one(string algorithm)
     {
         using var store = new StoreCluster(algorithm, New, static cluster =>

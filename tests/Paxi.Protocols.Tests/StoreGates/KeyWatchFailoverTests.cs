@@ -24,6 +24,7 @@ public sealed class KeyWatchFailoverTests
     [InlineData("wpaxos", true)]
     [InlineData("m2paxos", false)]
     [InlineData("kpaxos", true)]
+    [Trait("Category", "swarm")]
     public void A_failover_to_a_lagging_zone_reports_nothing_from_before_the_start(string algorithm, bool hasRevisions)
     {
         using var store = new StoreCluster(algorithm, new ClusterOptions { Zones = 3, Settings = "grid.fz = 1" });

@@ -172,6 +172,7 @@ public sealed class KeyWatchTests
     [InlineData("m2paxos")]
     [InlineData("wankeeper")]
     [InlineData("vpaxos")]
+    [Trait("Category", "swarm")]
     public void A_watcher_stays_current_while_the_disk_of_its_replica_hangs(string algorithm)
     {
         using var store = new StoreCluster(algorithm, s_twoZones with { SpareZones = 1 });

@@ -200,6 +200,7 @@ public sealed class LeaseClockTests
     }
 
     [Fact]
+    [Trait("Category", "swarm")]
     public void Many_leases_that_are_due_together_end_together()
     {
         using var store = new StoreCluster("paxos");

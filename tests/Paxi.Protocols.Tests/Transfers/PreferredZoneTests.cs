@@ -48,6 +48,7 @@ public sealed class PreferredZoneTests : HandoverSpec
 
     [Theory]
     [MemberData(nameof(Algorithms))]
+    [Trait("Category", "swarm")]
     public void A_voter_that_could_not_win_an_election_interrupts_no_request(string algorithm)
     {
         Start(algorithm, "leader { preferred-zones = 3, stable-period = 2s }", zones: 5);

@@ -183,6 +183,7 @@ public sealed class AcceptLossTests
     [InlineData(true, true, 1100, "new", "new")]
     [InlineData(true, false, 0, "new", "old")]
     [InlineData(false, true, 0, "old", "old")]
+    [Trait("Category", "swarm")]
     public void An_unfinished_transaction_is_settled_by_what_survives(
         bool hasCommit, bool hasHold, int between, string home, string held)
     {

@@ -42,6 +42,7 @@ public sealed class IsolatedClientTests : IDisposable
     [InlineData(900, 30, 3, false)]
     [InlineData(2100, 15, 2, false)]
     [InlineData(2100, 15, 2, true)]
+    [Trait("Category", "swarm")]
     public void Local_commands_do_not_wait(int pauseMilliseconds, int count, int globalEvery, bool reads)
     {
         Run(pauseMilliseconds, count, globalEvery, reads ? static key => new Get(key) : Write);

@@ -33,6 +33,7 @@ public sealed class IsolatedZoneTests
     [Theory]
     [InlineData("pair/k", 20)]
     [InlineData("global", 1020)]
+    [Trait("Category", "swarm")]
     public void A_request_that_the_zone_cannot_serve_does_not_keep_its_client_away(string key, int milliseconds)
     {
         using var cluster = Regions.Start(ProtocolList.Find("wpaxos"), Rules);

@@ -24,6 +24,7 @@ public sealed class ObserverTests
     [InlineData("vpaxos", "", LeasedKey)]
     [InlineData("wankeeper", "", LockKey)]
     [InlineData("wankeeper", "", LeasedKey)]
+    [Trait("Category", "swarm")]
     public void The_holder_can_renew_after_the_zone_of_an_observer_has_failed(
         string algorithm, string settings, string key)
     {

@@ -9,6 +9,7 @@ public sealed class RejoiningHolderTests
     [Theory]
     [InlineData("leader", 1)]
     [InlineData("log", 3)]
+    [Trait("Category", "swarm")]
     public void A_replica_gets_no_vote_while_an_earlier_lease_of_its_ID_may_last(string mode, long epochMeanwhile)
     {
         using var cluster = Regions.Start(

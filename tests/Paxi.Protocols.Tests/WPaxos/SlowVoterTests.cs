@@ -18,6 +18,7 @@ public sealed class SlowVoterTests
     [InlineData(3, "grid.fz = 1, thrifty = on", "2.1")]
     [InlineData(3, "grid.fz = 0, thrifty = on", "1.2")]
     [InlineData(3, "grid.fz = 0, thrifty = on", "1.1")]
+    [Trait("Category", "swarm")]
     public void Only_the_first_write_waits_for_a_slow_disk(int nodes, string settings, string slow)
     {
         using var cluster = Start(nodes, settings);

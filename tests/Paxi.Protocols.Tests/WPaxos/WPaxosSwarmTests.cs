@@ -86,6 +86,7 @@ public sealed class WPaxosSwarmTests
     [InlineData(LastingKind.Mute, 0, "to the end: mute")]
     [InlineData(LastingKind.Link, 0, "to the end: link")]
     [InlineData(LastingKind.Zone, 0, "objects that outlived a zone")]
+    [Trait("Category", "swarm")]
     public void Serves_while_something_stays_broken(LastingKind kind, int zoneFaults, string counted)
     {
         var options = s_small with { ZoneSizes = [3, 3, 3], Settings = $"grid.fz = {zoneFaults}, grid.fn = 1" };

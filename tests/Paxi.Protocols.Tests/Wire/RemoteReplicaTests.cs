@@ -78,6 +78,7 @@ public sealed class RemoteReplicaTests
 
     /// <summary>Where no replica can tell a copy from a new write, a client does not get two effects.</summary>
     [Fact]
+    [Trait("Category", "processes")]
     public async Task A_write_without_an_answer_is_unknown_where_copies_are_not_taken()
     {
         var systems = CreateSystems();

@@ -15,6 +15,7 @@ public sealed class FilmTests
 
     [Theory]
     [MemberData(nameof(Algorithms))]
+    [Trait("Category", "swarm")]
     public void A_filmed_run_is_the_same_run_and_has_every_message(string algorithm)
     {
         var (protocol, reel) = (ProtocolList.Find(algorithm), new FilmReel());

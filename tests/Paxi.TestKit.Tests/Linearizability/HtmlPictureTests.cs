@@ -55,6 +55,7 @@ public class HtmlPictureTests
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(4)]
+    [Trait("Category", "swarm")]
     public void Neither_bars_nor_labels_overlap(int seed)
     {
         int drawn = 0;

@@ -25,6 +25,7 @@ public class WindowTests
 
     [Theory]
     [MemberData(nameof(Shapes))]
+    [Trait("Category", "swarm")]
     public void A_window_is_impossible_exactly_if_no_initial_state_explains_it(int shape)
     {
         int impossible = 0;
@@ -64,6 +65,7 @@ public class WindowTests
 
     [Theory]
     [MemberData(nameof(Shapes))]
+    [Trait("Category", "swarm")]
     public void A_narrowed_fragment_is_impossible_from_every_beginning(int shape)
     {
         int narrowed = 0;

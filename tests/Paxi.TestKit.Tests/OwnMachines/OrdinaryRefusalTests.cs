@@ -92,6 +92,7 @@ public sealed class OrdinaryRefusalTests
 
     [Theory]
     [MemberData(nameof(Logs))]
+    [Trait("Category", "swarm")]
     public void After_crashes_and_catch_ups_a_majority_answers(string algorithm)
     {
         for (var seed = 1; seed <= 2; seed++)

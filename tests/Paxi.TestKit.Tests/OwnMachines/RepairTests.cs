@@ -55,6 +55,7 @@ public sealed class RepairTests
     }
 
     [Fact]
+    [Trait("Category", "swarm")]
     public void A_restart_at_any_moment_of_the_repair_or_after_it_does_not_bring_the_wrong_state_back()
     {
         var moments = new HashSet<string>();

@@ -15,6 +15,7 @@ public sealed class ObjectLogTests
     private static readonly ProtocolPromises Owned = new(Linearizable: true, [ReadMode.Log], Transactions: false, Owners: true);
 
     [Fact]
+    [Trait("Category", "swarm")]
     public void Each_object_has_a_leader_and_faults_of_the_leader_meet_that_of_any_object()
     {
         var crashed = new SortedSet<ReplicaId>();

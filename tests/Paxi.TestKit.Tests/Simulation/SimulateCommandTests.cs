@@ -20,6 +20,7 @@ public sealed class SimulateCommandTests
     };
 
     [Fact]
+    [Trait("Category", "swarm")]
     public void Good_seeds_end_with_0_and_one_JSON_object_as_the_last_line()
     {
         var (status, output, error) = Run(Small);
@@ -40,6 +41,7 @@ public sealed class SimulateCommandTests
     }
 
     [Fact]
+    [Trait("Category", "swarm")]
     public void A_violation_ends_with_1_and_the_command_that_repeats_it()
     {
         var (status, output, _) = Run(Small with { Algorithm = "primary-copy:SkipsSlots", Seeds = (1, 2) });
@@ -110,6 +112,7 @@ public sealed class SimulateCommandTests
     }
 
     [Fact]
+    [Trait("Category", "swarm")]
     public void The_number_of_threads_does_not_change_the_hash()
     {
         static string Hash(string output) => output.Split('\n').Single(line => line.StartsWith("trace hash", StringComparison.Ordinal));

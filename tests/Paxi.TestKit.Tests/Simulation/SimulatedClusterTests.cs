@@ -63,6 +63,7 @@ public sealed class SimulatedClusterTests
     }
 
     [Fact]
+    [Trait("Category", "swarm")]
     public void Messages_can_be_held_and_delivered_one_by_one()
     {
         using var cluster = Started();

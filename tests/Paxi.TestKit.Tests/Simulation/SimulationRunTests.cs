@@ -7,6 +7,7 @@ namespace Paxi.TestKit.Tests.Simulation;
 public sealed class SimulationRunTests
 {
     [Fact]
+    [Trait("Category", "swarm")]
     public void The_same_seed_gives_the_same_trace_and_another_seed_another()
     {
         for (var seed = 1UL; seed <= 12; seed++)
@@ -27,6 +28,7 @@ public sealed class SimulationRunTests
     }
 
     [Fact]
+    [Trait("Category", "swarm")]
     public void What_is_not_decided_is_not_passed()
     {
         // Transactions on few keys need a search, which this limit ends at once.
@@ -60,6 +62,7 @@ public sealed class SimulationRunTests
 
     /// <summary>More clients than sessions: many are forgotten, and what was under way in them is of unknown outcome; nothing is left out.</summary>
     [Fact]
+    [Trait("Category", "swarm")]
     public void Runs_with_few_sessions_account_for_every_operation()
     {
         var (done, unknown) = (0L, 0L);
