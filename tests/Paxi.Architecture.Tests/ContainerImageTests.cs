@@ -1,0 +1,22 @@
+using System.Text.RegularExpressions;
+using Xunit;
+
+namespace Paxi.Architecture.Tests;
+
+/// <summary>The image is built from only the files that <c>.dockerignore</c> lists, and CI does not build it.</summary>
+public sealed class ContainerImageTests
+{
+    [Fact]
+    public void The_build_context_has_every_file_that_the_archive_script_names()
+    {
+        var root = Path.Combine(SourceProject.Folder("Paxi.Node"), "..", "..");
+        var included = File.ReadAllLines(Path.Combine(root, ".dockerignore"));
+        var named = Regex.Matches(File.ReadAllText(Path.Combine(root, "deploy", "build-archive")), @"[\w@./-]+")
+            .Select(static word => word.Value)
+            .Where(word => File.Exists(Path.Join(root, word)))
+            .ToList();
+
+        Assert.Contains("LICENSE", named);
+        Assert.All(named, file => Assert.Contains($"!{file}", included));
+    }
+}
