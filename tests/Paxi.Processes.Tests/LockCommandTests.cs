@@ -47,11 +47,11 @@ public sealed class LockCommandTests(LockCommandTests.Replica replica) : IClassF
     }
 
     [LinuxFact]
-    public async Task The_environment_is_the_callers_with_the_fence_and_the_key()
+    public async Task The_environment_is_the_callers_with_the_variables_of_the_lock()
     {
         const string Compare =
             "diff <(env | sort) <(\"$@\" -- env | sort) | grep '^[<>]' | grep -v ' _=' | cut -d= -f1";
-        const string Added = "> PAXI_LOCK_FENCE\n> PAXI_LOCK_KEY";
+        const string Added = "> PAXI_LOCK_FENCE\n> PAXI_LOCK_KEY\n> PAXI_LOCK_RUN";
         const string Private = "DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS";
         Assert.Equal((0, Added), await RunAsync($"unset {Private}; {Compare}"));
         Assert.Equal((0, Added), await RunAsync($"export {Private}=1; {Compare}"));
@@ -126,6 +126,33 @@ public sealed class LockCommandTests(LockCommandTests.Replica replica) : IClassF
         Assert.Equal(3, await holder.ExitStatusAsync(Timeout));
         Assert.False(Exists(await IdAsync("daemon")));
     }
+
+    [LinuxTheory]
+    [InlineData("sh", "kill -9 $PPID; exec sleep 120")]
+    [InlineData("sh", "(setsid sleep 120 &); kill -9 $PPID")]
+    [InlineData("sh", "setsid sh -c \"kill -9 -$PPID; sleep 120\"")]
+    [InlineData("sh", "(while [ -e /proc/$$ ]; do sleep 0.05; done; kill -9 $PPID; sleep 120) &")]
+    [InlineData("sh", "kill -9 $PPID; for i in $(seq 100); do env -i sleep 120 & done; wait")]
+
+    // The forwarded signal shows that paxi has finished starting the command.
+    [InlineData("env -i sh", "trap 'kill -9 $PPID' USR1; (sleep 120; :) & kill -USR1 $PPID; wait; wait")]
+    public async Task A_killed_holder_leaves_no_descendant_running(string shell, string job)
+    {
+        // cat ends when no descendant has the pipe open.
+        var script = $"""
+            cat >job <<'END'
+            {job}
+            END
+            set -o pipefail
+            setsid "$@" -- {shell} job 2>&1 | timeout 30 cat
+            """;
+        Assert.Equal((128 + 9, ""), await RunAsync(script));
+    }
+
+    [LinuxFact]
+    public async Task A_killed_holder_leaves_the_rest_of_its_process_group_running() => Assert.Equal(
+        (0, "survived"),
+        await RunAsync("\"$@\" -- sh -c 'kill -9 $PPID; sleep 120' | (timeout 30 cat && echo survived)"));
 
     private static bool Exists(string id) => Directory.Exists($"/proc/{id}");
 

@@ -24,6 +24,7 @@ internal static unsafe partial class Libc
 
     private const int Interrupted = 4;
     private const int SetChildSubreaper = 36;
+    private const short SpawnSetsGroup = 0x02;
     private const short SpawnSetsDefaults = 0x04;
     private const short SpawnSetsMask = 0x08;
 
@@ -34,15 +35,23 @@ internal static unsafe partial class Libc
     /// Starts a program with no signal blocked and default signal handling. SIGHUP, SIGINT and SIGQUIT stay ignored if
     /// they were when this process started, as under <c>nohup</c>.
     /// </summary>
+    /// <param name="redirection">A file descriptor of this process, and the one that it replaces in the child.</param>
+    /// <param name="startsGroup">Whether the child gets a new process group.</param>
     /// <returns>0, or the error number.</returns>
-    public static int Spawn(string file, string[] arguments, string[] environment, bool outputToError, out int id)
+    public static int Spawn(
+        string file,
+        string[] arguments,
+        string[] environment,
+        (int From, int To)? redirection,
+        out int id,
+        bool startsGroup = false)
     {
         var attributes = stackalloc long[OpaqueBytes / sizeof(long)];
         var actions = stackalloc long[OpaqueBytes / sizeof(long)];
         var signals = stackalloc long[OpaqueBytes / sizeof(long)];
         _ = InitAttributes(attributes);
         _ = InitActions(actions);
-        _ = SetFlags(attributes, SpawnSetsDefaults | SpawnSetsMask);
+        _ = SetFlags(attributes, (short)(SpawnSetsDefaults | SpawnSetsMask | (startsGroup ? SpawnSetsGroup : 0)));
         _ = SetMask(attributes, signals);
 
         // Not sigfillset: it leaves out the two internal signals of glibc, which the child would then ignore.
@@ -54,7 +63,7 @@ internal static unsafe partial class Libc
 
         _ = SetDefaults(attributes, signals);
         id = 0;
-        var error = outputToError ? AddDuplicate(actions, 2, 1) : 0;
+        var error = redirection is var (source, target) ? AddDuplicate(actions, source, target) : 0;
         if (error == 0)
         {
             error = PosixSpawn(out id, file, actions, attributes, [.. arguments, null], [.. environment, null]);

@@ -15,7 +15,7 @@ internal sealed class UnixCommand : IRunningCommand
 
     /// <summary>
     /// Descendants from before the command, such as <c>tee</c> in <c>exec paxi lock ... &gt; &gt;(tee log)</c>.
-    /// Waiting for that one would never end.
+    /// Waiting for that one would never end. The watchdog is one of them.
     /// </summary>
     private readonly HashSet<int> _unrelated = [];
 
@@ -24,6 +24,7 @@ internal sealed class UnixCommand : IRunningCommand
     private readonly byte[] _childSignalAction;
     private readonly byte[]? _terminal;
     private readonly int _id;
+    private CommandWatchdog? _watchdog;
     private volatile bool _hasExited;
 
     /// <param name="resetsTerminal">Whether this process has changed the terminal, as its shell does.</param>
@@ -42,11 +43,18 @@ internal sealed class UnixCommand : IRunningCommand
         {
             if (_tracksDescendants)
             {
+                _watchdog = CommandWatchdog.Start();
+                if (_watchdog is { Marker: var marker })
+                {
+                    environment = new(environment) { [marker.Key] = marker.Value };
+                }
+
                 _unrelated = [.. ProcessTree.Descendants(_unrelated)];
                 Libc.SetSubreaper(true);
             }
 
             _id = Start(words, [.. environment.Select(static entry => $"{entry.Key}={entry.Value}")], outputToError);
+            _watchdog?.CommandStarted(_id);
         }
         catch (Win32Exception)
         {
@@ -103,6 +111,7 @@ internal sealed class UnixCommand : IRunningCommand
 
     public void Dispose()
     {
+        DismissWatchdog();
         if (_tracksDescendants)
         {
             Libc.SetSubreaper(false);
@@ -119,14 +128,15 @@ internal sealed class UnixCommand : IRunningCommand
     /// <summary>Follows the rules of <c>execvp</c>.</summary>
     private static int Start(string[] words, string[] environment, bool outputToError)
     {
+        (int, int)? redirection = outputToError ? (2, 1) : null;
         var error = Libc.NoSuchFile;
         foreach (var file in CommandPath.Candidates(words[0]))
         {
-            error = Libc.Spawn(file, words, environment, outputToError, out var id);
+            error = Libc.Spawn(file, words, environment, redirection, out var id);
             if (error == Libc.NotExecutableFormat)
             {
                 // A script without a "#!" line.
-                error = Libc.Spawn("/bin/sh", ["sh", "--", file, .. words[1..]], environment, outputToError, out id);
+                error = Libc.Spawn("/bin/sh", ["sh", "--", file, .. words[1..]], environment, redirection, out id);
             }
 
             if (error == 0)
@@ -161,19 +171,38 @@ internal sealed class UnixCommand : IRunningCommand
                 if (id == _id && !_hasExited)
                 {
                     (exitStatus, _hasExited) = (status, true);
+                    _watchdog?.CommandExited();
                     StopDescendants(status);
                 }
 
-                // Without unrelated children, the kernel says when none is left, which no scan of /proc can miss.
                 _unrelated.Remove(id);
                 if (_hasExited && _unrelated.Count > 0 && Processes().Count == 0)
                 {
-                    break;
+                    DismissWatchdog();
+
+                    // Without unrelated children, the kernel reports when none is left, even if /proc hides some.
+                    if (_unrelated.Count > 0)
+                    {
+                        break;
+                    }
                 }
             }
         }
 
         return exitStatus;
+    }
+
+    private void DismissWatchdog()
+    {
+        lock (_gate)
+        {
+            if (_watchdog is not null)
+            {
+                _unrelated.Remove(_watchdog.Id);
+                _watchdog.Dispose();
+                _watchdog = null;
+            }
+        }
     }
 
     /// <summary>Passes on a forwarded signal that ended the command, or else a forwarded SIGTERM.</summary>

@@ -30,9 +30,10 @@ internal static class LockSubcommand
             KeepsInterrupts = true,
             Notes =
             [
-                "The command gets two environment variables: PAXI_LOCK_KEY, and the fencing token PAXI_LOCK_FENCE, "
+                "The command gets the environment variable PAXI_LOCK_KEY, and the fencing token PAXI_LOCK_FENCE, "
                 + "which is greater than that of every earlier holder.",
-                "On Linux, the lock is held until the command and all its descendants have ended.",
+                "On Linux, the lock is held until the command and all its descendants have ended. If paxi lock is "
+                + "killed, so are they.",
                 "Signals are forwarded to the command, or to its descendants after it has exited. If the lock is lost, "
                 + "all of them are killed.",
                 "Without a command, paxi lock prints the fencing token and the key, and holds the lock until Ctrl-C.",

@@ -21,6 +21,7 @@ namespace Paxi.Node.Cli.Store;
 /// <para>
 /// Descendants include orphans and processes in a new session. A child that this process had before an exec does not
 /// count, but an orphan that it creates while the command runs does. A process that cannot be killed is awaited.
+/// If this process dies, <see cref="CommandWatchdog"/> kills the command and its descendants.
 /// </para>
 /// <para>
 /// The command may handle a forwarded signal and let its children finish. If it dies of that signal, or ends in any way
@@ -52,7 +53,7 @@ internal sealed class LockedCommand : IDisposable
         PosixSignal[] signals = [PosixSignal.SIGINT, PosixSignal.SIGTERM, PosixSignal.SIGHUP, PosixSignal.SIGQUIT];
         if (OperatingSystem.IsLinux())
         {
-            // They would end this process and leave the command running without the lock.
+            // By default they would end this process.
             signals = [.. signals, (PosixSignal)Libc.SigUser1, (PosixSignal)Libc.SigUser2];
         }
 

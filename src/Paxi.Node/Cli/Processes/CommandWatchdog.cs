@@ -1,0 +1,100 @@
+using System.ComponentModel;
+using System.Globalization;
+using System.IO.Pipes;
+using System.Text;
+
+namespace Paxi.Node.Cli.Processes;
+
+/// <summary>
+/// A shell that kills a command and its descendants if this process dies, even of SIGKILL. It waits for the end of a
+/// pipe that only this process can write to. It needs <see cref="ProcessTree.IsVisible"/>.
+/// </summary>
+/// <remarks>
+/// PR_SET_PDEATHSIG would kill a script, but not the program that the script is running. The command's process group
+/// cannot be killed either, because it may include the caller.
+/// </remarks>
+internal sealed class CommandWatchdog : IDisposable
+{
+    // Each line of input is the command's process ID, empty after the command has exited, or "dismiss". The script
+    // suspends processes until it finds no more, because killing a parent first would hide its children.
+    private const string Script = """
+        trap '' HUP INT QUIT TERM USR1 USR2
+        exec 2>/dev/null
+        while read -r line; do
+          [ "$line" = dismiss ] && exit
+          found=$line
+        done
+        cd /proc || exit
+        stopped=none round=0
+        while [ $((round += 1)) -le 100 ]; do
+          before=$stopped
+          for file in $found; do
+            id=${file%/*}
+            case "$stopped|" in *"|$id|"*) ;; *) kill -STOP "$id" && stopped="$stopped|$id" ;; esac
+          done
+          [ $round -gt 1 ] && [ "$stopped" = "$before" ] && break
+          found=$(grep -lF "$1" [0-9]*/environ; grep -lE "^PPid:.($stopped)\$" [0-9]*/status)
+        done
+        IFS='|'
+        kill -KILL ${stopped#none|}
+        """;
+
+    // The read end stays open here too, so a write succeeds even if the shell was killed.
+    private readonly AnonymousPipeServerStream _pipe = new(PipeDirection.Out, HandleInheritability.None);
+
+    private CommandWatchdog()
+    {
+    }
+
+    /// <summary>The process ID of the shell, which is a child of this process.</summary>
+    public int Id { get; private set; }
+
+    /// <summary>The entry to add to the command's environment. It identifies descendants that are orphans.</summary>
+    public KeyValuePair<string, string> Marker { get; } = new("PAXI_LOCK_RUN", Guid.NewGuid().ToString("N"));
+
+    /// <summary>Returns null on a system without a usable <c>/bin/sh</c>.</summary>
+    /// <exception cref="Win32Exception">The system cannot start another process.</exception>
+    public static CommandWatchdog? Start()
+    {
+        var watchdog = new CommandWatchdog();
+
+        // In its own process group, the shell survives a signal to the whole job.
+        var error = Libc.Spawn(
+            "/bin/sh",
+            ["sh", "-c", Script, "lock-watchdog", $"{watchdog.Marker.Key}={watchdog.Marker.Value}"],
+            [$"PATH=/usr/bin:/bin:{Environment.GetEnvironmentVariable("PATH")}"],
+            redirection: ((int)watchdog._pipe.ClientSafePipeHandle.DangerousGetHandle(), 0),
+            out var id,
+            startsGroup: true);
+        if (error != 0)
+        {
+            watchdog.ClosePipe();
+            return error is Libc.NoSuchFile or Libc.PermissionDenied ? null : throw new Win32Exception(error);
+        }
+
+        watchdog.Id = id;
+        return watchdog;
+    }
+
+    /// <summary>Lets the shell find a command that clears its environment.</summary>
+    public void CommandStarted(int id) => Send(id.ToString(CultureInfo.InvariantCulture));
+
+    /// <summary>Withdraws the command's process ID, which another process may get now.</summary>
+    public void CommandExited() => Send("");
+
+    /// <summary>Ends the shell without killing anything, and waits for it.</summary>
+    public void Dispose()
+    {
+        Send("dismiss");
+        ClosePipe();
+        _ = Libc.Wait(Id);
+    }
+
+    private void Send(string line) => _pipe.Write(Encoding.ASCII.GetBytes(line + "\n"));
+
+    private void ClosePipe()
+    {
+        _pipe.DisposeLocalCopyOfClientHandle();
+        _pipe.Dispose();
+    }
+}
