@@ -1,4 +1,3 @@
-using System.Text.RegularExpressions;
 using Xunit;
 
 namespace Paxi.Architecture.Tests;
@@ -11,8 +10,8 @@ public sealed class ContainerImageTests
     {
         var root = Path.Combine(SourceProject.Folder("Paxi.Node"), "..", "..");
         var included = File.ReadAllLines(Path.Combine(root, ".dockerignore"));
-        var named = Regex.Matches(File.ReadAllText(Path.Combine(root, "deploy", "build-archive")), @"[\w@./-]+")
-            .Select(static word => word.Value)
+        var named = File.ReadAllText(Path.Combine(root, "deploy", "build-archive"))
+            .Split()
             .Where(word => File.Exists(Path.Join(root, word)))
             .ToList();
 
