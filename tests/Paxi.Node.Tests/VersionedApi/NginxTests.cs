@@ -41,6 +41,24 @@ public sealed class NginxTests
         Assert.Equal(204, (int)largest.StatusCode);
     }
 
+    [ProgramFact("nginx")]
+    public async Task Connections_that_every_replica_closes_do_not_block_other_callers()
+    {
+        await using var api = await new ApiReplica("reserve-v1 = on").StartAsync();
+        await using var nginx = Start(api);
+        using var http = new HttpClient { BaseAddress = new Uri($"http://{_address}/v1/") };
+        await nginx.UntilAsync("it serves", async () => await http.GetStringAsync("kv/started") == "");
+        using var exhausted = api.Cluster[1].Memory.Headers.TryReserve(int.MaxValue);
+
+        for (var attempt = 0; attempt < 12; attempt++)
+        {
+            using var closed = await http.GetAsync($"kv/{new string('é', 2000)}");
+            Assert.Equal(502, (int)closed.StatusCode);
+        }
+
+        Assert.Equal("", await http.GetStringAsync("kv/started"));
+    }
+
     private Task<string> CurlAsync(string method, string path, params string[] options) => ExternalProgram.RunAsync(
         "curl", ["-fsS", "--noproxy", "*", "-X", method, $"http://{_address}/v1/{path}", .. options]);
 
