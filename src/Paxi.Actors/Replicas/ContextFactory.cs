@@ -113,6 +113,8 @@ internal sealed class ContextFactory(
             Supported = start.Supported,
             Position = start.Position,
             DefaultQuota = start.OwnMachine is null ? StoreQuota.DefaultOf(start.Settings, start.MemoryBytes) : null,
+            HeapBytes = start.MemoryBytes,
+            ReplicatedState = (machine, limits) => new(machine, limits.Within(start.MemoryBytes)),
             Random = random.Fork,
             Observer = start.Observer,
             UnderRepair = _underRepair,

@@ -206,6 +206,9 @@ public sealed record ReplicaContext
     /// <summary>The quota in bytes until an operator sets one; null if the replica has no default.</summary>
     internal long? DefaultQuota { get; init; }
 
+    /// <summary>The heap that this replica may use; null if it is not known, as in a simulation.</summary>
+    internal long? HeapBytes { get; init; }
+
     /// <summary>Wraps a state machine with sessions. Replace it for semantics other than exactly-once.</summary>
     public Func<IStateMachine, SessionLimits, ReplicatedState> ReplicatedState { get; init; } =
         static (machine, limits) => new ReplicatedState(machine, limits);
@@ -333,7 +336,7 @@ public sealed record ReplicaContext
         MachineMonitor = monitor,
         StateMachine = () => VersionedMachine.WrapIfVersioned(StateMachine(), monitor),
         StateMachineOf = log => VersionedMachine.WrapIfVersioned(StateMachineOf(log), monitor),
-        ReplicatedState = (machine, limits) => new ReplicatedState(machine, limits, monitor),
+        ReplicatedState = (machine, limits) => new ReplicatedState(machine, limits.Within(HeapBytes), monitor),
         ObjectStates = (machine, limits) => new ReplicatedObjects(machine, limits, monitor),
     };
 

@@ -84,6 +84,8 @@ internal sealed class Session
         {
             Trim();
         }
+
+        ShrinkIfSparse();
     }
 
     /// <summary>How the command ended, if it was executed.</summary>
@@ -140,6 +142,7 @@ internal sealed class Session
                 entry = new Entry(entry.Sequence, 0, 0, status);
                 _bytes = HeldBytes == 0 ? [] : _bytes;
                 _used = HeldBytes == 0 ? 0 : _used;
+                ShrinkIfSparse();
                 return;
             }
         }
@@ -205,12 +208,23 @@ internal sealed class Session
             (_entries, _first) = (entries, 0);
         }
 
-        if (bytes <= _bytes.Length - _used)
+        if (bytes > _bytes.Length - _used)
         {
-            return;
+            Repack(HeldBytes + bytes);
         }
+    }
 
-        var needed = HeldBytes + bytes;
+    /// <summary>The limits count only results, so a small result must not keep a large buffer in memory.</summary>
+    private void ShrinkIfSparse()
+    {
+        if (_bytes.Length > MaxRetainedBytes + (3L * HeldBytes))
+        {
+            Repack(HeldBytes);
+        }
+    }
+
+    private void Repack(int needed)
+    {
         var packed = new byte[Math.Max(needed + (needed >> 1), 64)];
         var used = 0;
         for (var index = _first; index < _first + Count; index++)

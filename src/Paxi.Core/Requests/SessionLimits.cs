@@ -2,7 +2,7 @@ using System.ComponentModel;
 
 namespace Paxi.Actors.StateMachines;
 
-/// <summary>The limits of the session table. They must be the same on every replica.</summary>
+/// <summary>The limits of the session table. All but those of results must be the same on every replica.</summary>
 /// <param name="MaxSessions">
 /// The size of the table. When it is full, the least recently used session is evicted.
 /// </param>
@@ -41,6 +41,18 @@ public sealed record SessionLimits(int MaxSessions = 65_536, int MaxOutstanding 
     /// protocols whose replicas open sessions in the same order but use them in different orders.
     /// </summary>
     public bool ForgetsFirstOpened { get; init; }
+
+    /// <summary>
+    /// Shrinks <see cref="MaxResultBytes"/> in proportion to a heap below 8 GiB. Replicas may then keep different
+    /// results, which is safe because results never decide whether a command is executed.
+    /// </summary>
+    /// <param name="heapBytes">Null if it is not known.</param>
+    internal SessionLimits Within(long? heapBytes)
+    {
+        const double FullHeapBytes = 8L << 30;
+        var scaled = (long)(MaxResultBytes * Math.Min((heapBytes ?? FullHeapBytes) / FullHeapBytes, 1));
+        return this with { MaxResultBytes = Math.Min(MaxResultBytes, Math.Max(scaled, MaxSessionResultBytes)) };
+    }
 
     /// <exception cref="ArgumentOutOfRangeException">A limit is below 1.</exception>
     internal SessionLimits Checked()
