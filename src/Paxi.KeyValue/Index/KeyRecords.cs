@@ -19,6 +19,9 @@ internal sealed class KeyRecords
     private readonly List<KeyVersions?> _rings = [];
     private readonly Stack<int> _freeRings = [];
 
+    /// <inheritdoc cref="Slabs.AllocatedBytes"/>
+    public long AllocatedBytes => _slabs.AllocatedBytes;
+
     public ReadOnlySpan<byte> KeyOf(uint record) => KeyIn(_slabs[record]);
 
     public Versions VersionsOf(uint record) => VersionsIn(_slabs[record]);
@@ -84,12 +87,16 @@ internal sealed class KeyRecords
         }
 
         var keyEnd = Unsafe.SizeOf<Head>() + head.KeyLength;
-        if (head.Start - keyEnd >= added)
+
+        // The quota counts only the contents, so a record that has shrunk by a third moves to a smaller block.
+        var keepsBlock = keyEnd + size <= bytes.Length
+            && (bytes.Length <= MinBytesForSlack || 3 * (keyEnd + size) > 2 * bytes.Length);
+        if (keepsBlock && head.Start - keyEnd >= added)
         {
             head.Start -= (ushort)added;
             head.Length = (ushort)size;
         }
-        else if (keyEnd + size <= bytes.Length && (bytes.Length <= MinBytesForSlack || size > bytes.Length / 2))
+        else if (keepsBlock)
         {
             kept.CopyTo(bytes[(PutAtEnd(bytes, size) + added)..]);
         }
@@ -127,6 +134,9 @@ internal sealed class KeyRecords
 
         _slabs.Free(record);
     }
+
+    /// <inheritdoc cref="Slabs.Compact"/>
+    public void Compact(uint freed, Action<uint, uint> moved) => _slabs.Compact(freed, moved);
 
     private static int Add(KeyVersions ring, byte[] value, int versionLimit)
     {

@@ -13,6 +13,8 @@ internal sealed class KeyTable
     private const int BucketBits = 13;
     private const int FirstLength = 8;
 
+    private readonly Action<uint, uint> _onMoved;
+
     /// <summary>The entries by key number. The first segment starts small and grows.</summary>
     private Entry[][] _segments = [new Entry[FirstLength]];
 
@@ -26,6 +28,8 @@ internal sealed class KeyTable
     private int _mask = FirstLength - 1;
     private int _free;
 
+    public KeyTable() => _onMoved = OnMoved;
+
     public KeyRecords Records { get; } = new();
 
     public int Count { get; private set; }
@@ -33,8 +37,8 @@ internal sealed class KeyTable
     /// <summary>An exclusive upper bound of the key numbers.</summary>
     public int End { get; private set; }
 
-    /// <summary>The record of the key with that number. The caller must update it when the record moves.</summary>
-    public ref uint RecordOf(int number) => ref At(number).Record;
+    /// <summary>The record of the key with that number, valid until the next change of any key.</summary>
+    public uint RecordOf(int number) => At(number).Record;
 
     public ReadOnlySpan<byte> KeyOf(int number) => Records.KeyOf(At(number).Record);
 
@@ -80,6 +84,28 @@ internal sealed class KeyTable
         return number;
     }
 
+    /// <summary>Adds a version to the key with that number, and returns by how many bytes it has grown.</summary>
+    /// <param name="array">If not null, it holds exactly the value, never changes, and may be kept.</param>
+    public int AddVersion(int number, ReadOnlySpan<byte> value, int versionLimit, byte[]? array)
+    {
+        ref var record = ref At(number).Record;
+        var old = record;
+        var growth = Records.Add(ref record, value, versionLimit, array);
+        if (record != old)
+        {
+            Records.Compact(old, _onMoved);
+        }
+
+        return growth;
+    }
+
+    public void Replace(int number, Versions versions)
+    {
+        var old = At(number).Record;
+        At(number).Record = Records.Replace(old, versions);
+        Records.Compact(old, _onMoved);
+    }
+
     public void Remove(int number)
     {
         ref var entry = ref At(number);
@@ -91,9 +117,21 @@ internal sealed class KeyTable
 
         link = entry.Next;
         Records.Free(entry.Record);
+        Records.Compact(entry.Record, _onMoved);
         entry = new Entry { Next = _free };
         _free = number + 1;
         Count--;
+    }
+
+    private void OnMoved(uint old, uint record)
+    {
+        var link = Bucket(KeyHash.Of(Records.KeyOf(record)));
+        while (At(link - 1).Record != old)
+        {
+            link = At(link - 1).Next;
+        }
+
+        At(link - 1).Record = record;
     }
 
     private ref int Bucket(int hash)

@@ -6,7 +6,7 @@ namespace Paxi.KeyValue.Index;
 /// <summary>
 /// A slab allocator for small blocks of bytes, in arrays of 64 KiB. Millions of long-lived objects would cause garbage
 /// collection pauses of tenths of a second, but a few thousand arrays do not. Each array holds blocks of one size and
-/// is released when none of them is in use. A block is identified by a number that is stable while it is in use.
+/// is released when none of them is in use. A block keeps its number unless <see cref="Compact"/> moves it.
 /// </summary>
 internal sealed class Slabs
 {
@@ -20,10 +20,16 @@ internal sealed class Slabs
     /// </summary>
     private const int FirstBlocks = 4;
 
+    /// <summary>A size class tolerates one free block for this many used ones, in addition to two slabs.</summary>
+    private const int LiveBlocksPerFree = 8;
+
     private readonly List<Size> _sizes = [];
     private Slab[] _slabs = new Slab[4];
     private int _end;
     private int _free = None;
+
+    /// <summary>The size of all slabs, including their free blocks.</summary>
+    public long AllocatedBytes => _sizes.Sum(static size => size.Bytes);
 
     /// <summary>The bytes of a block, which may be more than were requested.</summary>
     public Span<byte> this[uint block]
@@ -60,10 +66,11 @@ internal sealed class Slabs
         }
         else
         {
-            slab.Free = BinaryPrimitives.ReadInt32LittleEndian(slab.Bytes.AsSpan(unit << UnitBits));
+            slab.Free = slab.NextFree(unit);
         }
 
         slab.Live++;
+        size.LiveBytes += slab.BlockBytes;
         var block = ((uint)size.Open << SlabBits) | (uint)unit;
         if (slab.IsFull)
         {
@@ -83,6 +90,7 @@ internal sealed class Slabs
         BinaryPrimitives.WriteInt32LittleEndian(slab.Bytes.AsSpan(unit << UnitBits), slab.Free);
         slab.Free = unit;
         slab.Live--;
+        size.LiveBytes -= slab.BlockBytes;
         if (wasFull)
         {
             Link(size, index);
@@ -92,11 +100,63 @@ internal sealed class Slabs
         // an array each time.
         if (slab.Live == 0 && (slab.Next != None || slab.Previous != None))
         {
-            Unlink(size, index);
-            size.Slabs--;
-            slab = new Slab { Next = _free };
-            _free = index;
+            Release(size, index);
         }
+    }
+
+    /// <summary>
+    /// If a size class has too many free blocks, moves the blocks of one slab into them and releases that slab.
+    /// Otherwise a few scattered blocks would keep memory that no other size can use. On average, at most one block
+    /// moves for each freed one. The released array is not changed, so existing spans can still be read.
+    /// </summary>
+    /// <param name="freed">The block that was just freed, which selects the slab.</param>
+    /// <param name="moved">Receives the old and the new number of each moved block.</param>
+    public void Compact(uint freed, Action<uint, uint> moved)
+    {
+        var index = (int)(freed >> SlabBits);
+        if (_slabs[index] is not { Live: > 0 } slab)
+        {
+            return;
+        }
+
+        var size = _sizes[SizeOf(slab.BlockBytes).Index];
+        if (size.Bytes - size.LiveBytes > (size.LiveBytes / LiveBlocksPerFree) + (2 * (MaxUnits << UnitBits)))
+        {
+            // The other slabs have room for all blocks, so no new slab takes this index during the move.
+            Release(size, index);
+            MoveBlocks(slab, index, moved);
+        }
+    }
+
+    private void MoveBlocks(Slab slab, int index, Action<uint, uint> moved)
+    {
+        Span<bool> isFree = stackalloc bool[MaxUnits];
+        isFree.Clear();
+        for (var unit = slab.Free; unit != None; unit = slab.NextFree(unit))
+        {
+            isFree[unit] = true;
+        }
+
+        for (var unit = 0; unit < slab.Used; unit += slab.BlockBytes >> UnitBits)
+        {
+            if (!isFree[unit])
+            {
+                var block = Take(slab.BlockBytes);
+                slab.Bytes.AsSpan(unit << UnitBits, slab.BlockBytes).CopyTo(this[block]);
+                moved(((uint)index << SlabBits) | (uint)unit, block);
+            }
+        }
+    }
+
+    private void Release(Size size, int index)
+    {
+        ref var slab = ref _slabs[index];
+        Unlink(size, index);
+        size.Slabs--;
+        size.Bytes -= slab.Bytes.Length;
+        size.LiveBytes -= slab.Live * slab.BlockBytes;
+        slab = new Slab { Next = _free };
+        _free = index;
     }
 
     /// <summary>The size classes are 1 to 16 units, and then eight classes for each doubling.</summary>
@@ -139,6 +199,7 @@ internal sealed class Slabs
             Free = None,
         };
         size.Slabs++;
+        size.Bytes += _slabs[index].Bytes.Length;
         Link(size, index);
     }
 
@@ -190,11 +251,19 @@ internal sealed class Slabs
         public int Previous;
 
         public readonly bool IsFull => Free == None && (Used << UnitBits) + BlockBytes > Bytes.Length;
+
+        public readonly int NextFree(int unit) =>
+            BinaryPrimitives.ReadInt32LittleEndian(Bytes.AsSpan(unit << UnitBits));
     }
 
     private sealed class Size
     {
         public int Slabs { get; set; }
+
+        public long Bytes { get; set; }
+
+        /// <summary>The part of <see cref="Bytes"/> in blocks that are in use.</summary>
+        public long LiveBytes { get; set; }
 
         /// <summary>The first slab that has room.</summary>
         public int Open { get; set; } = None;

@@ -33,6 +33,9 @@ internal sealed class StoredKeys
     /// <summary>The part of <see cref="Bytes"/> that is versions other than the newest of each key.</summary>
     public long OldVersionBytes { get; private set; }
 
+    /// <summary>The memory of the keys and their packed versions. No command's effect may depend on it.</summary>
+    public long AllocatedBytes => _table.Records.AllocatedBytes;
+
     /// <summary>The memory that the keys of locks take. No command's effect may depend on it.</summary>
     public long LockBytes { get; private set; }
 
@@ -111,7 +114,7 @@ internal sealed class StoredKeys
     {
         _captured?.Save(number);
         var replaced = BufferWriting.SizeOfBytes(_table.VersionsOf(number).Newest.Length);
-        var growth = _table.Records.Add(ref _table.RecordOf(number), value, versionLimit, array);
+        var growth = _table.AddVersion(number, value, versionLimit, array);
         Grow(number, growth);
         OldVersionBytes += growth + replaced - BufferWriting.SizeOfBytes(value.Length);
         CheckSizes();
@@ -186,10 +189,9 @@ internal sealed class StoredKeys
     private void Replace(int number, Versions before, Versions versions)
     {
         _captured?.Save(number);
-        ref var record = ref _table.RecordOf(number);
         Grow(number, versions.Size - before.Size);
         OldVersionBytes += versions.OldSize - before.OldSize;
-        record = _table.Records.Replace(record, versions);
+        _table.Replace(number, versions);
         CheckSizes();
     }
 
