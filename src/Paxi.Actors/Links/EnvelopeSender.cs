@@ -25,6 +25,9 @@ internal sealed class EnvelopeSender(
     /// <inheritdoc cref="Replicas.ReplicaStart.LinkDelay"/>
     public Func<ReplicaId, TimeSpan>? BaseDelay { get; set; }
 
+    /// <summary>Null in the simulator.</summary>
+    public PeerAddresses? Addresses { get; set; }
+
     /// <summary>Queues a message for one peer, or for all members if <paramref name="recipient"/> is null.</summary>
     public void Queue(ReplicaId? recipient, IWireMessage message)
     {
@@ -148,6 +151,11 @@ internal sealed class EnvelopeSender(
         if (link.Drops(now, random) || link.IsFull)
         {
             link.Dropped += envelope.Messages.Count;
+            return;
+        }
+
+        if (Addresses?.IsDisplaced(link.Peer, now) == true)
+        {
             return;
         }
 

@@ -63,6 +63,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
         _outgoing = new EnvelopeSender(
             _local, _peers, _counters, transport, Timers, random, unrelated, _remote is null ? null : Self);
         _locator = _remote is null ? null : new PeerLocator(self, _remote, Context, _outgoing.PackForLocator);
+        _outgoing.Addresses = _locator?.Addresses;
         _stamps = new StampExchange(_local, _peers, _counters, _outgoing, Timers, log);
         _filter = new EnvelopeFilter(_local, _peers, _counters, _outgoing, _stamps, _locator, unrelated, system, log);
         _router = new RoleRouter(_local, _counters, log);

@@ -91,6 +91,13 @@ internal sealed class PeerAddresses(
     /// <summary>Whether the peer must be searched for.</summary>
     public bool IsSilent(ReplicaId id, TimeSpan now) => !(now <= PeerOf(id).HeardAt + _timeout);
 
+    /// <summary>
+    /// Whether another replica now runs at the address of a silent peer. An envelope does not name its receiver, so
+    /// that replica would take the peer's stamps for a report that its own link is cut.
+    /// </summary>
+    public bool IsDisplaced(ReplicaId id, TimeSpan now) =>
+        IsSilent(id, now) && find(id) is { } address && IsInUse(address, now);
+
     /// <summary>The peers whose ID a second process uses. Its address is null if it is not known.</summary>
     public IEnumerable<(ReplicaId Id, Address? Address)> Duplicates(TimeSpan now) =>
         from pair in _peers.OrderBy(static pair => pair.Key)
@@ -127,12 +134,12 @@ internal sealed class PeerAddresses(
             }
 
             (peer.HeardAt, peer.Journal) = (now, stamp?.Lineage.Journal);
-            peer.HasNamedItself |= sender is not null;
+            peer.NamedAddress = sender ?? peer.NamedAddress;
             return SenderProcess.Peer;
         }
 
         // At the peer's own address, the guard and the epochs deal with a wrong journal.
-        if (sender?.Equals(address) ?? (!peer.HasNamedItself && peer.Candidates.Length == 0))
+        if (sender?.Equals(address) ?? (peer.NamedAddress is null && peer.Candidates.Length == 0))
         {
             return SenderProcess.Peer;
         }
@@ -156,6 +163,9 @@ internal sealed class PeerAddresses(
             : listed != 0 && stamp.Cluster != 0 ? JournalKind.Replaced
             : JournalKind.Unlisted;
     }
+
+    private bool IsInUse(Address address, TimeSpan now) =>
+        _peers.Any(pair => address.Equals(pair.Value.NamedAddress) && !IsSilent(pair.Key, now));
 
     private ulong ListedJournalOf(ReplicaId id) => _epoch?.Identity?.JournalOf(id) ?? 0;
 
@@ -192,7 +202,8 @@ internal sealed class PeerAddresses(
 
         public TimeSpan? HeardAt { get; set; }
 
-        public bool HasNamedItself { get; set; }
+        /// <summary>The sender of its last accepted stamp that named one; otherwise null.</summary>
+        public Address? NamedAddress { get; set; }
 
         public AddressGuess Guess { get; } = new();
 

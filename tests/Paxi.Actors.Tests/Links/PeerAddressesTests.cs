@@ -145,6 +145,18 @@ public sealed class PeerAddressesTests
         }
     }
 
+    [Fact]
+    public void A_silent_replica_gets_no_traffic_while_another_one_runs_at_its_address()
+    {
+        var removed = new ReplicaId(1, 4);
+        Assert.True(_addresses.IsDisplaced(removed, _now));
+        Assert.False(_addresses.IsDisplaced(s_peer, _now));
+
+        Pass(seconds: TimeoutSeconds + 1, voterRuns: false);
+        Assert.False(_addresses.IsDisplaced(removed, _now));
+        Assert.False(_addresses.IsDisplaced(s_peer, _now));
+    }
+
     private void Change(Random random)
     {
         var any = _machines[random.Next(_machines.Count)];
