@@ -21,16 +21,16 @@ internal interface IClusterAccess : IAsyncDisposable
     ReplicaApi Rest { get; }
 
     /// <summary>Whether the only address in the settings is a forwarded Akka.Remote port, without REST.</summary>
-    bool IsForwarded => false;
+    bool IsForwarded { get; }
 
     /// <summary>The channel to the replicas without a REST port; null if there is none.</summary>
-    AdminChannel? Admin => null;
+    AdminChannel? Admin { get; }
 
     /// <summary>The replica that sent the configuration; null if that came from a file.</summary>
-    ReplicaId? Nearest => null;
+    ReplicaId? Nearest { get; }
 
     /// <summary>Adds the voters that have joined or moved to <see cref="Settings"/>.</summary>
-    Task FollowVotersAsync(CancellationToken cancellation) => Task.CompletedTask;
+    Task FollowVotersAsync(CancellationToken cancellation);
 
     /// <summary>Sends a command. A failed or unknown outcome is returned in the reply, and is not thrown.</summary>
     /// <param name="first">The replica to try first; null for the nearest, or else the first one listed.</param>
@@ -41,12 +41,10 @@ internal interface IClusterAccess : IAsyncDisposable
     Task<IPaxiClient> ConnectAsync(ReplicaId? first, CancellationToken cancellation);
 
     /// <summary>Creates a <see cref="Rest"/> with one timeout for the lookup, the connection and the answer.</summary>
-    ReplicaApi CreateRest(TimeSpan timeout) => new(CreateHttpClient(), timeout);
+    ReplicaApi CreateRest(TimeSpan timeout);
 
     /// <summary>Creates a client for REST answers that are too long for <see cref="Rest"/>.</summary>
-    HttpClient CreateHttpClient() =>
-        RestClient.Create(
-            new SocketsHttpHandler(), Settings.Access, Settings.Tls, connectTimeout: ReplicaApi.CallTimeout);
+    HttpClient CreateHttpClient();
 }
 
 /// <summary>Opens connections on first use and keeps them, so a REST request starts no actor system.</summary>
@@ -69,7 +67,7 @@ internal sealed class ClusterAccess(PaxiSettings settings, ReplicaId? nearest = 
 
     public ReplicaApi Rest => _rest ??= IsForwarded
         ? throw NoRest()
-        : new ReplicaApi(((IClusterAccess)this).CreateHttpClient())
+        : new ReplicaApi(CreateHttpClient())
         {
             ResolvesFirst = true,
             Substitute = EmbeddedCall.CreateSubstitute(Admin),
@@ -85,6 +83,9 @@ internal sealed class ClusterAccess(PaxiSettings settings, ReplicaId? nearest = 
         {
             Substitute = EmbeddedCall.CreateSubstitute(Admin),
         };
+
+    public HttpClient CreateHttpClient() => RestClient.Create(
+        new SocketsHttpHandler(), Settings.Access, Settings.Tls, connectTimeout: ReplicaApi.CallTimeout);
 
     public async Task FollowVotersAsync(CancellationToken cancellation)
     {

@@ -4,6 +4,7 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Node.Cli;
+using Paxi.Node.Embedded;
 using Paxi.Node.HttpCommon;
 
 namespace Paxi.Node.Tests.Cli;
@@ -22,6 +23,12 @@ internal sealed class FakeCluster : IClusterAccess
     public PaxiSettings Settings { get; }
 
     public ReplicaApi Rest { get; }
+
+    public bool IsForwarded => false;
+
+    public AdminChannel? Admin => null;
+
+    public ReplicaId? Nearest => null;
 
     /// <summary>Answers a command of the client.</summary>
     public Func<Command, Reply> Client { get; set; } = static _ => throw new InvalidOperationException("no command was expected");
@@ -51,6 +58,10 @@ internal sealed class FakeCluster : IClusterAccess
 
     public Task<IPaxiClient> ConnectAsync(ReplicaId? first, CancellationToken cancellation) =>
         Task.FromResult(Store ?? throw new InvalidOperationException("no connection was expected"));
+
+    public Task FollowVotersAsync(CancellationToken cancellation) => Task.CompletedTask;
+
+    public ReplicaApi CreateRest(TimeSpan timeout) => new(CreateHttpClient(), timeout);
 
     public HttpClient CreateHttpClient() => new(_handler, disposeHandler: false);
 

@@ -188,6 +188,12 @@ internal sealed class ShellSession
 
         public AdminChannel? Admin => cluster.Admin;
 
+        public bool IsForwarded => cluster.IsForwarded;
+
+        public ReplicaId? Nearest => cluster.Nearest;
+
+        public HttpClient CreateHttpClient() => cluster.CreateHttpClient();
+
         public Task FollowVotersAsync(CancellationToken cancellation) => cluster.FollowVotersAsync(cancellation);
 
         public ReplicaApi CreateRest(TimeSpan timeout) => cluster.CreateRest(timeout);
