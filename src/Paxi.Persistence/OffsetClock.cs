@@ -38,7 +38,7 @@ internal sealed class OffsetClock
         var floor = ClockFloor.At(wallTime);
         if (floor >= _nextClockStep)
         {
-            // // A new process starts at the exact floor. A running one counts from the start of the floor's current
+            // A new process starts at the exact floor. A running one counts from the start of the floor's current
             // step, as all running ones do, so it does not overtake them and make their transactions fail.
             var step = StepOf(floor);
             var min = _nextClockStep == 0 ? Scaled(floor) : Scaled(step) + (floor - step);

@@ -87,7 +87,7 @@ internal sealed class TagSequencer(string root, ITimeProvider time)
         var maxBytes = group.Count == 0 ? BytesPerGroup : 0;
         for (var attempt = 1; Fill(group, maxBytes); attempt++)
         {
-            // // An attempt fails if the known revision was compacted. After a fresh read it is 0, which cannot fail.
+            // An attempt fails if the known revision was compacted. After a fresh read it is 0, which cannot fail.
             var known = _revision;
             if (known == 0)
             {
@@ -150,7 +150,7 @@ internal sealed class TagSequencer(string root, ITimeProvider time)
         var hasFloor = new Condition(key, EntryField.ModRevision, Relation.Less) { Number = _clock.NextStep };
         var commit = new Conditional([hasFloor], operations, [new Scan(key)]);
 
-        // // `paxi bump-revision` raises the floor of offsets without writing a key, but it compacts the history. So
+        // `paxi bump-revision` raises the floor of offsets without writing a key, but it compacts the history. So
         // this scan of an unused key at the known revision fails after a bump, and the revision is read again.
         var probe = new Scan(_unusedKey) { Revision = known };
         var outer = await client

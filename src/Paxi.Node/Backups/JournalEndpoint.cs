@@ -106,7 +106,7 @@ internal sealed class JournalEndpoint(
     }
 
     private static async Task<T> AskAsync<T>(IActorRef actor, object message, HttpContext context) =>
-        // // ForceYielding keeps the caller from continuing on the thread that runs the protocol's actors.
+        // ForceYielding keeps the caller from continuing on the thread that runs the protocol's actors.
         await actor.Ask<T>(message, KeysEndpoint.RequestTimeout, context.RequestAborted)
             .ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
 }

@@ -90,7 +90,7 @@ internal sealed record ClusterStatus(
         var newest = lines.Select(static line => line.Parsed.Gateway)
             .Where(static view => view is { Leader: not null, Ballot: not null }).MaxBy(static view => view.Ballot);
 
-        // // A node that was removed from Akka.Cluster has a stale view, so use that of the node that most see as up.
+        // A node that was removed from Akka.Cluster has a stale view, so use that of the node that most see as up.
         var answers = statuses.Select(static read => read.Status).OfType<NodeStatus>().ToList();
         var witness = answers.MaxBy(one => (
             answers.Count(other => SeesUp(other, one)),

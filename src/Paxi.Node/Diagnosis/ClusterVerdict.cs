@@ -28,7 +28,7 @@ internal sealed record ClusterVerdict(Severity Severity, string Title, string Ca
     {
         var verdict = OfService(status, quorum);
 
-        // // Of two processes with one ID, each reports the other as the duplicate, so prefer the reports of ready
+        // Of two processes with one ID, each reports the other as the duplicate, so prefer the reports of ready
         // ones.
         var ready = status.Replicas.Where(static line => line.Health is null).ToList();
         var duplicates = (ready.Count > 0 ? ready : [.. status.Replicas])

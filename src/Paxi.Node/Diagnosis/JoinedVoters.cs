@@ -45,7 +45,7 @@ internal static class JoinedVoters
         var own = status.Replicas
             .Where(line => ids.Count == 0 || 2 * ids.Count(id => id == line.Epoch.ClusterId) > ids.Count).ToList();
 
-        // // A process left running after its replica has moved can know the newest epoch too, but it hears no voters.
+        // A process left running after its replica has moved can know the newest epoch too, but it hears no voters.
         var newest = own.Where(static line => line.Epoch.Number is not null)
             .MaxBy(static line => (line.Epoch.Number, line.Health is null, line.Heard?.Length));
         var sought = newest?.Epoch.Voters.Except(

@@ -253,7 +253,7 @@ internal sealed class DiscoveryClient(
         var route = ContactRoutes.Of(system).To(there.Remote);
         try
         {
-            // // A server starts its address book first, so a replica without one runs a release without discovery.
+            // A server starts its address book first, so a replica without one runs a release without discovery.
             var hasReplica = there.Remote.System == PaxiSettings.SystemName
                 && await FindAsync(ReplicaHandle.ReplicaName) is not null;
             if (await RosterLookup.FindAsync(system, there.Remote, AskTimeout, cancellation) is not { } roster)

@@ -119,7 +119,7 @@ internal sealed partial class Dispatcher
         call.RequestMemory?.EndTransfer();
         if (method.Descriptor.Service != KV.Descriptor)
         {
-            // // A campaign can wait indefinitely, so it must not hold this budget. ElectionService has one for it.
+            // A campaign can wait indefinitely, so it must not hold this budget. ElectionService has one for it.
             call.RequestMemory?.Dispose();
         }
 
@@ -162,7 +162,7 @@ internal sealed partial class Dispatcher
 
     private async ValueTask BeginAsync(EtcdCall call)
     {
-        // // "No leader" ends a client's watch permanently, so watches get LeaderProbe's grace period instead.
+        // "No leader" ends a client's watch permanently, so watches get LeaderProbe's grace period instead.
         if (LeaderProbe.IsRequired(call) && call.Method != "/etcdserverpb.Watch/Watch" && !await _leader.IsKnownAsync())
         {
             throw Errors.NoLeader;
@@ -187,7 +187,7 @@ internal sealed partial class Dispatcher
     {
         switch (fault)
         {
-            // // This must not become DeadlineExceeded, which a client retries if its own deadline has not passed.
+            // This must not become DeadlineExceeded, which a client retries if its own deadline has not passed.
             case RpcException { StatusCode: StatusCode.Unknown } unknown:
                 return unknown;
             case var _ when call.IsLate:

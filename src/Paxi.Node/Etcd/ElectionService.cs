@@ -35,7 +35,7 @@ internal sealed class ElectionService(Backend backend, LockService locks) : Elec
 
     public override async Task<HeaderResponse> Proclaim(ProclaimRequest request, ServerCallContext context)
     {
-        // // A full store still accepts writes to lock keys, which it recognizes only if the put names the lease.
+        // A full store still accepts writes to lock keys, which it recognizes only if the put names the lease.
         var result = await AsLeaderAsync(
             request.Leader,
             key => LockWrites.IsNamedAfter(request.Leader.Key.Span, request.Leader.Lease)

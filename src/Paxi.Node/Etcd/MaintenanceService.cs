@@ -90,7 +90,7 @@ internal sealed class MaintenanceService(Backend backend) : Maintenance.Maintena
             throw Errors.NotLeader;
         }
 
-        // // An ID that is out of range becomes 0.0, which no replica has, so the transfer is refused.
+        // An ID that is out of range becomes 0.0, which no replica has, so the transfer is refused.
         var target = request.TargetId <= uint.MaxValue ? ReplicaId.FromPacked((uint)request.TargetId) : default;
         var result = await LeaderTransfer.RequestAsync(access, target, context.CancellationToken);
         var text = LeaderTransfer.Explain(result, access.Self, access.Algorithm, target);

@@ -81,7 +81,7 @@ internal sealed class RangeCompleter(Backend backend)
                             + "times while this range was read; retry, or read it with a limit");
                     }
 
-                    // // Nothing was written, so run it again. That fails if the caller chose the compacted revision.
+                    // Nothing was written, so run it again. That fails if the caller chose the compacted revision.
                     (result, hasEntries) = (await ExecuteWithoutEntriesAsync(operation, call), false);
                 }
             }

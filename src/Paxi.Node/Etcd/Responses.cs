@@ -30,7 +30,7 @@ internal static class Responses
 
     public static TxnResponse Of(ConditionalResult result, Header header)
     {
-        // // Operations before the first write report the previous revision, and the others report the transaction's.
+        // Operations before the first write report the previous revision, and the others report the transaction's.
         var seen = HasWritten(result) ? Math.Max(0, result.Revision - 1) : result.Revision;
         return Of(result, header, ref seen);
     }

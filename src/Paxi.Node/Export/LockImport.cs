@@ -34,7 +34,7 @@ internal sealed class LockImport(Func<Command, Task<Reply>> send, LockFloor? flo
         var isState = entry.Key.EndsWith(LockWrites.StateSuffix, StringComparison.Ordinal);
         if (!isState && LockWrites.IsLockKey(entry.Key, lease: 0))
         {
-            // // This is a waiter's key. The waiter has gone, or will write it again.
+            // This is a waiter's key. The waiter has gone, or will write it again.
             return Skip();
         }
 

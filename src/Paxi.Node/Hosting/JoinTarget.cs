@@ -54,7 +54,7 @@ internal sealed class JoinTarget
             return new JoinPlan(discovered, [seed], Newcomers(settings, self, discovered)) { Cluster = cluster };
         }
 
-        // // A joint epoch may be rolled back, so a new voter plans from the old voters and asks for its vote again.
+        // A joint epoch may be rolled back, so a new voter plans from the old voters and asks for its vote again.
         var epoch = stored.IsJoint ? new Epoch(stored.Number - 1, stored.Before) : stored;
         var hint = _address ?? await TryAskAsync(settings, stored, output, cancellation);
         ImmutableArray<Address> seeds = hint?.Protocol == self.Remote.Protocol ? [hint] : [];

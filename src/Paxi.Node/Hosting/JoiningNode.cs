@@ -58,7 +58,7 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
         var file = new ClusterInfoFile(alone, self, output.Warning);
         var kept = file.Read();
 
-        // // A restart may enable TLS with no peer running. It never disables TLS unasked, since --config may be
+        // A restart may enable TLS with no peer running. It never disables TLS unasked, since --config may be
         // missing.
         if (kept is not null && self.Remote.Protocol == ReplicaAddresses.Secure)
         {
@@ -86,7 +86,7 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
         var (deployment, arrival) = Plan(discovered, source, isRestart: kept is not null);
         if (kept is not null && !GridOf(kept).SequenceEqual(GridOf(discovered)) && !CanOpenJournal(deployment))
         {
-            // // The journal predates the cluster's first placement, so it opens only with its old grid.fz and grid.fn.
+            // The journal predates the cluster's first placement, so it opens only with its old grid.fz and grid.fn.
             var settings = discovered.Settings.RemoveRange(GridOf(discovered).Select(static pair => pair.Key));
             (deployment, arrival) = Plan(discovered with { Settings = settings.AddRange(GridOf(kept)) }, source, true);
         }

@@ -107,7 +107,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
             deployment.Settings, deployment.Protocol, self.Id, discovered,
             arrival?.Discovered?.Founder ?? deployment.Settings.Ids[0]);
 
-        // // The address book's replicas are seeds too, because the configured ones may have moved.
+        // The address book's replicas are seeds too, because the configured ones may have moved.
         _seeds = arrival is { IsHint: false } ? arrival.Seeds :
         [
             .. deployment.Settings.Seeds.Union(_roster.Initial.Select(static replica => replica.Remote))

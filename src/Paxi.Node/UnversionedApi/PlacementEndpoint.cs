@@ -113,7 +113,7 @@ internal sealed class PlacementEndpoint(ReplicaAccess access, Config settings)
 
         var epoch = await EpochAsync(context);
 
-        // // A sweep of deleted keys advances the epoch but keeps the voters and rules, so it is not a conflict.
+        // A sweep of deleted keys advances the epoch but keeps the voters and rules, so it is not a conflict.
         var earliest = path.Parameter(DigestParameter) == StatusOf(epoch).Digest() ? 0
             : epoch.Number - (epoch.Generation.SweptEpoch == epoch.Number ? 1 : 0);
         if (!long.TryParse(basis, CultureInfo.InvariantCulture, out var seen) || seen < earliest || seen > epoch.Number)

@@ -72,7 +72,7 @@ internal static class Routes
         Route.Json => Rights.Read | Rights.Write,
         Route.Health or Route.Status => Rights.Read | Rights.Monitor,
         Route.Owner or Route.History or Route.PageState => Rights.Read,
-        // // Any user may list the members, because clients need them to find the cluster.
+        // Any user may list the members, because clients need them to find the cluster.
         Route.Members => Rights.All | Rights.Monitor,
         Route.Keys or Route.RangeSnapshot or Route.PageKeys => Rights.Read,
         // A journal also has deleted values and the sessions of clients, which only replicas may see.

@@ -43,7 +43,7 @@ internal sealed class EtcdRestore(
         StoreStatus status;
         try
         {
-            // // The empty write is a probe: a cluster that cannot restore refuses it before anything has changed.
+            // The empty write is a probe: a cluster that cannot restore refuses it before anything has changed.
             await WriteAsync([]);
         }
         catch (PaxiException fault)
@@ -58,7 +58,7 @@ internal sealed class EtcdRestore(
         {
             await WriteAllAsync(snapshot.EntriesOf(0));
 
-            // // A lease starts to expire when it is granted, so leases and their keys come last.
+            // A lease starts to expire when it is granted, so leases and their keys come last.
             foreach (var leases in snapshot.Leases.Chunk(LeasesAtOnce))
             {
                 await Task.WhenAll(leases.Select(lease => StartLeaseAsync(lease.Key, lease.Value)));

@@ -19,7 +19,7 @@ internal static class CheckSubcommands
             "check", HelpGroup.Break, "Check whether a history is linearizable", "paxi check history.jsonl")
         {
             InShell = false,
-            // // The checker ignores cancellation and has nothing to clean up, so a signal ends the process at once.
+            // The checker ignores cancellation and has nothing to clean up, so a signal ends the process at once.
             KeepsInterrupts = true,
             Notes =
             [

@@ -42,7 +42,7 @@ internal sealed class LostZoneRemoval(
     {
         if (!voters.Any(voter => voter.Zone == zone))
         {
-            // // A mistyped zone number must not be reported as a successful removal.
+            // A mistyped zone number must not be reported as a successful removal.
             if (!cluster.Settings.Ids.Any(replica => replica.Zone == zone)
                 && (Survivors.Length == 0 || await ReportAsync(cancellation) is not null))
             {
@@ -54,7 +54,7 @@ internal sealed class LostZoneRemoval(
             return End(ExitStatus.Good, $"zone {zone} has no voter, so there is nothing to remove");
         }
 
-        // // A partitioned zone may still acknowledge writes. The survivors cannot detect that, so it is checked here.
+        // A partitioned zone may still acknowledge writes. The survivors cannot detect that, so it is checked here.
         var obstacle =
             Alive.Length > 0 ? $"zone {zone} still answers ({string.Join(", ", Alive)}); stop all its replicas first"
             : Survivors.Length == 0 ? "none of the remaining voters answers"

@@ -40,7 +40,7 @@ internal sealed record ClusterPlacement(PlacementStatus Status, ReplicaId[] Driv
             throw new NoAnswerException("the replicas belong to more than one cluster; run `paxi status`");
         }
 
-        // // Compare digests, because a sweep of deleted keys advances the epoch without changing voters or rules.
+        // Compare digests, because a sweep of deleted keys advances the epoch without changing voters or rules.
         var voters = newest.Current.Read().Voters;
         var drivers = voters.Where(voter => reports.GetValueOrDefault(voter)?.Digest() == newest.Digest())
             .OrderByDescending(voter => reports[voter].Epoch);

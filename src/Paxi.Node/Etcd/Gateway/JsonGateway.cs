@@ -27,7 +27,7 @@ internal sealed class JsonGateway(Dispatcher dispatcher, BrowserGuard browsers)
         var isStream = false;
         try
         {
-            // // Checked first, because a browser sends its client certificate for any page. Reads are refused too,
+            // Checked first, because a browser sends its client certificate for any page. Reads are refused too,
             // because a page could see their responses through DNS rebinding.
             if (browsers.RefuseChange(http.Request) is { } refusal && HttpMethods.IsPost(http.Request.Method))
             {

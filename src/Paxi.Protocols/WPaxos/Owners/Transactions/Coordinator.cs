@@ -30,7 +30,6 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
     /// <summary>The limit for the transactions that wait for objects or are in progress.</summary>
     private const int MaxTransactions = 1024;
 
-
     /// <summary>With more objects in the running transactions, a new one takes its objects one after another.</summary>
     private const int MaxParallelObjects = 1024;
     private const int MaxAttempts = 6;
