@@ -34,8 +34,8 @@ internal sealed class ListedKeys : IDisposable
         _all = [.. settings.Replicas.Select(replica => new KeyList(replica, admin))];
     }
 
-    /// <summary>The highest revision of the keys that have been read.</summary>
-    public long HighestRevision { get; private set; }
+    public static ExportedKey ToExported(StoreEntry entry) =>
+        new(entry.Key, entry.Value.ToArray(), entry.Lease != 0) { Lease = entry.Lease, Revision = entry.ModRevision };
 
     /// <exception cref="PaxiFailedException">Too few replicas have listed their keys.</exception>
     /// <exception cref="DeniedException">The caller may not read.</exception>
@@ -68,13 +68,14 @@ internal sealed class ListedKeys : IDisposable
         }
     }
 
-    /// <summary>Reads the listed keys in byte order, and skips those that have no value.</summary>
+    /// <summary>Reads the listed keys of a range in byte order, and skips those that have no value.</summary>
     /// <exception cref="PaxiException">A key could not be read.</exception>
     public async IAsyncEnumerable<ExportedKey> ReadAsync(
-        IPaxiClient client, TimeSpan? timeout, [EnumeratorCancellation] CancellationToken cancellation)
+        IPaxiClient client, KeyRange range, TimeSpan? timeout, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var reads = new Queue<Task<ExportedKey?>>();
-        using var names = KeyList.Merge(_enough).GetEnumerator();
+        using var names = KeyList.Merge(_enough).Where(key => range.Contains(KeyEncoding.GetBytes(key)))
+            .GetEnumerator();
         while (true)
         {
             while (reads.Count < ReadsAtOnce && names.MoveNext())
@@ -89,7 +90,6 @@ internal sealed class ListedKeys : IDisposable
 
             if (await read is { } entry)
             {
-                HighestRevision = Math.Max(HighestRevision, entry.Revision);
                 yield return entry;
             }
         }
@@ -104,13 +104,7 @@ internal sealed class ListedKeys : IDisposable
             var reply = await SendAsync(client, get, cancellation);
             if (reply.Store is ConditionalResult { Results: [ScanResult scan] })
             {
-                return scan.Entries is [var entry]
-                    ? new ExportedKey(get.Key, entry.Value.ToArray(), entry.Lease != 0)
-                    {
-                        Lease = entry.Lease,
-                        Revision = entry.ModRevision,
-                    }
-                    : null;
+                return scan.Entries is [var entry] ? ToExported(entry) : null;
             }
 
             if (reply.Outcome == Outcome.Done)

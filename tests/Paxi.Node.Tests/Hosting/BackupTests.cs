@@ -82,6 +82,51 @@ public sealed class BackupTests
         Assert.Matches(entry, await RunAsync(cluster, "get", "k", "--prefix", "--json"));
     }
 
+    /// <summary>Without the adaptive policy, one read of a key would be enough to move it.</summary>
+    [Fact]
+    [Trait("Category", "processes")]
+    public async Task A_backup_leaves_an_idle_key_with_its_owner()
+    {
+        await using var cluster = new TestCluster(
+            2, "algorithm = wpaxos\nclient.timeout = 30s\njournal = memory\nsteal.adaptive = off");
+        await cluster.StartAsync(1, 2);
+        await cluster.PutAsync(1, "k", "v");
+        await cluster.UntilAsync("1.2 has executed the write", async () =>
+            (await RunAsync(cluster, "get", "k", "--read", "any")).Trim() == "0 v");
+
+        for (var backup = 0; backup < 3; backup++)
+        {
+            Assert.Matches("^0 saved 1 key,", await RunAsync(cluster, "backup", Path.Combine(cluster.Directory, "f")));
+        }
+
+        Assert.Matches("^0 1.1", await RunAsync(cluster, "owner", "k"));
+    }
+
+    [Fact]
+    [Trait("Category", "processes")]
+    public async Task After_a_failed_page_the_remaining_keys_are_listed()
+    {
+        await using var cluster = new TestCluster(1, "algorithm = wpaxos\nclient.timeout = 30s\njournal = memory");
+        await cluster.StartAsync(1);
+        await using var access = new ClusterAccess(cluster.Settings);
+        var client = await access.ConnectAsync(null, CancellationToken.None);
+        await client.PutAsync(new Put("a", new byte[1]) { TimeToLive = TimeSpan.FromHours(1) });
+        await client.PutAsync(new Put("b", new byte[1]));
+        var last = await client.PutAsync(new Put("b", new byte[1]));
+        using var listed = await ListedKeys.FetchAsync(cluster.Settings, admin: null, CancellationToken.None);
+        var pages = 0;
+        var reader = new PerKeyReader(
+            async scan => pages++ == 0
+                ? await client.ScanPageAsync(scan with { Limit = 1 })
+                : throw new PaxiFailedException(new Reply { Outcome = Outcome.Failed, Error = "no quorum" }),
+            range => listed.ReadAsync(client, range, timeout: null, CancellationToken.None));
+
+        var keys = await reader.ReadAsync(CancellationToken.None).ToListAsync();
+
+        Assert.Equal([("a", true), ("b", false)], keys.Select(static key => (key.Key, key.IsLeased)));
+        Assert.Equal((2, last.Revision), (pages, reader.HighestRevision));
+    }
+
     [Fact]
     [Trait("Category", "processes")]
     public async Task A_backup_of_wpaxos_carries_its_floors_and_rules()
@@ -316,7 +361,7 @@ public sealed class BackupTests
         using var error = new StringWriter();
         var context = new CliContext(output, error, Stream.Null, false, static () => 80) { OpenCluster = _ => new ClusterAccess(cluster.Settings) };
         var status = await PaxiCommandLine.RunAsync(
-            arguments is ["placement", ..] ? arguments : [.. arguments, "--id", "1.2"], context);
+            arguments is ["placement" or "owner", ..] ? arguments : [.. arguments, "--id", "1.2"], context);
         return $"{status} {Encoding.UTF8.GetString(output.ToArray())}{error}";
     }
 }

@@ -215,18 +215,18 @@ internal static class BackupSubcommands
         var hasQuorum = false;
         try
         {
-            using var listed = await ListUnlessScannedAsync(call, cluster, cancellation);
-            hasQuorum = listed is null;
+            var perKey = await PerKeyReaderAsync(call, cluster, cancellation);
+            hasQuorum = perKey is null;
             var scan = new Scan(KeyRange.All) { Timeout = call.Timeout };
             var snapshots = new RangeSnapshotDownload(cluster, call.Client, first);
-            var summary = await target.WriteAsync(file => listed is null
+            var summary = await target.WriteAsync(file => perKey is null
                 ? new RevisionExport(call.Client, snapshots.ReadAsync, file, isSealed: true)
                     .WriteAsync(scan, cancellation)
                 : ExportFile.WriteAsync(
-                    listed.ReadAsync(call.Client, call.Timeout, cancellation), revision: 0, file, isSealed: true,
-                    () => OriginAsync(listed.HighestRevision), cancellation),
+                    perKey.ReadAsync(cancellation), revision: 0, file, isSealed: true,
+                    () => OriginAsync(perKey.HighestRevision), cancellation),
                 cancellation);
-            var when = listed is null
+            var when = perKey is null
                 ? $"all at revision {summary.Revision}"
                 : "each as it was at some instant during the backup";
             var line = $"saved {Keys(summary.Keys)}, {when}{BackupFile.Leased(summary)}";
@@ -234,7 +234,7 @@ internal static class BackupSubcommands
             {
                 json.WriteNumber("keys", summary.Keys);
                 json.WriteNumber("leased", summary.Leased);
-                json.WriteBoolean("one_instant", listed is null);
+                json.WriteBoolean("one_instant", perKey is null);
                 json.WriteNumber("revision", summary.Revision);
             });
         }
@@ -256,15 +256,15 @@ internal static class BackupSubcommands
             if (origin is null && KnownProtocols.Named(cluster.Settings.Algorithm) is { Promises.PlacementRules: true })
             {
                 context.Error.WriteLine("warning: The backup has no floors and no placement rules, because no replica "
-                    + "reported them. Replicas of release 0.4.0 or earlier cannot.");
+                    + "reported them. That needs release 0.5.0 or later, and a reachable http-address on servers.");
             }
 
             return origin;
         }
     }
 
-    /// <returns>The key names from a quorum of replicas; null if the store can be scanned at one revision.</returns>
-    private static async Task<ListedKeys?> ListUnlessScannedAsync(
+    /// <returns>Null if the store can be scanned at one revision.</returns>
+    private static async Task<PerKeyReader?> PerKeyReaderAsync(
         StoreCall call, IClusterAccess cluster, CancellationToken cancellation)
     {
         var reply = await call.Client.SendAsync(First with { Timeout = call.Timeout }, cancellation);
@@ -279,17 +279,31 @@ internal static class BackupSubcommands
             };
         }
 
-        try
+        await cluster.FollowVotersAsync(cancellation);
+        return new PerKeyReader(refusal.Fault == StoreFault.NoOrder ? call.ScanAsync : null, ReadListedAsync);
+
+        async IAsyncEnumerable<ExportedKey> ReadListedAsync(KeyRange range)
         {
-            await cluster.FollowVotersAsync(cancellation);
-            return await ListedKeys.FetchAsync(cluster.Settings, cluster.Admin, cancellation);
-        }
-        catch (PaxiFailedException few) when (refusal.Fault == StoreFault.NotBegun)
-        {
-            throw new PaxiFailedException(reply with
+            using var listed = await ListAsync();
+            await foreach (var key in listed.ReadAsync(call.Client, range, call.Timeout, cancellation))
             {
-                Error = $"the keys cannot be scanned: {reply.Error}; and {few.Reply.Error}",
-            });
+                yield return key;
+            }
+        }
+
+        async Task<ListedKeys> ListAsync()
+        {
+            try
+            {
+                return await ListedKeys.FetchAsync(cluster.Settings, cluster.Admin, cancellation);
+            }
+            catch (PaxiFailedException few) when (refusal.Fault == StoreFault.NotBegun)
+            {
+                throw new PaxiFailedException(reply with
+                {
+                    Error = $"the keys cannot be scanned: {reply.Error}; and {few.Reply.Error}",
+                });
+            }
         }
     }
 
@@ -298,10 +312,10 @@ internal static class BackupSubcommands
     private static async Task<string?> AnyKeyAsync(
         StoreCall call, IClusterAccess cluster, CancellationToken cancellation)
     {
-        using var listed = await ListUnlessScannedAsync(call, cluster, cancellation);
-        return listed is null
+        var perKey = await PerKeyReaderAsync(call, cluster, cancellation);
+        return perKey is null
             ? (await call.DoAsync<ScanResult>(First)).Entries is [var first, ..] ? first.Key : null
-            : (await listed.ReadAsync(call.Client, call.Timeout, cancellation).FirstOrDefaultAsync(cancellation))?.Key;
+            : (await perKey.ReadAsync(cancellation).FirstOrDefaultAsync(cancellation))?.Key;
     }
 
     /// <summary>Uses basic writes, which every protocol supports.</summary>
