@@ -10,7 +10,7 @@ namespace Paxi.Actors.Sessions;
 
 /// <summary>
 /// The client sessions, replicated like the state that they guard: each replica, executing the same commands in the
-/// same order, comes to the same table, and a snapshot holds it. So a command takes effect once even if it is decided
+/// same order, has the same sessions, and a snapshot holds them. So a command takes effect once even if it is decided
 /// several times, whoever led (Ongaro, "Consensus: Bridging Theory and Practice", 2014, section 6.3; the idea that a
 /// replicated state machine recognizes a command by its client and number is Lamport's, 1978 and 1998).
 /// <para>
@@ -22,7 +22,8 @@ namespace Paxi.Actors.Sessions;
 /// </para>
 /// <para>
 /// Results are limited in bytes, per session and in total. Beyond a limit, the result is dropped but the command is
-/// still known to have been executed: <see cref="CommandStatus.ResultDropped"/>.
+/// still known to have been executed: <see cref="CommandStatus.ResultDropped"/>. The total follows the heap, so
+/// replicas may keep different results.
 /// </para>
 /// <code>
 /// table := floor u64, count varint, session{count}, the one used longest ago first

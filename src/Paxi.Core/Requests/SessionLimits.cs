@@ -18,7 +18,7 @@ public sealed record SessionLimits(int MaxSessions = 65_536, int MaxOutstanding 
 
     /// <summary>
     /// The maximum bytes of results stored for all sessions. Beyond it, the results of the least recently used session
-    /// are dropped.
+    /// are dropped. A replica whose heap is below 8 GiB lowers this limit in proportion.
     /// </summary>
     public long MaxResultBytes { get; init; } = 256L << 20;
 
