@@ -20,7 +20,8 @@ namespace Paxi.Node.Discovery;
 
 /// <summary>
 /// Requests the bootstrap configuration (<see cref="ClusterInfo"/>). It tries the addresses in order, starting the next
-/// one as soon as the earlier ones have failed or are slow. The first valid answer is used.
+/// one as soon as the earlier ones have failed or are slow. A client or a new node prefers a ready replica to one that
+/// may run on an old machine. A restarted node uses the first valid answer, because the others may need its vote.
 /// </summary>
 /// <param name="option">The option that gave the addresses, for messages.</param>
 /// <param name="contacts">At least one.</param>
@@ -82,8 +83,8 @@ internal sealed class DiscoveryClient(
     private async Task<(Answer Answer, string Source)> AskAllAsync(
         ForwardedPorts? forwarded, CancellationToken cancellation)
     {
-        using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        end.CancelAfter(timeout);
+        using var deadline = new CancellationTokenSource(timeout);
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellation, deadline.Token);
         var headStart = TimeSpan.FromTicks(Math.Min(HeadStart.Ticks, timeout.Ticks / (2 * contacts.Length)));
         var asked = new List<Task<Answer>>();
         foreach (var contact in contacts)
@@ -95,9 +96,9 @@ internal sealed class DiscoveryClient(
         var answers = await Task.WhenAll(asked);
         await Task.WhenAll(_systems.Values.Select(static system => system.Value.Terminate()));
         cancellation.ThrowIfCancellationRequested();
-        if (Array.FindIndex(answers, static answer => answer.ClusterInfo is not null) is >= 0 and var good)
+        if (Choose(answers) is { } chosen)
         {
-            return (answers[good], $"the cluster at {contacts[good]}");
+            return (chosen, $"the cluster at {contacts[Array.IndexOf(answers, chosen)]}");
         }
 
         var line = $"{option} " + string.Join("; ", contacts.Zip(answers)
@@ -108,7 +109,15 @@ internal sealed class DiscoveryClient(
             : new NoAnswerException(line);
     }
 
-    /// <param name="end">Cancelled by the first request that gets a valid answer.</param>
+    /// <summary>A later address may lead to another cluster, so the first cluster ID in the list applies.</summary>
+    private static Answer? Choose(Answer[] answers)
+    {
+        var cluster = answers.Select(static one => one.ClusterInfo?.Deployment).FirstOrDefault(static id => id > 0);
+        return answers.Where(answer => answer.ClusterInfo?.Deployment == (cluster ?? 0))
+            .MaxBy(static answer => (!answer.MayBeOutdated, answer.ClusterInfo!.Epoch?.Number));
+    }
+
+    /// <param name="end">Cancelled by a valid answer, or a little later if that answer may be outdated.</param>
     private async Task<Answer> AskWithRetriesAsync(
         Contact contact, ForwardedPorts? forwarded, CancellationTokenSource end)
     {
@@ -126,6 +135,20 @@ internal sealed class DiscoveryClient(
                 answer = said.IsEmbedded && forwarded is null ? NotAServer
                     : Waits && said.ClusterInfo is { Epoch: null } ? Starting
                     : said;
+                if (answer.ClusterInfo is { } info && contacts.Length > 1 && (forwarded is not null || Waits))
+                {
+                    // The answer keeps this mark if the check is cancelled.
+                    answer = answer with { MayBeOutdated = true };
+                    end.CancelAfter(timeout / 3);
+                    var rest = answer.Rest ?? (answer.ForwardedPort is null ? info.Find(info.From)!.Rest : null);
+                    if (await ReadinessProbe.IsUnreadyAsync(info, rest, own, end.Token))
+                    {
+                        break;
+                    }
+
+                    answer = said;
+                }
+
                 if (answer.ClusterInfo is not null)
                 {
                     await end.CancelAsync();
@@ -228,7 +251,7 @@ internal sealed class DiscoveryClient(
         var body = Encoding.UTF8.GetString(await response.Content.ReadAsByteArrayAsync(cancellation));
         return response.StatusCode switch
         {
-            HttpStatusCode.OK => OldReplicas.IsVoterList(body) ? TooOld : Read(body),
+            HttpStatusCode.OK => OldReplicas.IsVoterList(body) ? TooOld : Read(body) with { Rest = there.Rest },
             >= HttpStatusCode.BadGateway =>
                 new Answer(null, $"no replica answers there (HTTP status {(int)response.StatusCode})"),
             _ when RestClient.Denial(response, body) is { } denial =>
@@ -284,6 +307,11 @@ internal sealed class DiscoveryClient(
     private sealed record Answer(ClusterInfo? ClusterInfo, string Problem, bool IsFinal = false, bool IsDenied = false)
     {
         public Address? ForwardedPort { get; init; }
+
+        /// <summary>The HTTP address that has answered; null for an answer over Akka.Remote.</summary>
+        public Uri? Rest { get; init; }
+
+        public bool MayBeOutdated { get; init; }
 
         public bool IsEmbedded { get; init; }
     }
