@@ -257,7 +257,10 @@ internal sealed class DivergenceGuard(
         // of this journal from an old copy of this replica.
         if (isCurrent || peer.Lineage is null)
         {
-            CheckOwnJournal(from, peer, stamp, recordsMoves);
+            // Only voters record a move. A removed or replaced machine that has met the original takes the moved
+            // journal for the old copy, so it may start a dispute, but must not stop this replica.
+            var isVoter = hasNewerEpoch || (_voters.Contains(from) && !IsSubstitute(from, stamp.Lineage.Journal));
+            CheckOwnJournal(from, peer, stamp, isVoter, recordsMoves);
         }
 
         if (isCurrent && !peer.IsWitness && stamp.Cluster == _cluster)
@@ -337,7 +340,7 @@ internal sealed class DivergenceGuard(
         return hashes;
     }
 
-    private void CheckOwnJournal(ReplicaId from, PeerHistory peer, EnvelopeStamp stamp, bool recordsMoves)
+    private void CheckOwnJournal(ReplicaId from, PeerHistory peer, EnvelopeStamp stamp, bool isVoter, bool recordsMoves)
     {
         if (stamp.Seen is not { } seen)
         {
@@ -346,7 +349,7 @@ internal sealed class DivergenceGuard(
 
         var own = journal.Lineage;
         peer.IsWitness |= own.Lacks(seen);
-        if (peer.IsWitness && stamp.Has(StampFlags.Rejects))
+        if (peer.IsWitness && isVoter && stamp.Has(StampFlags.Rejects))
         {
             Stop($"Replica {self} runs on an old or duplicate copy of its journal: {from} knows a state of that "
                 + $"journal (start {seen.Run}, commit {seen.Commits}) that this copy has never had.");

@@ -248,6 +248,45 @@ public sealed class DivergenceGuardTests
         Assert.Single(duplicate.Events.OfType<GuardEvent.Diverged>());
     }
 
+    [Theory]
+    [InlineData(false, false, 0)]
+    [InlineData(true, false, 0)]
+    [InlineData(false, true, 1)]
+    [InlineData(true, true, 1)]
+    public void A_journal_without_a_known_vote_stops_a_voter_only_from_a_newer_epoch(
+        bool hasVoterId, bool hasNewerEpoch, int stops)
+    {
+        var (one, two, three) = Acquainted();
+        var other = Start(hasVoterId ? three.Id.Node : (ushort)4);
+        other.Journal.Identify(99);
+        Exchange(other, Start(2, Copy(two)));
+        two = Start(2, two.Store);
+        two.Guard.SetEpoch(cluster: 5, [one.Id, two.Id, three.Id], journalOf: static id => id.Node);
+
+        var rejection = other.Guard.StampFor(two.Id, TimeSpan.Zero, isUrgent: true)! with
+        {
+            Flags = StampFlags.Rejects,
+        };
+        two.Guard.Check(other.Id, rejection, TimeSpan.Zero, hasNewerEpoch);
+
+        Assert.Equal(stops, two.Events.OfType<GuardEvent.Diverged>().Count());
+    }
+
+    [Fact]
+    public void A_replica_without_a_vote_stops_if_a_majority_of_the_voters_is_restored()
+    {
+        var (one, two, _) = Acquainted();
+        var learner = Start(4);
+        foreach (var voter in (Replica[])[one, two])
+        {
+            var restored = Start(voter.Id.Node, Copy(voter));
+            Exchange(learner, Start(voter.Id.Node, voter.Store));
+            Assert.False(Exchange(learner, restored));
+        }
+
+        Assert.Single(learner.Events.OfType<GuardEvent.Diverged>());
+    }
+
     private static MemoryJournalStore Copy(Replica of)
     {
         var copy = new MemoryJournalStore();
