@@ -17,6 +17,7 @@ public sealed class BacklogTests() : Akka.TestKit.Xunit2.TestKit(s_settings)
           loglevel = OFF
           stdout-loglevel = OFF
           actor.provider = remote
+          scheduler.implementation = "Paxi.Actors.Scheduling.DeadlineScheduler, Paxi.Remoting"
           remote.dot-netty.tcp { transport-class = "Paxi.Actors.Remoting.SocketTransport, Paxi.Actors", hostname = 127.0.0.1, port = 0, maximum-frame-size = 4m }
         }
         roles {

@@ -321,6 +321,13 @@ internal sealed partial class SocketConnection : AssociationHandle
 
     private Memory<byte> Room() => _frames.Room(endsWithFrame: Received is not null);
 
+    private void ReceiveOnPool() =>
+        ThreadPool.UnsafeQueueUserWorkItem(static connection => connection.Receive(), this, preferLocal: false);
+
+    /// <summary>
+    /// This must not be called in an inline run, such as that of a timer. The frames of one read would be delivered
+    /// only after the next read has begun to use their buffer.
+    /// </summary>
     private void Receive()
     {
         try
@@ -329,7 +336,7 @@ internal sealed partial class SocketConnection : AssociationHandle
             {
                 if (NextPause() is { } pause && !IsClosed)
                 {
-                    _scheduler.ScheduleOnce(pause, Receive);
+                    _scheduler.ScheduleOnce(pause, ReceiveOnPool);
                     return;
                 }
 
@@ -340,7 +347,7 @@ internal sealed partial class SocketConnection : AssociationHandle
                 }
             }
 
-            ThreadPool.UnsafeQueueUserWorkItem(static connection => connection.Receive(), this, preferLocal: false);
+            ReceiveOnPool();
         }
         catch (ObjectDisposedException)
         {
