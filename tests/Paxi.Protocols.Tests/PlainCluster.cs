@@ -26,11 +26,14 @@ internal sealed class PlainCluster : IDisposable
     private readonly SimulatedNetwork _network;
     private readonly IProtocol _protocol;
     private readonly Config _settings;
+    private readonly long? _heapBytes;
     private readonly Dictionary<ReplicaId, SimulatedNode> _nodes;
     private readonly Dictionary<ReplicaId, IActorRef> _clients = [];
+    private int _clientCount;
 
-    public PlainCluster(string algorithm, int zones, int nodes, string settings = "")
+    public PlainCluster(string algorithm, int zones, int nodes, string settings = "", long? heapBytes = null)
     {
+        _heapBytes = heapBytes;
         _protocol = ProtocolList.Find(algorithm);
         _settings = Reference.Section(ConfigurationFactory.ParseString(settings));
         _network = new SimulatedNetwork(_world);
@@ -58,14 +61,26 @@ internal sealed class PlainCluster : IDisposable
     {
         if (!_clients.TryGetValue(at, out var client))
         {
-            var (name, host) = ($"c{_clients.Count}", _world.CreateSystem($"client-{_clients.Count}", SystemConfig));
-            WireExtension.Attach(host.ActorSystem, WireRegistry.Of(_protocol));
-            var settings = ClientSettings.Create(_settings, [at, .. Replicas.Remove(at)]);
-            _clients[at] = client = host.ActorSystem.ActorOf(
-                ClientActor.Props(settings, _network.AttachClient(name, host, at.Zone), _world.Random.Fork(name)));
+            _clients[at] = client = NewClient(at);
         }
 
         return Assert.IsType<Reply>(Ask(at, client, command));
+    }
+
+    /// <summary>Lets each of several new clients send all the commands at once, and runs until they end.</summary>
+    public List<Reply> SendBurst(int clients, List<Command> commands)
+    {
+        var answers = new List<object>();
+        _world.Adopt();
+        var collector = _nodes[Replicas[0]].System.ActorSystem.ActorOf(Props.Create(() => new Collector(answers)));
+        foreach (var client in Enumerable.Range(0, clients).Select(_ => NewClient(Replicas[0])).ToList())
+        {
+            commands.ForEach(command => client.Tell(command, collector));
+        }
+
+        _world.Run(() => answers.Count == clients * commands.Count, TimeSpan.FromSeconds(30));
+        _world.ThrowIfFailed();
+        return [.. answers.Cast<Reply>()];
     }
 
     public void Checkpoint(ReplicaId id) => Assert.IsType<CheckpointRequest>(AskReplica(id, new CheckpointRequest()));
@@ -84,6 +99,16 @@ internal sealed class PlainCluster : IDisposable
     }
 
     public void Dispose() => _world.Dispose();
+
+    private IActorRef NewClient(ReplicaId at)
+    {
+        var number = _clientCount++;
+        var (name, host) = ($"c{number}", _world.CreateSystem($"client-{number}", SystemConfig));
+        WireExtension.Attach(host.ActorSystem, WireRegistry.Of(_protocol));
+        var settings = ClientSettings.Create(_settings, [at, .. Replicas.Remove(at)]);
+        return host.ActorSystem.ActorOf(
+            ClientActor.Props(settings, _network.AttachClient(name, host, at.Zone), _world.Random.Fork(name)));
+    }
 
     private object? Ask(ReplicaId at, ICanTell actor, object message)
     {
@@ -107,6 +132,7 @@ internal sealed class PlainCluster : IDisposable
             Registry = WireRegistry.Of(_protocol),
             StateMachine = () => new KeyValueStore(_settings.GetInt("store.max-versions")),
             Seed = node.Id.Packed,
+            MemoryBytes = _heapBytes,
         });
         foreach (var other in Replicas)
         {

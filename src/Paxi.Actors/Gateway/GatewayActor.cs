@@ -23,6 +23,7 @@ namespace Paxi.Actors.Replicas;
 /// <code>
 /// Stage          Where               What it does
 /// 1. Validation  OnRequest           refuses a malformed block, and a read mode that the protocol lacks
+///                LargeRequestBudget  defers a large block while too many others are unanswered
 /// 2. Watches     HeldWatches         holds the reads of watches until a key changes; they continue at stage 4
 /// 3. Quota       QuotaAdmission      refuses writes for which the store has no room
 /// 4. Admission   StoreAdmission, or  refuses or briefly holds commands that not all voters support, and passes
@@ -48,6 +49,9 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
 
     /// <summary>Null where there is no quota.</summary>
     private readonly QuotaAdmission? _quota;
+
+    /// <summary>Null if the size of the heap is not known.</summary>
+    private readonly LargeRequestBudget? _largeRequests;
     private readonly AdmissionFilter _admission;
     private readonly RequestRouter _router;
     private readonly ReplyRouter _replies;
@@ -60,6 +64,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
     {
         (_context, _protocol) = (context, protocol);
         _served = new ServedCommands(context.Self);
+        _largeRequests = context.HeapBytes is { } heap ? new(heap, Context.System.Scheduler, transport.Reply) : null;
 
         // The stages are created from the last to the first, because each passes its blocks to a later one.
         _replies = new ReplyRouter(context, transport, _served, Context, OnOwnReply) { Answered = OnClientReply };
@@ -207,6 +212,10 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
             case HeldDue:
                 _router.RefuseExpired();
                 break;
+            case BudgetTick:
+                _largeRequests?.OnTick();
+                ScheduleBudgetTick();
+                break;
             case LinkSaturated:
                 _replies.ReportProgress();
                 break;
@@ -266,6 +275,12 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
             return;
         }
 
+        if (!FitsBudget(batch))
+        {
+            ScheduleBudgetTick();
+            return;
+        }
+
         if (batch.Mode == ReadMode.Leader && _protocol.Promises.OwnerLeases && !_context.Epoch.HasPlacement)
         {
             batch = WithoutLease(batch);
@@ -277,6 +292,23 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
             _replies.Sample(remaining);
             _served.RecordArrival(remaining, remaining.Mode);
             (_quota ?? _admission).Take(remaining);
+        }
+    }
+
+    /// <summary>
+    /// Only the log mode carries writes. A client in this process is exempt, because a refusal would pause all the HTTP
+    /// and etcd callers that share it, and their ports have budgets of their own.
+    /// </summary>
+    private bool FitsBudget(IncomingBatch batch) =>
+        _largeRequests is null || !LargeRequestBudget.IsLarge(batch) || batch.Mode != ReadMode.Log || batch.Hops > 0
+        || batch.Origin.Client is not { } client || client.Path.Address == Self.Path.Address
+        || _largeRequests.TryAdmit(batch, batch.Request, client);
+
+    private void ScheduleBudgetTick()
+    {
+        if (_largeRequests is { HasWaiting: true } && !Timers.IsTimerActive(BudgetTick.Instance))
+        {
+            Timers.StartSingleTimer(BudgetTick.Instance, BudgetTick.Instance, LargeRequestBudget.TickInterval);
         }
     }
 
@@ -347,8 +379,12 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
     /// <summary>Handles the reply to a command that the admission stage proposed itself.</summary>
     private void OnOwnReply(IClientReply reply) => _admission.Take(reply);
 
-    /// <summary>The quota counts a write as in flight until its client is answered.</summary>
-    private void OnClientReply(IClientReply reply) => _quota?.Take(reply);
+    /// <summary>A write counts as in flight until its client is answered.</summary>
+    private void OnClientReply(IClientReply reply)
+    {
+        _largeRequests?.Release(reply);
+        _quota?.Take(reply);
+    }
 
     private void OnLeaderChanged(LeaderChanged changed)
     {
@@ -399,5 +435,10 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
     internal sealed record EpochEnds : INoSerializationVerificationNeeded
     {
         public static readonly EpochEnds Instance = new();
+    }
+
+    private sealed record BudgetTick : INoSerializationVerificationNeeded
+    {
+        public static readonly BudgetTick Instance = new();
     }
 }
