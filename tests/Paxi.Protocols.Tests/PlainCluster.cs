@@ -31,12 +31,14 @@ internal sealed class PlainCluster : IDisposable
     private readonly Dictionary<ReplicaId, IActorRef> _clients = [];
     private int _clientCount;
 
-    public PlainCluster(string algorithm, int zones, int nodes, string settings = "", long? heapBytes = null)
+    public PlainCluster(
+        string algorithm, int zones, int nodes, string settings = "", long? heapBytes = null,
+        NetworkOptions? network = null)
     {
         _heapBytes = heapBytes;
         _protocol = ProtocolList.Find(algorithm);
         _settings = Reference.Section(ConfigurationFactory.ParseString(settings));
-        _network = new SimulatedNetwork(_world);
+        _network = new SimulatedNetwork(_world, network);
         Replicas = [.. Enumerable.Range(0, zones * nodes)
             .Select(index => new ReplicaId((ushort)((index / nodes) + 1), (ushort)((index % nodes) + 1)))];
         _nodes = Replicas.ToDictionary(

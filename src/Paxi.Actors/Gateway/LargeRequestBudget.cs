@@ -23,7 +23,7 @@ internal sealed class LargeRequestBudget(long heapBytes, ITimeProvider clock, Ac
 {
     public const int MaxWaiting = 4096;
 
-    /// <summary>The budget is the heap divided by this number. Reserved retries can take as much again.</summary>
+    /// <summary>The budget is the heap divided by this number. Retries and first requests come on top.</summary>
     private const int HeapShare = 192;
 
     /// <summary>A request of up to this size is always admitted, so that leases and small writes continue.</summary>
@@ -45,11 +45,22 @@ internal sealed class LargeRequestBudget(long heapBytes, ITimeProvider clock, Ac
     private readonly List<Entry> _reserved = [];
     private readonly List<Entry> _waiting = [];
 
+    /// <summary>
+    /// The first requests of sessions that found the budget full. They have a second budget, so that writes which
+    /// wait for an unreachable quorum do not delay other clients.
+    /// </summary>
+    private readonly List<Entry> _first = [];
+
+    /// <summary>Reservations that hold no room any more. The retry of a distant client is still admitted.</summary>
+    private readonly List<Entry> _overdue = [];
+
     /// <summary>When a large request was last answered, or else admitted as the only one.</summary>
     private TimeSpan _progressAt;
 
     /// <summary>Whether <see cref="OnTick"/> is needed.</summary>
     public bool HasWaiting => _waiting.Count > 0;
+
+    private IEnumerable<Entry> Entries => _admitted.Concat(_first).Concat(_reserved).Concat(_waiting);
 
     /// <summary>Small commands are not counted, because the protocols limit their number.</summary>
     public static bool IsLarge(Batch block) =>
@@ -66,11 +77,17 @@ internal sealed class LargeRequestBudget(long heapBytes, ITimeProvider clock, Ac
 
         // Reservations do not keep an arriving request out, because their clients may be gone.
         // A session that is alone is limited only by its own window, so that a bulk load keeps its speed.
-        if (_reserved.RemoveAll(entry.IsCopyOf) > 0 || HasRoom(_admitted)
-            || _admitted.Concat(_reserved).Concat(_waiting).All(other => other.Session == entry.Session))
+        if (_reserved.RemoveAll(entry.IsCopyOf) + _overdue.RemoveAll(entry.IsCopyOf) > 0 || HasRoom(_admitted)
+            || Entries.All(other => other.Session == entry.Session))
         {
             _progressAt = _admitted.Count == 0 && !HasWaiting ? now : _progressAt;
             _admitted.Add(entry);
+            return true;
+        }
+
+        if (HasRoom(_first) && Entries.All(other => other.Session != entry.Session))
+        {
+            _first.Add(entry);
             return true;
         }
 
@@ -85,7 +102,7 @@ internal sealed class LargeRequestBudget(long heapBytes, ITimeProvider clock, Ac
     /// <summary>Stops counting the requests that are refused, or whose first command is answered.</summary>
     public void Release(IClientReply reply)
     {
-        if (_admitted.Count > 0 && RemoveEnded(_admitted, reply))
+        if (_admitted.Count + _first.Count > 0 && RemoveEnded(_admitted, reply) + RemoveEnded(_first, reply) > 0)
         {
             _progressAt = reply is ClientReplies ? clock.MonotonicClock : _progressAt;
             RemoveEnded(_waiting, reply);
@@ -103,15 +120,15 @@ internal sealed class LargeRequestBudget(long heapBytes, ITimeProvider clock, Ac
             return;
         }
 
-        foreach (var session in _waiting.Concat(_admitted).GroupBy(static entry => entry.Session))
+        foreach (var session in _waiting.Concat(_admitted).Concat(_first).GroupBy(static entry => entry.Session))
         {
             var sequences = session.SelectMany(static entry => entry.Sequences);
             send(session.First().Client, ProgressNotice.Create(session.Key, sequences));
         }
     }
 
-    private static bool RemoveEnded(List<Entry> entries, IClientReply reply) =>
-        entries.RemoveAll(entry => entry.Session == reply.Session && entry.IsEndedBy(reply)) > 0;
+    private static int RemoveEnded(List<Entry> entries, IClientReply reply) =>
+        entries.RemoveAll(entry => entry.Session == reply.Session && entry.IsEndedBy(reply));
 
     private bool HasRoom(IEnumerable<Entry> entries) => entries.Sum(static entry => entry.Bytes) < _maxBytes;
 
@@ -120,10 +137,13 @@ internal sealed class LargeRequestBudget(long heapBytes, ITimeProvider clock, Ac
     {
         var now = clock.MonotonicClock;
         _admitted.RemoveAll(entry => now - entry.Since >= AnswerTimeout);
+        _first.RemoveAll(entry => now - entry.Since >= AnswerTimeout);
+        _overdue.RemoveAll(entry => now - entry.Since >= MaxWait);
         foreach (var unused in _reserved.FindAll(entry => now - entry.Since >= RetryTimeout))
         {
             // If its client still waits, it resends its other requests when the notices stop.
             _reserved.Remove(unused);
+            _overdue.Add(unused);
             _waiting.RemoveAll(entry => entry.Session == unused.Session);
         }
 

@@ -67,18 +67,42 @@ public sealed class LargeRequestBudgetTests : ITimeProvider
     }
 
     [Fact]
+    public void Unanswered_writes_do_not_delay_a_client_that_writes_one_value_at_a_time()
+    {
+        Assert.True(TryAdmit(session: 1));
+        Assert.True(TryAdmit(session: 2));
+        Answer(session: 2);
+        Assert.True(TryAdmit(session: 2, sequence: 2));
+        Assert.False(TryAdmit(session: 2, sequence: 3));
+    }
+
+    [Fact]
+    public void A_late_retry_is_admitted_although_the_budget_is_full_again()
+    {
+        Fill(sessions: 3);
+        Answer(session: 1);
+        Tick(LargeRequestBudget.RetryTimeout);
+        Assert.True(TryAdmit(session: 3));
+        Assert.True(TryAdmit(session: 2));
+    }
+
+    [Fact]
     public void The_queue_is_bounded()
     {
         Fill(sessions: LargeRequestBudget.MaxWaiting + 10);
         _budget.OnTick();
-        Assert.Equal(LargeRequestBudget.MaxWaiting, _sent.Count(static reply => reply.Session != 1));
+        Assert.Equal(LargeRequestBudget.MaxWaiting, _sent.Count(static reply => reply.Session > 1));
     }
 
     private void Fill(ulong sessions)
     {
-        for (var session = 1UL; session <= sessions; session++)
+        Assert.True(TryAdmit(session: 1));
+
+        // This session fills the budget of first requests.
+        Assert.True(TryAdmit(session: 0));
+        for (var session = 2UL; session <= sessions; session++)
         {
-            Assert.Equal(session == 1, TryAdmit(session));
+            Assert.False(TryAdmit(session));
         }
     }
 
