@@ -34,6 +34,7 @@ internal sealed class ConnectionMemory(HttpConnections port, Action abort)
     private MemoryBudget.Reservation? _result;
     private (int Hash, int Bytes)? _expected;
     private bool _isWaiting;
+    private string? _waitingUser;
     private long _idleFrom = Environment.TickCount64 + IdleMilliseconds;
 
     public NodeMemory Node => port.Memory;
@@ -90,7 +91,7 @@ internal sealed class ConnectionMemory(HttpConnections port, Action abort)
 
         if (_isWaiting)
         {
-            port.EndWait();
+            port.EndWait(_waitingUser);
         }
 
         (_isWaiting, _expected, User) = (false, null, null);
@@ -176,7 +177,15 @@ internal sealed class ConnectionMemory(HttpConnections port, Action abort)
         }
     }
 
-    private bool TryBeginWait(WaitKind kind) => _isWaiting = _isWaiting || port.TryBeginWait(kind);
+    private bool TryBeginWait(WaitKind kind)
+    {
+        if (!_isWaiting)
+        {
+            (_isWaiting, _waitingUser) = (port.TryBeginWait(kind, User), User);
+        }
+
+        return _isWaiting;
+    }
 
     private void BecomeIdleIn(int milliseconds) =>
         Volatile.Write(ref _idleFrom, Environment.TickCount64 + milliseconds);

@@ -14,6 +14,7 @@ internal sealed class HttpConnections(NodeMemory memory, int maxSockets)
 {
     private readonly Lock _lock = new();
     private readonly LinkedList<ConnectionMemory> _open = [];
+    private readonly Dictionary<string, int> _waitingByUser = [];
     private int _waiting;
 
     public NodeMemory Memory => memory;
@@ -45,21 +46,32 @@ internal sealed class HttpConnections(NodeMemory memory, int maxSockets)
     }
 
     /// <summary>If it returns true, call <see cref="EndWait"/> later.</summary>
-    public bool TryBeginWait(WaitKind kind)
+    /// <param name="user">Null if access control is off. One user can take three quarters of the limit.</param>
+    public bool TryBeginWait(WaitKind kind, string? user)
     {
         lock (_lock)
         {
-            var hasRoom = _waiting < Math.Min(maxSockets, memory.Heap.MaxConnections) * (int)kind / 100;
-            _waiting += hasRoom ? 1 : 0;
+            var limit = Math.Min(maxSockets, memory.Heap.MaxConnections) * (int)kind / 100;
+            var hasRoom = _waiting < limit && (user is null || 4 * _waitingByUser.GetValueOrDefault(user) < 3 * limit);
+            Count(user, hasRoom ? 1 : 0);
             return hasRoom;
         }
     }
 
-    public void EndWait()
+    public void EndWait(string? user)
     {
         lock (_lock)
         {
-            _waiting--;
+            Count(user, -1);
+        }
+    }
+
+    private void Count(string? user, int change)
+    {
+        _waiting += change;
+        if (user is not null && (_waitingByUser[user] = _waitingByUser.GetValueOrDefault(user) + change) == 0)
+        {
+            _waitingByUser.Remove(user);
         }
     }
 

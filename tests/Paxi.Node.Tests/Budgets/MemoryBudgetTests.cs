@@ -170,6 +170,19 @@ public sealed class MemoryBudgetTests
         }
     }
 
+    [Fact]
+    public void The_waiting_requests_of_one_user_leave_room_for_the_watches_of_another()
+    {
+        var port = new HttpConnections(new NodeMemory(new HeapScale(768 * Megabyte)), maxSockets: 100);
+        Assert.Equal(60, Take(WaitKind.Watch, "shop"));
+        port.EndWait("shop");
+        Assert.Equal(1, Take(WaitKind.Watch, "shop"));
+        Assert.Equal(12, Take(WaitKind.Memory, "shop"));
+        Assert.Equal(8, Take(WaitKind.Watch, "bank"));
+
+        int Take(WaitKind kind, string user) => Enumerable.Range(0, 100).Count(_ => port.TryBeginWait(kind, user));
+    }
+
     private sealed class ManualTimer : TimeProvider
     {
         public TimerCallback? Fire { get; private set; }
