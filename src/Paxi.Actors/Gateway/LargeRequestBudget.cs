@@ -1,7 +1,6 @@
 using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Links;
 using Paxi.Actors.Wire;
 using Paxi.Client.Sessions;
 using Paxi.Core.Requests;
@@ -26,6 +25,9 @@ internal sealed class LargeRequestBudget(long heapBytes, ITimeProvider clock, Ac
     /// <summary>The budget is the heap divided by this number. Retries and first requests come on top.</summary>
     private const int HeapShare = 192;
 
+    /// <summary>More would not fit into the queue of a link to a peer.</summary>
+    private const int MaxBudgetBytes = 16 << 20;
+
     /// <summary>A request of up to this size is always admitted, so that leases and small writes continue.</summary>
     private const int UncountedBytes = 16 << 10;
 
@@ -40,7 +42,7 @@ internal sealed class LargeRequestBudget(long heapBytes, ITimeProvider clock, Ac
     /// <summary>The default timeout of a client.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(10);
 
-    private readonly long _maxBytes = Math.Min(heapBytes / HeapShare, PeerLink.MaxBytes);
+    private readonly long _maxBytes = Math.Min(heapBytes / HeapShare, MaxBudgetBytes);
     private readonly List<Entry> _admitted = [];
     private readonly List<Entry> _reserved = [];
     private readonly List<Entry> _waiting = [];
