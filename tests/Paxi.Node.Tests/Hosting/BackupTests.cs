@@ -1,5 +1,6 @@
 using System.Text;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
 using Paxi.Core.Commands;
 using Paxi.Node.Backups;
@@ -88,18 +89,26 @@ public sealed class BackupTests
     public async Task A_backup_leaves_an_idle_key_with_its_owner()
     {
         await using var cluster = new TestCluster(
-            2, "algorithm = wpaxos\nclient.timeout = 30s\njournal = memory\nsteal.adaptive = off");
-        await cluster.StartAsync(1, 2);
-        await cluster.PutAsync(1, "k", "v");
-        await cluster.UntilAsync("1.2 has executed the write", async () =>
-            (await RunAsync(cluster, "get", "k", "--read", "any")).Trim() == "0 v");
+            3, "algorithm = wpaxos\nclient.timeout = 30s\njournal = memory\nsteal.adaptive = off", zoneSize: 2);
+        await cluster.StartAsync(1, 2, 3);
+        await cluster.PutAsync(3, "k", "v");
+        await using var access = new ClusterAccess(cluster.Settings);
 
+        // Until then the key is not idle, and a scan must read it singly. Requesting the page alone moves nothing.
+        var page = new ScanKeys(KeyRange.All) { Limit = 10, Mode = ReadMode.Log };
+        await cluster.UntilAsync("the replicas report the same state of the key", async () =>
+            (await access.SendAsync(page, null, default)).Store is KeyPage { Keys: [{ Entry: not null }] });
+
+        // During the start, a node may send its write to another replica, which then owns the key.
+        var owner = await RunAsync(cluster, "owner", "k");
+        Assert.Matches("^0 [12]", owner);
+        var (other, file) = (owner.Trim() == "0 2.1" ? "1.1" : "2.1", Path.Combine(cluster.Directory, "f"));
         for (var backup = 0; backup < 3; backup++)
         {
-            Assert.Matches("^0 saved 1 key,", await RunAsync(cluster, "backup", Path.Combine(cluster.Directory, "f")));
+            Assert.Matches("^0 saved 1 key,", await RunAsync(cluster, "backup", file, "--id", other));
         }
 
-        Assert.Matches("^0 1.1", await RunAsync(cluster, "owner", "k"));
+        Assert.Equal(owner, await RunAsync(cluster, "owner", "k"));
     }
 
     [Fact]
@@ -361,7 +370,8 @@ public sealed class BackupTests
         using var error = new StringWriter();
         var context = new CliContext(output, error, Stream.Null, false, static () => 80) { OpenCluster = _ => new ClusterAccess(cluster.Settings) };
         var status = await PaxiCommandLine.RunAsync(
-            arguments is ["placement" or "owner", ..] ? arguments : [.. arguments, "--id", "1.2"], context);
+            arguments is ["placement" or "owner", ..] or [.., "--id", _] ? arguments : [.. arguments, "--id", "1.2"],
+            context);
         return $"{status} {Encoding.UTF8.GetString(output.ToArray())}{error}";
     }
 }
