@@ -242,6 +242,36 @@ public sealed class DivergenceTests
     }
 
     [Theory]
+    [InlineData("wpaxos", "grid.fz = 0", "1.3", true)]
+    [InlineData("wpaxos", "grid.fz = 0", "1.3 3.1 3.2", true)]
+    [InlineData("wpaxos", "grid.fz = 0", "3.1 3.2 3.3", false)]
+    [InlineData("wpaxos", "grid.fz = 1", "1.3 2.1 3.1", false)]
+    [InlineData("wpaxos", "grid.fz = 1", "1.3 3.1 3.2", true)]
+    [InlineData("wpaxos", "grid.fz = 1, placement = [{ prefix = a, zones = [1], fz = 0 }]", "1.3", true)]
+    [InlineData("wpaxos", "grid.fz = 1, placement = [{ prefix = a, zones = [3], fz = 0 }]", "3.1 3.2", false)]
+    [InlineData("paxos", "quorum { q1 = 7, q2 = 3 }", "2.1 3.1", true)]
+    [InlineData("paxos", "", "1.3 2.1 3.1", false)]
+    [Trait("Category", "swarm")]
+    public void A_move_waits_for_voters_that_have_a_quorum_with_the_original(
+        string algorithm, string settings, string down, bool waits)
+    {
+        var options = new ClusterOptions { Zones = 3, Settings = $"epochs.beat-interval = 100ms\n{settings}" };
+        using var cluster = new SimulatedCluster(ProtocolList.Find(algorithm), options);
+        cluster.Start();
+        Run(cluster, 3);
+        Write(cluster, "old");
+        Array.ForEach(down.Split(' '), id => cluster.Node(ReplicaId.Parse(id)).Crash());
+
+        BeginMove(cluster, s_two);
+        Run(cluster, 2);
+        Assert.Equal(waits, cluster.StatusOf(s_two)!.Reason.StartsWith("has moved from", StringComparison.Ordinal));
+
+        cluster.Start();
+        Run(cluster, 3);
+        Assert.Equal("old", Read(cluster, s_two));
+    }
+
+    [Theory]
     [InlineData("paxos", "down")]
     [InlineData("raft", "down")]
     [InlineData("wpaxos", "down")]

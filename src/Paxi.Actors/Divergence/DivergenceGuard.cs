@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Paxi.Actors.Quorums;
 using Paxi.Actors.Stamps;
 
 namespace Paxi.Actors.Divergence;
@@ -113,12 +114,19 @@ internal sealed class DivergenceGuard(
     /// <summary>Whether this replica is in the first step of a move (see PendingMove.cs).</summary>
     private bool IsProbing => _move is { IsAnnounced: false };
 
+    private bool HasVote => IsVoter(self, journal.Lineage.Journal);
+
     private StampFlags DiskFlag => CanStore() ? 0 : StampFlags.CannotStore;
 
     /// <param name="cluster">0 if the replica has no cluster ID.</param>
     /// <param name="journalOf">The ID of the journal with which a replica votes; 0 for none.</param>
-    public void SetEpoch(ulong cluster, ImmutableArray<ReplicaId> voters, Func<ReplicaId, ulong>? journalOf = null)
+    /// <param name="quorums">The protocol's quorum systems, which only a move needs.</param>
+    public void SetEpoch(
+        ulong cluster, ImmutableArray<ReplicaId> voters, Func<ReplicaId, ulong>? journalOf = null,
+        IReadOnlyList<QuorumSystem>? quorums = null)
     {
+        _move?.Quorums = quorums ?? [];
+
         // Their positions stay in the journal, because a removed replica can be added again with an old copy.
         foreach (var removed in _voters.Except(voters))
         {
@@ -160,7 +168,7 @@ internal sealed class DivergenceGuard(
             | (!IsProbing && journal.HasStoredRunOf(to) ? StampFlags.HasStored : 0)
             | DiskFlag
             | (peer.IsWitness ? StampFlags.Admits : 0)
-            | (peer.IsOldCopy && _rejectsOldCopies ? StampFlags.Rejects : 0);
+            | (peer.IsOldCopy && _rejectsOldCopies && HasVote ? StampFlags.Rejects : 0);
         lineage = peer.HasConfirmed && !isUrgent ? lineage with { Runs = [lineage.Runs[^1]] } : lineage;
         var seen = peer.Lineage is { } heard && IsSubstitute(to, heard.Journal) ? heard.Position
             : journal.PositionOf(to);
@@ -184,7 +192,8 @@ internal sealed class DivergenceGuard(
             Check(from, stamp, now);
         }
 
-        var rejects = stamp.Has(StampFlags.Admits) && new Verdict(self, _peers, now).MayRejectOldCopies(_voters);
+        var rejects = stamp.Has(StampFlags.Admits) && HasVote
+            && new Verdict(self, _peers, now).MayRejectOldCopies(_voters);
         var flags = StampFlags.ReportsContact | DiskFlag
             | (_move is null ? 0 : StampFlags.IsMoving) | (rejects ? StampFlags.Rejects : 0);
         var lineage = IsProbing ? journal.Lineage with { Journal = 0 } : journal.Lineage;
@@ -246,8 +255,8 @@ internal sealed class DivergenceGuard(
         }
 
         // An old copy or a replaced machine cannot record a move for the voter, which would then accept the original.
-        var recordsMoves = isCurrent
-            && (hasNewerEpoch || stamp.Cluster == 0 || !IsSubstitute(from, stamp.Lineage.Journal));
+        var isVoter = hasNewerEpoch || IsVoter(from, stamp.Lineage.Journal);
+        var recordsMoves = isCurrent && (isVoter || stamp.Cluster == 0);
         if (recordsMoves)
         {
             _move?.OnAnswer(from, stamp, now);
@@ -259,7 +268,6 @@ internal sealed class DivergenceGuard(
         {
             // Only voters record a move. A removed or replaced machine that has met the original takes the moved
             // journal for the old copy, so it may start a dispute, but must not stop this replica.
-            var isVoter = hasNewerEpoch || (_voters.Contains(from) && !IsSubstitute(from, stamp.Lineage.Journal));
             CheckOwnJournal(from, peer, stamp, isVoter, recordsMoves);
         }
 
@@ -287,6 +295,10 @@ internal sealed class DivergenceGuard(
 
     private PeerHistory Peer(ReplicaId id) =>
         _peers.TryGetValue(id, out var peer) ? peer : _peers[id] = new PeerHistory(0);
+
+    /// <summary>Whether the replica votes with that journal. Any journal counts if the epoch lists none.</summary>
+    private bool IsVoter(ReplicaId replica, ulong id) =>
+        _voters.Contains(replica) && (_journalOf?.Invoke(replica) ?? 0) is var listed && (listed == 0 || listed == id);
 
     /// <summary>
     /// Whether the peer runs on another journal than the one it votes with, whose position must not be forgotten.

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Paxi.Actors.Quorums;
 using Paxi.Actors.Stamps;
 
 namespace Paxi.Actors.Divergence;
@@ -14,10 +15,14 @@ namespace Paxi.Actors.Divergence;
 //   votes
 //
 // Safety rests on the second step alone. The copy votes only when the voters that have not stored its run form no
-// majority with the original. So every majority of the original has a witness, which takes none of its messages. For
-// the same reason, one of three voters cannot move while another is down: that one could not tell the original from a
-// replica that has merely restarted. A probing copy never reports HasStored for another move, because its own original
-// may return without that record.
+// quorum with the original: neither a majority, which decides epochs, nor a quorum of the protocol, which may be as
+// small as two replicas of one zone. So each such quorum has a witness, which takes none of the original's messages.
+// For the same reason, one of three voters cannot move while another is down: that one could not tell the original from
+// a replica that has merely restarted. A probing copy never reports HasStored for another move, because its own
+// original may return without that record.
+//
+// A voter that has missed the move may accept the original, and count its votes. The moved journal lacks those votes,
+// so that voter stops it like any other old copy.
 //
 // The first step keeps a move that cannot complete from invalidating the original. Release 0.3.0 takes a probe for the
 // stamp of an empty journal, which it answers and does not record either. An announcement is final: a voter that has
@@ -32,6 +37,9 @@ internal sealed class PendingMove(ReplicaId self, TrackedJournal journal)
     private readonly Dictionary<ReplicaId, TimeSpan> _answeredAt = [];
 
     public bool IsAnnounced { get; private set; }
+
+    /// <summary>The protocol's quorum systems, one for each group of keys.</summary>
+    public IReadOnlyList<QuorumSystem> Quorums { get; set; } = [];
 
     public void OnAnswer(ReplicaId from, EnvelopeStamp stamp, TimeSpan now) =>
         _answeredAt[from] = stamp.Has(StampFlags.CannotStore) ? TimeSpan.MinValue : now;
@@ -50,12 +58,37 @@ internal sealed class PendingMove(ReplicaId self, TrackedJournal journal)
     }
 
     /// <summary>
-    /// Whether the original finds no majority among the voters that do not meet the condition. A voter that has never
+    /// Whether the original finds no quorum among the voters that do not meet the condition. A voter that has never
     /// sent a stamp may run a release without stamps, and is not waited for.
     /// </summary>
     public bool AreEnough(ImmutableArray<ReplicaId> voters, Func<ReplicaId, bool> condition)
     {
-        var others = voters.Count(voter => voter != self && journal.PositionOf(voter) is not null && !condition(voter));
-        return others == 0 || !voters.Contains(self) || 2 * (others + 1) <= voters.Length;
+        ReplicaId[] others =
+            [.. voters.Where(voter => voter != self && journal.PositionOf(voter) is not null && !condition(voter))];
+        if (others.Length == 0 || !voters.Contains(self))
+        {
+            return true;
+        }
+
+        return 2 * (others.Length + 1) <= voters.Length && !Quorums.Any(quorums =>
+            CompletesQuorum(others, replicas => quorums.IsPhase1Quorum(quorums.SetOf(replicas)))
+            || CompletesQuorum(others, replicas => quorums.IsPhase2Quorum(quorums.SetOf(replicas))));
+    }
+
+    /// <summary>Whether some of these voters are a quorum with this replica, but not without it.</summary>
+    private bool CompletesQuorum(ReplicaId[] others, Func<IEnumerable<ReplicaId>, bool> isQuorum)
+    {
+        // Another zone may be a quorum by itself, which the move does not affect. Its voters are therefore the first
+        // that are left out.
+        var needed = others.ToList();
+        foreach (var voter in others.OrderBy(voter => voter.Zone == self.Zone))
+        {
+            if (isQuorum(needed.Except([voter]).Append(self)))
+            {
+                needed.Remove(voter);
+            }
+        }
+
+        return needed.Count > 0 && isQuorum(needed.Append(self)) && !isQuorum(needed);
     }
 }

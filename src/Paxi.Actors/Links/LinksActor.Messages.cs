@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Paxi.Actors.Divergence;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 
@@ -36,6 +37,9 @@ public sealed partial class LinksActor
 
         /// <summary>All voters of the epoch, including those that the protocol leaves out.</summary>
         public ImmutableArray<ReplicaId> Voters { get; init; } = [];
+
+        /// <summary>The protocol's quorum systems, if the replica is moving to another address.</summary>
+        public IReadOnlyList<QuorumSystem> Quorums { get; init; } = [];
 
         /// <summary>The newest epoch in the journal; null if that has no cluster ID.</summary>
         public Epoch? Stored { get; init; }

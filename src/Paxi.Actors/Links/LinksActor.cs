@@ -232,7 +232,8 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
         ids?.SetOwn(start.Cluster);
         _local.Start(start, ids is { IsNode: true } ? ids.Own : start.Cluster);
         _peers.Add(start.Members.AsSpan());
-        start.Guard?.SetEpoch(start.Cluster, start.Voters, _local.Identity is { } identity ? identity.JournalOf : null);
+        start.Guard?.SetEpoch(
+            start.Cluster, start.Voters, _local.Identity is { } identity ? identity.JournalOf : null, start.Quorums);
         _stamps.ScheduleRequests();
         if (_locator is not null && start is { Guard: { } guard, Contacts: { } contacts })
         {

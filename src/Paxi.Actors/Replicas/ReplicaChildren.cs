@@ -93,6 +93,9 @@ internal sealed class ReplicaChildren(
             Guard = Guard,
             Contacts = _contacts,
             Voters = peers.Members,
+            Quorums = tracked.MovedFrom is null || identity is null ? []
+                : epoch.Lineup is not null ? [epoch.Quorums(start.Rules)]
+                : [.. epoch.KeyQuorums(start.Rules).Groups.Select(static group => group.Quorums)],
             Stored = identity is null ? null : epoch,
             Settings = start.Agreed.WithGridOf(epoch),
         });

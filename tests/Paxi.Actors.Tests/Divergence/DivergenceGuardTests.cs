@@ -272,6 +272,45 @@ public sealed class DivergenceGuardTests
         Assert.Equal(stops, two.Events.OfType<GuardEvent.Diverged>().Count());
     }
 
+    [Theory]
+    [InlineData(3, 3, true)]
+    [InlineData(3, 99, false)]
+    [InlineData(4, 4, false)]
+    public void Only_a_voter_rejects_an_old_copy(ushort node, ulong journal, bool rejects)
+    {
+        var (one, two, three) = Acquainted();
+        var witness = Start(node, node == 3 ? three.Store : null);
+        witness.Journal.Identify(journal);
+        witness.Guard.SetEpoch(cluster: 5, [one.Id, two.Id, three.Id], journalOf: static id => id.Node);
+        Exchange(witness, Start(2, Copy(two)));
+        Exchange(witness, one);
+        if (witness.Id != three.Id)
+        {
+            Exchange(witness, three);
+        }
+
+        two = Start(2, two.Store);
+        Exchange(witness, two);
+
+        var answer = witness.Guard.AnswerDuplicate(two.Id, two.Guard.StampFor(witness.Id, default)!, default)!;
+        Assert.Equal(rejects, answer.Has(StampFlags.Rejects));
+        Assert.Equal(rejects, witness.Guard.StampFor(two.Id, TimeSpan.Zero)!.Has(StampFlags.Rejects));
+    }
+
+    [Fact]
+    public void A_replaced_machine_stops_no_voter_that_has_never_heard_its_replacement()
+    {
+        var (one, two, three) = Acquainted();
+        Exchange(three, Start(2, Copy(two)));
+        two = Start(2, two.Store);
+        two.Guard.SetEpoch(cluster: 5, [one.Id, two.Id, three.Id], journalOf: id => id == three.Id ? 99UL : id.Node);
+
+        Exchange(three, two);
+
+        Assert.True(three.Guard.StampFor(two.Id, TimeSpan.Zero)!.Has(StampFlags.Rejects));
+        Assert.Empty(two.Events.OfType<GuardEvent.Diverged>());
+    }
+
     [Fact]
     public void A_replica_without_a_vote_stops_if_a_majority_of_the_voters_is_restored()
     {
