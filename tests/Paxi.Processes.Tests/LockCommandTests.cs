@@ -154,6 +154,23 @@ public sealed class LockCommandTests(LockCommandTests.Replica replica) : IClassF
         (0, "survived"),
         await RunAsync("\"$@\" -- sh -c 'kill -9 $PPID; sleep 120' | (timeout 30 cat && echo survived)"));
 
+    [LinuxTheory]
+    [InlineData("STOP")]
+    [InlineData("KILL")]
+    public async Task A_holder_exits_although_its_watchdog_does_not_run(string signal)
+    {
+        var script = $"""
+            cat >job <<'END'
+            for id in $(grep -ls "^PPid:.$PPID$" /proc/[0-9]*/status | cut -d/ -f3); do
+              [ $id = $$ ] || (kill -{signal} $id && echo signaled)
+            done
+            exit 5
+            END
+            exec timeout -s KILL 30 "$@" -- sh job
+            """;
+        Assert.Equal((5, "signaled"), await RunAsync(script));
+    }
+
     private static bool Exists(string id) => Directory.Exists($"/proc/{id}");
 
     private PaxiProcess Start(string script) => PaxiProcess.StartInScript(

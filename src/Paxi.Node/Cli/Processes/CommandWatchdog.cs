@@ -15,15 +15,12 @@ namespace Paxi.Node.Cli.Processes;
 /// </remarks>
 internal sealed class CommandWatchdog : IDisposable
 {
-    // Each line of input is the command's process ID, empty after the command has exited, or "dismiss". The script
+    // Each line of input is the command's process ID, or empty after the command has exited. The script
     // suspends processes until it finds no more, because killing a parent first would hide its children.
     private const string Script = """
         trap '' HUP INT QUIT TERM USR1 USR2
         exec 2>/dev/null
-        while read -r line; do
-          [ "$line" = dismiss ] && exit
-          found=$line
-        done
+        while read -r line; do found=$line; done
         cd /proc || exit
         stopped=none round=0
         while [ $((round += 1)) -le 100 ]; do
@@ -41,6 +38,7 @@ internal sealed class CommandWatchdog : IDisposable
 
     // The read end stays open here too, so a write succeeds even if the shell was killed.
     private readonly AnonymousPipeServerStream _pipe = new(PipeDirection.Out, HandleInheritability.None);
+    private bool _hasExited;
 
     private CommandWatchdog()
     {
@@ -82,12 +80,20 @@ internal sealed class CommandWatchdog : IDisposable
     /// <summary>Withdraws the command's process ID, which another process may get now.</summary>
     public void CommandExited() => Send("");
 
-    /// <summary>Ends the shell without killing anything, and waits for it.</summary>
+    /// <summary>Notes that a child was reaped. If that was the shell, another process may get its ID now.</summary>
+    public void ChildExited(int id) => _hasExited |= id == Id;
+
+    /// <summary>Ends the shell, even if it is suspended, before it can see the end of the pipe.</summary>
     public void Dispose()
     {
-        Send("dismiss");
+        if (!_hasExited)
+        {
+            Libc.Signal(Id, Libc.SigKill);
+            _ = Libc.Wait(Id);
+            _hasExited = true;
+        }
+
         ClosePipe();
-        _ = Libc.Wait(Id);
     }
 
     private void Send(string line) => _pipe.Write(Encoding.ASCII.GetBytes(line + "\n"));

@@ -175,6 +175,7 @@ internal sealed class UnixCommand : IRunningCommand
                     StopDescendants(status);
                 }
 
+                _watchdog?.ChildExited(id);
                 _unrelated.Remove(id);
                 if (_hasExited && _unrelated.Count > 0 && Processes().Count == 0)
                 {
