@@ -25,6 +25,9 @@ internal sealed record FloorsStatus(
     /// <inheritdoc cref="PlacementAnswer.RaisesExistingKeys"/>
     public bool RaisesExistingKeys { get; init; }
 
+    /// <summary>The voters of the epoch, including the old ones of a joint epoch. Empty up to release 0.5.0.</summary>
+    public IReadOnlyList<string> Voters { get; init; } = [];
+
     /// <summary>Null for another text, such as the list of voters with which earlier releases answer.</summary>
     public static FloorsStatus? Parse(string? text)
     {
@@ -145,6 +148,9 @@ internal sealed class FloorsEndpoint(ReplicaAccess access, Config settings)
         return new FloorsStatus(
             epoch.Number, epoch.Generation.RevisionFloor, epoch.Generation.FenceFloor,
             settings.GetLong(StoreBodies.RevisionFloorSetting),
-            RaiseFloors.IsPossibleIn(epoch) && epoch.Voters.Contains(self), placement);
+            RaiseFloors.IsPossibleIn(epoch) && epoch.Voters.Contains(self), placement)
+        {
+            Voters = [.. epoch.Voters.Union(epoch.Before).Select(static voter => voter.ToString())],
+        };
     }
 }

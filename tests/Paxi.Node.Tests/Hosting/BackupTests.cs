@@ -201,6 +201,28 @@ public sealed class BackupTests
             LockRecord.Parse((await client.GetEntryAsync($"{name}/.lock/state"))!.Value)!;
     }
 
+    [Fact]
+    [Trait("Category", "processes")]
+    public async Task A_bump_of_wpaxos_is_refused_while_the_release_of_a_voter_is_unknown()
+    {
+        await using var cluster = new TestCluster(3, "algorithm = wpaxos\nclient.timeout = 30s\njournal = memory");
+        await cluster.StartAsync(1, 2, 3);
+        await cluster.PutAsync(2, "k", "v");
+        await cluster.AbortAsync(3);
+        Assert.Matches(@"^1 .*without effect: .*1\.3.*start every voter", await RunAsync(cluster, "bump-revision"));
+    }
+
+    [Theory]
+    [InlineData("wpaxos\nstore.revisions = off", "^0 store.revisions is off, so only ")]
+    [InlineData("abd", "^1 .*without effect: .*no revisions to raise")]
+    [Trait("Category", "processes")]
+    public async Task A_bump_without_revisions_says_so(string algorithm, string expected)
+    {
+        await using var cluster = new TestCluster(2, $"algorithm = {algorithm}\nclient.timeout = 30s");
+        await cluster.StartAsync(1, 2);
+        Assert.Matches(expected, await RunAsync(cluster, "bump-revision"));
+    }
+
     [Theory]
     [InlineData("chain")]
     [InlineData("hpaxos")]

@@ -33,6 +33,9 @@ internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId
     public IEnumerable<ReplicaId> Outdated =>
         reports.Where(static report => !report.Value.RaisesExistingKeys).Select(static report => report.Key);
 
+    /// <summary>The voters without a report, any of which may be <see cref="Outdated"/>.</summary>
+    public IEnumerable<string> Silent => (Newest?.Voters ?? []).Except(reports.Keys.Select(static id => id.ToString()));
+
     /// <summary>Whether any replica has responded, even without a report.</summary>
     public bool HasAnswer { get; private init; }
 

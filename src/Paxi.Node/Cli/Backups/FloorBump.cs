@@ -7,6 +7,7 @@ using Paxi.Client.WatchesAndLeases;
 using Paxi.Core.Commands;
 using Paxi.Node.Backups;
 using Paxi.Node.Cli.Store;
+using Paxi.Node.Common;
 using Paxi.Node.Export;
 using Paxi.Shared;
 
@@ -24,6 +25,9 @@ internal sealed class FloorBump(
     /// <summary>The limit of compare-and-swap attempts. A lock that changes more often is still in use.</summary>
     private const int MaxWrites = 10;
 
+    /// <summary>Keys may still have revisions, if those were enabled before this was set.</summary>
+    private bool AreRevisionsOff => cluster.Settings.Section.GetString("store.revisions") == "off";
+
     /// <param name="known">The highest revision or fencing token that clients saw, or 0.</param>
     public async Task<int> RunAsync(long known)
     {
@@ -40,8 +44,9 @@ internal sealed class FloorBump(
             var raised = await floors.RaiseAsync(context, known, known, call.Timeout, cancellation);
             isRaised = true;
             await RaiseLocksAsync(new LockFloor(raised.Fence));
+            var keys = AreRevisionsOff ? "store.revisions is off, so only keys that have revisions" : "the keys";
             return call.Done(
-                $"the keys continue above revision {raised.Revision}; every holder has lost its lock, which is free "
+                $"{keys} continue above revision {raised.Revision}; every holder has lost its lock, which is free "
                     + "after its TTL",
                 json => json.WriteNumber("revision", raised.Revision));
         }
@@ -54,8 +59,14 @@ internal sealed class FloorBump(
         }
     }
 
-    private static string? FindObstacle(ClusterFloors floors, long known)
+    private string? FindObstacle(ClusterFloors floors, long known)
     {
+        if (!floors.CanRaise && (AreRevisionsOff
+            || KnownProtocols.Named(cluster.Settings.Algorithm) is { Promises: { HasKeyLogs: false, OneLog: false } }))
+        {
+            return "the cluster has no revisions to raise, because its protocol has none or store.revisions is off";
+        }
+
         var setting = $"set {StoreBodies.RevisionFloorSetting} = {ClockFloor.Above(known, DateTimeOffset.UtcNow)} on "
             + "every replica and restart them, which protects revisions but not fencing tokens";
         return !floors.CanRaise
@@ -64,6 +75,10 @@ internal sealed class FloorBump(
             : floors.Outdated.Any()
             ? $"release 0.5.0 or earlier runs on {string.Join(", ", floors.Outdated)}, and cannot raise the revisions "
                 + $"of existing keys; upgrade it, or {setting}"
+            : floors.Silent.Any()
+            ? $"no floors were reported by {string.Join(", ", floors.Silent)}, which may run a release that cannot "
+                + "raise the revisions of existing keys; start every voter or remove those that are lost, check "
+                + "`paxi status`, and run the command again"
             : null;
     }
 

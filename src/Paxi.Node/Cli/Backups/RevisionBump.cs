@@ -29,9 +29,9 @@ internal static class RevisionBump
                 "Revisions, fencing tokens and lease IDs continue above all earlier ones. Every watch fails, "
                 + "and every lease expires with its keys and locks. Other keys do not change.",
                 "With wpaxos, each key gets a higher revision at its next write, and every holder loses its lock. "
-                + "Watches continue, and keys keep their time to live.",
-                "This command needs the members permission. The first time it is used in an upgraded cluster, "
-                + "every voter must be running. It is safe to repeat while clients are stopped.",
+                + "Keys keep their time to live. Restart the watches afterwards.",
+                "This command needs the members permission. With wpaxos, and at its first use in an upgraded "
+                + "cluster, every voter must be running. It is safe to repeat while clients are stopped.",
                 StoreSubcommands.Outcomes,
             ],
         };
