@@ -10,7 +10,8 @@ namespace Paxi.Shared;
 //   - Numbers count up by one from an earlier value of it, and more slowly than microseconds pass.
 //   - A lock holder takes its own time as its token. The day allows for a holder whose clock is ahead.
 //   - A sweep makes a token the floor of all locks, but only a token that is not above the function.
-//   - Offsets use it times 1,000, because competing writers skip offsets (OffsetClock.cs).
+//   - A writer of events also takes its own time, without the day. Offsets are all these numbers times 1,000, because
+//     competing writers skip offsets (OffsetClock.cs).
 //
 // The day is never added to an earlier floor. That floor can be forgotten too, and then nothing would be above it.
 // The clocks that choose two floors must differ by less than the time between them. If a known number is not below
@@ -29,6 +30,12 @@ internal static class ClockFloor
     /// <summary>The unit to which floors are rounded, which is about one second of the clock.</summary>
     public const long Step = 1 << 20;
 
+    /// <summary>N competing writers use at most N event offsets per microsecond, which the floor must outrun.</summary>
+    public const long OffsetsPerRevision = 1000;
+
+    /// <summary>Keeps an event offset from overflowing. The time reaches it in the year 2255.</summary>
+    private const long MaxOffsetRevision = 9_000_000_000_000_000;
+
     private const long Lead = TimeSpan.MicrosecondsPerDay;
 
     /// <summary>Added to a known number that is ahead of the clock, to skip any numbers issued after it.</summary>
@@ -38,6 +45,9 @@ internal static class ClockFloor
         Math.Max(0, (time - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond);
 
     public static long At(DateTimeOffset now) => Microseconds(now) + Lead;
+
+    /// <summary>Converts a revision, or a time in microseconds, to an event offset.</summary>
+    public static long ToOffset(long number) => Math.Min(number, MaxOffsetRevision) * OffsetsPerRevision;
 
     public static bool IsAhead(long known, DateTimeOffset now) => known >= At(now);
 

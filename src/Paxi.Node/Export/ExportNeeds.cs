@@ -9,7 +9,8 @@ namespace Paxi.Node.Export;
 /// <summary>The features and space that a cluster needs to import a file. Keys with a lease are not imported.</summary>
 internal sealed class ExportNeeds
 {
-    private const string OffsetKey = "%offset";
+    public const string OffsetKey = "%offset";
+
     private const string HighestKey = "/highest";
     private const int Digits = 19;
 
@@ -51,12 +52,14 @@ internal sealed class ExportNeeds
         {
             _unfinished.Add(entry.Key[..^RestoreMarker.Name.Length]);
         }
-        else if (entry.Value.Length == Digits && !entry.Value.AsSpan().ContainsAnyExceptInRange((byte)'0', (byte)'9')
-            && JournalOf(entry.Key) is { } prefix)
+        else if (IsJournalNumber(entry.Value) && JournalOf(entry.Key) is { } prefix)
         {
             _journals.Add(prefix);
         }
     }
+
+    public static bool IsJournalNumber(ReadOnlySpan<byte> value) =>
+        value.Length == Digits && !value.ContainsAnyExceptInRange((byte)'0', (byte)'9');
 
     /// <summary>A journal keeps such numbers in <c>%offset</c> and <c>ID/highest</c> below its prefix.</summary>
     private static string? JournalOf(string key) =>

@@ -7,6 +7,7 @@ using Paxi.Node.Backups;
 using Paxi.Node.Cli;
 using Paxi.Node.Cli.Store;
 using Paxi.Node.Export;
+using Paxi.Shared;
 using Xunit;
 
 namespace Paxi.Node.Tests.Hosting;
@@ -221,6 +222,33 @@ public sealed class BackupTests
         await using var cluster = new TestCluster(2, $"algorithm = {algorithm}\nclient.timeout = 30s");
         await cluster.StartAsync(1, 2);
         Assert.Matches(expected, await RunAsync(cluster, "bump-revision"));
+    }
+
+    [Fact]
+    [Trait("Category", "processes")]
+    public async Task An_import_raises_the_event_offset_of_a_journal_and_never_lowers_it()
+    {
+        const string Low = "0000000000000000007", High = "8000000000000000000";
+        await using var cluster = new TestCluster(2, "algorithm = paxos\nclient.timeout = 30s\njournal = memory");
+        var file = Path.Combine(cluster.Directory, "keys");
+        await cluster.StartAsync(1, 2);
+        var floor = FormattableString.Invariant($"{ClockFloor.At(DateTimeOffset.UtcNow)}000");
+        Assert.InRange(await ImportAsync(Low), floor, High, StringComparer.Ordinal);
+        Assert.Equal(High, await ImportAsync(High));
+        Assert.Equal(High, await ImportAsync(Low));
+        Assert.Equal("1 is no offset", await ImportAsync("1 is no offset"));
+
+        async Task<string> ImportAsync(string offset)
+        {
+            await using (var stream = File.Create(file))
+            {
+                ExportedKey[] keys = [new("shop/%offset", Encoding.UTF8.GetBytes(offset), false)];
+                await ExportFile.WriteAsync(keys.ToAsyncEnumerable(), stream, isSealed: false, CancellationToken.None);
+            }
+
+            Assert.Equal("0 imported 1\n", await RunAsync(cluster, "import", file));
+            return (await RunAsync(cluster, "get", "shop/%offset"))[2..].TrimEnd();
+        }
     }
 
     [Theory]

@@ -1,5 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
+using Akka.Actor;
+using Akka.Hosting;
 using Akka.Persistence.Journal;
 using Akka.Persistence.Query;
 using Paxi.Actors;
@@ -18,7 +20,8 @@ namespace Paxi.Node.Tests.Hosting;
 
 /// <summary>
 /// Takes the data of real nodes back in every way, in a random order, and with the commands of the manual. Writers,
-/// lock holders, watchers and a read model keep their numbers throughout, also when the protocol changes.
+/// lock holders, watchers and a read model keep their numbers throughout, also when the protocol changes. The
+/// events that get lost come from a writer whose clock is fast.
 /// </summary>
 [Trait("Category", "processes")]
 [SuppressMessage("Design", "CA1001", Justification = "xunit calls DisposeAsync of IAsyncLifetime.")]
@@ -108,7 +111,7 @@ public sealed class WaysBackTests(ITestOutputHelper output) : IAsyncLifetime
     private async Task MoveAsync(string save, string load, bool hasTotalOrder)
     {
         await SaveAsync(save);
-        await WorkAsync();
+        await WorkAsync(hasFastClock: true);
         await BootstrapAsync(hasTotalOrder);
         await RunAsync(load, _saved[_random.Next(_saved.Count)]);
         _isReset = true;
@@ -117,7 +120,7 @@ public sealed class WaysBackTests(ITestOutputHelper output) : IAsyncLifetime
     private async Task ImportInPlaceAsync()
     {
         await SaveAsync("export");
-        await WorkAsync();
+        await WorkAsync(hasFastClock: true);
         await RunAsync("delete", "app/", "--prefix");
         await RunAsync("import", _saved[^1]);
     }
@@ -134,7 +137,7 @@ public sealed class WaysBackTests(ITestOutputHelper output) : IAsyncLifetime
                 File.Copy(file, target);
             }
         });
-        await WorkAsync();
+        await WorkAsync(hasFastClock: true);
         await RestartAsync(() =>
         {
             Directory.Delete(Cluster.Data, recursive: true);
@@ -153,7 +156,7 @@ public sealed class WaysBackTests(ITestOutputHelper output) : IAsyncLifetime
         await RunAsync("leave", "3", "--accept-loss", "--lock-ttl", "0");
     }
 
-    private async Task WorkAsync(ReplicaId? at = null)
+    private async Task WorkAsync(ReplicaId? at = null, bool hasFastClock = false)
     {
         var client = await _access!.ConnectAsync(at, default);
 
@@ -169,7 +172,7 @@ public sealed class WaysBackTests(ITestOutputHelper output) : IAsyncLifetime
         _isReset = false;
         if (HasTotalOrder)
         {
-            await PersistAndProjectAsync(client);
+            await PersistAndProjectAsync(client, hasFastClock);
         }
     }
 
@@ -204,10 +207,12 @@ public sealed class WaysBackTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     /// <summary>The application starts anew, and its read model resumes from the saved offset.</summary>
-    private async Task PersistAndProjectAsync(IPaxiClient client)
+    private async Task PersistAndProjectAsync(IPaxiClient client, bool hasFastClock)
     {
-        await using var application = await Application.StartAsync(
-            akka => akka.WithPaxiPersistence(new PaxiPersistenceOptions { Client = client, Prefix = "app/journal/" }));
+        var scheduler = hasFastClock ? typeof(FastClockScheduler) : typeof(HashedWheelTimerScheduler);
+        await using var application = await Application.StartAsync(akka => akka
+            .AddHocon($"akka.scheduler.implementation = \"{scheduler.AssemblyQualifiedName}\"", HoconAddMode.Prepend)
+            .WithPaxiPersistence(new PaxiPersistenceOptions { Client = client, Prefix = "app/journal/" }));
         var entity = await application.RecoverAsync($"cart-{_random.Next(2)}");
         string[] events = [.. Enumerable.Range(0, _random.Next(1, 4)).Select(_ => $"event {++_events}")];
         foreach (var text in events)

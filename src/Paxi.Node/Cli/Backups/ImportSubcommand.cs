@@ -78,15 +78,18 @@ internal static class ImportSubcommand
 
             // Without a total order, a transaction takes four rounds, and cannot span placement rules.
             var keysInCommand = hasNoOrder ? 1 : ExportSubcommands.KeysOfBatch;
+            bool IsOffset(ExportedKey entry) => !hasNoOrder && OffsetImport.Takes(entry) && !LockImport.Takes(entry);
             foreach (var batch in ExportSubcommands.Batches(source.Entries().Where(static entry => !entry.IsLeased)))
             {
                 var skipped = locks.Skipped;
                 Task[] writes =
                 [
-                    .. batch.Where(static entry => !LockImport.Takes(entry))
+                    .. batch.Where(entry => !LockImport.Takes(entry) && !IsOffset(entry))
                         .Select(static entry => new Put(entry.Key, entry.Value)).Chunk(keysInCommand)
                         .Select(puts => call.DoAsync<ConditionalResult>(new Conditional([], puts, []))),
                     .. batch.Where(LockImport.Takes).Select(entry => WriteLockAsync(locks, entry)),
+                    .. batch.Where(IsOffset).Select(entry =>
+                        call.DoAsync<ConditionalResult>(OffsetImport.CommandFor(entry, DateTimeOffset.UtcNow))),
                 ];
                 var all = Task.WhenAll(writes);
                 await all.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
