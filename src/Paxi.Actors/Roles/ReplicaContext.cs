@@ -206,8 +206,8 @@ public sealed record ReplicaContext
     /// <summary>The quota in bytes until an operator sets one; null if the replica has no default.</summary>
     internal long? DefaultQuota { get; init; }
 
-    /// <summary>The heap that this replica may use; null if it is not known, as in a simulation.</summary>
-    internal long? HeapBytes { get; init; }
+    /// <summary>The heap limit of this replica in bytes; null if it is not known, as in a simulation.</summary>
+    public long? HeapBytes { get; internal init; }
 
     /// <summary>Wraps a state machine with sessions. Replace it for semantics other than exactly-once.</summary>
     public Func<IStateMachine, SessionLimits, ReplicatedState> ReplicatedState { get; init; } =

@@ -21,11 +21,22 @@ internal sealed class VoteLimit(
     /// </summary>
     private const int MaxBacklog = 8;
 
+    /// <summary>The lowest limit for decided votes, which leaves room for new ones during a checkpoint.</summary>
+    private const int MinBacklog = 2;
+
+    /// <summary>Between those bounds, decided votes may take the heap divided by this number.</summary>
+    private const int HeapShare = 6;
+
     /// <summary>
     /// The minimum room for undecided votes, however low the checkpoint threshold is. Checkpoints do not remove them,
     /// so acceptors that are full of different ones would never vote again.
     /// </summary>
     private const long MinVoteRoom = 64 << 20;
+
+    /// <summary>Only this limit follows the heap, because a checkpoint removes decided votes.</summary>
+    private readonly long _maxDecidedBytes = Math.Clamp(
+        (context.HeapBytes ?? long.MaxValue) / HeapShare,
+        MinBacklog * options.SnapshotEveryBytes, MaxBacklog * options.SnapshotEveryBytes);
 
     private TimeSpan _nextRequestAt;
 
@@ -46,8 +57,8 @@ internal sealed class VoteLimit(
             return false;
         }
 
-        var max = MaxBacklog * options.SnapshotEveryBytes;
-        if ((table.DecidedBytes < max && table.Bytes < Math.Max(max, MinVoteRoom)) || slot < row.Last)
+        var maxBytes = Math.Max(MaxBacklog * options.SnapshotEveryBytes, MinVoteRoom);
+        if ((table.DecidedBytes < _maxDecidedBytes && table.Bytes < maxBytes) || slot < row.Last)
         {
             return true;
         }
