@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Paxi.Node.Tests.Samples;
@@ -59,13 +61,31 @@ public sealed class NginxTests
         Assert.Equal("", await http.GetStringAsync("kv/started"));
     }
 
+    [ProgramFact("nginx")]
+    public async Task A_frozen_replica_does_not_hold_a_write_for_as_long_as_a_lock_may_wait()
+    {
+        using var frozen = new TcpListener(IPAddress.Loopback, 0);
+        frozen.Start();
+        await using var api = await new ApiReplica("reserve-v1 = on").StartAsync();
+        await using var nginx = Start(api, shipped => Regex
+            .Replace(shipped, @"127\.0\.0\.1:808\d", $"{frozen.LocalEndpoint}").Replace(" 15s;", " 100ms;"));
+        using var http = new HttpClient { BaseAddress = new Uri($"http://{_address}/v1/") };
+
+        await nginx.UntilAsync("it gives up", async () =>
+        {
+            using var response = await http.PutAsync("kv/k", content: null);
+            return response.StatusCode == HttpStatusCode.GatewayTimeout;
+        });
+    }
+
     private Task<string> CurlAsync(string method, string path, params string[] options) => ExternalProgram.RunAsync(
         "curl", ["-fsS", "--noproxy", "*", "-X", method, $"http://{_address}/v1/{path}", .. options]);
 
-    private ExternalProgram Start(ApiReplica api)
+    private ExternalProgram Start(ApiReplica api, Func<string, string>? edit = null)
     {
         var (folder, replica) = (api.Cluster.Directory, api.Cluster.Settings.Replicas[0].Rest!.Authority);
         var shipped = File.ReadAllText(Path.Combine(ReadmeTests.Root(), "deploy", "nginx.conf"));
+        shipped = edit?.Invoke(shipped) ?? shipped;
         File.WriteAllText($"{folder}/nginx.conf", $$"""
             daemon off; master_process off; pid {{folder}}/nginx.pid;
             events {}
