@@ -48,7 +48,11 @@ internal sealed class WriteRoutes(StoreClient store, IDetachedLocks locks, bool 
             ? KeyRange.Prefix(prefix)
             : throw ApiException.Invalid("the prefix to delete must not be empty");
         request.AuthorizeReadAndWrite(range);
-        var deleted = await (hasTotalOrder ? DeleteRangeAsync(request, range) : DeleteEachAsync(request, range));
+
+        // Only a lock needs a transaction, which limits the bytes that it deletes.
+        var deleted = !hasTotalOrder ? await DeleteEachAsync(request, range)
+            : request.Handle() is not null ? await DeleteRangeAsync(request, range)
+            : (await store.DoAsync<DeleteResult>(new DeleteRange(range), request.Aborted)).Deleted;
         await JsonBody.SendAsync(request.Context, json => json.WriteNumber("deleted", deleted));
     }
 

@@ -312,6 +312,22 @@ public sealed class ApiTests(ApiReplicas replicas) : IClassFixture<ApiReplicas>
     }
 
     [Fact]
+    [Trait("Category", "processes")]
+    public async Task A_prefix_with_more_bytes_than_a_transaction_may_delete_is_deleted()
+    {
+        await using var api = await new ApiReplica("journal = memory").StartAsync();
+        var value = new byte[1 << 20];
+        for (var number = 0; number < 130; number++)
+        {
+            await api.Client.SetAsync($"large/{number}", value);
+        }
+
+        var held = await api.ExpectAsync(201, "POST lock/deleter?ttl=1h");
+        await api.ExpectAsync(413, "DELETE list/large/", held.LockHeader);
+        Assert.Equal(130, (int?)(await api.ExpectAsync(200, "DELETE list/large/"))["deleted"]);
+    }
+
+    [Fact]
     public async Task Binary_keys_and_the_largest_value_are_accepted()
     {
         var api = await replicas.OfAsync("paxos");
