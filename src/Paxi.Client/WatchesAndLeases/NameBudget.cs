@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Paxi.Actors.Clients;
 using Paxi.Client.Sessions;
 
@@ -7,7 +8,8 @@ namespace Paxi.Client.WatchesAndLeases;
 /// Bounds the memory for the key names that watches keep where each key has its own log. Large watches may grow only
 /// while half of it is free, so that they cannot displace the small ones. Thread-safe.
 /// </summary>
-internal sealed class NameBudget(long maxBytes)
+/// <param name="parent">The budget of which this one is a user's share.</param>
+internal sealed class NameBudget(long maxBytes, NameBudget? parent = null)
 {
     /// <summary>The most memory that one watch uses to remember deleted keys.</summary>
     public const int DeletedBytes = 16 << 10;
@@ -15,11 +17,17 @@ internal sealed class NameBudget(long maxBytes)
     public const int SmallWatchBytes = 128 << 10;
 
     private readonly Lock _gate = new();
+    private readonly ConcurrentDictionary<string, NameBudget> _users = new();
     private long _used;
 
     public static PaxiFailedException Refusal() => new(Replies.Failed(
         "the watches of this replica cover too many keys; watch fewer keys, or use another replica",
         FailureKind.Overloaded));
+
+    /// <summary>One user may take three quarters of the budget, so that the others can open small watches.</summary>
+    /// <param name="user">Null if access control is off.</param>
+    public NameBudget ShareOf(string? user) =>
+        user is null ? this : _users.GetOrAdd(user, _ => new NameBudget(maxBytes / 4 * 3, this));
 
     /// <summary>Raises the share of one watch. It never falls, because a hash table keeps its capacity.</summary>
     public bool TryGrow(ref long share, long needed)
@@ -32,7 +40,8 @@ internal sealed class NameBudget(long maxBytes)
         lock (_gate)
         {
             var used = _used + needed - share;
-            if (used > (needed <= SmallWatchBytes ? maxBytes : maxBytes / 2))
+            var limit = parent is null && needed > SmallWatchBytes ? maxBytes / 2 : maxBytes;
+            if (used > limit || parent?.TryGrow(ref share, needed) == false)
             {
                 return false;
             }
@@ -47,6 +56,7 @@ internal sealed class NameBudget(long maxBytes)
         lock (_gate)
         {
             _used -= share;
+            parent?.Return(share);
         }
     }
 }

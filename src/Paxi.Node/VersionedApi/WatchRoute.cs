@@ -30,7 +30,8 @@ internal sealed class WatchRoute(
         var (connection, wantsState) = (ConnectionMemory.Of(request.Context), request.Flag("state"));
         using var memory = connection is null ? null : new EventMemory(connection);
         var events = new EventStream(request.Context.Response, () => store.Now, ended.Token) { Memory = memory };
-        var watch = new StreamedWatch(store, range, events, hasTotalOrder, clusterId(), connection?.Node.Names);
+        var names = connection?.Node.Names.ShareOf(connection.User);
+        var watch = new StreamedWatch(store, range, events, hasTotalOrder, clusterId(), names);
         await using var timer = store.Time.CreateTimer(EndIfSilent, null, SilenceTimeout, SilenceTimeout / 5);
         try
         {

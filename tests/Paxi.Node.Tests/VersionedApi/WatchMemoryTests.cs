@@ -50,6 +50,20 @@ public sealed class WatchMemoryTests(ApiReplicas replicas) : IClassFixture<ApiRe
     }
 
     [Fact]
+    public void The_watches_of_one_user_leave_room_for_those_of_another()
+    {
+        var budget = new NameBudget(400);
+        var (shop, bank) = (0L, 0L);
+        Assert.True(budget.ShareOf("shop").TryGrow(ref shop, 300));
+        Assert.False(budget.ShareOf("shop").TryGrow(ref shop, 301));
+        Assert.True(budget.ShareOf("bank").TryGrow(ref bank, 100));
+        Assert.False(budget.ShareOf("bank").TryGrow(ref bank, 101));
+
+        budget.ShareOf("shop").Return(shop);
+        Assert.True(budget.ShareOf("bank").TryGrow(ref bank, 300));
+    }
+
+    [Fact]
     public async Task A_watch_whose_names_do_not_fit_fails_and_returns_its_share()
     {
         var api = await replicas.OfAsync("wpaxos");
