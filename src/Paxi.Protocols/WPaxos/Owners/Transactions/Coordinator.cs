@@ -30,7 +30,7 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
     /// <summary>The limit for the transactions that wait for objects or are in progress.</summary>
     private const int MaxTransactions = 1024;
 
-    /// <summary>With more objects in the running transactions, a new one takes its objects one after another.</summary>
+    /// <summary>The limit for the objects that the running transactions have taken in parallel.</summary>
     private const int MaxParallelObjects = 1024;
     private const int MaxAttempts = 6;
     private const int MaxDoublings = 5;
@@ -57,6 +57,9 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
     /// <summary>The attempts whose question to the learner waits for the next flush.</summary>
     private readonly List<Transaction> _toAsk = [];
     private long _lastNumber;
+
+    /// <summary>The sum of <see cref="Transaction.ParallelObjects"/> of the running transactions.</summary>
+    private int _parallelObjects;
 
     /// <summary>The number of transactions in progress.</summary>
     public int Count => _running.Count;
@@ -154,7 +157,6 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
             if (failures == 0)
             {
                 Array.ForEach(objects, key => moves.CountTransaction(key, request.Asked));
-                TakeOverInParallel(objects);
             }
         }
     }
@@ -186,16 +188,24 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
     }
 
     /// <summary>
-    /// Runs phase 1 for all objects in parallel. A retry takes them one after another instead, so that it does not
-    /// disturb a competing transaction before it has won the objects in front. So does a transaction in a burst, whose
-    /// objects would otherwise fill the <see cref="Phase1Window"/> for longer than other requests can wait.
+    /// Runs phase 1 for the remaining objects in parallel. In a burst, they could fill the <see cref="Phase1Window"/>
+    /// for longer than other requests can wait, so the transaction takes them one after another until there is room.
     /// </summary>
-    private void TakeOverInParallel(ObjectKey[] objects)
+    private void TakeOverInParallel(Transaction transaction)
     {
-        var foreign = objects.Skip(1).Where(key => !owners.Table[key].IsOwned).ToList();
-        if (foreign.Count > 0 && _running.Values.Sum(static other => other.Objects.Length) <= MaxParallelObjects)
+        var next = transaction.Reserved.Count + 1;
+        if (transaction is not { MayTakeInParallel: true, ParallelObjects: null }
+            || _parallelObjects + transaction.Objects.Length - next > MaxParallelObjects)
         {
-            foreign.ForEach(owners.TakeOver);
+            return;
+        }
+
+        ObjectKey[] foreign = [.. transaction.Objects.Skip(next).Where(key => !owners.Table[key].IsOwned)];
+        if (MayReserve(foreign))
+        {
+            transaction.ParallelObjects = foreign.Length;
+            _parallelObjects += foreign.Length;
+            Array.ForEach(foreign, owners.TakeOver);
         }
     }
 
@@ -209,6 +219,8 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
             owners.Claim(key)
                 .Tell(new Reserve(transaction.Number, IsFirst: transaction.Reserved.Count == 0), router.Actor);
         }
+
+        TakeOverInParallel(transaction);
     }
 
     private void OnReserved(Reserved reserved)
@@ -560,7 +572,11 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
 
     private void End(Transaction transaction)
     {
-        _running.Remove(transaction.Number);
+        if (_running.Remove(transaction.Number))
+        {
+            _parallelObjects -= transaction.ParallelObjects ?? 0;
+        }
+
         if (transaction is ClientTransaction client)
         {
             owners.Waiting -= client.Request.Batch.Count;

@@ -15,6 +15,12 @@ internal abstract class Transaction(long number, ObjectKey[] objects, int failur
 
     public int Failures => failures;
 
+    /// <summary>Whether phase 1 may run for later objects before the earlier ones are reserved.</summary>
+    public abstract bool MayTakeInParallel { get; }
+
+    /// <summary>The number of objects whose phase 1 was started in parallel; null until then.</summary>
+    public int? ParallelObjects { get; set; }
+
     /// <summary>The ID that the shares carry. Null until the first share is proposed.</summary>
     public TransactionId? Id { get; set; }
 
@@ -48,6 +54,9 @@ internal sealed class ClientTransaction(
 
     public TimeSpan Since => since;
 
+    /// <summary>A retry must not disturb a competing transaction before it has won the objects in front.</summary>
+    public override bool MayTakeInParallel => Failures == 0;
+
     /// <summary>
     /// The reason to refuse it regardless of any state, or null. With a reason, only the home is used.
     /// </summary>
@@ -69,6 +78,9 @@ internal sealed class Settlement : Transaction
 
     /// <summary>Whether the home was found with the commit in its last slot.</summary>
     public bool IsCommitted { get; private set; }
+
+    /// <summary>A competing settlement needs the home too, and this one has reserved it by then.</summary>
+    public override bool MayTakeInParallel => IsCommitted;
 
     /// <summary>
     /// Takes the full list of objects from the commit. All must be released, and a brief hold omits them.
