@@ -20,8 +20,8 @@ namespace Paxi.Node.Hosting;
 // PaxiOptions.Store, nothing is stored, and the addresses are learned again after each restart.
 
 /// <summary>
-/// Runs a node that has no configuration file. It fetches the configuration from the <c>--join</c> addresses. If none
-/// answers at a restart, it uses its stored copy.
+/// Runs a node that has no configuration file. It fetches the configuration from the <c>--join</c> addresses. If no
+/// voter answers at a restart, it uses its stored copy.
 /// </summary>
 /// <param name="self">The node's ID and addresses.</param>
 /// <param name="with">Other replicas that become voters in the same membership change.</param>
@@ -68,7 +68,7 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
         output.Line($"asking {string.Join(", ", contacts)} for the configuration");
         var (discovered, source) = kept is null
             ? await AskAsync(contacts, own, cancellation)
-            : await AskAgainAsync(contacts, kept, output, cancellation) ?? (kept, file.Path);
+            : await AskAgainAsync(contacts, kept, file.Path, output, cancellation);
 
         // The previous address may have been reassigned. A listener that does not identify itself may be the replica,
         // unless this node has already run at its new address.
@@ -143,8 +143,8 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
     }
 
     /// <summary>
-    /// Combines the settings of the answer with the members of the later epoch. Returns null unless the answer is known
-    /// to be from the same cluster.
+    /// Combines the settings of the answer with the members of the later epoch. An answer that may be from an old
+    /// machine contributes only addresses. Returns null unless the answer is known to be from the same cluster.
     /// </summary>
     public static ClusterInfo? Merge(ClusterInfo kept, ClusterInfo answer)
     {
@@ -158,11 +158,27 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
 
         // A replica with an earlier epoch may have been replaced.
         var sender = answer.Epoch.Number < kept.Epoch.Number ? [] : new[] { answer.Find(answer.From)! };
-        return answer with
+        var merged = IsFromCurrentVoter(kept, answer) ? answer with { Epoch = later.Epoch } : kept;
+        return merged with
         {
-            Epoch = later.Epoch,
             Replicas = [.. sender.Concat(later.Replicas).Concat(earlier.Replicas).DistinctBy(static one => one.Id)],
         };
+    }
+
+    /// <summary>
+    /// The machine of a removed, replaced or moved voter may still answer at <c>--join</c>. Nobody updates its
+    /// settings, so they could undo a later change, and the other voters would then ignore this node.
+    /// </summary>
+    private static bool IsFromCurrentVoter(ClusterInfo kept, ClusterInfo answer)
+    {
+        if (answer.Epoch!.Number > kept.Epoch!.Number)
+        {
+            return answer.HasVote(answer.From);
+        }
+
+        var address = answer.Find(answer.From)!.Remote;
+        return kept.HasVote(answer.From)
+            && address.Equals(kept.Find(answer.From)?.Remote.WithProtocol(address.Protocol));
     }
 
     private static IEnumerable<KeyValuePair<string, string>> GridOf(ClusterInfo info) =>
@@ -181,8 +197,9 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
         }
     }
 
-    private async Task<(ClusterInfo, string)?> AskAgainAsync(
-        ImmutableArray<Contact> contacts, ClusterInfo kept, NodeConsole output, CancellationToken cancellation)
+    private async Task<(ClusterInfo Info, string Source)> AskAgainAsync(
+        ImmutableArray<Contact> contacts, ClusterInfo kept, string keptPath, NodeConsole output,
+        CancellationToken cancellation)
     {
         try
         {
@@ -190,7 +207,15 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
                 .AskAsync(cancellation);
             if (Merge(kept, answer) is { } merged)
             {
-                return (merged, source);
+                if (IsFromCurrentVoter(kept, answer))
+                {
+                    return (merged, source);
+                }
+
+                output.Warning(
+                    $"The settings of {source} are ignored, because replica {answer.From} is not known to vote at "
+                    + "that address. To fetch changed settings, restart this node with --join ADDRESS of a voter.");
+                return (merged, keptPath);
             }
 
             output.Line(answer.Epoch is null ? $"{source} has not started yet"
@@ -201,7 +226,7 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
             output.Line(fault.Message);
         }
 
-        return null;
+        return (kept, keptPath);
     }
 
     /// <summary>Whether the process at a replica's address is that replica; null if that is unknown.</summary>

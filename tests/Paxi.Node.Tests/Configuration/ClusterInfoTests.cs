@@ -263,6 +263,28 @@ public sealed class ClusterInfoTests : ConfigurationFiles
         Assert.Equal(At(9), JoiningNode.Merge(kept, answer)!.Find(answer.From)!.Remote);
     }
 
+    [Theory]
+    [InlineData(3, "1.1 1.2", "1.2 1.3", false, false)] // 1.1 was removed while it was down.
+    [InlineData(5, "1.2 1.3", "1.2 1.3", false, false)] // 1.1 knows of its removal.
+    [InlineData(7, "1.2 1.3", "1.1 1.2", false, false)] // 1.1 was removed while this node was down.
+    [InlineData(3, "1.1 1.2", "1.1 1.2", true, false)] // 1.1 was replaced.
+    [InlineData(5, "1.1 1.2", "1.1 1.2", true, false)] // 1.1 has moved.
+    [InlineData(5, "1.1 1.2", "1.1 1.2", false, true)]
+    [InlineData(7, "1.1 1.2", "1.1 1.2", true, true)] // The replacement of 1.1 answers.
+    [InlineData(7, "1.1 1.2", "1.2 1.3", false, true)] // 1.1 was added while this node was down.
+    public void A_restart_takes_settings_only_from_a_current_voter(
+        int epoch, string voters, string savedVoters, bool hasOtherAddress, bool takesSettings)
+    {
+        var answer = Told("thrifty = on") with { Epoch = new Epoch(epoch, Ids(voters)) };
+        var kept = Told() with { Epoch = new Epoch(5, Ids(savedVoters)) };
+        if (hasOtherAddress)
+        {
+            kept = kept with { Replicas = kept.Replicas.SetItem(0, kept.Replicas[0] with { Remote = At(9) }) };
+        }
+
+        Assert.Same((takesSettings ? answer : kept).Settings, JoiningNode.Merge(kept, answer)!.Settings);
+    }
+
     private ClusterInfo With(string key, string value) =>
         ClusterInfo.Parse(
             (Told() with { Settings = ImmutableSortedDictionary<string, string>.Empty.Add(key, value) }).ToJson())!;
