@@ -86,7 +86,9 @@ internal sealed record ClusterStatus(
         ImmutableArray<(NodeStatus? Status, string? Problem)> statuses)
     {
         var lines = replicas
-            .Zip(statuses, static (replica, read) => new ReplicaLine(replica, read.Status, read.Problem)).ToArray();
+            .Zip(statuses, static (replica, read) => new ReplicaLine(replica, read.Status, read.Problem))
+            .Select(line => IsDisplaced(line, replicas) ? new(line.Replica, null, line.Health!.Message) : line)
+            .ToArray();
         var newest = lines.Select(static line => line.Parsed.Gateway)
             .Where(static view => view is { Leader: not null, Ballot: not null }).MaxBy(static view => view.Ballot);
 
@@ -120,6 +122,10 @@ internal sealed record ClusterStatus(
             return (null, "the server at this address is not a Paxi replica");
         }
     }
+
+    /// <summary>Whether the answer belongs to another listed replica, which has taken over the address.</summary>
+    private static bool IsDisplaced(ReplicaLine line, ImmutableArray<ReplicaAddress> replicas) => replicas.Any(
+        other => other.Id != line.Id && other.Id.ToString() == line.Status?.Id && other.Rest == line.Replica.Rest);
 
     private static bool SeesUp(NodeStatus observer, NodeStatus replica) =>
         observer.Members.Any(member => member is { Cluster: MemberState.Up } && member.Id == replica.Id);

@@ -176,6 +176,18 @@ public sealed class QuorumCheckTests : CommandLineSpec
     }
 
     [Fact]
+    public void A_replica_whose_address_another_has_taken_over_does_not_answer()
+    {
+        var listed = ReplicaAddresses.Local(1, 2);
+        var answer = new Recorded().Hearing("1.2", Three);
+
+        var status = ClusterStatus.Combine(
+            "paxos", [listed[0], listed[0] with { Id = listed[1].Id }], [answer with { Id = listed[0].Id }, answer]);
+
+        Assert.Equal((1, "replica 1.2 answers at its address"), (status.Answering, status.Replicas[0].Problem));
+    }
+
+    [Fact]
     public async Task A_cut_link_permits_only_the_restart_of_its_other_end()
     {
         Answer(new() { Hears = Three }, new() { Hears = "1.1 1.2" }, new() { Hears = "1.1 1.3" });
