@@ -10,8 +10,8 @@ namespace Paxi.Persistence;
 /// <para>
 /// The stored offset goes back with a restore, an import or a cold copy, but read models keep theirs. These procedures
 /// move the revision or the stored offset to the <see cref="ClockFloor"/>, and offsets stay above both. Offsets also
-/// follow the wall clock, in case an operator omits that step. A writer must not add the day of the floor to its clock,
-/// because that day keeps the floor above the offsets of a writer whose clock is fast.
+/// follow the wall clock, which makes up for an omitted bump once it has passed the last floor. A writer must not add
+/// the day of the floor to its clock, because that day keeps the floor above the offsets of a fast clock.
 /// </para>
 /// </remarks>
 internal sealed class OffsetClock
