@@ -4,6 +4,7 @@ using Akka.Configuration;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Quorums;
@@ -251,6 +252,7 @@ public sealed class DivergenceTests
     [InlineData("wpaxos", "grid.fz = 1, placement = [{ prefix = a, zones = [3], fz = 0 }]", "3.1 3.2", false)]
     [InlineData("paxos", "quorum { q1 = 7, q2 = 3 }", "2.1 3.1", true)]
     [InlineData("paxos", "", "1.3 2.1 3.1", false)]
+    [InlineData("vpaxos", "", "1.3", true)]
     [Trait("Category", "swarm")]
     public void A_move_waits_for_voters_that_have_a_quorum_with_the_original(
         string algorithm, string settings, string down, bool waits)
@@ -269,6 +271,17 @@ public sealed class DivergenceTests
         cluster.Start();
         Run(cluster, 3);
         Assert.Equal("old", Read(cluster, s_two));
+    }
+
+    [Theory]
+    [InlineData("paxos", true)]
+    [InlineData("wpaxos", false)]
+    public void A_move_relies_on_no_zone_quorums_of_an_outdated_epoch(string algorithm, bool areKnown)
+    {
+        using var cluster = new SimulatedCluster(ProtocolList.Find(algorithm), new ClusterOptions());
+        var (stored, current) = (new Epoch(1, [s_one, s_two, s_three]), new Epoch(3, [s_one, s_two]));
+
+        Assert.Equal(areKnown, MoveQuorums.Find(cluster.Protocol, cluster.Settings, stored, current) is not null);
     }
 
     [Theory]

@@ -120,12 +120,12 @@ internal sealed class DivergenceGuard(
 
     /// <param name="cluster">0 if the replica has no cluster ID.</param>
     /// <param name="journalOf">The ID of the journal with which a replica votes; 0 for none.</param>
-    /// <param name="quorums">The protocol's quorum systems, which only a move needs.</param>
+    /// <param name="quorums">See <see cref="PendingMove.Quorums"/>.</param>
     public void SetEpoch(
         ulong cluster, ImmutableArray<ReplicaId> voters, Func<ReplicaId, ulong>? journalOf = null,
         IReadOnlyList<QuorumSystem>? quorums = null)
     {
-        _move?.Quorums = quorums ?? [];
+        _move?.Quorums = quorums;
 
         // Their positions stay in the journal, because a removed replica can be added again with an old copy.
         foreach (var removed in _voters.Except(voters))

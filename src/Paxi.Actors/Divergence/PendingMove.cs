@@ -38,8 +38,8 @@ internal sealed class PendingMove(ReplicaId self, TrackedJournal journal)
 
     public bool IsAnnounced { get; private set; }
 
-    /// <summary>The protocol's quorum systems, one for each group of keys.</summary>
-    public IReadOnlyList<QuorumSystem> Quorums { get; set; } = [];
+    /// <summary>The protocol's quorum systems. If they are not known (null), the move waits for all voters.</summary>
+    public IReadOnlyList<QuorumSystem>? Quorums { get; set; }
 
     public void OnAnswer(ReplicaId from, EnvelopeStamp stamp, TimeSpan now) =>
         _answeredAt[from] = stamp.Has(StampFlags.CannotStore) ? TimeSpan.MinValue : now;
@@ -70,7 +70,7 @@ internal sealed class PendingMove(ReplicaId self, TrackedJournal journal)
             return true;
         }
 
-        return 2 * (others.Length + 1) <= voters.Length && !Quorums.Any(quorums =>
+        return 2 * (others.Length + 1) <= voters.Length && Quorums is not null && !Quorums.Any(quorums =>
             CompletesQuorum(others, replicas => quorums.IsPhase1Quorum(quorums.SetOf(replicas)))
             || CompletesQuorum(others, replicas => quorums.IsPhase2Quorum(quorums.SetOf(replicas))));
     }

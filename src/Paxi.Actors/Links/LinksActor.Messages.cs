@@ -38,8 +38,8 @@ public sealed partial class LinksActor
         /// <summary>All voters of the epoch, including those that the protocol leaves out.</summary>
         public ImmutableArray<ReplicaId> Voters { get; init; } = [];
 
-        /// <summary>The protocol's quorum systems, if the replica is moving to another address.</summary>
-        public IReadOnlyList<QuorumSystem> Quorums { get; init; } = [];
+        /// <summary>The value for <see cref="PendingMove.Quorums"/>, if the replica is moving.</summary>
+        public IReadOnlyList<QuorumSystem>? Quorums { get; init; }
 
         /// <summary>The newest epoch in the journal; null if that has no cluster ID.</summary>
         public Epoch? Stored { get; init; }

@@ -94,8 +94,7 @@ internal sealed class ReplicaChildren(
             Contacts = _contacts,
             Voters = peers.Members,
             Quorums = tracked.MovedFrom is null || identity is null ? []
-                : epoch.Lineup is not null ? [epoch.Quorums(start.Rules)]
-                : [.. epoch.KeyQuorums(start.Rules).Groups.Select(static group => group.Quorums)],
+                : MoveQuorums.Find(start.Protocol, start.Settings, epoch, peers),
             Stored = identity is null ? null : epoch,
             Settings = start.Agreed.WithGridOf(epoch),
         });
