@@ -207,6 +207,7 @@ public sealed record ReplicaContext
     internal long? DefaultQuota { get; init; }
 
     /// <summary>The heap limit of this replica in bytes; null if it is not known, as in a simulation.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public long? HeapBytes { get; internal init; }
 
     /// <summary>Wraps a state machine with sessions. Replace it for semantics other than exactly-once.</summary>
