@@ -35,6 +35,7 @@ public sealed class DivergenceTests
     [Theory]
     [MemberData(nameof(WithLogs))]
     [MemberData(nameof(WithoutLogs))]
+    [Trait("Category", "swarm")]
     public void An_old_copy_stops_and_stays_stopped_while_the_others_serve(string algorithm)
     {
         using var cluster = Started(algorithm);
@@ -127,6 +128,7 @@ public sealed class DivergenceTests
     [Theory]
     [MemberData(nameof(WithLogs))]
     [MemberData(nameof(WithoutLogs))]
+    [Trait("Category", "swarm")]
     public void A_cold_copy_of_all_replicas_raises_no_alarm(string algorithm)
     {
         using var cluster = Started(algorithm);
@@ -147,6 +149,7 @@ public sealed class DivergenceTests
     [MemberData(nameof(WithLogs))]
     [InlineData("epaxos")]
     [InlineData("abd")]
+    [Trait("Category", "swarm")]
     public void A_majority_that_was_restored_and_went_on_stops_the_newer_replica(string algorithm)
     {
         using var cluster = Forked(algorithm, "", forgetsPeers: false);
@@ -203,6 +206,7 @@ public sealed class DivergenceTests
     [InlineData("epaxos")]
     [InlineData("wpaxos")]
     [InlineData("abd")]
+    [Trait("Category", "swarm")]
     public void A_move_waits_for_the_voter_that_the_original_could_find(string algorithm)
     {
         using var cluster = Started(algorithm);

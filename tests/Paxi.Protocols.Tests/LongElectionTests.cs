@@ -14,6 +14,7 @@ public sealed class LongElectionTests
     [InlineData("paxos")]
     [InlineData("hpaxos")]
     [InlineData("sdpaxos")]
+    [Trait("Category", "swarm")]
     public void A_near_voter_that_has_told_everything_waits_for_the_far_ones(string protocol)
     {
         using var cluster = new SimulatedCluster(

@@ -28,6 +28,7 @@ public sealed class LongLinkTests : IDisposable
     [InlineData("chain", "")]
     [InlineData("chain", "", 240)]
     [InlineData("paxos", "")]
+    [Trait("Category", "swarm")]
     public void A_lease_expires_within_about_twice_its_TTL_whichever_replica_ticks(
         string algorithm, string settings, int hopMilliseconds = 210)
     {

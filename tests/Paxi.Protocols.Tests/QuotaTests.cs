@@ -58,6 +58,7 @@ public sealed class QuotaTests
 
     [Theory]
     [MemberData(nameof(Names))]
+    [Trait("Category", "swarm")]
     public void A_full_store_refuses_writes_also_after_a_restart_until_keys_are_deleted(string name)
     {
         using var cluster = Start(name);
@@ -116,6 +117,7 @@ public sealed class QuotaTests
 
     [Theory]
     [MemberData(nameof(Names))]
+    [Trait("Category", "swarm")]
     public void A_change_reaches_a_replica_that_was_down_and_survives_restarts(string name)
     {
         using var cluster = Start(name);
@@ -180,6 +182,7 @@ public sealed class QuotaTests
 
     [Theory]
     [MemberData(nameof(Names))]
+    [Trait("Category", "swarm")]
     public void A_replica_that_missed_the_deletes_frees_their_space_when_it_returns(string name)
     {
         using var cluster = Start(name);
@@ -199,6 +202,7 @@ public sealed class QuotaTests
 
     [Theory]
     [MemberData(nameof(Names))]
+    [Trait("Category", "swarm")]
     public void A_key_that_moved_to_another_zone_is_freed_in_every_zone(string name)
     {
         using var cluster = Start(name);

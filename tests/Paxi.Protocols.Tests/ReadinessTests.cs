@@ -66,6 +66,7 @@ public sealed class ReadinessTests : IDisposable
     [InlineData("paxos", "")]
     [InlineData("wpaxos", "")]
     [InlineData("wpaxos", LocalRule)]
+    [Trait("Category", "swarm")]
     public void A_replica_with_different_settings_is_not_ready(string algorithm, string settings)
     {
         Start(algorithm, $"read = leader, {settings}");
@@ -144,6 +145,7 @@ public sealed class ReadinessTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Recommended))]
+    [Trait("Category", "swarm")]
     public void A_replacement_is_not_ready_until_it_votes(string algorithm)
     {
         Start(algorithm);
@@ -157,6 +159,7 @@ public sealed class ReadinessTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Recommended))]
+    [Trait("Category", "swarm")]
     public void A_restarted_voter_is_not_ready_until_it_has_what_it_missed(string algorithm)
     {
         Start(algorithm);
@@ -206,6 +209,7 @@ public sealed class ReadinessTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Recommended))]
+    [Trait("Category", "swarm")]
     public void A_saturated_link_raises_no_alarm(string algorithm)
     {
         Start(algorithm, "client.timeout = 30s");
@@ -235,6 +239,7 @@ public sealed class ReadinessTests : IDisposable
     /// <summary>A protocol with a leader elects one in each epoch, and is not ready for that moment.</summary>
     [Theory]
     [MemberData(nameof(Recommended))]
+    [Trait("Category", "swarm")]
     public void Voters_keep_their_quorum_while_a_zone_joins(string algorithm)
     {
         Start(algorithm);

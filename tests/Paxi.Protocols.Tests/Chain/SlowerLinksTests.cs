@@ -15,6 +15,7 @@ public sealed class SlowerLinksTests
     [InlineData("1s", 1, 300, false)]
     [InlineData("1s", 300, 300, false)]
     [InlineData("2s", 1, 250, false)]
+    [Trait("Category", "swarm")]
     public void A_crashed_or_disconnected_tail_is_dropped(string silence, int before, int after, bool dies)
     {
         using var cluster = new SimulatedCluster(new ChainProtocol(), new ClusterOptions { Settings = $"protocol.chain.leave-out-after = {silence}", Network = Links(before) });

@@ -30,6 +30,7 @@ public sealed class EPaxosSwarmTests
     }
 
     [Fact]
+    [Trait("Category", "swarm")]
     public void A_sole_voter_whose_disk_fails_commits_nothing_without_a_vote() => Assert.All(Enumerable.Range(1, 20), static seed => Assert.Null(
         SimulationRun.Run(new EPaxosProtocol(), Planted.Runs.One with { Seed = (ulong)seed, Faults = FaultChoice.Parse("crash,diskfail") }).Violation));
 

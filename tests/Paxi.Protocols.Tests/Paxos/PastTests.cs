@@ -60,6 +60,7 @@ public sealed class PastTests : IDisposable
 
     /// <summary>The acknowledged write is on the first disk, which is away, and was on the second, which is lost.</summary>
     [Fact]
+    [Trait("Category", "swarm")]
     public void A_voter_that_lost_its_disk_answers_nothing_until_it_is_replaced()
     {
         _cluster.Start();

@@ -33,6 +33,7 @@ public sealed class ScanTests
 
     [Theory]
     [MemberData(nameof(Protocols))]
+    [Trait("Category", "swarm")]
     public async Task Pages_have_the_keys_of_all_zones_in_order(string algorithm, string settings)
     {
         using var store = Filled(algorithm, settings);
@@ -63,6 +64,7 @@ public sealed class ScanTests
     [InlineData("m2paxos", "")]
     [InlineData("vpaxos", "steal.adaptive = off")]
     [InlineData("wankeeper", "")]
+    [Trait("Category", "swarm")]
     public async Task Keys_at_rest_keep_their_owners(string algorithm, string settings)
     {
         using var store = Filled(algorithm, settings);
@@ -133,6 +135,7 @@ public sealed class ScanTests
 
     [Theory]
     [MemberData(nameof(Protocols))]
+    [Trait("Category", "swarm")]
     public async Task A_key_that_is_read_by_itself_has_the_same_entry(string algorithm, string settings)
     {
         using var store = Filled(algorithm, settings);

@@ -16,6 +16,7 @@ public sealed class KeyRevisionTests
 
     [Theory]
     [MemberData(nameof(Protocols))]
+    [Trait("Category", "swarm")]
     public void Every_write_advances_the_revision_also_over_deletes_moves_and_restarts(string algorithm)
     {
         using var store = new StoreCluster(

@@ -24,6 +24,7 @@ public sealed class LockReserveTests
     [Theory]
     [InlineData("paxos")]
     [InlineData("raft")]
+    [Trait("Category", "swarm")]
     public void Released_locks_return_their_room(string algorithm)
     {
         using var store = StartFull(algorithm);

@@ -93,6 +93,7 @@ public sealed class AcceptLossTests
     }
 
     [Fact]
+    [Trait("Category", "swarm")]
     public void A_rollback_loses_nothing_and_lets_the_zone_return()
     {
         using var zones = new LossCluster(LossCluster.Rules + "epochs.change-timeout = 5s", nodes: 3);

@@ -62,6 +62,7 @@ public sealed class LargeTransactionTests
     }
 
     [Fact]
+    [Trait("Category", "swarm")]
     public void Refusals_among_faults_are_without_effect()
     {
         var seeds = Enumerable.Range(1, 100).Select(static seed => TransactionBugs.Refusals.Run((ulong)seed));
@@ -71,6 +72,7 @@ public sealed class LargeTransactionTests
     [Theory]
     [InlineData(1, 1)]
     [InlineData(16, 1_000)]
+    [Trait("Category", "swarm")]
     public void Network_and_votes_grow_with_the_keys(int versions, int bytes)
     {
         var (some, twice) = (Cost(20, versions, bytes), Cost(40, versions, bytes));
@@ -81,6 +83,7 @@ public sealed class LargeTransactionTests
 
     /// <summary>One after the other they would take 300 round trips.</summary>
     [Fact]
+    [Trait("Category", "swarm")]
     public void After_a_power_cut_the_transactions_of_an_object_are_recovered_together()
     {
         using var cluster = Start(delay: 15);

@@ -32,6 +32,7 @@ public abstract class ObjectMemberChangeTests(ITestOutputHelper output, string a
 
     /// <summary>An epoch ends with a checkpoint: who asks in the next one waits for his own command, and not for all those before it.</summary>
     [Fact]
+    [Trait("Category", "swarm")]
     public void A_decided_slot_is_not_proposed_again_in_the_next_epoch()
     {
         Start("");

@@ -30,6 +30,7 @@ public sealed class UnavailablePrefixTests(ITestOutputHelper output) : IDisposab
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Category", "swarm")]
     public void Other_commands_keep_their_latency_however_many_wait(bool reads)
     {
         Time(Write("one/k"));

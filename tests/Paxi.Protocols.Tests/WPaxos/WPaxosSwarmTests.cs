@@ -62,6 +62,7 @@ public sealed class WPaxosSwarmTests
     }
 
     [Fact]
+    [Trait("Category", "swarm")]
     public void The_coordinator_of_a_transaction_crashes_between_any_two_of_its_steps()
     {
         var coverage = new Coverage();

@@ -24,6 +24,7 @@ public sealed class HashTests
 
     [Theory]
     [MemberData(nameof(Sharing))]
+    [Trait("Category", "swarm")]
     public void A_single_diverging_write_is_detected(string algorithm)
     {
         using var files = new MachineCluster(algorithm, () => new PartedFiles(), third: () => new PartedFiles(padding: 1));
@@ -55,6 +56,7 @@ public sealed class HashTests
     [InlineData("chain", true)]
     [InlineData("paxos_groups", true)]
     [InlineData("wpaxos", true)]
+    [Trait("Category", "swarm")]
     public void It_is_found_while_clients_never_rest(string algorithm, bool isParted)
     {
         using var files = new MachineCluster(algorithm, () => Make(0), () => Make(1), "snapshot.every-slots = 40");

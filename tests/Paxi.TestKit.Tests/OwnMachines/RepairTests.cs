@@ -20,6 +20,7 @@ public sealed class RepairTests
 
     [Theory]
     [MemberData(nameof(Logs))]
+    [Trait("Category", "swarm")]
     public void Whichever_replica_refuses_it_takes_over_the_state_and_the_client_gets_the_result(string algorithm)
     {
         for (var old = 1; old <= 3; old++)

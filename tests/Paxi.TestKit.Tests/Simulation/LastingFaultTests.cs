@@ -52,6 +52,7 @@ public sealed class LastingFaultTests
     [Theory]
     [InlineData("1.2", null)]
     [InlineData("1.1", SimulationRun.Liveness)]
+    [Trait("Category", "swarm")]
     public void Without_its_primary_a_protocol_that_has_no_election_fails(string down, string? check)
     {
         var plan = FaultPlan.Calm with { Lasting = new LastingFault(LastingKind.Down, Parse(down)) };

@@ -40,6 +40,7 @@ public sealed class LeaderlessTests
     }
 
     [Fact]
+    [Trait("Category", "swarm")]
     public void No_compare_and_set_is_drawn_where_there_is_none()
     {
         foreach (var seed in Enumerable.Range(1, 20))

@@ -89,6 +89,7 @@ public sealed class ObjectLogTests
     [InlineData(8, 95, 0.97)]
     [InlineData(8, 0, 0.34)]
     [InlineData(2, 95, 1.0)]
+    [Trait("Category", "swarm")]
     public void Keys_are_drawn_near_the_client(int keys, int locality, double expected)
     {
         using var cluster = new SimulatedCluster(TestProtocols.Find("wpaxos"), new ClusterOptions { Zones = 3, Nodes = 1 });

@@ -20,6 +20,7 @@ public sealed class SimulationRunTests
     }
 
     [Fact]
+    [Trait("Category", "swarm")]
     public void Unseeded_randomness_changes_the_trace_hash()
     {
         var hashes = Enumerable.Range(0, 4).Select(_ =>
@@ -96,6 +97,7 @@ public sealed class SimulationRunTests
     }
 
     [Fact]
+    [Trait("Category", "swarm")]
     public void A_failure_is_shortened_to_one_of_the_same_kind()
     {
         var failed = SimulationRun.Run(new PrimaryCopy(Bug.SkipsSlots), PrimaryCopyTests.Options(2, "swarm"));
