@@ -14,7 +14,7 @@ using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;
 
-/// <summary>Three zones of one replica. 1.1 drives the sweeps unless it is down.</summary>
+/// <summary>Three zones, of one replica by default. 1.1 drives the sweeps unless it is down.</summary>
 public abstract class SweepScenario : IDisposable
 {
     protected const string Eager = "store.reclaim-bytes = 1, sessions.result-retention = 1s";
@@ -41,7 +41,8 @@ public abstract class SweepScenario : IDisposable
         return reply;
     }
 
-    private protected void Start(string settings = Eager, PlantedBug? bug = null, ReplicaId? notUpgraded = null)
+    private protected void Start(
+        string settings = Eager, PlantedBug? bug = null, ReplicaId? notUpgraded = null, int nodes = 1)
     {
         var protocol = new PlantedProtocol(new PlantedBug("lossy", "", "")
         {
@@ -55,7 +56,7 @@ public abstract class SweepScenario : IDisposable
         Cluster = new SimulatedCluster(protocol, new ClusterOptions
         {
             Zones = 3,
-            Nodes = 1,
+            Nodes = nodes,
             SpareZones = 1,
             IsNew = true,
             Settings = $"grid.fz = 1, {settings}",

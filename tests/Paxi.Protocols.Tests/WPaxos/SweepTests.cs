@@ -322,6 +322,44 @@ public sealed class SweepTests : SweepScenario
         Assert.Equal(0, Records("2.1", SweepJournal.ListTable));
     }
 
+    /// <summary>
+    /// Four of nine voters have the quorums of both phases. They cannot tell whether the other five have failed or have
+    /// decided the sweep, which would erase a write that they acknowledged.
+    /// </summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Quorums_without_a_majority_serve_all_but_the_sealed_keys_until_a_voter_returns(bool othersFail)
+    {
+        string[] four = ["1.2", "1.3", "2.2", "2.3"], five = ["1.1", "2.1", "3.1", "3.2", "3.3"];
+        Start(nodes: 3);
+        Do("3.1", new Set("kept", Value()));
+        Bury("gone");
+        IsLost = static (from, _, message) => from == "3.1" && message is SweepAnswer { Number: 2 };
+        Until(() => four.All(IsSealed));
+        Pass(0.1);
+        Cluster.Network.CutOneWay(four, five);
+        Cluster.Network.CutOneWay(five, four);
+        Array.ForEach(othersFail ? five : [], voter => Cluster.Node(voter).Crash());
+        Heal();
+        Pass(10);
+
+        Assert.Equal(othersFail ? 0 : 1, Sweeps);
+        Do("1.2", new Set("kept", Value()));
+        Do("1.2", new Set("new", Value()));
+        Assert.Equal(Outcome.Unknown, Cluster.ClientAt("1.2").Execute(new Set("gone", Value())).Outcome);
+
+        Cluster.Network.Heal();
+        if (othersFail)
+        {
+            Cluster.Node("3.1").Start();
+        }
+
+        Until(() => !four.Any(IsSealed));
+        Do("1.2", new Set("gone", Value()));
+        Assert.All(["kept", "new", "gone"], key => Assert.NotNull(Do("2.2", new Get(key)).Value));
+    }
+
     [Fact]
     public void A_voter_that_restarts_after_its_seal_erases_the_same_keys()
     {
