@@ -270,28 +270,32 @@ public sealed class WatchTests : IDisposable
     [Fact]
     public async Task A_new_watch_and_a_request_for_progress_do_not_wait_for_the_held_read()
     {
-        var held = new TaskCompletionSource();
+        TaskCompletionSource? held = null;
         _store.Network = async (command, execute) =>
         {
-            if (command is ReadChanges { Mode: ReadMode.Any, Ranges.Count: 2 })
+            if (command is ReadChanges { Mode: ReadMode.Any } read)
             {
-                await held.Task;
+                // A replica answers a held read when the next one of the channel arrives. The channel relies on that,
+                // because it has at most two reads in flight. No timeout ends a read of "a" here.
+                var replaced = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+                Interlocked.Exchange(ref held, replaced)?.SetResult();
+                await (read.Ranges.Contains(KeyRange.Of("b")) ? Task.CompletedTask : replaced.Task);
             }
 
             return execute();
         };
         var progress = new WatchProgress();
         await using var first = await BeginAsync(KeyRange.Of("a"), new WatchOptions { Progress = progress });
-        await UnsteadyClient.UntilAsync(() => _store.Sent.Any(static command => command.Mode == ReadMode.Any));
+        await HeldReadAsync();
         var revision = _store.Put("other");
         progress.Ask(revision);
         Assert.Equal(revision, (await NextAsync(first)).Revision);
 
-        // As a replica does when the next read of the channel arrives.
-        var replaced = Interlocked.Exchange(ref held, new TaskCompletionSource());
-        replaced.SetResult();
+        await HeldReadAsync();
         await using var second = await BeginAsync(KeyRange.Of("b"));
         Assert.Equal(_store.Put("b"), (await NextAsync(second)).Revision);
+
+        Task HeldReadAsync() => UnsteadyClient.UntilAsync(() => _store.Sent.Last().Mode == ReadMode.Any);
     }
 
     [Fact]
