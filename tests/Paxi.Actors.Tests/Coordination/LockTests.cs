@@ -147,13 +147,17 @@ public sealed class LockTests : IDisposable
     {
         var holder = await Client.AcquireLockAsync("job");
         var waiter = await EnqueuedAsync(() => Client.AcquireLockAsync("job", cancellation: Soon));
-        var refused = 0;
+        var (refused, compacting) = (0, new Lock());
         _store.Network = (command, execute) =>
         {
             if (command is ReadChanges && Interlocked.Increment(ref refused) < 10)
             {
-                _store.Put("other");
-                _store.Do<StoreResult>(new Compact(_store.Put("other")));
+                // Both watches may read at once, and the store refuses a compaction that a later one has overtaken.
+                lock (compacting)
+                {
+                    _store.Put("other");
+                    _store.Do<StoreResult>(new Compact(_store.Put("other")));
+                }
             }
 
             return Task.FromResult(execute());
