@@ -186,14 +186,8 @@ public sealed class GuestTests : IAsyncLifetime
         await ClientOf(0).SetAsync("k", "v").WaitAsync(Patience);
         using var request = new Activity("request").Start();
         var spans = new ConcurrentQueue<Activity>();
-        using var tracing = new ActivityListener
-        {
-            ShouldListenTo = source => source.Name is ClientTelemetry.Name or ReplicaTelemetry.Name,
-            Sample = (ref ActivityCreationOptions<ActivityContext> span) =>
-                span.TraceId == request.TraceId ? ActivitySamplingResult.AllDataAndRecorded : ActivitySamplingResult.None,
-            ActivityStopped = spans.Enqueue,
-        };
-        ActivitySource.AddActivityListener(tracing);
+        using var tracing = TraceRecorder.Start(
+            request, spans, ActivitySamplingResult.AllDataAndRecorded, ClientTelemetry.Name, ReplicaTelemetry.Name);
         var measured = new ConcurrentQueue<string>();
         using var metering = new MeterListener();
         metering.SetMeasurementEventCallback<double>((instrument, _, tags, _) =>

@@ -188,14 +188,7 @@ public sealed class ServicesTests
         using var request = new Activity("request").Start();
         var spans = new ConcurrentQueue<Activity>();
         var measured = new ConcurrentQueue<string>();
-        using var tracing = new ActivityListener
-        {
-            ShouldListenTo = source => source.Name == ClientTelemetry.Name,
-            Sample = (ref ActivityCreationOptions<ActivityContext> span) =>
-                span.TraceId == request.TraceId ? ActivitySamplingResult.AllData : ActivitySamplingResult.None,
-            ActivityStopped = spans.Enqueue,
-        };
-        ActivitySource.AddActivityListener(tracing);
+        using var tracing = TraceRecorder.Start(request, spans, ActivitySamplingResult.AllData, ClientTelemetry.Name);
         using var metering = new MeterListener();
         metering.InstrumentPublished = (instrument, listener) =>
         {
