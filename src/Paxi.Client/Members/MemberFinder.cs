@@ -48,6 +48,12 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
     /// <summary>Verified replicas whose cluster ID the transport does not check on a new connection.</summary>
     private readonly HashSet<Address> _unguarded = [];
 
+    /// <summary>
+    /// For each contact point, an announced address that is not used until its bypass ends. A connection through a load
+    /// balancer would reach another replica, and its failure would start the search again.
+    /// </summary>
+    private readonly Dictionary<Address, (Address Name, HandshakeAnswer Answer)> _pending = [];
+
     /// <summary>The replicas that are still to be asked in this refresh.</summary>
     private Queue<Address> _sources = new();
 
@@ -124,6 +130,9 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
             case ResolveDue due:
                 Resolve(due.Contact);
                 break;
+            case StartupOver:
+                _pending.Keys.ToList().ForEach(Adopt);
+                break;
         }
 
         Publish(isOverdue: message is StartupOver);
@@ -138,7 +147,7 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
         var members = _table.List();
         _routes.SetRoutes(_table.Routes);
         _pin.Replicas = [.. members.Select(static member => member.Address)];
-        var isSearching = _sources.Count > 0 || _running.Any(static request => request.Step != Step.Bypass);
+        var isSearching = _sources.Count > 0 || _running.Count > 0;
         if (_listed.IsEmpty ? isOverdue || !isSearching : !members.SequenceEqual(_listed))
         {
             _listed = members;
@@ -182,18 +191,33 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
         }
 
         _probes.Expect(name);
-        _table.SetName(contact, name);
-        _table.AddRoundTrip(name, answer.RoundTrip);
-        if ((name.Host, name.Port) == (contact.Host, contact.Port))
+        _pending[contact] = (name, answer);
+        var isAnnounced = (name.Host, name.Port) == (contact.Host, contact.Port);
+        var bypasses = !isAnnounced && _options.LearnsMembers && !answer.IsDenied;
+
+        // Behind a tunnel a bypass may end only by its timeout, so a client that has started does not wait for it.
+        if (!bypasses || (!_isOnClusterNetwork && !_listed.IsEmpty))
+        {
+            Adopt(contact);
+        }
+
+        if (isAnnounced)
         {
             OnAnnouncedAddressReached();
         }
-        else if (_options.LearnsMembers && !answer.IsDenied)
+        else if (bypasses)
         {
             Run(Step.Bypass, name, () => _probes.HandshakeAsync(name, sendsToken: false),
                 direct => OnBypassed(name, answer, direct));
         }
+    }
 
+    private void Adopt(Address contact)
+    {
+        var (name, answer) = _pending[contact];
+        _pending.Remove(contact);
+        _table.SetName(contact, name);
+        _table.AddRoundTrip(name, answer.RoundTrip);
         if (_table.Info is null && !answer.IsDenied && !_sources.Contains(name))
         {
             _sources.Enqueue(name);
@@ -202,6 +226,7 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
 
     private void OnBypassed(Address name, HandshakeAnswer atContact, HandshakeAnswer? direct)
     {
+        _pending.Keys.Where(contact => _pending[contact].Name == name).ToList().ForEach(Adopt);
         if (direct?.Uid == atContact.Uid)
         {
             Accept(name, direct);

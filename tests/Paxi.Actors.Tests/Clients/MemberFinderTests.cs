@@ -1,0 +1,64 @@
+using System.Collections.Immutable;
+using Akka.Actor;
+using Paxi.Client.Members;
+using Paxi.Remoting.Transport.Connections;
+using Paxi.Tests;
+using Xunit;
+
+namespace Paxi.Actors.Tests.Clients;
+
+/// <summary>When a client connects through a contact point, which may be a load balancer.</summary>
+public sealed class MemberFinderTests : IAsyncLifetime
+{
+    private static readonly Address Contact = new("akka.tcp", "paxi", "127.0.0.1", 1);
+    private static readonly Address Announced = Contact.WithPort(2);
+
+    private readonly ActorSystem _system = ActorSystem.Create("finder", "akka.loglevel = OFF");
+    private readonly TaskCompletionSource _asked = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<HandshakeAnswer?> _direct = new();
+
+    private Address Route => ContactRoutes.Of(_system).To(Announced);
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public Task DisposeAsync() => _system.Terminate();
+
+    [Fact]
+    public async Task The_contact_point_becomes_the_route_only_after_the_announced_address_has_failed()
+    {
+        var finder = Start(startupLimit: TimeSpan.FromHours(1));
+        await _asked.Task.WaitAsync(Polling.Default.Timeout);
+        await finder.Ask<ActorIdentity>(new Identify(null), Polling.Default.Timeout);
+        Assert.Equal(Announced, Route);
+
+        _direct.SetResult(null);
+        await Polling.Default.UntilAsync(() => Route == Contact);
+    }
+
+    [Fact]
+    public async Task A_silent_announced_address_delays_the_route_only_until_the_startup_limit()
+    {
+        Start(startupLimit: TimeSpan.FromMilliseconds(200));
+
+        await Polling.Default.UntilAsync(() => Route != Announced);
+
+        Assert.Equal(Contact, Route);
+    }
+
+    private IActorRef Start(TimeSpan startupLimit)
+    {
+        ContactRoutes.Of(_system).ProbeAsync = (address, _, _) =>
+        {
+            if (address == Contact)
+            {
+                return Task.FromResult<HandshakeAnswer?>(new(Announced, 7, default, IsDenied: false, TimeSpan.Zero));
+            }
+
+            _asked.TrySetResult();
+            return _direct.Task;
+        };
+        ImmutableArray<Member> configured = [new(Member.Placeholder(0), Contact)];
+        return _system.ActorOf(Props.Create<MemberFinder>(
+            configured, new MemberOptions { HasContactPoints = true }, new ClusterPin([], null), startupLimit));
+    }
+}
