@@ -69,7 +69,7 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
     /// <param name="configured">The addresses that the client was given.</param>
     /// <param name="options">How they are used.</param>
     /// <param name="pin">The cluster ID that the client expects.</param>
-    /// <param name="startupLimit">How long silent addresses may delay the first list.</param>
+    /// <param name="startupLimit">How long silent addresses may delay the first list, or a new route.</param>
     public MemberFinder(
         ImmutableArray<Member> configured, MemberOptions options, ClusterPin pin, TimeSpan startupLimit)
     {
@@ -93,18 +93,21 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
 
     private bool IsDescribing => _running.Any(static request => request.Step == Step.Describe);
 
-    private IEnumerable<Address> Candidates => _isOnClusterNetwork ? _table.Unverified : [];
+    private IEnumerable<Address> Candidates =>
+        _isOnClusterNetwork ? _table.Unverified.Except(_pending.Values.Select(static one => one.Name)) : [];
 
     protected override void PreStart()
     {
         Context.System.EventStream.Subscribe(Self, typeof(DisassociatedEvent));
-        RefreshAfter(RetryInterval);
         if (_options.HasContactPoints)
         {
             _routes.SetContacts(_contacts);
             Timers.StartSingleTimer(nameof(StartupOver), new StartupOver(), _startupLimit);
             _contacts.ToList().ForEach(Resolve);
         }
+
+        // This timer starts last, so that the first refresh uses the addresses that the end of the startup adopts.
+        RefreshAfter(RetryInterval);
     }
 
     protected override void OnReceive(object message)
@@ -129,6 +132,9 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
                 break;
             case ResolveDue due:
                 Resolve(due.Contact);
+                break;
+            case AdoptDue due when _pending.ContainsKey(due.Contact):
+                Adopt(due.Contact);
                 break;
             case StartupOver:
                 _pending.Keys.ToList().ForEach(Adopt);
@@ -192,23 +198,26 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
 
         _probes.Expect(name);
         _pending[contact] = (name, answer);
-        var isAnnounced = (name.Host, name.Port) == (contact.Host, contact.Port);
-        var bypasses = !isAnnounced && _options.LearnsMembers && !answer.IsDenied;
-
-        // Behind a tunnel a bypass may end only by its timeout, so a client that has started does not wait for it.
-        if (!bypasses || (!_isOnClusterNetwork && !_listed.IsEmpty))
+        if ((name.Host, name.Port) == (contact.Host, contact.Port))
         {
             Adopt(contact);
-        }
-
-        if (isAnnounced)
-        {
             OnAnnouncedAddressReached();
         }
-        else if (bypasses)
+        else if (_options.LearnsMembers && !answer.IsDenied)
         {
             Run(Step.Bypass, name, () => _probes.HandshakeAsync(name, sendsToken: false),
                 direct => OnBypassed(name, answer, direct));
+
+            // Behind a tunnel, the announced address may be silent.
+            var due = new AdoptDue(contact);
+            if (!Timers.IsTimerActive(due))
+            {
+                Timers.StartSingleTimer(due, due, _startupLimit);
+            }
+        }
+        else
+        {
+            Adopt(contact);
         }
     }
 
@@ -216,6 +225,7 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
     {
         var (name, answer) = _pending[contact];
         _pending.Remove(contact);
+        Timers.Cancel(new AdoptDue(contact));
         _table.SetName(contact, name);
         _table.AddRoundTrip(name, answer.RoundTrip);
         if (_table.Info is null && !answer.IsDenied && !_sources.Contains(name))
@@ -318,6 +328,8 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
     internal sealed record Refresh(Address? InUse) : INoSerializationVerificationNeeded;
 
     private sealed record StartupOver : INoSerializationVerificationNeeded;
+
+    private sealed record AdoptDue(Address Contact) : INoSerializationVerificationNeeded;
 
     private sealed record VerifyDue : INoSerializationVerificationNeeded;
 

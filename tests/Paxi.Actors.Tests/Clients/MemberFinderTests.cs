@@ -16,6 +16,7 @@ public sealed class MemberFinderTests : IAsyncLifetime
     private readonly ActorSystem _system = ActorSystem.Create("finder", "akka.loglevel = OFF");
     private readonly TaskCompletionSource _asked = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource<HandshakeAnswer?> _direct = new();
+    private Address _announced = Announced;
 
     private Address Route => ContactRoutes.Of(_system).To(Announced);
 
@@ -45,13 +46,26 @@ public sealed class MemberFinderTests : IAsyncLifetime
         Assert.Equal(Contact, Route);
     }
 
+    [Fact]
+    public async Task A_contact_point_that_later_announces_a_silent_address_becomes_its_route()
+    {
+        var finder = Start(startupLimit: TimeSpan.FromMilliseconds(200));
+        await Polling.Default.UntilAsync(() => Route == Contact);
+
+        _announced = Contact.WithPort(3);
+        finder.Tell(new MemberFinder.Refresh(InUse: null));
+
+        await Polling.Default.UntilAsync(() => Route != Contact);
+        Assert.Equal(Contact, ContactRoutes.Of(_system).To(_announced));
+    }
+
     private IActorRef Start(TimeSpan startupLimit)
     {
         ContactRoutes.Of(_system).ProbeAsync = (address, _, _) =>
         {
             if (address == Contact)
             {
-                return Task.FromResult<HandshakeAnswer?>(new(Announced, 7, default, IsDenied: false, TimeSpan.Zero));
+                return Task.FromResult<HandshakeAnswer?>(new(_announced, 7, default, IsDenied: false, TimeSpan.Zero));
             }
 
             _asked.TrySetResult();
