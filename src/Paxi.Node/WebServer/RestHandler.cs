@@ -79,10 +79,11 @@ internal sealed class RestHandler(
         {
             await Answers.OverloadedAsync(context, fault);
         }
-        catch (Exception fault) when (fault is OperationCanceledException or ConnectionResetException or IOException
-            && context.RequestAborted.IsCancellationRequested)
+        catch (Exception fault) when (fault is ConnectionResetException
+            || (fault is OperationCanceledException or IOException && context.RequestAborted.IsCancellationRequested))
         {
             // The client disconnected. The replicas still complete a command that was already sent.
+            context.Abort();
         }
         catch (BadHttpRequestException fault) when (!context.Response.HasStarted)
         {

@@ -15,8 +15,8 @@ using Paxi.Remoting.Security;
 namespace Paxi.Node.WebServer;
 
 /// <summary>
-/// Hosts the REST API on Kestrel. One delegate reads the raw path. There is no routing table, service scope or
-/// middleware between a request and the client actor, because the path is the key.
+/// Hosts the REST API on Kestrel. One delegate reads the raw path. There is no routing table or service scope
+/// between a request and the client actor, because the path is the key.
 /// </summary>
 internal static class RestServer
 {
@@ -52,6 +52,7 @@ internal static class RestServer
     public static void Map(WebApplication app, Func<RestHandler> handler)
     {
         var drain = app.Services.GetRequiredService<ConnectionDrain>();
+        app.Use(RequestBodyDrain.Around);
         app.Run(context =>
         {
             drain.CloseIfDraining(context.Response);

@@ -54,6 +54,7 @@ internal sealed class EtcdServer(IPEndPoint place, RestSecurity security, ILogge
         var router = new RequestRouter(
             host.Services, new GrpcAdmission(dispatcher), new JsonGateway(dispatcher, backend.Browsers),
             new MonitoringPaths(backend, guard, metrics));
+        host.Use(RequestBodyDrain.Around);
         host.Use(router.HandleAsync);
         GrpcServices.Map(host);
         _running = (host, backend, metrics);
