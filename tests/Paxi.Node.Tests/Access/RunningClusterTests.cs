@@ -22,7 +22,7 @@ namespace Paxi.Node.Tests.Access;
 [Trait("Category", "processes")]
 public sealed class RunningClusterTests
 {
-    private const string Base = "algorithm = paxos, client.timeout = 60s, access.token = peer";
+    private const string Base = "algorithm = paxos, access.token = peer";
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(90);
 

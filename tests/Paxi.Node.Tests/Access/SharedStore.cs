@@ -42,7 +42,7 @@ public sealed class SharedStore : IAsyncLifetime
     private readonly Dictionary<string, PaxiClient> _clients = [];
 
     public SharedStore() => Cluster = new TestCluster(1, $$"""
-        algorithm = paxos, journal = memory, admin = off, client.timeout = 60s
+        algorithm = paxos, journal = memory, admin = off
         etcd-address."1.1" = "{{EtcdAddress}}"
         access.open-member-list = on
         {{string.Join('\n', Users.Where(static user => user.Settings is not null).Select(static user =>

@@ -34,7 +34,7 @@ public sealed class AddressTests : ConfigurationFiles
     [Fact]
     public async Task The_section_of_an_application_serves_replica_and_client()
     {
-        await using var cluster = new TestCluster(1, "journal = memory, client.timeout = 60s", """
+        await using var cluster = new TestCluster(1, "journal = memory", """
             akka {
               loggers = ["Akka.Logger.Serilog.SerilogLogger, Akka.Logger.Serilog"]
               logger-formatter = "Akka.Logger.Serilog.SerilogLogMessageFormatter, Akka.Logger.Serilog"
@@ -52,7 +52,7 @@ public sealed class AddressTests : ConfigurationFiles
     public async Task A_replica_listens_at_the_port_inside_and_is_reached_at_the_published_one()
     {
         var inside = FreePorts.Take(1)[0];
-        await using var cluster = new TestCluster(1, "journal = memory, client.timeout = 60s", $"akka.remote.dot-netty.tcp.port = {inside}");
+        await using var cluster = new TestCluster(1, "journal = memory", $"akka.remote.dot-netty.tcp.port = {inside}");
         await cluster.StartAsync(1);
         using var published = new TcpListener(IPAddress.Loopback, cluster.Settings.Replicas[0].Remote.Port!.Value);
         published.Start();

@@ -27,7 +27,7 @@ public sealed class BackupTests
     [Trait("Category", "processes")]
     public async Task What_was_restored_is_in_a_backup_after_all_have_crashed(string algorithm)
     {
-        await using var cluster = new TestCluster(3, $"algorithm = {algorithm}\nclient.timeout = 30s\nstore.revisions = off");
+        await using var cluster = new TestCluster(3, $"algorithm = {algorithm}\nstore.revisions = off");
         var (given, taken) = (Path.Combine(cluster.Directory, "given"), Path.Combine(cluster.Directory, "taken"));
         ExportedKey[] keys =
         [
@@ -70,7 +70,7 @@ public sealed class BackupTests
         string algorithm, long floor, string restored, string entry)
     {
         await using var cluster = new TestCluster(
-            3, $"algorithm = {algorithm}\nclient.timeout = 30s\njournal = memory\nstore.revision-floor = {floor}");
+            3, $"algorithm = {algorithm}\njournal = memory\nstore.revision-floor = {floor}");
         var file = Path.Combine(cluster.Directory, "keys.backup");
         await using (var stream = File.Create(file))
         {
@@ -90,7 +90,7 @@ public sealed class BackupTests
     public async Task A_backup_leaves_an_idle_key_with_its_owner()
     {
         await using var cluster = new TestCluster(
-            3, "algorithm = wpaxos\nclient.timeout = 30s\njournal = memory\nsteal.adaptive = off", zoneSize: 2);
+            3, "algorithm = wpaxos\njournal = memory\nsteal.adaptive = off", zoneSize: 2);
         await cluster.StartAsync(1, 2, 3);
         await cluster.PutAsync(3, "k", "v");
         await using var access = new ClusterAccess(cluster.Settings);
@@ -116,7 +116,7 @@ public sealed class BackupTests
     [Trait("Category", "processes")]
     public async Task After_a_failed_page_the_remaining_keys_are_listed()
     {
-        await using var cluster = new TestCluster(1, "algorithm = wpaxos\nclient.timeout = 30s\njournal = memory");
+        await using var cluster = new TestCluster(1, "algorithm = wpaxos\njournal = memory");
         await cluster.StartAsync(1);
         await using var access = new ClusterAccess(cluster.Settings);
         var client = await access.ConnectAsync(null, CancellationToken.None);
@@ -141,7 +141,7 @@ public sealed class BackupTests
     [Trait("Category", "processes")]
     public async Task A_backup_of_wpaxos_carries_its_floors_and_rules()
     {
-        await using var cluster = new TestCluster(3, "algorithm = wpaxos\nclient.timeout = 30s\nstore.quota = 1m");
+        await using var cluster = new TestCluster(3, "algorithm = wpaxos\nstore.quota = 1m");
         var (file, rules) = (Path.Combine(cluster.Directory, "file"), Path.Combine(cluster.Directory, "rules"));
         await cluster.StartAsync(1, 2, 3);
         await using (var stream = File.Create(file))
@@ -178,7 +178,7 @@ public sealed class BackupTests
     public async Task A_lock_that_is_far_ahead_moves_only_its_own_tokens_in_a_restore_and_in_a_bump()
     {
         const long Far = 1L << 55;
-        await using var cluster = new TestCluster(2, "algorithm = wpaxos\nclient.timeout = 30s\njournal = memory");
+        await using var cluster = new TestCluster(2, "algorithm = wpaxos\njournal = memory");
         var file = Path.Combine(cluster.Directory, "keys.backup");
         await using (var stream = File.Create(file))
         {
@@ -206,7 +206,7 @@ public sealed class BackupTests
     [Trait("Category", "processes")]
     public async Task A_bump_of_wpaxos_is_refused_while_the_release_of_a_voter_is_unknown()
     {
-        await using var cluster = new TestCluster(3, "algorithm = wpaxos\nclient.timeout = 30s\njournal = memory");
+        await using var cluster = new TestCluster(3, "algorithm = wpaxos\njournal = memory");
         await cluster.StartAsync(1, 2, 3);
         await cluster.PutAsync(2, "k", "v");
         await cluster.AbortAsync(3);
@@ -219,7 +219,7 @@ public sealed class BackupTests
     [Trait("Category", "processes")]
     public async Task A_bump_without_revisions_says_so(string algorithm, string expected)
     {
-        await using var cluster = new TestCluster(2, $"algorithm = {algorithm}\nclient.timeout = 30s");
+        await using var cluster = new TestCluster(2, $"algorithm = {algorithm}");
         await cluster.StartAsync(1, 2);
         Assert.Matches(expected, await RunAsync(cluster, "bump-revision"));
     }
@@ -229,7 +229,7 @@ public sealed class BackupTests
     public async Task An_import_raises_the_event_offset_of_a_journal_and_never_lowers_it()
     {
         const string Low = "0000000000000000007", High = "8000000000000000000";
-        await using var cluster = new TestCluster(2, "algorithm = paxos\nclient.timeout = 30s\njournal = memory");
+        await using var cluster = new TestCluster(2, "algorithm = paxos\njournal = memory");
         var file = Path.Combine(cluster.Directory, "keys");
         await cluster.StartAsync(1, 2);
         var floor = FormattableString.Invariant($"{ClockFloor.At(DateTimeOffset.UtcNow)}000");
@@ -260,7 +260,7 @@ public sealed class BackupTests
     [Trait("Category", "processes")]
     public async Task One_log_is_saved_at_one_revision(string algorithm)
     {
-        await using var cluster = new TestCluster(3, $"algorithm = {algorithm}\nclient.timeout = 30s\njournal = memory");
+        await using var cluster = new TestCluster(3, $"algorithm = {algorithm}\njournal = memory");
         var file = Path.Combine(cluster.Directory, "keys.backup");
         await cluster.StartAsync(1, 2, 3);
         await cluster.PutAsync(1, "k", "saved");
@@ -283,7 +283,7 @@ public sealed class BackupTests
     public async Task A_store_without_a_history_is_saved_at_one_revision_under_writes(string algorithm, string verb)
     {
         await using var cluster = new TestCluster(
-            3, $"algorithm = {algorithm}\nclient.timeout = 30s\njournal = memory\nstore.history-bytes = 1");
+            3, $"algorithm = {algorithm}\njournal = memory\nstore.history-bytes = 1");
         await cluster.StartAsync(1, 2, 3);
         string[] keys = [.. Enumerable.Range(10, 12).Select(static n => $"k{n}")];
         await Task.WhenAll(keys.Select(key => cluster.PutAsync(1, key, new string('v', 500_000))));
@@ -306,8 +306,8 @@ public sealed class BackupTests
     [Trait("Category", "processes")]
     public async Task Keys_are_not_taken_from_the_rest_port_of_another_cluster()
     {
-        await using var own = new TestCluster(1, "client.timeout = 30s\njournal = memory");
-        await using var other = new TestCluster(1, "client.timeout = 30s\njournal = memory");
+        await using var own = new TestCluster(1, "journal = memory");
+        await using var other = new TestCluster(1, "journal = memory");
         await Task.WhenAll(own.StartAsync(1), other.StartAsync(1));
         await using var otherAccess = new ClusterAccess(other.Settings);
         await (await otherAccess.ConnectAsync(null, CancellationToken.None))
@@ -349,7 +349,7 @@ public sealed class BackupTests
     [Trait("Category", "processes")]
     public async Task What_the_protocol_lacks_is_refused_with_a_way_out()
     {
-        await using var cluster = new TestCluster(2, "algorithm = wpaxos\nclient.timeout = 30s\njournal = memory");
+        await using var cluster = new TestCluster(2, "algorithm = wpaxos\njournal = memory");
         await cluster.StartAsync(1, 2);
         Assert.Matches(
             "^1 paxi get: .*a scan cannot read a past revision.* --algorithm paxos",
@@ -363,7 +363,7 @@ public sealed class BackupTests
     [Trait("Category", "processes")]
     public async Task A_prefix_is_read_exported_and_deleted_without_a_total_order()
     {
-        await using var cluster = new TestCluster(2, "algorithm = wpaxos\nclient.timeout = 30s\njournal = memory");
+        await using var cluster = new TestCluster(2, "algorithm = wpaxos\njournal = memory");
         await cluster.StartAsync(1, 2);
         foreach (var key in new[] { "a/2", "a/1", "b" })
         {
@@ -383,7 +383,7 @@ public sealed class BackupTests
     [Trait("Category", "processes")]
     public async Task Without_a_total_order_an_import_writes_each_key_by_itself()
     {
-        await using var cluster = new TestCluster(3, "algorithm = paxos_groups\nclient.timeout = 30s\njournal = memory");
+        await using var cluster = new TestCluster(3, "algorithm = paxos_groups\njournal = memory");
         var path = Path.Combine(cluster.Directory, "keys");
         await using (var file = File.Create(path))
         {

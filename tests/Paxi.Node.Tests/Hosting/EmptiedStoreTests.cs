@@ -21,7 +21,7 @@ public sealed class EmptiedStoreTests
     public async Task The_journal_shrinks_without_further_writes(string algorithm)
     {
         await using var cluster = new TestCluster(1, $$"""
-            algorithm = {{algorithm}}, client.timeout = 30s, sessions.result-retention = 100ms
+            algorithm = {{algorithm}}, sessions.result-retention = 100ms
             store { max-versions = 1, revisions = off }, snapshot.retain-bytes = 0
             """);
         await cluster.StartAsync(1);

@@ -27,7 +27,7 @@ public sealed class ForeignClusterTests
     [Fact]
     public async Task Nodes_and_clients_stay_with_their_cluster_when_an_address_is_reassigned()
     {
-        await using var ours = new TestCluster(3, "client.timeout = 60s");
+        await using var ours = new TestCluster(3);
         await ours.StartAsync(1, 2, 3);
         await ours.PutAsync(1, "who", "ours");
         await ours.PutAsync(2, "who", "ours");
@@ -35,7 +35,7 @@ public sealed class ForeignClusterTests
         await ours.AbortAsync(2);
         await ours.AbortAsync(1);
         var reassigned = ours.Settings.Replicas[2];
-        await using var theirs = new TestCluster(3, "client.timeout = 60s", lastPort: reassigned.Remote.Port);
+        await using var theirs = new TestCluster(3, lastPort: reassigned.Remote.Port);
         await theirs.StartAsync(1, 2, 3);
         await theirs.PutAsync(3, "who", "theirs");
         await theirs.UntilMembersAsync(3, "1.1:Up 1.2:Up 1.3:Up");
@@ -230,7 +230,7 @@ public sealed class ForeignClusterTests
     [Fact]
     public async Task A_replica_that_lost_its_journal_and_lists_other_addresses_passes_requests_on()
     {
-        await using var cluster = new TestCluster(4, "client.timeout = 60s");
+        await using var cluster = new TestCluster(4);
         await cluster.StartAsync(Without(cluster, 4), 1, 2, 3);
         await cluster.UntilAsync("1.3 votes", () => Task.FromResult(cluster[3].Epoch.Identity is not null));
         await cluster.PutAsync(1, "who", "ours");

@@ -11,7 +11,7 @@ namespace Paxi.Node.Tests.Hosting;
 
 public sealed class PlacementTests
 {
-    private const string WPaxos = "algorithm = wpaxos, client.timeout = 30s\n";
+    private const string WPaxos = "algorithm = wpaxos\n";
     private const string Rules = "grid.fz = 1, placement = [{ prefix = ca/, zones = [1], fz = 0 }]\n";
 
     [Theory]

@@ -33,7 +33,7 @@ public sealed class ReplicaBackupTests : IDisposable
     [Trait("Category", "processes")]
     public async Task The_last_replica_is_saved_while_it_runs_and_after_it_has_stopped(string algorithm)
     {
-        await using var cluster = new TestCluster(3, $"algorithm = {algorithm}\nclient.timeout = 30s");
+        await using var cluster = new TestCluster(3, $"algorithm = {algorithm}");
         var expected = new Dictionary<string, string> { ["a"] = "1", ["large"] = new('x', 200_000), ["z"] = "2" };
         await cluster.StartAsync(1, 2, 3);
         await cluster.PutAsync(2, "a", "overwritten");
@@ -64,7 +64,7 @@ public sealed class ReplicaBackupTests : IDisposable
     [Trait("Category", "processes")]
     public async Task An_orderly_stop_keeps_what_wpaxos_had_only_in_memory()
     {
-        await using var cluster = new TestCluster(2, "algorithm = wpaxos\nclient.timeout = 30s");
+        await using var cluster = new TestCluster(2, "algorithm = wpaxos");
         await cluster.StartAsync(1, 2);
         await cluster.PutAsync(1, "k", "v");
         await cluster.UntilAsync("1.2 has the write", async () =>
@@ -81,7 +81,7 @@ public sealed class ReplicaBackupTests : IDisposable
     [Trait("Category", "processes")]
     public async Task A_journal_in_memory_is_saved_and_an_empty_replica_replaces_no_file()
     {
-        await using var cluster = new TestCluster(1, "journal = memory\nclient.timeout = 30s");
+        await using var cluster = new TestCluster(1, "journal = memory");
         string[] options = ["--read", "any", "--config", cluster.ConfigurationFile];
         await File.WriteAllTextAsync(Backup, "earlier");
         Assert.Matches(@"^1 .*1\.1: connection refused.* --data DIR", await RunAsync(options));

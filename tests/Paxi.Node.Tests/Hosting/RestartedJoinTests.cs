@@ -67,7 +67,7 @@ public sealed class RestartedJoinTests
     [Trait("Category", "processes")]
     public async Task A_voter_that_was_removed_while_it_was_down_gets_a_vote_again()
     {
-        await using var cluster = new TestCluster(3, "client.timeout = 30s");
+        await using var cluster = new TestCluster(3);
         var deployment = Deployment.Of(cluster.Settings);
         var (voter, self) = (cluster.Settings.Replicas[0], cluster.Settings.Replicas[2]);
         await cluster.StartAsync(1, 2, 3);

@@ -236,7 +236,7 @@ public sealed class WaysBackTests(ITestOutputHelper output) : IAsyncLifetime
         await DiscardAsync();
         var algorithm = !hasTotalOrder ? $"wpaxos\n{Regions}" : _random.Next(2) == 0 ? "paxos" : "raft";
         _nodes = hasTotalOrder ? [1] : [1, 2, 3];
-        _cluster = new TestCluster(_nodes.Length, $"client.timeout = 60s\nalgorithm = {algorithm}", zoneSize: 1);
+        _cluster = new TestCluster(_nodes.Length, $"algorithm = {algorithm}", zoneSize: 1);
         await StartAsync();
     }
 

@@ -52,7 +52,7 @@ public sealed class KeyWriteOptionsTests
 
     private static async Task<TestCluster> StartAsync(string algorithm)
     {
-        var cluster = new TestCluster(1, $"algorithm = {algorithm}, journal = memory, client.timeout = 60s");
+        var cluster = new TestCluster(1, $"algorithm = {algorithm}, journal = memory");
         await cluster.StartAsync(1);
         return cluster;
     }

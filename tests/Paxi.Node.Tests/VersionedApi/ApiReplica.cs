@@ -14,7 +14,7 @@ internal sealed class ApiReplica(string settings, ConnectionBudget? budget = nul
     private PaxiClient? _client;
 
     public TestCluster Cluster { get; } =
-        new(1, $"{settings}, journal = memory, client.timeout = 60s") { Budget = budget };
+        new(1, $"{settings}, journal = memory") { Budget = budget };
 
     public PaxiClient Client => _client ??= PaxiClient.Connect(Cluster.Settings);
 

@@ -67,7 +67,7 @@ public sealed class StalenessTests : IDisposable
     [Fact]
     public async Task Lists_that_wait_for_a_quorum_leave_memory_for_local_reads()
     {
-        await using var cluster = new TestCluster(3, "algorithm = paxos, reserve-v1 = on, client.timeout = 60s");
+        await using var cluster = new TestCluster(3, "algorithm = paxos, reserve-v1 = on");
         await using var client = await StartAsync(cluster, 1, 2);
         await UntilMarkedAsync(cluster, "kv/started", isMarked: false);
         await cluster.AbortAsync(2);
