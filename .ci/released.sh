@@ -1,7 +1,9 @@
 # Checks against the releases: their programs, built from this repository's history, and their stored data.
 # start_release_builds and the checks use the functions of .ci/run and .ci/live.sh.
 
-declare -gA release_commit=([0.1.0]=a502d1f [0.2.0]=679b48a [0.3.0]=ac8a013 [0.4.0]=7a57e6f [0.5.0]=928c061)
+declare -gA release_commit=(
+  [0.1.0]=a502d1f [0.2.0]=679b48a [0.3.0]=ac8a013 [0.4.0]=7a57e6f [0.5.0]=928c061 [0.6.0]=e1b52a0
+)
 releases=($(printf '%s\n' "${!release_commit[@]}" | sort -V))
 # The oldest and the newest release stand for the others, so that a usual run takes no longer with each release.
 [ -n "${PAXI_EXTENDED:-}" ] || releases=("${releases[0]}" "${releases[-1]}")

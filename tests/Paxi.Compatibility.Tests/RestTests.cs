@@ -69,6 +69,9 @@ public sealed class RestTests
         "POST /v1/lock/job?ttl=5m&wait=30 holder", "POST /v1/lock/job", "GET /v1/lock/job", "GET /v1/lock/free",
         "PUT /v1/lock/job | Paxi-Lock", "PUT /v1/kv/a held | Paxi-Lock", "DELETE /v1/lock/job | Paxi-Lock",
         "PUT /v1/kv/a lost | Paxi-Lock", "DELETE /v1/kv/a", "GET /v1/unknown", "PATCH /v1/kv/a x",
+        "GET /v1/kv/c | If-None-Match: *", "GET /v1/kv/c | If-Match: \"999\"", "GET /v1/list/?values=false",
+        "DELETE /v1/list/c", "POST /v1/lock/named?id=0123456789abcdef&ttl=5m",
+        "POST /v1/lock/named?ttl=5m&id=0123456789abcdef",
     ];
 
     private readonly Dictionary<string, string> _lastHeaders = [];

@@ -23,6 +23,7 @@ public sealed class SettingsTests
         .. OneOf("epochs.changes", "off", "local", "on"),
         .. OneOf("steal.policy", "null", "immediate", "consecutive", "majority", "share", "ema"),
         .. OneOf("admin", "on", "off", "true", "false"),
+        .. OneOf("reserve-v1", "on", "off"),
         .. OneOf("bootstrap", "on", "off"),
         .. OneOf("store.quota", "auto", "512m", "20g", "1.5 GB"),
         .. OneOf("client.cluster-id", "first-seen", "any", "0be41c77d09a3f52"),
