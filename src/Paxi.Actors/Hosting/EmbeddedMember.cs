@@ -10,6 +10,7 @@ using Paxi.Actors.Links;
 using Paxi.Actors.Membership;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
+using Paxi.Remoting.Configuration;
 using Paxi.Remoting.Security;
 using Paxi.Remoting.Transport.ActorPaths;
 
@@ -21,6 +22,7 @@ internal sealed class EmbeddedMember : IReplicaObserver
     private readonly ActorSystem _system;
     private readonly PaxiSettings _settings;
     private readonly PaxiOptions _options;
+    private readonly bool _joins;
     private readonly IJournalStore _store;
     private readonly AkkaTransport _transport;
     private readonly AddressBook _addresses;
@@ -32,25 +34,27 @@ internal sealed class EmbeddedMember : IReplicaObserver
 
     /// <summary>Starts the actor of the address book. The journal must be open.</summary>
     public EmbeddedMember(
-        ActorSystem system, PaxiSettings settings, PaxiOptions options, IJournalStore store,
+        ActorSystem system, PaxiSettings settings, PaxiOptions options, EmbeddedStart entry, IJournalStore store,
         EmbeddedActors actors, AkkaTransport transport)
     {
         (_system, _settings, _options, _log) = (system, settings, options, Logging.GetLogger(system, this));
         (_store, _transport) = (store, transport);
+        _joins = entry.Joins;
 
         // A journal that the application opens has no known directory.
         var file = options.Store is null
             ? new ClusterInfoFile(settings, settings.Find(Self), line => _log.Warning("{0}", line))
             : null;
         _addresses = new AddressBook(
-            settings, options.Protocol, Self, file?.ReadUnlessCopied(options.Joins), settings.Ids[0]);
+            settings, options.Protocol, Self, entry.Discovered ?? file?.ReadUnlessCopied(_joins), settings.Ids[0]);
         _addresses.ApplyTo(transport);
         _addressBookActor = actors.Start(
             AddressBookActor.Props(
-                _addresses, info => file?.WriteIfNeeded(info), [], EpochJournal.ClusterIdIn(store), Administer),
+                _addresses, info => file?.WriteIfNeeded(info with { HasJoined = entry.Discovered is not null }),
+                entry.Contacts, EpochJournal.ClusterIdIn(store), Administer),
             AddressBookActor.Name, "paxi-roster");
         AddressBookActor.Subscribe(system, _addressBookActor);
-        if (options.Joins)
+        if (_joins)
         {
             _whyNotJoined =
                 $"if the voters have access rules, {Self} needs the permission replicate; the log shows a denial";
@@ -87,7 +91,7 @@ internal sealed class EmbeddedMember : IReplicaObserver
         _addressBookActor.Tell(epoch, ActorRefs.NoSender);
 
         // A replica requests a vote only at startup. Otherwise an operator could not remove it while it runs.
-        if (previous is null && _options.Joins)
+        if (previous is null && _joins)
         {
             var (hasVote, isReplacement) = (Settled(epoch).Voters.Contains(Self), HasLostJournal());
             _whyNotJoined = hasVote ? null : $"{Self} has no vote yet";
@@ -155,6 +159,11 @@ internal sealed class EmbeddedMember : IReplicaObserver
         ReplicaId[] Newcomers()
         {
             var epoch = Settled(_epoch!);
+            if (!isReplacement && IdSettings.ReadJoinWith(_settings.Section) is [_, ..] together)
+            {
+                return [.. together.Except(epoch.Voters).Union([Self]).Order()];
+            }
+
             return isReplacement || epoch.Voters.Any(voter => voter.Zone == Self.Zone)
                 ? [Self]
                 : [.. VoteRequest.NewcomersOf(_settings, Self.Zone, epoch)];

@@ -8,7 +8,6 @@ using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
 using Paxi.Actors.Membership;
-using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
@@ -37,6 +36,7 @@ public sealed partial class PaxiExtension : IExtension
 
     private readonly ExtendedActorSystem _system;
     private readonly EmbeddedActors _actors;
+    private readonly EmbeddedSeeds _seeds;
     private readonly Lock _gate = new();
     private readonly Lazy<PaxiSettings> _settings;
     private readonly Lazy<AkkaTransport> _transport;
@@ -54,6 +54,7 @@ public sealed partial class PaxiExtension : IExtension
         _self = system.Settings.Setup.Get<ReplicaSetup>() is { HasValue: true } setup ? setup.Value.Self : null;
         // The section akka is not injected, because it must keep showing the values that the system started with.
         system.Settings.InjectTopLevelFallback(Reference.Under("paxi", Reference.Section()));
+        _seeds = new EmbeddedSeeds(system);
         _settings = new(() => ReadSettings(system));
         _transport = new(() => new AkkaTransport(system, _settings.Value));
         if (system.Serialization.FindSerializerForType(typeof(IWireMessage)) is not PaxiSerializer)
@@ -103,7 +104,8 @@ public sealed partial class PaxiExtension : IExtension
     /// <summary>
     /// Starts a replica in this system. Its <see cref="PaxiClientOptions.Addresses"/> and settings must be in the
     /// system's configuration already. <c>/user/links</c> and <c>/user/replica</c> forward to it, unless the
-    /// application already uses those paths.
+    /// application already uses those paths. Without addresses, a replica that has no data blocks until it has found
+    /// its cluster through the seed nodes (see <see cref="PaxiOptions"/>).
     /// </summary>
     /// <exception cref="ConfigurationException">
     /// The section <c>paxi</c> is invalid, this system does not listen at the replica's address, the frames of
@@ -111,6 +113,7 @@ public sealed partial class PaxiExtension : IExtension
     /// </exception>
     /// <exception cref="JournalException">The journal cannot be opened. The message says why.</exception>
     /// <exception cref="InvalidOperationException">The system has already started a replica or a client.</exception>
+    /// <exception cref="OperationCanceledException">The system or its host was stopped during that wait.</exception>
     public ReplicaHandle StartReplica(PaxiOptions options)
     {
         var replica = StartWithoutForwards(options);
@@ -162,6 +165,7 @@ public sealed partial class PaxiExtension : IExtension
                         : $"this actor system already hosts replica {_self}");
             }
 
+            _seeds.ListSelf(options.Self);
             _replica = Start(options, _settings.Value);
             (_self, _needsLeader) = (options.Self, options.Protocol.NeedsLeader);
             HandOverOnShutdown(_replica);
@@ -215,14 +219,20 @@ public sealed partial class PaxiExtension : IExtension
         }
 
         var machine = options.StateMachine ?? (() => new KeyValueStore(settings.Section.GetInt("store.max-versions")));
+        var journal = new Lazy<IJournalStore>(() =>
+        {
+            var opened = options.Store?.Invoke() ?? Open(options, settings, options.Joins || _seeds.Apply(settings));
+            _system.RegisterOnTermination(opened.Dispose);
+            return opened;
+        });
+        var entry = _seeds.Plan(options, settings, journal);
         var quorums = Checked(settings, () =>
         {
-            var created = options.Protocol.CreateQuorums(settings.Ids, settings.Section);
+            var created = options.Protocol.CreateQuorums(entry.VotersWith(settings), settings.Section);
             ProtocolCheck.Run(options.Protocol, options.Self, created, settings.Section, machine);
             return created;
         });
-        var store = options.Store?.Invoke() ?? Open(options, settings, quorums);
-        _system.RegisterOnTermination(store.Dispose);
+        var store = journal.Value;
         if (options.Store is null && settings.Journal == JournalKind.Disk)
         {
             AccessMark.Enforce(Path.Combine(settings.DataDirectory, options.Self.ToString()), settings);
@@ -233,18 +243,18 @@ public sealed partial class PaxiExtension : IExtension
             }
         }
 
-        if (options is { Joins: false, Protocol.Promises.PlacementRules: true } && EpochJournal.Find(store) is null)
+        if (!entry.Joins && options.Protocol.Promises.PlacementRules && EpochJournal.Find(store) is null)
         {
             Checked(settings, () => ConfiguredPlacement.ForBootstrap(options.Protocol, settings.Ids, settings.Section));
         }
 
         _startingCluster = EpochJournal.ClusterIdIn(store);
-        _member = new EmbeddedMember(_system, settings, options, store, _actors, _transport.Value);
+        _member = new EmbeddedMember(_system, settings, options, entry, store, _actors, _transport.Value);
         var start = new ReplicaStart
         {
             Self = options.Self,
-            Joins = options.Joins,
-            HostAsksForVote = options.Joins,
+            Joins = entry.Joins,
+            HostAsksForVote = entry.Joins,
             Observer = _member,
             Protocol = options.Protocol,
             Quorums = quorums,
@@ -281,8 +291,14 @@ public sealed partial class PaxiExtension : IExtension
         }
     }
 
-    private static PaxiSettings ReadSettings(ExtendedActorSystem system)
+    private PaxiSettings ReadSettings(ExtendedActorSystem system)
     {
+        // The application may use the client before its replica has started.
+        if (_self is { } self)
+        {
+            _seeds.ListSelf(self);
+        }
+
         var settings = PaxiSettings.Of(system);
         FrameSize.Check(system.Settings.Config, settings.Source);
         return settings;
@@ -295,7 +311,7 @@ public sealed partial class PaxiExtension : IExtension
         system.Serialization.AddSerializationMap(messages, serializer);
     }
 
-    private static IJournalStore Open(PaxiOptions options, PaxiSettings settings, QuorumSystem quorums)
+    private static IJournalStore Open(PaxiOptions options, PaxiSettings settings, bool mayJoin)
     {
         if (settings.Journal == JournalKind.Memory)
         {
@@ -304,7 +320,7 @@ public sealed partial class PaxiExtension : IExtension
 
         var directory = Path.Combine(settings.DataDirectory, options.Self.ToString());
         var agreed = AgreedSettings.Of(options.Protocol, settings.Section);
-        return new RocksDbJournalStore(directory, agreed.Identity(options.Self, options.Protocol.Name), options.Joins);
+        return new RocksDbJournalStore(directory, agreed.Identity(options.Self, options.Protocol.Name), mayJoin);
     }
 
     private PaxiClient StartClient()

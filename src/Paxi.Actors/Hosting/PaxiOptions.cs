@@ -57,6 +57,10 @@ public class PaxiClientOptions
 }
 
 /// <summary>The options of a replica. Its actor system must use remoting at the replica's address.</summary>
+/// <remarks>
+/// With Akka.Cluster, <see cref="PaxiClientOptions.Addresses"/> may be left out. The replica of the first seed node
+/// then bootstraps the cluster, and the others join it. The first start of such a replica waits for the seed nodes.
+/// </remarks>
 public sealed class PaxiOptions : PaxiClientOptions
 {
     /// <summary>The ID of the replica that this system hosts.</summary>
@@ -73,8 +77,8 @@ public sealed class PaxiOptions : PaxiClientOptions
     /// starts without a vote, because its ID is new, it was removed or it has lost its journal, it asks for one.
     /// </summary>
     /// <remarks>
-    /// The voters find a new ID through Akka.Cluster, so give this system the roles of
-    /// <see cref="Membership.NodeRoles.Of"/>. The listed replicas of a new zone become voters together.
+    /// The listed replicas of a new zone become voters together. A replica that finds its cluster through the seed
+    /// nodes joins without this option.
     /// </remarks>
     public bool Joins { get; init; }
 

@@ -2,6 +2,7 @@ using System.CommandLine;
 using Paxi.Actors.Configuration;
 using Paxi.Node.Common;
 using Paxi.Node.Discovery;
+using Paxi.Remoting.Configuration;
 using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Cli;
@@ -39,5 +40,14 @@ internal static class AtOption
         DiscoveryClient Ask(string option, string text) => new(
             option, Contact.ParseList(option, text, anySystem: true), timeout ?? RequestTimeout,
             MachineSettings.Load(null, credentials ?? SettingsOverrides.None));
+    }
+
+    /// <summary>A node file lacks the cluster's settings, so they are fetched from its node or a seed node.</summary>
+    public static DiscoveryClient ForNodeFile(PaxiSettings settings, TimeSpan? timeout)
+    {
+        var nodes = NodeFile.SeedsOf(settings.Akka).Prepend($"{settings.Replicas[0].Remote}");
+        return new DiscoveryClient(
+            $"{settings.Source}:", [.. nodes.Select(static node => Contact.Find(node)).OfType<Contact>().Distinct()],
+            timeout ?? RequestTimeout, MachineSettings.OfFile(settings));
     }
 }

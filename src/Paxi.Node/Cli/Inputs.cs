@@ -114,9 +114,9 @@ internal static class Inputs
     public static Option<ReplicaId?> Id(string help) => Optional<ReplicaId>("--id", "Z.N", help,
         "a replica ID (zone.node), such as 1.1", TryReplica);
 
-    public static Option<ReplicaId> RequiredId(string help)
+    public static Option<ReplicaId?> OwnId(string help)
     {
-        var option = new Option<ReplicaId>("--id") { Description = help, HelpName = "Z.N", Required = true };
+        var option = new Option<ReplicaId?>("--id") { Description = help, HelpName = "Z.N" };
         option.CustomParser = result =>
         {
             var text = result.Tokens[0].Value;
@@ -132,7 +132,7 @@ internal static class Inputs
                     + $"this host is {Quote(HostNameId.HostName)}");
             }
 
-            return id.GetValueOrDefault();
+            return id;
         };
         return option;
     }

@@ -95,10 +95,17 @@ internal sealed class Subcommand : Command
                 return new ClusterAccess(await LocalLookup.FindAsync(local, credentials, timeout, cancellation));
             }
 
-            return await Files.LoadAsync(
+            var configured = await Files.LoadAsync(
                 () => hasCredentials ? ClusterAccess.Load(config, credentials)
                     : context.OpenCluster(config),
                 cancellation);
+            if (!configured.Settings.IsNodeFile)
+            {
+                return configured;
+            }
+
+            inquiry = AtOption.ForNodeFile(configured.Settings, timeout);
+            await configured.DisposeAsync();
         }
 
         var (told, source, isForwarded) = await inquiry.AskAsClientAsync(cancellation);

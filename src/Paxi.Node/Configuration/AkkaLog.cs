@@ -5,11 +5,13 @@ namespace Paxi.Node.Configuration;
 /// <summary>Overrides for the <c>akka</c> section of a file, which may have been written for an application.</summary>
 internal static class AkkaLog
 {
+    /// <summary>A node enters Akka.Cluster through the voters, whatever the file's seed nodes are.</summary>
+    public static Config NoSeeds { get; } = ConfigurationFactory.ParseString("akka.cluster.seed-nodes = []");
+
     /// <summary>Resets the application's log formatter, whose assembly is missing here, and its seed nodes.</summary>
     public static Config Own { get; } = ConfigurationFactory.ParseString($$"""
         akka.logger-formatter = "{{ConfigurationFactory.Default().GetString("akka.logger-formatter")}}"
-        akka.cluster.seed-nodes = []
-        """);
+        """).WithFallback(NoSeeds);
 
     /// <summary>Keeps dead letters out of a verbose log, because they contain keys and values.</summary>
     public static Config WithoutMessages { get; } =

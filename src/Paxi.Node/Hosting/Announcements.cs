@@ -1,4 +1,5 @@
 using System.Globalization;
+using Akka.Configuration;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
@@ -74,6 +75,15 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
         }
     }
 
+    /// <param name="effective">The configurations of the running actor systems.</param>
+    public void Replaced(IEnumerable<Config> effective)
+    {
+        foreach (var line in effective.SelectMany(one => ReplacedAkkaSettings.WarningsFor(_settings, one)).Distinct())
+        {
+            output.Warning(line);
+        }
+    }
+
     /// <param name="needsLeader">False for a leaderless protocol, and for a node that is joining the cluster.</param>
     /// <param name="hasVote">False for a node that still has to get one.</param>
     public void Ready(Readiness seen, bool needsLeader, bool hasVote, TimeSpan after)
@@ -125,6 +135,7 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
         if (serving.Count == 0)
         {
             output.Line("no REST address is configured; use paxi get, put, shell");
+            output.Line("paxi status, /health and /metrics need the setting paxi.http-address");
             return;
         }
 

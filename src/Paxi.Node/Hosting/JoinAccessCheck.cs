@@ -15,16 +15,17 @@ internal static class JoinAccessCheck
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
+    /// <param name="option">Where the contacts were given, for the message.</param>
     /// <param name="contacts">Replicas that have just accepted this node's own credentials.</param>
     /// <exception cref="ConfigurationException">The cluster has users, but the settings have none.</exception>
     public static async Task RunAsync(
-        PaxiSettings settings, ImmutableArray<Contact> contacts, CancellationToken cancellation)
+        PaxiSettings settings, string option, ImmutableArray<Contact> contacts, CancellationToken cancellation)
     {
         // A cluster with users itself refuses a replica that has no credentials.
         if (!settings.Access.IsOn && (settings.Access.OwnToken is not null || settings.Tls is not null)
             && await DeniesUnknownTokenAsync(settings, contacts, cancellation))
         {
-            throw new ConfigurationException($"--join {string.Join(',', contacts)}: the cluster has access control, "
+            throw new ConfigurationException($"{option} {string.Join(',', contacts)}: the cluster has access control, "
                 + "but this replica has no users and would give every caller full access; start it with the "
                 + "cluster's section paxi.access (--config FILE)");
         }

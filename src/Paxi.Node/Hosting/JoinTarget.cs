@@ -26,9 +26,11 @@ internal sealed class JoinTarget
     /// <summary>Replicas that are asked for the address of their actor system.</summary>
     public JoinTarget(ImmutableArray<Contact> contacts) => _contacts = contacts;
 
+    public ImmutableArray<Contact> Contacts => _address is null ? _contacts : [ContactOf(_address)];
+
     /// <summary>The line for a node whose <c>--join</c> leads to another cluster than that of its journal.</summary>
-    public static string OtherCluster(string source) =>
-        $"{source} is not the cluster that this journal belongs to, so --join is ignored. To join that cluster, "
+    public static string OtherCluster(string source, string option = "--join") =>
+        $"{source} is not the cluster that this journal belongs to, so {option} is ignored. To join that cluster, "
         + "stop this replica and move its data directory aside.";
 
     /// <exception cref="ConfigurationException">The address is wrong, or an empty replica gets no answer.</exception>
@@ -49,8 +51,7 @@ internal sealed class JoinTarget
                     (await JoiningNode.AskAsync(_contacts, MachineSettings.Of(settings), cancellation)).ClusterInfo);
             CheckProtocol(seed, self);
             var (discovered, cluster) = await Joining.AskEpochAsync(settings, self, seed, cancellation);
-            var contact = new Contact($"{seed.Protocol}://{seed.System}@", seed.Host, seed.Port!.Value);
-            await JoinAccessCheck.RunAsync(settings, [contact], cancellation);
+            await JoinAccessCheck.RunAsync(settings, "--join", [ContactOf(seed)], cancellation);
             return new JoinPlan(discovered, [seed], Newcomers(settings, self, discovered)) { Cluster = cluster };
         }
 
@@ -69,6 +70,9 @@ internal sealed class JoinTarget
                 $"--join {join}: it must begin with {self.Remote.Protocol}://, as this replica's address does");
         }
     }
+
+    private static Contact ContactOf(Address node) =>
+        new($"{node.Protocol}://{node.System}@", node.Host, node.Port!.Value);
 
     private static Address AddressOf(ClusterInfo info) => info.Find(info.From)!.Remote;
 

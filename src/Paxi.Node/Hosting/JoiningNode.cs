@@ -20,7 +20,7 @@ namespace Paxi.Node.Hosting;
 // PaxiOptions.Store, nothing is stored, and the addresses are learned again after each restart.
 
 /// <summary>
-/// Runs a node that has no configuration file. It fetches the configuration from the <c>--join</c> addresses. If no
+/// Runs a node that has no list of replicas. It fetches the configuration from <c>--join</c> or its seed nodes. If no
 /// voter answers at a restart, it uses its stored copy.
 /// </summary>
 /// <param name="self">The node's ID and addresses.</param>
@@ -33,6 +33,8 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
 
     /// <summary>A restart waits less, because the node has a stored copy, and the others may need its vote.</summary>
     public static readonly TimeSpan RestartTimeout = TimeSpan.FromSeconds(5);
+
+    public JoinSource Source { get; init; } = JoinSource.CommandLine;
 
     /// <summary>Fetches the configuration, waiting until a replica has started.</summary>
     /// <exception cref="ConfigurationException">No replica answers.</exception>
@@ -53,7 +55,7 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
     /// <inheritdoc cref="NodeHost.RunServerAsync"/>
     public async Task<int> RunAsync(ImmutableArray<Contact> contacts, NodeConsole output, CancellationToken cancellation)
     {
-        var alone = SharedSettings.Create("--address, --http-address", [self], [], own);
+        var alone = SharedSettings.Create(Source.Addresses, [self], [], own);
         await PortCheck.CheckAsync(alone, self, output.Warning, cancellation);
         var file = new ClusterInfoFile(alone, self, output.Warning);
         var kept = file.Read();
@@ -67,7 +69,7 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
 
         output.Line($"asking {string.Join(", ", contacts)} for the configuration");
         var (discovered, source) = kept is null
-            ? await AskAsync(contacts, own, cancellation)
+            ? await AskFirstAsync(contacts, output, cancellation)
             : await AskAgainAsync(contacts, kept, file.Path, output, cancellation);
 
         // The previous address may have been reassigned. A listener that does not identify itself may be the replica,
@@ -78,7 +80,7 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
                 ?? !self.Remote.Equals(kept?.Find(self.Id)?.Remote)))
         {
             throw new ConfigurationException(
-                $"--id {self.Id} is taken by the replica at {other.Remote}; choose another ID, "
+                $"{Source.Id} {self.Id} is taken by the replica at {other.Remote}; choose another ID, "
                 + "or stop that replica to replace it");
         }
 
@@ -93,7 +95,8 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
 
         if (kept is null)
         {
-            await JoinAccessCheck.RunAsync(deployment.Settings, contacts, cancellation);
+            await JoinAccessCheck.RunAsync(deployment.Settings, Source.Contacts, contacts, cancellation);
+            WarnIfOnlyLocal(discovered.Find(discovered.From)!.Remote, output);
         }
 
         output.Line($"configuration of {source}{(deployment.Settings.Admin ? ", with admin = on" : "")}");
@@ -109,7 +112,7 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
         if (others.FirstOrDefault(replica => replica.Remote.Equals(self.Remote)) is { } owner)
         {
             throw new ConfigurationException(
-                $"--address {self.Remote} belongs to replica {owner.Id}; choose another ({source})");
+                $"{Source.Address} {self.Remote} belongs to replica {owner.Id}; choose another ({source})");
         }
 
         if (others.Length == 0 && !epoch.Voters.Contains(self.Id))
@@ -129,7 +132,8 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
         var first = epoch is { IsJoint: true, Number: > 1 } && epoch.Voters.Except(epoch.Before).Contains(self.Id)
             ? new Epoch(epoch.Number - 1, epoch.Before)
             : epoch;
-        ImmutableArray<ReplicaId> newcomers = [.. with.Append(self.Id).Except(first.Voters).Order()];
+        var together = with.IsEmpty ? IdSettings.ReadJoinWith(own.Section) : with;
+        ImmutableArray<ReplicaId> newcomers = [.. together.Append(self.Id).Except(first.Voters).Order()];
         var deployment = discovered.HasVote(self.Id)
             ? Deployment.Of(settings, epoch.Voters.Contains(self.Id) ? epoch.Voters : epoch.Before)
             : Widen(settings, [.. epoch.Voters.Concat(newcomers).Order()]);
@@ -197,13 +201,48 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
         }
     }
 
+    private void WarnIfOnlyLocal(Address peer, NodeConsole output)
+    {
+        if (IsLoopback(self.Remote) && !IsLoopback(peer))
+        {
+            output.Warning($"{Source.Address} {self.Remote} is a loopback address. If {peer} is on another machine, "
+                + "use a host name that it can reach");
+        }
+
+        static bool IsLoopback(Address node) => new UriBuilder(Uri.UriSchemeHttp, node.Host).Uri.IsLoopback;
+    }
+
+    private async Task<(ClusterInfo Info, string Source)> AskFirstAsync(
+        ImmutableArray<Contact> contacts, NodeConsole output, CancellationToken cancellation)
+    {
+        if (!Source.HasSeedNodes)
+        {
+            return await AskAsync(contacts, own, cancellation);
+        }
+
+        // The first attempt is short, so that a wrong address is reported soon.
+        for (var timeout = RestartTimeout; ; timeout = MaxWait)
+        {
+            try
+            {
+                var client = new DiscoveryClient(Source.Contacts, contacts, timeout, own) { Waits = true };
+                return await client.AskAsync(cancellation);
+            }
+            catch (NoAnswerException silence) when (silence is not DeniedException)
+            {
+                output.Warning($"{silence.Message}; still waiting. Only the first seed node bootstraps a cluster, "
+                    + $"and this node is {self.Remote}");
+            }
+        }
+    }
+
     private async Task<(ClusterInfo Info, string Source)> AskAgainAsync(
         ImmutableArray<Contact> contacts, ClusterInfo kept, string keptPath, NodeConsole output,
         CancellationToken cancellation)
     {
         try
         {
-            var (answer, source) = await new DiscoveryClient("--join", contacts, RestartTimeout, own)
+            var (answer, source) = await new DiscoveryClient(Source.Contacts, contacts, RestartTimeout, own)
                 .AskAsync(cancellation);
             if (Merge(kept, answer) is { } merged)
             {
@@ -219,7 +258,7 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
             }
 
             output.Line(answer.Epoch is null ? $"{source} has not started yet"
-                : JoinTarget.OtherCluster(source));
+                : JoinTarget.OtherCluster(source, Source.Contacts));
         }
         catch (Exception fault) when (fault is NoAnswerException or ConfigurationException)
         {
@@ -253,14 +292,14 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
         {
             var deployment = Deployment.Of(settings, voters);
             return deployment.Protocol.ChangesMembers ? deployment : throw new ConfigurationException(
-                $"--id {self.Id} is not a voter, and {settings.Algorithm} cannot change its members "
+                $"{Source.Id} {self.Id} is not a voter, and {settings.Algorithm} cannot change its members "
                 + $"({settings.Source})");
         }
         catch (ConfigurationException fault) when (fault.InnerException is QuorumException)
         {
             throw new ConfigurationException(
-                $"{string.Join(", ", voters)} cannot be the voters: {fault.Message}; use --with to name the other "
-                + $"replicas that join with {self.Id}",
+                $"{string.Join(", ", voters)} cannot be the voters: {fault.Message}; use {Source.With} to name the "
+                + $"other replicas that join with {self.Id}",
                 fault);
         }
     }

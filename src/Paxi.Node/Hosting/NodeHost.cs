@@ -34,7 +34,19 @@ public static class NodeHost
         return await RunReplicaAsync(settings, self, join, output, cancellation);
     }
 
-    internal static async Task<int> RunReplicaAsync(
+    internal static Task<int> RunReplicaAsync(
+        PaxiSettings settings, ReplicaAddress self, JoinTarget? join, NodeConsole output,
+        CancellationToken cancellation)
+    {
+        // With --join, a file that lists replicas inherits no settings.
+        return join is not null && !settings.IsNodeFile
+            ? FromFileAsync(settings)
+            : SeedStart.RunAsync(settings, join?.Contacts ?? [], FromFileAsync, output, cancellation);
+
+        Task<int> FromFileAsync(PaxiSettings file) => RunFromFileAsync(file, self, join, output, cancellation);
+    }
+
+    private static async Task<int> RunFromFileAsync(
         PaxiSettings settings, ReplicaAddress self, JoinTarget? join, NodeConsole output,
         CancellationToken cancellation)
     {
@@ -49,7 +61,12 @@ public static class NodeHost
     public static Task<int> RunUpAsync(PaxiSettings settings, NodeConsole output, CancellationToken cancellation) =>
         RunUpAsync(settings, regions: null, output, cancellation);
 
-    internal static async Task<int> RunUpAsync(
+    internal static Task<int> RunUpAsync(
+        PaxiSettings settings, Regions? regions, NodeConsole output, CancellationToken cancellation) =>
+        SeedStart.RunAsync(
+            settings, [], file => RunAllAsync(file, regions, output, cancellation), output, cancellation);
+
+    private static async Task<int> RunAllAsync(
         PaxiSettings settings, Regions? regions, NodeConsole output, CancellationToken cancellation)
     {
         var deployment = StartingDeployment.Of(settings, settings.Replicas, joins: false).In(regions);
@@ -100,6 +117,7 @@ public static class NodeHost
         try
         {
             await StartAsync(nodes, deployment.Settings, cancellation);
+            announce.Replaced(nodes.Select(static node => node.System.Settings.Config));
             supervisor.Watch(nodes, deployment.Protocol.NeedsLeader);
             // A replica without a vote hears no leader.
             var needsLeader = first is null && deployment.Protocol.NeedsLeader;

@@ -101,7 +101,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         NodeMetrics.Start();
         _requests = new RequestTimes(self.Id);
         var file = new ClusterInfoFile(deployment.Settings, self, output.Warning);
-        _keep = arrival?.Discovered is null ? file.WriteIfNeeded : file.Write;
+        _keep = arrival?.Discovered is null ? file.WriteIfNeeded : info => file.Write(info with { HasJoined = true });
         var discovered = arrival?.Discovered ?? file.ReadUnlessCopied(joins: arrival is not null);
         _roster = new AddressBook(
             deployment.Settings, deployment.Protocol, self.Id, discovered,

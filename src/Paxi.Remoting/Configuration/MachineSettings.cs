@@ -31,17 +31,26 @@ public sealed class MachineSettings
     /// <inheritdoc cref="PaxiSettings.Tls"/>
     public TlsFiles? Tls { get; }
 
-    internal Config Section { get; }
+    internal Config Section { get; private init; }
 
-    internal Config Akka { get; }
+    internal Config Akka { get; private init; }
 
-    internal SettingsOverrides Overrides { get; }
+    internal SettingsOverrides Overrides { get; private init; }
 
-    internal IReadOnlyList<string> Warnings { get; } = [];
+    internal IReadOnlyList<string> Warnings { get; private init; } = [];
 
     /// <summary>Takes only the token, the access rules and the certificates from the given settings.</summary>
     public static MachineSettings Of(PaxiSettings settings) =>
         new(settings ?? throw new ArgumentNullException(nameof(settings)));
+
+    /// <summary>Equals <see cref="Load"/> for the file of these settings, which may be readable only once.</summary>
+    internal static MachineSettings OfFile(PaxiSettings settings) => new(settings)
+    {
+        Section = settings.Written,
+        Akka = settings.Akka,
+        Overrides = settings.Overrides,
+        Warnings = settings.Warnings,
+    };
 
     /// <param name="configPath">
     /// The configuration file, or null for none. Any replicas that it lists are ignored.

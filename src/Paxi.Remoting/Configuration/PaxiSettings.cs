@@ -73,6 +73,12 @@ public sealed record PaxiSettings
     /// <summary>Whether <c>store.history-bytes</c> in <see cref="Section"/> is from the file.</summary>
     internal bool SetsHistoryBytes { get; init; }
 
+    /// <summary>The file's section <c>paxi</c>, without the addresses and the defaults.</summary>
+    internal Config Written { get; init; } = Config.Empty;
+
+    /// <summary>Whether the only replica is that of a <see cref="NodeFile"/>.</summary>
+    internal bool IsNodeFile { get; init; }
+
     /// <summary>The replica IDs, in the order in which they are listed.</summary>
     public ImmutableArray<ReplicaId> Ids => [.. Replicas.Select(replica => replica.Id)];
 

@@ -50,6 +50,22 @@ internal static class ReplicaAddresses
                 + $"such as \"1.1\" = \"{Form}\" ({file.Locate("address")})");
         }
 
+        return WithServed(file, remote, taken, own: null);
+    }
+
+    /// <summary>Adds the HTTP and etcd addresses to the only replica of a <see cref="NodeFile"/>.</summary>
+    /// <inheritdoc cref="Read" path="/exception"/>
+    public static ReplicaAddress ReadOwn(HoconFile file, ReplicaId id, Address address)
+    {
+        var taken = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
+        Take(taken, address.Host, address.Port!.Value, $"{TransportCheck.Section}.port", file);
+        return WithServed(file, [(id, address)], taken, id)[0];
+    }
+
+    /// <param name="own">The replica to which a URL without an ID belongs; null if that form is not allowed.</param>
+    private static ImmutableArray<ReplicaAddress> WithServed(
+        HoconFile file, List<(ReplicaId Id, Address Address)> remote, Dictionary<string, string> taken, ReplicaId? own)
+    {
         var (rest, etcd) = (Served("http-address"), Served("etcd-address"));
         return [.. remote.Select(replica =>
             new ReplicaAddress(replica.Id, replica.Address, rest.GetValueOrDefault(replica.Id))
@@ -60,7 +76,7 @@ internal static class ReplicaAddresses
         Dictionary<ReplicaId, Uri> Served(string name)
         {
             var served = new Dictionary<ReplicaId, Uri>();
-            foreach (var (id, text) in Section(file, name))
+            foreach (var (id, text) in Section(file, name, own))
             {
                 var key = $"paxi.{name}.\"{id}\" = {text}";
                 if (!remote.Exists(replica => replica.Id == id))
@@ -194,10 +210,18 @@ internal static class ReplicaAddresses
     }
 
     /// <summary>Null entries are skipped, so that a file can remove replicas that an included file lists.</summary>
-    private static IEnumerable<(ReplicaId Id, string Text)> Section(HoconFile file, string name)
+    private static IEnumerable<(ReplicaId Id, string Text)> Section(HoconFile file, string name, ReplicaId? own = null)
     {
         if (!file.Content.HasPath($"paxi.{name}") || HoconValues.IsNull(file.Content.GetValue($"paxi.{name}")))
         {
+            yield break;
+        }
+
+        if (file.Content.GetValue($"paxi.{name}").IsString())
+        {
+            var id = own ?? throw new ConfigurationException(
+                $"paxi.{name} is a section: write {name} {{ … }} ({file.Locate(name)})");
+            yield return (id, file.Content.GetString($"paxi.{name}").Trim());
             yield break;
         }
 

@@ -41,7 +41,7 @@ internal sealed partial class SettingKind
 
     /// <summary>The value of a setting as text. Null for a section, or a list where none is allowed.</summary>
     public static string? TextOf(string path, HoconValue value) => value.IsString() ? value.GetString() ?? Null
-        : path == PreferredZonesSetting.Key ? PreferredZonesSetting.TextOfList(value)
+        : path is PreferredZonesSetting.Key or IdSettings.JoinWithKey ? PreferredZonesSetting.TextOfList(value)
         : null;
 
     /// <summary>Reads a size from 1 byte to 1 PiB.</summary>
@@ -69,6 +69,16 @@ internal sealed partial class SettingKind
         if (path == PreferredZonesSetting.Key)
         {
             return new SettingKind(PreferredZonesSetting.MayBe, PreferredZonesSetting.Accepts);
+        }
+
+        if (path == IdSettings.IdKey)
+        {
+            return new("ZONE.NODE, such as \"1.1\"", static text => IdSettings.Parse(text) is { Length: <= 1 });
+        }
+
+        if (path == IdSettings.JoinWithKey)
+        {
+            return new("a list of IDs, such as [\"4.1\", \"4.2\"]", static text => IdSettings.Parse(text) is not null);
         }
 
         if (path == "steal.policy")

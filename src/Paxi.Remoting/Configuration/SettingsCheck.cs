@@ -92,6 +92,12 @@ internal static class SettingsCheck
                 continue;
             }
 
+            // A node file has one URL here, which ReplicaAddresses checks.
+            if (path is "http-address" or "etcd-address" && value.IsString())
+            {
+                continue;
+            }
+
             var isOpen = OpenSections.Contains(path);
             var fault = !isOpen && !standard.IsObject() ? FindFault(path, key, value, standard.GetString())
                 : !value.IsObject() && value.Values.Count > 0

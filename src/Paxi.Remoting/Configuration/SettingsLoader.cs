@@ -47,12 +47,22 @@ internal static class SettingsLoader
         string path, HoconFile file, ImmutableArray<ReplicaAddress>? local, SettingsOverrides overrides,
         Func<Config>? readSection = null, bool anySystem = false)
     {
+        var own = local is null && NodeFile.IsOne(file.Content) ? TakeOwnAddress(file, overrides) : null;
         var (section, akka) = Sections(file);
-        var listed = local is null
-            ? ReplicaAddresses.Read(file, anySystem)
+        var listed = own is not null ? [own]
+            : local is null ? ReplicaAddresses.Read(file, anySystem)
             : ReplicaAddresses.Secured(local.Value, section, akka);
         var access = ReadAccess(section, path, overrides, readSection);
-        return CreateFromFile(path, listed, section, akka, overrides, access) with { Warnings = [.. file.Warnings] };
+        var settings = CreateFromFile(path, listed, section, akka, overrides, access);
+        return settings with { Warnings = [.. file.Warnings], Written = section, IsNodeFile = own is not null };
+    }
+
+    private static ReplicaAddress TakeOwnAddress(HoconFile file, SettingsOverrides overrides)
+    {
+        var (section, akka) = Sections(file);
+        var hasTls = TlsPaths.Of(section) is not null || (overrides.Authority ?? overrides.Certificate) is not null
+            || ReplicaAddresses.HasAkkasTls(akka);
+        return NodeFile.Take(file, overrides.Id ?? IdSettings.ReadId(section), hasTls);
     }
 
     /// <summary>A function that reads the section <c>paxi</c> of the file again; null for a pipe.</summary>

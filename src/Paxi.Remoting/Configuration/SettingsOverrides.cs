@@ -48,4 +48,7 @@ public sealed record SettingsOverrides
     /// <c>--etcd-port PORT</c>: the replicas serve etcd's API on consecutive ports, starting with this one.
     /// </summary>
     public int? EtcdPort { get; init; }
+
+    /// <summary>Overrides <c>paxi.id</c>.</summary>
+    internal ReplicaId? Id { get; init; }
 }

@@ -39,6 +39,9 @@ internal sealed partial record ClusterInfo(
     /// <summary>Whether that actor also takes the requests of <c>AdminWire</c>.</summary>
     public bool ServesAdmin { get; init; }
 
+    /// <summary>Only on disk: whether the replica learned of its cluster from a peer, and restarts that way.</summary>
+    public bool HasJoined { get; init; }
+
     public ReplicaAddress? Find(ReplicaId id) => Replicas.FirstOrDefault(replica => replica.Id == id);
 
     public bool HasVote(ReplicaId id) => Epoch?.Members.Contains(id) ?? true;
@@ -80,6 +83,11 @@ internal sealed partial record ClusterInfo(
             if (ServesAdmin)
             {
                 json.WriteBoolean("serves_admin", true);
+            }
+
+            if (HasJoined)
+            {
+                json.WriteBoolean("joined", true);
             }
 
             json.WriteStartArray("replicas");
@@ -131,6 +139,7 @@ internal sealed partial record ClusterInfo(
                     static pair => pair.Name, static pair => Text(pair.Value), StringComparer.Ordinal))
             {
                 ServesAdmin = root.TryGetProperty("serves_admin", out var serves) && serves.GetBoolean(),
+                HasJoined = root.TryGetProperty("joined", out var joined) && joined.GetBoolean(),
             };
             Require(info.Replicas.Length <= MaxReplicas && info.Find(info.From) is not null);
             Require(info.Replicas.DistinctBy(static replica => replica.Id).Count() == info.Replicas.Length);

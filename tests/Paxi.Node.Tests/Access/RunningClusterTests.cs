@@ -117,7 +117,8 @@ public sealed class RunningClusterTests
     }
 
     private static Task CheckJoinAsync(TestCluster cluster, string address) =>
-        JoinAccessCheck.RunAsync(cluster.Settings, Contact.ParseList("--join", address), CancellationToken.None);
+        JoinAccessCheck.RunAsync(
+            cluster.Settings, "--join", Contact.ParseList("--join", address), CancellationToken.None);
 
     private static Metadata As(string token) => new() { { "token", token } };
 

@@ -4,6 +4,7 @@ using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Node.Common;
 using Paxi.Node.Hosting;
+using Paxi.Remoting.Configuration;
 using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Cli.Cluster;
@@ -11,6 +12,8 @@ namespace Paxi.Node.Cli.Cluster;
 /// <summary>The options with which <c>server</c> joins a cluster, with or without a configuration file.</summary>
 internal sealed class JoinOptions
 {
+    public const string IdHelp = "the ID of the replica to run, as zone.node, such as 1.1";
+
     private const string OwnAddress = "to join without a file, give this replica's address with --address HOST:PORT";
 
     private readonly Option<string?> _join = Inputs.Word(
@@ -39,6 +42,8 @@ internal sealed class JoinOptions
     public static IReadOnlyList<string> Notes { get; } =
     [
         "--id 1.hostname derives the node number from the end of the host name: paxi-0 is 1.1, and paxi-1 is 1.2.",
+        "A file needs only paxi.id, the hostname and port in akka.remote.dot-netty.tcp, and akka.cluster.seed-nodes. "
+        + "The first seed node bootstraps the cluster, and the other nodes join it.",
         "To join without a file: paxi server --id 4.1 --join 10.0.0.1:8080 --address 10.0.0.4:4141",
         "The replica then gets its configuration from the cluster and ignores cluster.hocon. "
         + "Settings in a --config file override that configuration. "
@@ -49,7 +54,7 @@ internal sealed class JoinOptions
 
     /// <inheritdoc cref="NodeHost.RunServerAsync"/>
     public async Task<int> RunAsync(
-        ParseResult parsed, ReplicaId id, string? config, SettingsOverrides overrides, NodeConsole output,
+        ParseResult parsed, string? config, SettingsOverrides overrides, NodeConsole output,
         CancellationToken cancellation)
     {
         var join = parsed.GetValue(_join);
@@ -59,23 +64,28 @@ internal sealed class JoinOptions
                 _join.Name,
                 join ?? throw new UsageException("--address needs --join with the address of a running replica"));
             var own = await Files.LoadAsync(() => MachineSettings.Load(config, overrides), cancellation);
-            var (self, with) = (Self(id, address, parsed, own.Tls is not null), Ids(parsed.GetValue(_with)));
+            var ownId = overrides.Id ?? IdSettings.ReadId(own.Section) ?? throw MissingId();
+            var (self, with) = (Self(ownId, address, parsed, own.Tls is not null), Ids(parsed.GetValue(_with)));
             return await new JoiningNode(self, with, own).RunAsync(contacts, output, cancellation);
         }
 
         if (Array.Find([_rest, _etcd, _with], option => parsed.GetValue(option) is not null) is { } stray)
         {
-            throw new UsageException($"{stray.Name} needs --address and --join");
+            var setting = stray == _with ? IdSettings.JoinWithKey : stray.Name.TrimStart('-');
+            throw new UsageException($"{stray.Name} needs --address and --join; in a file, set paxi.{setting}");
         }
 
         // A server that has lost its file must not fall back to the sample, which lets everybody inject faults.
         if (config is null && !Path.Exists(PaxiSettings.DefaultFile))
         {
             var remedy = join is null ? "write one with paxi init, or name one with --config FILE" : OwnAddress;
-            throw new UsageException($"{PaxiSettings.DefaultFile} was not found; {remedy}");
+            throw overrides.Id is null
+                ? MissingId()
+                : new UsageException($"{PaxiSettings.DefaultFile} was not found; {remedy}");
         }
 
         var settings = await Files.LoadAsync(() => PaxiSettings.Load(config, overrides), cancellation);
+        var id = overrides.Id ?? IdSettings.ReadId(settings.Section) ?? throw MissingId();
         if (join is not null && !settings.Ids.Contains(id))
         {
             throw new UsageException($"--id {id}: no such replica in {settings.Source}; {OwnAddress}");
@@ -90,6 +100,8 @@ internal sealed class JoinOptions
 
         return await NodeHost.RunServerAsync(settings, id, join, output, cancellation);
     }
+
+    private static UsageException MissingId() => new($"--id is missing: {IdHelp}");
 
     /// <param name="hasTls">If true, an address without a scheme uses TLS.</param>
     private ReplicaAddress Self(ReplicaId id, string address, ParseResult parsed, bool hasTls) => new(

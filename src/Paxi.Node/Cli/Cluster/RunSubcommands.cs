@@ -93,7 +93,7 @@ internal static class RunSubcommands
     private static Subcommand Server(CliContext context)
     {
         var shared = new SharedOptions();
-        var id = Inputs.RequiredId("the ID of the replica to run, as zone.node, such as 1.1");
+        var id = Inputs.OwnId($"{JoinOptions.IdHelp} (default: the setting paxi.id)");
         var join = new JoinOptions();
         var subcommand = new Subcommand(
             "server", HelpGroup.Run, "Run one replica in this process", "paxi server --id 1.1")
@@ -106,11 +106,11 @@ internal static class RunSubcommands
         shared.AddTo(subcommand, [.. join.All, .. credentials.All]);
         subcommand.SetAction((parsed, cancellation) =>
         {
-            var (self, config) = (parsed.GetRequiredValue(id), parsed.GetValue(shared.Config));
-            var overrides = credentials.Read(parsed, shared.Read(parsed));
+            var config = parsed.GetValue(shared.Config);
+            var overrides = credentials.Read(parsed, shared.Read(parsed)) with { Id = parsed.GetValue(id) };
             var output = shared.Log.Open(context, parsed);
             return Hangup.StopsAsync(
-                output, stop => join.RunAsync(parsed, self, config, overrides, output, stop), cancellation);
+                output, stop => join.RunAsync(parsed, config, overrides, output, stop), cancellation);
         });
         return subcommand;
     }

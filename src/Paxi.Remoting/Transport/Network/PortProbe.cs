@@ -17,7 +17,7 @@ internal static class PortProbe
     private static async Task AskAsync(Address address, IActorRef asker) =>
         asker.Tell(new Probed(address, await IsRefusedAsync(address)), ActorRefs.NoSender);
 
-    private static async Task<bool> IsRefusedAsync(Address address)
+    public static async Task<bool> IsRefusedAsync(Address address)
     {
         using var client = new TcpClient();
         using var timeout = new CancellationTokenSource(s_timeout);

@@ -1,0 +1,120 @@
+using Akka.Actor;
+using Akka.Cluster.Hosting;
+using Akka.Hosting;
+using Akka.Remote.Hosting;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Hosting;
+using Paxi.Protocols;
+using Paxi.Remoting.Text;
+using Paxi.TestKit;
+using Xunit;
+
+namespace Paxi.Node.Tests.Embedded;
+
+/// <summary>Embedded replicas that find their cluster through the seed nodes of <c>WithClustering</c>.</summary>
+[Trait("Category", "processes")]
+public sealed class EmbeddedSeedTests : IAsyncLifetime
+{
+    private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(120);
+
+    private readonly string _data = Directory.CreateTempSubdirectory("paxi-seeds-").FullName;
+    private readonly int[] _ports = [.. FreePorts.Take(3)];
+    private readonly Dictionary<int, IHost> _hosts = [];
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        await StopAsync([.. _hosts.Keys]);
+        Directory.Delete(_data, recursive: true);
+    }
+
+    [Fact]
+    public async Task Members_join_and_restart_without_their_seed_which_never_bootstraps_again()
+    {
+        var first = await Task.WhenAll(ReadyAsync(2, seeds: [1, 2]), ReadyAsync(1, seeds: [1, 2]));
+        await first[0].SetAsync("k", "kept");
+        Assert.Equal("kept", await (await ReadyAsync(3, seeds: [1], listsItself: true)).GetStringAsync("k"));
+
+        await StopAsync(1, 2, 3);
+        await Task.WhenAll(ReadyAsync(2, seeds: [1, 2]), ReadyAsync(3, seeds: [1], listsItself: true));
+
+        Directory.Delete(Path.Combine(_data, "1.1"), recursive: true);
+        await AssertRefusedAsync(ReadyAsync(1, seeds: [1]), "a member of a running cluster");
+
+        await StopAsync(1);
+        Assert.Equal("kept", await (await ReadyAsync(1, seeds: [1, 2])).GetStringAsync("k"));
+    }
+
+    [Fact]
+    public async Task With_a_seed_node_that_has_no_replica_the_one_that_lists_itself_bootstraps()
+    {
+        await StartAsync(1, seeds: [1], options: null);
+        await (await ReadyAsync(2, seeds: [1], listsItself: true)).SetAsync("k", "v");
+
+        Assert.Equal("v", await (await ReadyAsync(3, seeds: [1])).GetStringAsync("k"));
+    }
+
+    [Fact]
+    public async Task A_host_can_be_stopped_while_it_waits_for_its_seed_node()
+    {
+        var start = StartAsync(2, seeds: [1], new PaxiOptions
+        {
+            Self = new ReplicaId(2, 1),
+            Protocol = ProtocolList.Find("paxos"),
+            Store = () =>
+            {
+                _hosts[2].Services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
+                return new Actors.Journal.MemoryJournalStore();
+            },
+        });
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => start);
+    }
+
+    private static async Task AssertRefusedAsync(Task start, string reason) => Assert.Contains(
+        reason, (await Assert.ThrowsAsync<ConfigurationException>(() => start)).Message, StringComparison.Ordinal);
+
+    private Address AddressOf(int zone) => new("akka.tcp", "shop", "127.0.0.1", _ports[zone - 1]);
+
+    private async Task<PaxiClient> ReadyAsync(ushort zone, int[] seeds, bool listsItself = false)
+    {
+        var self = new ReplicaId(zone, 1);
+        var paxi = PaxiExtension.Get(await StartAsync(zone, seeds, new PaxiOptions
+        {
+            Self = self,
+            Protocol = ProtocolList.Find("paxos"),
+            Addresses = listsItself ? [new(self, AddressOf(zone))] : null,
+            Settings = $"data = {HoconValues.Quote(_data)}, client.timeout = 90s",
+        }));
+        await paxi.WhenReadyAsync().WaitAsync(s_timeout);
+        return paxi.Client;
+    }
+
+    private async Task<ActorSystem> StartAsync(int zone, int[] seeds, PaxiOptions? options)
+    {
+        var builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddAkka("shop", akka =>
+        {
+            akka.WithRemoting("127.0.0.1", AddressOf(zone).Port)
+                .WithClustering(new ClusterOptions { SeedNodes = [.. seeds.Select(seed => $"{AddressOf(seed)}")] })
+                .AddHocon("akka { loglevel = OFF, cluster.downing-provider-class = \"\" }", HoconAddMode.Prepend)
+                .AddHocon("akka.coordinated-shutdown.run-by-actor-system-terminate = off", HoconAddMode.Prepend);
+            _ = options is null ? akka : akka.WithPaxi(options);
+        });
+        var host = _hosts[zone] = builder.Build();
+        await Task.Run(() => host.StartAsync()).WaitAsync(s_timeout);
+        return host.Services.GetRequiredService<ActorSystem>();
+    }
+
+    private Task StopAsync(params int[] zones) => Task.WhenAll(zones.Select(async zone =>
+    {
+        _hosts.Remove(zone, out var host);
+        await host!.Services.GetRequiredService<ActorSystem>().Terminate();
+        host.Dispose();
+    }));
+}

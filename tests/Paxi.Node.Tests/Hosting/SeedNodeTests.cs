@@ -1,0 +1,87 @@
+using Paxi.Actors.Configuration;
+using Paxi.Node.Hosting;
+using Paxi.TestKit;
+using Paxi.Tests;
+using Xunit;
+
+namespace Paxi.Node.Tests.Hosting;
+
+/// <summary>Servers whose files have only an ID, an address and seed nodes.</summary>
+[Trait("Category", "processes")]
+public sealed class SeedNodeTests : IAsyncLifetime
+{
+    private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(120);
+    private static readonly HttpClient s_http = new() { Timeout = s_timeout };
+
+    private readonly string _data = Directory.CreateTempSubdirectory("paxi-seeds-").FullName;
+    private readonly int[] _ports = [.. FreePorts.Take(4)];
+    private readonly Dictionary<int, (Task Run, CancellationTokenSource Stop, RecordingConsole Log)> _nodes = [];
+
+    private Uri Key => new($"http://127.0.0.1:{_ports[0]}/k");
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        await StopAsync([.. _nodes.Keys]);
+        Directory.Delete(_data, recursive: true);
+    }
+
+    [Fact]
+    public async Task Members_join_and_restart_without_their_seed_which_never_bootstraps_again()
+    {
+        const string Shared = "paxi { algorithm = raft, client.timeout = 90s }";
+        var http = $"paxi.http-address = \"http://{Key.Authority}\"";
+        Start(2, seeds: [1, 2], http);
+        await UntilPrintedAsync(2, "asking");
+        Start(1, seeds: [1, 2], $"{Shared}\nakka {{ actor.provider = cluster, cluster.roles = [web] }}");
+        Start(3, seeds: [1], $"paxi.address.\"3.1\" = \"akka.tcp://paxi@127.0.0.1:{_ports[3]}\"");
+        await Task.WhenAll(UntilPrintedAsync(2, "votes:"), UntilPrintedAsync(3, "votes:"));
+        (await s_http.PutAsync(Key, new StringContent("kept"))).EnsureSuccessStatusCode().Dispose();
+        var ignored = _nodes[1].Log.Lines.Where(static line => line.Contains("is ignored", StringComparison.Ordinal));
+        Assert.Contains("akka.cluster.roles", Assert.Single(ignored), StringComparison.Ordinal);
+
+        await StopAsync(1, 2);
+        Start(2, seeds: [1, 2]);
+        await UntilPrintedAsync(2, "votes:");
+
+        Directory.Delete(Path.Combine(_data, "1.1"), recursive: true);
+        Start(1, seeds: [1], Shared);
+        var refusal = await Assert.ThrowsAsync<ConfigurationException>(() => _nodes[1].Run.WaitAsync(s_timeout));
+        Assert.Contains("a member of a running cluster", refusal.Message, StringComparison.Ordinal);
+
+        await StopAsync(1);
+        Start(1, seeds: [1, 2], http);
+        await UntilPrintedAsync(1, "votes:");
+        Assert.Equal("kept", await s_http.GetStringAsync(Key));
+    }
+
+    private void Start(int zone, int[] seeds, string more = "")
+    {
+        var list = string.Join(',', seeds.Select(seed => $"\"akka.tcp://paxi@localhost:{_ports[seed]}\""));
+        var settings = PaxiSettings.Parse("node.hocon", $$"""
+            paxi.id = "{{zone}}.1"
+            akka.remote.dot-netty.tcp { hostname = 127.0.0.1, port = {{_ports[zone]}} }
+            akka.cluster.seed-nodes = [{{list}}]
+            {{more}}
+            """, new SettingsOverrides { Data = _data });
+        var stop = new CancellationTokenSource();
+        var log = new RecordingConsole();
+        _nodes.Add(zone, (NodeHost.RunServerAsync(settings, settings.Ids[0], null, log, stop.Token), stop, log));
+    }
+
+    private Task StopAsync(params int[] zones) => Task.WhenAll(zones.Select(async zone =>
+    {
+        _nodes.Remove(zone, out var node);
+        using var stop = node.Stop;
+        await stop.CancelAsync();
+        await Task.WhenAny(node.Run);
+    }));
+
+    private Task UntilPrintedAsync(int zone, string text) => new Polling(s_timeout)
+    {
+        GivesUp = () => _nodes.Values.Any(static node => node.Run.IsCompleted),
+        Report = failure => Task.FromResult(
+            string.Join("\n\n", [failure, .. _nodes.Values.Select(static node => $"{node.Log}{node.Run.Exception}")])),
+    }.UntilAsync(() => _nodes[zone].Log.ToString().Contains(text, StringComparison.Ordinal), $"{zone} prints {text}");
+}
