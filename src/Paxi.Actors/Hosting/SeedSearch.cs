@@ -52,11 +52,14 @@ internal sealed class SeedSearch(ActorSystem system, ReplicaId self, ImmutableAr
     /// <exception cref="ConfigurationException">A replica that is no seed node takes this one for a member.</exception>
     public async Task<ClusterInfo?> FindExistingAsync(CancellationToken cancellation)
     {
+        // After a failed connection, the application's other nodes do not try again for this long.
+        var gate = system.Settings.Config.GetTimeSpan("akka.remote.retry-gate-closed-for");
+        var rounds = QuietRounds + (int)(gate / Round);
         var callers = new Callers(((ExtendedActorSystem)system).Provider);
         system.EventStream.Subscribe(callers, typeof(AllDeadLetters));
         try
         {
-            for (var quiet = 0; quiet < QuietRounds; await Task.Delay(Round, cancellation).ConfigureAwait(false))
+            for (var quiet = 0; quiet < rounds; await Task.Delay(Round, cancellation).ConfigureAwait(false))
             {
                 var answers = await AskAllAsync(cancellation).ConfigureAwait(false);
                 if (SeedAnswer.Newest(answers) is { } cluster)
@@ -65,6 +68,11 @@ internal sealed class SeedSearch(ActorSystem system, ReplicaId self, ImmutableAr
                 }
 
                 var doubts = Array.FindAll(answers, static answer => answer.MayHaveData);
+                if (doubts.Length == 0 && callers.Last is { } caller)
+                {
+                    throw LostData(caller.From);
+                }
+
                 quiet = doubts.Length == 0 ? quiet + 1 : 0;
                 if (doubts.Length > 0)
                 {
@@ -79,11 +87,13 @@ internal sealed class SeedSearch(ActorSystem system, ReplicaId self, ImmutableAr
             system.EventStream.Unsubscribe(callers);
         }
 
-        return callers.Last is not { } caller ? null : throw new ConfigurationException(
-            $"{self} has no data, but replica {caller.From} takes it for a member of a running cluster. Check that its "
-            + $"volume is mounted. To join that cluster again, add the address of {caller.From} to "
-            + $"{NodeFile.SeedsKey}. To bootstrap a separate one, let {self} list itself in PaxiOptions.Addresses");
+        return null;
     }
+
+    private ConfigurationException LostData(ReplicaId caller) => new(
+        $"{self} has no data, but replica {caller} takes it for a member of a running cluster. Check that its volume "
+        + $"is mounted. To join that cluster again, add the address of {caller} to {NodeFile.SeedsKey}. To bootstrap "
+        + $"a separate one, let {self} list itself in PaxiOptions.Addresses");
 
     /// <summary>Dedicated seed nodes host no replica, so the other members are asked too.</summary>
     private Task<SeedAnswer[]> AskAllAsync(CancellationToken cancellation)

@@ -41,7 +41,9 @@ public sealed class EmbeddedSeedTests : IAsyncLifetime
         Assert.Equal("kept", await (await ReadyAsync(3, seeds: [1], listsItself: true)).GetStringAsync("k"));
 
         await StopAsync(1, 2, 3);
-        await Task.WhenAll(ReadyAsync(2, seeds: [1, 2]), ReadyAsync(3, seeds: [1], listsItself: true));
+
+        // These two form their own Akka.Cluster, so the former seed does not find them among its members.
+        await Task.WhenAll(ReadyAsync(2, seeds: [2]), ReadyAsync(3, seeds: [2], listsItself: true));
 
         Directory.Delete(Path.Combine(_data, "1.1"), recursive: true);
         await AssertRefusedAsync(ReadyAsync(1, seeds: [1]), "a member of a running cluster");
