@@ -56,8 +56,8 @@ public sealed class ClusterInfoTests : ConfigurationFiles
     [Fact]
     public void Every_setting_is_either_shared_by_the_cluster_or_listed_as_local() => Assert.Equal(
         [
-            "access", "address", "bootstrap", "data", "dispatcher", "etcd-address", "http-address", "journal",
-            "placement", "state-machine", "tls",
+            "access", "address", "bootstrap", "data", "dispatcher", "etcd-address", "http-address", "id",
+            "join-with", "journal", "placement", "state-machine", "tls",
         ],
         Reference.Section().Root.GetObject().Items.Keys.Where(static key => !SharedSettings.IsShared(key)).Order());
 
