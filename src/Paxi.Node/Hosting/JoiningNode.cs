@@ -230,7 +230,9 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
             }
             catch (NoAnswerException silence) when (silence is not DeniedException)
             {
-                output.Warning($"{silence.Message}; still waiting. Only the first seed node bootstraps a cluster, "
+                // Nodes that start together normally wait for a few seconds.
+                Action<string> report = timeout == MaxWait ? output.Warning : output.Line;
+                report($"{silence.Message}; still waiting. Only the first seed node bootstraps a cluster, "
                     + $"and this node is {self.Remote}");
             }
         }

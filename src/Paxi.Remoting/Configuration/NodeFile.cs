@@ -17,8 +17,8 @@ namespace Paxi.Remoting.Configuration;
 internal static class NodeFile
 {
     public const string SeedsKey = "akka.cluster.seed-nodes";
+    public const string Tcp = "akka.remote.dot-netty.tcp";
 
-    private const string Tcp = TransportCheck.Section;
     private const int AkkasDefaultPort = 2552;
 
     /// <summary>The entries of <see cref="SeedsKey"/> as written.</summary>

@@ -58,7 +58,7 @@ internal static class ReplicaAddresses
     public static ReplicaAddress ReadOwn(HoconFile file, ReplicaId id, Address address)
     {
         var taken = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
-        Take(taken, address.Host, address.Port!.Value, $"{TransportCheck.Section}.port", file);
+        Take(taken, address.Host, address.Port!.Value, $"{NodeFile.Tcp}.port", file);
         return WithServed(file, [(id, address)], taken, id)[0];
     }
 
