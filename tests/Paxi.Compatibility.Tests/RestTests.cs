@@ -127,6 +127,8 @@ public sealed class RestTests
         var lines = new List<string> { $"{(int)answer.StatusCode}" };
         foreach (var (name, values) in ((HttpHeaders)answer.Headers).Concat(answer.Content.Headers)
             .Where(static header => header.Key is not ("Date" or "Transfer-Encoding" or "Content-Length"))
+            // A replica that has just started sends this header until it has heard from a quorum.
+            .Where(static header => header.Key != "Paxi-Stale")
             .OrderBy(static header => header.Key, StringComparer.Ordinal))
         {
             _lastHeaders[name] = values.First();
