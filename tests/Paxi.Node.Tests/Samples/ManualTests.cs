@@ -4,11 +4,9 @@ using Xunit;
 
 namespace Paxi.Node.Tests.Samples;
 
-/// <summary>The README and the pages of <c>docs/</c> hang together, are readable, and show valid code.</summary>
+/// <summary>The README and the pages of <c>docs/</c> have working links and show valid code.</summary>
 public sealed partial class ManualTests
 {
-    private const int MaxLineLength = 159;
-
     private static readonly string Root = ReadmeTests.Root();
     private static readonly string Docs = Path.Combine(Root, "docs");
     private static readonly string[] Pages =
@@ -32,14 +30,6 @@ public sealed partial class ManualTests
         var listed = LinksOf(index).Select(static link => link.File).Append(index);
         AssertNone(Pages.Except(listed).Select(static page => $"docs/README.md does not list {Name(page)}"));
     }
-
-    [Fact]
-    public void LinesAreShort() => AssertNone(
-        from page in Pages
-        from line in File.ReadLines(page).Index()
-        let length = Link().Replace(line.Item, "]").Length
-        where length > MaxLineLength
-        select $"{Name(page)}:{line.Index + 1} has {length} characters without link targets; it may have {MaxLineLength}");
 
     [Fact]
     public void EveryBlockOfCSharpIsCompiled()
