@@ -18,8 +18,8 @@ public sealed class FilmExportTests : IDisposable
     [InlineData("leader read without a lease", "linearizability")]
     public void A_run_that_fails_has_its_film(string name, string check)
     {
-        var bug = PlantedBugs.Find(name);
-        var report = bug.Run(PlantedTable.SeedOf(bug)!.Value)!;
+        var bug = PlantedBugs.Find(name) with { Checks = [check] };
+        var report = bug.Run(PlantedSearch.Require(bug).Seed)!;
         var film = FilmPage.OfRun(new PlantedProtocol(bug), report.Options);
         Assert.Equal((check, report.Violation?.ToString()), (report.Violation?.Check, film.Failure));
         Assert.Equal(check == SimulationRun.Linearizable, (int)Read(film.Html)["culprit"]! >= 0);
@@ -34,7 +34,7 @@ public sealed class FilmExportTests : IDisposable
     public void Of_several_seeds_the_first_that_fails_is_filmed_as_it_was_shortened()
     {
         var bug = PlantedBugs.Find("nothing is durable");
-        var seed = PlantedTable.SeedOf(bug)!.Value;
+        var seed = PlantedSearch.Require(bug).Seed;
         var file = Path.Combine(_directory, "film.html");
         var options = new SimulateOptions
         {

@@ -78,7 +78,7 @@ internal sealed record PlantedBug(string Name, string What, string Origin)
     /// <summary>The run of a seed; null when the seed is not worth running.</summary>
     public RunReport? Run(ulong seed)
     {
-        // The table shows the shortest fragment of a history, which a busy machine must have time to find.
+        // A film shows the shortest fragment of a history, which a busy machine must have time to find.
         var limits = Options.Limits with { ShrinkTime = TimeSpan.FromMinutes(2) };
         var (protocol, options) = (new PlantedProtocol(this), Options with { Seed = seed, Limits = limits });
         if (Plans is null)

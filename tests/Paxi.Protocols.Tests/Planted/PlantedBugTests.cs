@@ -1,13 +1,12 @@
-using System.Collections.Concurrent;
 using Xunit;
 using Xunit.Abstractions;
+using Xunit.Sdk;
 
 namespace Paxi.Protocols.Tests.Planted;
 
 /// <summary>
-/// The swarm finds every planted bug, by the check that should, and finds nothing in the correct code with the same seeds. Without more, at the seeds that
-/// <c>table.md</c> in this folder names. <c>PAXI_PLANTED=write</c> replaces the seeds that find nothing, and
-/// writes the file; <c>PAXI_SEEDS=first..last</c> explores a range.
+/// The swarm finds every planted bug by one of its checks, and finds nothing in the correct code with the same seed.
+/// README.md in this folder describes the switches.
 /// </summary>
 public sealed class PlantedBugTests(ITestOutputHelper output)
 {
@@ -16,7 +15,6 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
 
     private static readonly bool s_writes = Environment.GetEnvironmentVariable("PAXI_PLANTED") == "write";
     private static readonly string? s_range = Environment.GetEnvironmentVariable("PAXI_SEEDS");
-    private static readonly ConcurrentDictionary<string, Lazy<Finding?>> s_findings = new();
 
     public static TheoryData<string> Names => [.. PlantedBugs.All.Select(bug => bug.Name.Replace(' ', '_'))];
 
@@ -32,34 +30,47 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
             return;
         }
 
-        var found = FindingOf(planted);
-        Assert.True(found is not null, s_writes
-            ? $"'{planted}': the seeds {planted.FirstSeed}..{planted.LastSeed} do not find it"
-            : $"'{planted}': seed {SeedOf(planted)} does not find it; PAXI_PLANTED=write looks for another");
-        Assert.True(found.IsExpected, $"'{planted}': seed {found.Seed} finds it by another check than {string.Join(", ", planted.Checks)}: {found.Violation}");
-        Assert.InRange(found.Seed, planted.FirstSeed, planted.LastSeed);
-        var (first, last) =
-            found.Seed == PlantedTable.SeedOf(planted) ? (found.Seed, found.Seed) : WindowOf(planted, found.Seed);
+        var found = PlantedSearch.Require(planted);
+        var isNewSeed = s_writes && found.Seed != PlantedTable.SeedOf(planted);
+        var (first, last) = isNewSeed ? WindowOf(planted, found.Seed) : (found.Seed, found.Seed);
         Assert.Empty(PlantedSearch.FaultsOfCorrectCode(planted, first, last));
         output.WriteLine($"{planted}: seed {found.Seed}: {found.Violation}");
     }
 
-    [TableFact]
-    [Trait("Category", "swarm")]
-    public void The_table_of_planted_bugs_matches_the_findings()
+    [Fact]
+    public void The_table_lists_every_bug()
     {
-        // A world on each core.
-        Parallel.ForEach(PlantedBugs.All, bug => FindingOf(bug));
-        var findings = PlantedBugs.All.Select(FindingOf).ToList();
-        var table = PlantedTable.Render(findings.OfType<Finding>());
         if (s_writes)
         {
-            File.WriteAllText(PlantedTable.Path, table);
+            var findings = PlantedBugs.All.AsParallel().AsOrdered().Select(PlantedSearch.Require);
+            File.WriteAllText(PlantedTable.Path, PlantedTable.Render(findings));
+            return;
         }
 
-        Assert.DoesNotContain(null, findings);
-        Assert.True(File.Exists(PlantedTable.Path), $"{PlantedTable.Path} is missing; PAXI_PLANTED=write writes it");
-        Assert.Equal(table, File.ReadAllText(PlantedTable.Path).ReplaceLineEndings("\n"));
+        Assert.All(PlantedBugs.All, static bug => Assert.True(
+            PlantedTable.SeedOf(bug) is not null, $"table.md does not list '{bug}'. PAXI_PLANTED=write adds it."));
+    }
+
+    [Fact]
+    [Trait("Category", "swarm")]
+    public void A_bug_whose_recorded_seed_misses_is_found_by_another_seed()
+    {
+        var bug = PlantedBugs.Find("nothing is durable");
+        var runs = 0;
+        var changed = bug with { Plans = new("the first run is left out", plan => runs++ == 0 ? null : plan) };
+
+        Assert.NotEqual(PlantedTable.SeedOf(bug), PlantedSearch.Require(changed).Seed);
+    }
+
+    [Fact]
+    [Trait("Category", "swarm")]
+    public void A_violation_of_another_check_does_not_count()
+    {
+        var found = PlantedSearch.Require(PlantedBugs.Find("nothing is durable"));
+        var changed = found.Bug with { Checks = ["another check"], FirstSeed = found.Seed, Seeds = 1 };
+
+        var failure = Assert.Throws<FailException>(() => PlantedSearch.Require(changed));
+        Assert.Contains(found.Violation.Check, failure.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -71,19 +82,6 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
             PlantedBugs.All,
             bug => bug is { Plants.Count: 0, Quorums: null, PreparesFor: null, Options.LockBug: null });
     }
-
-    /// <summary>Each bug is looked for once, whichever test asks first.</summary>
-    private static Finding? FindingOf(PlantedBug bug) => s_findings.GetOrAdd(bug.Name, _ => new Lazy<Finding?>(() =>
-    {
-        var recorded = s_writes ? PlantedTable.SeedOf(bug) : SeedOf(bug);
-        var found = recorded is { } seed ? PlantedSearch.Find(bug, seed, seed).FirstOrDefault() : null;
-        return s_writes && found is not { IsExpected: true }
-            ? PlantedSearch.Find(bug, bug.FirstSeed, bug.LastSeed).FirstOrDefault()
-            : found;
-    })).Value;
-
-    private static ulong SeedOf(PlantedBug bug) => PlantedTable.SeedOf(bug)
-        ?? throw new InvalidOperationException($"{PlantedTable.Path} has no row '{bug}'; PAXI_PLANTED=write adds it");
 
     private static (ulong First, ulong Last) WindowOf(PlantedBug bug, ulong seed) =>
         (seed < bug.FirstSeed + Window ? bug.FirstSeed : seed - Window + 1, seed);
@@ -107,11 +105,5 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
         Assert.Empty(PlantedSearch.FaultsOfCorrectCode(bug, first, last));
         Assert.True(findings.Count > 0, $"'{bug}': no seed of {range} finds it");
         Assert.All(findings, found => Assert.True(found.IsExpected, $"seed {found.Seed}: {found.Violation}"));
-    }
-
-    private sealed class TableFactAttribute : FactAttribute
-    {
-        public TableFactAttribute() =>
-            Skip = s_range is null ? null : "PAXI_SEEDS selects other seeds than the table. Unset it to run this test.";
     }
 }

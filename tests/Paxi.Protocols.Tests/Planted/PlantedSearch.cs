@@ -1,9 +1,10 @@
 using System.Collections.Concurrent;
 using Paxi.TestKit.Checks;
+using Xunit.Sdk;
 
 namespace Paxi.Protocols.Tests.Planted;
 
-/// <summary>The first seed that finds a bug, and what it shows.</summary>
+/// <summary>A seed that finds a bug, and what it shows.</summary>
 internal sealed record Finding(PlantedBug Bug, ulong Seed, Violation Violation)
 {
     public bool IsExpected => Bug.Checks.Contains(Violation.Check)
@@ -18,6 +19,10 @@ internal sealed record Finding(PlantedBug Bug, ulong Seed, Violation Violation)
 internal static class PlantedSearch
 {
     private static readonly ConcurrentDictionary<(string Runs, ulong Seed), string?> s_right = new();
+    private static readonly ConcurrentDictionary<PlantedBug, Lazy<Finding>> s_found = new();
+
+    /// <summary>Returns a seed that finds the bug by one of its checks, or fails the test.</summary>
+    public static Finding Require(PlantedBug bug) => s_found.GetOrAdd(bug, _ => new(() => Search(bug))).Value;
 
     /// <summary>Every seed from <paramref name="first"/> to <paramref name="last"/> that breaks a property, in their order, as they are found.</summary>
     public static IEnumerable<Finding> Find(PlantedBug bug, ulong first, ulong last)
@@ -44,6 +49,28 @@ internal static class PlantedSearch
         }
 
         return faults;
+    }
+
+    /// <summary>Any new message changes what a seed does, so the recorded seed is only the first one to try.</summary>
+    private static Finding Search(PlantedBug bug)
+    {
+        var recorded = PlantedTable.SeedOf(bug);
+        var seeds = Enumerable.Range(0, bug.Seeds).Select(offset => bug.FirstSeed + (ulong)offset)
+            .OrderByDescending(seed => seed == recorded);
+        Finding? other = null;
+        foreach (var found in seeds.SelectMany(seed => Find(bug, seed, seed)))
+        {
+            if (found.IsExpected)
+            {
+                return found;
+            }
+
+            other ??= found;
+        }
+
+        throw FailException.ForFailure(
+            $"No seed of {bug.FirstSeed}..{bug.LastSeed} finds '{bug}' by the check {string.Join(" or ", bug.Checks)}."
+            + (other is null ? "" : $" Seed {other.Seed} fails another check: {other.Violation}"));
     }
 
     private static string? FaultOfCorrectCode(PlantedBug right, ulong seed) => right.Run(seed) is { Passed: false } report

@@ -6,7 +6,6 @@ namespace Paxi.Protocols.Tests.Planted;
 /// <summary>Generates <c>table.md</c> in this folder, and reads each bug's seed from it.</summary>
 internal static class PlantedTable
 {
-    private const int LongestViolation = 220;
     private const int LineLength = 150;
     private const string SeedItem = "- **Seed**: ";
 
@@ -21,11 +20,15 @@ internal static class PlantedTable
     public static string Path { get; } = System.IO.Path.GetFullPath(
         System.IO.Path.Combine(AppContext.BaseDirectory, "../../../Planted/table.md"));
 
+    /// <summary>Read once, because one test may write the file while others run.</summary>
+    private static string[] Lines { get; } = File.Exists(Path) ? File.ReadAllLines(Path) : [];
+
     /// <summary>The seed that the committed page names for the bug; null when it has no such section.</summary>
     public static ulong? SeedOf(PlantedBug bug)
     {
-        var item = (File.Exists(Path) ? File.ReadLines(Path) : [])
-            .SkipWhile(line => line != $"## {bug.Name}").FirstOrDefault(static line => line.StartsWith(SeedItem, StringComparison.Ordinal));
+        var heading = $"## {bug.Name}";
+        var item = Lines.SkipWhile(line => line != heading)
+            .FirstOrDefault(static line => line.StartsWith(SeedItem, StringComparison.Ordinal));
         return ulong.TryParse(item?[SeedItem.Length..].Split(' ')[0], CultureInfo.InvariantCulture, out var seed) ? seed : null;
     }
 
@@ -39,8 +42,7 @@ internal static class PlantedTable
             AppendItem(text, $"- **Re-creates**: {bug.Origin}");
             AppendItem(text, $"- **Runs**: {bug.ShowRuns()}");
             AppendItem(text, string.Create(CultureInfo.InvariantCulture, $"{SeedItem}{seed} of {bug.LastSeed}"));
-            AppendItem(text, string.Create(CultureInfo.InvariantCulture,
-                $"- **Violation**: {violation.Check}, at {violation.At.TotalMilliseconds:0} ms: {Shorten(violation.Message)}"));
+            AppendItem(text, $"- **Check**: {violation.Check}");
         }
 
         return text.ToString();
@@ -55,13 +57,5 @@ internal static class PlantedTable
         }
 
         text.Append(item).Append('\n');
-    }
-
-    /// <summary>Without the stack of an exception, which names places of the machine.</summary>
-    private static string Shorten(string message)
-    {
-        var stack = message.IndexOf(" (at ", StringComparison.Ordinal);
-        var text = stack < 0 ? message : message[..stack];
-        return text.Length <= LongestViolation ? text : $"{text.AsSpan(0, LongestViolation)}…";
     }
 }

@@ -25,7 +25,8 @@ public sealed class StepExportTests : IDisposable
     {
         var bug = PlantedBugs.Find(name);
         using var steps = new StringWriter { NewLine = "\n" };
-        var report = (bug with { Options = bug.Options with { Steps = steps } }).Run(PlantedTable.SeedOf(bug)!.Value);
+        var seed = PlantedSearch.Require(bug).Seed;
+        var report = (bug with { Options = bug.Options with { Steps = steps } }).Run(seed);
         Assert.NotNull(report?.Violation);
         var lines = steps.ToString().TrimEnd().Split('\n').Select(line => JsonNode.Parse(line)!).ToList();
         Assert.Equal(bug.Protocol.Name, (string?)lines[0]["algorithm"]);
