@@ -11,7 +11,6 @@ public sealed class FolderTests
 
     [Theory]
     [MemberData(nameof(Projects))]
-    [Trait("Category", "swarm")]
     public void No_folders_form_a_cycle(string project)
     {
         var compilation = SourceProject.Compile(project);

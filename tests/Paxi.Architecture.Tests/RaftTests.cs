@@ -17,7 +17,6 @@ public sealed class RaftTests
     ];
 
     [Fact]
-    [Trait("Category", "swarm")]
     public void Raft_uses_only_the_simple_API()
     {
         var compilation = SourceProject.Compile("Paxi.Protocols");

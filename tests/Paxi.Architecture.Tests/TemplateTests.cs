@@ -34,7 +34,6 @@ public sealed class TemplateTests
     }
 
     [Fact]
-    [Trait("Category", "swarm")]
     public async Task The_analyzer_finds_clocks_unseeded_randomness_and_tasks()
     {
         string[] banned =

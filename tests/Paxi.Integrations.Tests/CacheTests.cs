@@ -12,6 +12,7 @@ namespace Paxi.Integrations.Tests;
 /// <summary>
 /// The cache's clock is the test's, so the leases, which go by the store's, are all still there when entries expire.
 /// </summary>
+[Trait("Category", "medium")]
 public sealed class CacheTests : IClassFixture<ReplicaFixture>
 {
     private static readonly TimeSpan Hour = TimeSpan.FromHours(1);

@@ -11,6 +11,7 @@ using Xunit;
 
 namespace Paxi.Integrations.Tests;
 
+[Trait("Category", "medium")]
 public sealed class ConfigurationTests(ReplicaFixture replica) : IClassFixture<ReplicaFixture>
 {
     private readonly string _prefix = $"{Guid.NewGuid():N}";

@@ -6,6 +6,7 @@ using Xunit;
 
 namespace Paxi.Integrations.Tests;
 
+[Trait("Category", "medium")]
 public sealed class DistributedLockTests(ReplicaFixture replica) : IClassFixture<ReplicaFixture>
 {
     private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(50);

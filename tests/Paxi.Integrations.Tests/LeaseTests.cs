@@ -21,6 +21,7 @@ using Xunit;
 namespace Paxi.Integrations.Tests;
 
 /// <summary>The contract of Akka's <see cref="Lease"/>.</summary>
+[Trait("Category", "medium")]
 public sealed class LeaseTests(ReplicaFixture replica) : IClassFixture<ReplicaFixture>, IAsyncLifetime
 {
     private const string Short = "heartbeat-timeout = 4s, heartbeat-interval = 100ms";

@@ -1,4 +1,5 @@
 using Paxi.Actors.Configuration;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Processes.Tests;
@@ -11,7 +12,7 @@ public sealed class ClusterMembershipTests
     private const string ToleratesPauses = "akka.cluster.failure-detector.acceptable-heartbeat-pause = 1h\n";
 
     /// <summary>The former self of whoever returns is removed only when nobody is missing.</summary>
-    [Theory]
+    [ExtendedTheory]
     [InlineData(0, 1)]
     [InlineData(1, 0)]
     [InlineData(2, 1)]
@@ -88,7 +89,7 @@ public sealed class ClusterMembershipTests
         await UntilMembersAsync(cluster, 1, 0, 1, 2);
     }
 
-    [Fact]
+    [ExtendedFact]
     public async Task A_rolling_restart_unites_the_nodes_after_one_stopped_before_announcing_a_join()
     {
         await using var cluster = new ProcessCluster(3);
@@ -109,7 +110,7 @@ public sealed class ClusterMembershipTests
     }
 
     /// <summary>The newcomer has the lowest address of those that are left, so it makes itself Up.</summary>
-    [Fact]
+    [ExtendedFact]
     public async Task A_rolling_restart_unites_two_nodes_whose_founder_stopped_before_introducing_them()
     {
         await using var cluster = new ProcessCluster(3);

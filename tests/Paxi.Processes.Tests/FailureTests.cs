@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Paxi.Tests;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -115,7 +116,7 @@ public sealed class FailureTests(ITestOutputHelper output)
         await clients.FinishAsync(0, 1, 2);
     }
 
-    [Fact]
+    [ExtendedFact]
     public async Task Two_of_five_killed_again_and_again_lose_nothing()
     {
         await using var cluster = new ProcessCluster(5);

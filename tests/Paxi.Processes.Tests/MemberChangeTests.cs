@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Paxi.Tests;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -44,7 +45,7 @@ public sealed class MemberChangeTests(ITestOutputHelper output)
     }
 
     /// <summary>Owners in every zone, clients with keys of their zone. A fourth zone joins, gets an object of its own, and leaves; then one leaves that was there from the start.</summary>
-    [Fact]
+    [ExtendedFact]
     public async Task A_zone_of_owners_joins_and_others_leave_while_clients_work()
     {
         const string Three = "1.1, 1.2, 1.3, 2.1, 2.2, 2.3, 3.1, 3.2, 3.3";

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Paxi.Tests;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -34,7 +35,7 @@ public sealed class OwnerFailureTests(ITestOutputHelper output)
         await FinishAsync(cluster, clients);
     }
 
-    [Fact]
+    [ExtendedFact]
     public async Task Nothing_stops_when_a_whole_zone_is_killed_and_one_may_fail()
     {
         await using var cluster = Start("grid.fz = 1");
@@ -55,7 +56,7 @@ public sealed class OwnerFailureTests(ITestOutputHelper output)
         await FinishAsync(cluster, clients);
     }
 
-    [Fact]
+    [ExtendedFact]
     public async Task The_objects_of_a_zone_that_is_killed_wait_for_it_when_none_may_fail_and_all_others_go_on()
     {
         // An object that is changing hands when the zone dies waits for it too. So none follows its clients, and an owner that lacks the processor for a moment is not suspected.

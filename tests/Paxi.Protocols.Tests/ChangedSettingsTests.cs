@@ -9,6 +9,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests;
 
 /// <summary>Replicas that restart with another value of a setting on which all must agree.</summary>
+[Trait("Category", "medium")]
 public sealed class ChangedSettingsTests : IDisposable
 {
     private const string LongLease = "read = leader, lease.duration = 8s";

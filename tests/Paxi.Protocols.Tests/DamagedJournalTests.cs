@@ -12,6 +12,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests;
 
 /// <summary>Records on the disk of 1.1 no longer match their checksums.</summary>
+[Trait("Category", "medium")]
 public sealed class DamagedJournalTests
 {
     private const int Keys = 30;

@@ -9,6 +9,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests;
 
 /// <summary>Links stay cut or disks stay slow, and the replicas that still form a quorum must keep serving.</summary>
+[Trait("Category", "medium")]
 public sealed class DegradedClusterTests
 {
     private static readonly TimeSpan s_electionTimeout = TimeSpan.FromMilliseconds(500);

@@ -20,6 +20,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests;
 
 /// <summary>Replicas start on old or duplicate copies of their disks.</summary>
+[Trait("Category", "medium")]
 public sealed class DivergenceTests
 {
     private const string Snapshots = "snapshot { every-slots = 8, retain-slots = 0, retain-bytes = 0 }";

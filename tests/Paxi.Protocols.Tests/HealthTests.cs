@@ -8,6 +8,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests;
 
 /// <summary>A replica is ready only while it can vote and reaches a quorum that can.</summary>
+[Trait("Category", "medium")]
 public sealed class HealthTests
 {
     private static readonly ReplicaId s_one = new(1, 1);

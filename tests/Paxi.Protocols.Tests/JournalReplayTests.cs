@@ -9,6 +9,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests;
 
 /// <summary>What the journal of a single replica yields when the others are lost.</summary>
+[Trait("Category", "medium")]
 public sealed class JournalReplayTests
 {
     private const string Snapshots = "snapshot { every-slots = 8, retain-slots = 2 }\n";

@@ -13,6 +13,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests;
 
 /// <summary>Writes are refused at the quota, in every protocol, and everything that frees space goes on.</summary>
+[Trait("Category", "medium")]
 public sealed class QuotaTests
 {
     private const int Quota = 200 << 10;

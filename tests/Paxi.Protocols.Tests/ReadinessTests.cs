@@ -11,6 +11,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests;
 
 /// <summary>A replica is ready only with evidence, and does not lose that evidence while the cluster works.</summary>
+[Trait("Category", "medium")]
 public sealed class ReadinessTests : IDisposable
 {
     private const string LocalRule = """placement = [{ prefix = "local/", zones = [3], fz = 0 }]""";

@@ -9,6 +9,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests;
 
 /// <summary>The protocols that keep sessions per object drop the results in them.</summary>
+[Trait("Category", "medium")]
 public sealed class ResultExpiryTests
 {
     private const string Expired = "bytes of results expired";

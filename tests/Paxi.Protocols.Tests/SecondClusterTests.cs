@@ -15,6 +15,7 @@ namespace Paxi.Protocols.Tests;
 /// Replicas that start without their volumes, and the cluster that they bootstrap beside the real one. The simulator's
 /// checks assume one cluster, so these tests look at states and replies instead.
 /// </summary>
+[Trait("Category", "medium")]
 public sealed class SecondClusterTests : IDisposable
 {
     private const int Tables = 8;

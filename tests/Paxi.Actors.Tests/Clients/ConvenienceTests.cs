@@ -10,6 +10,7 @@ using Xunit;
 namespace Paxi.Actors.Tests.Clients;
 
 /// <summary>Text values, null arguments and times to live, with the client's methods and with Ask.</summary>
+[Trait("Category", "medium")]
 public sealed class ConvenienceTests
 {
     private static readonly TimeSpan s_hour = TimeSpan.FromHours(1);

@@ -15,6 +15,7 @@ namespace Paxi.Actors.Tests.Coordination;
 /// Locks and elections on a store that refuses whatever needs a total order. Only the test moves the clock. The store
 /// expires no locks, like a replica of release 0.3.0.
 /// </summary>
+[Trait("Category", "medium")]
 public sealed class KeyLockTests : IDisposable
 {
     private const string State = "job/.lock/state";

@@ -8,6 +8,7 @@ using Xunit;
 namespace Paxi.Actors.Tests.Epochs;
 
 /// <summary>Where a protocol decides only with all who take part: who is silent is left out, who is back takes part again, and the voters stay who they are.</summary>
+[Trait("Category", "medium")]
 public sealed class LineupTests
 {
     private static readonly ImmutableArray<ReplicaId> s_five = [.. Enumerable.Range(1, 5).Select(Id)];

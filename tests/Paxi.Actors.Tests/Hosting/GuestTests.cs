@@ -36,6 +36,7 @@ public enum Guest
 /// <summary>
 /// An application with messages, snapshots and actors of its own, which go on as they did when Paxi is taken in.
 /// </summary>
+[Trait("Category", "medium")]
 public sealed class GuestTests : IAsyncLifetime
 {
     private const string FrameKey = "akka.remote.dot-netty.tcp.maximum-frame-size";

@@ -25,6 +25,7 @@ using Xunit;
 namespace Paxi.Actors.Tests.Hosting;
 
 /// <summary>Paxi among the services of a .NET host: configuration, logging, health, traces and metrics.</summary>
+[Trait("Category", "medium")]
 public sealed class ServicesTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);

@@ -16,6 +16,7 @@ using Envelope = Paxi.Actors.Links.Envelope;
 namespace Paxi.Actors.Tests.Links;
 
 /// <summary>Messages of a protocol's roles do not say in which epoch they were sent: their envelope does, for all of them.</summary>
+[Trait("Category", "medium")]
 public sealed class LinksEpochTests() : Akka.TestKit.Xunit2.TestKit(Reference.Whole)
 {
     private const string Role = "taker";

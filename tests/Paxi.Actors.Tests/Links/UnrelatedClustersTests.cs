@@ -10,6 +10,7 @@ using Envelope = Paxi.Actors.Links.Envelope;
 namespace Paxi.Actors.Tests.Links;
 
 /// <summary>The receiver is 1.1. An address book is written as <c>ID@host</c>, with its owner first.</summary>
+[Trait("Category", "medium")]
 public sealed class UnrelatedClustersTests() : Akka.TestKit.Xunit2.TestKit(Reference.Whole)
 {
     private const string Ours = "1.1@a 1.2@b 1.3@c";

@@ -12,6 +12,7 @@ using Xunit;
 namespace Paxi.Actors.Tests.Remoting;
 
 /// <summary>The transport under Akka.Remote: between two systems of this process, and against peers that behave badly.</summary>
+[Trait("Category", "medium")]
 public sealed class SocketTransportTests() : Akka.TestKit.Xunit2.TestKit(Settings("Paxi.Actors.Remoting.SocketTransport, Paxi.Actors"))
 {
     private const string Stock = "Akka.Remote.Transport.DotNetty.TcpTransport, Akka.Remote";

@@ -10,6 +10,7 @@ using Xunit;
 namespace Paxi.Actors.Tests.Revisions;
 
 /// <summary>PAXI_STORE_SEEDS asks for more seeds.</summary>
+[Trait("Category", "medium")]
 public sealed class RevisionsPropertyTests
 {
     private const int MaxVersions = 3;

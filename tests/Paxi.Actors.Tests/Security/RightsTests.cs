@@ -57,6 +57,7 @@ public sealed class RuledReplica : IAsyncLifetime
 }
 
 /// <summary>What callers get done on Akka.Remote, and what they do not, however they ask.</summary>
+[Trait("Category", "medium")]
 public sealed class RightsTests(RuledReplica replica) : IClassFixture<RuledReplica>
 {
     private const string Own = "akka.ssl.tcp://somebody@127.0.0.1:1";

@@ -6,6 +6,7 @@ using Xunit;
 
 namespace Paxi.Actors.Tests.Security;
 
+[Trait("Category", "medium")]
 public sealed class RulesFileTests : IDisposable
 {
     private const string Shop = """users { shop { token = t, keys = [{ prefix = "a/", may = [read, write] }] } }""";

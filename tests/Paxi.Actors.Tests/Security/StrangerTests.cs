@@ -7,6 +7,7 @@ using Xunit;
 namespace Paxi.Actors.Tests.Security;
 
 /// <summary>What somebody costs who is not authenticated.</summary>
+[Trait("Category", "medium")]
 public sealed class StrangerTests
 {
     private const string Rules = "paxi.access.users.a { token = right, may = [read] }";

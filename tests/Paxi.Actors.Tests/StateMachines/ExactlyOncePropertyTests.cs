@@ -5,6 +5,7 @@ using Xunit;
 namespace Paxi.Actors.Tests.StateMachines;
 
 /// <summary>Clients that retry, a network that repeats and reorders, a table too small for them all: against the plain model.</summary>
+[Trait("Category", "medium")]
 public sealed class ExactlyOncePropertyTests
 {
     private static readonly SessionLimits Limits = new(MaxSessions: 4, MaxOutstanding: 12) { MaxSessionResultBytes = 120, MaxResultBytes = 300 };

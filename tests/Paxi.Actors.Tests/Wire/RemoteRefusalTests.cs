@@ -11,6 +11,7 @@ using Envelope = Paxi.Actors.Links.Envelope;
 namespace Paxi.Actors.Tests.Wire;
 
 /// <summary>What a peer may do to a node over real Akka.Remote: two actor systems in this process, over loopback.</summary>
+[Trait("Category", "medium")]
 public sealed class RemoteRefusalTests
 {
     private const string Json = """

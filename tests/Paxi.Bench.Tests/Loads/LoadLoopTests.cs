@@ -6,6 +6,7 @@ using Xunit;
 
 namespace Paxi.Bench.Tests.Loads;
 
+[Trait("Category", "medium")]
 public sealed class LoadLoopTests
 {
     private static readonly LoadPlan Short = new(4, TimeSpan.Zero, TimeSpan.FromHours(1), Operations: 200);

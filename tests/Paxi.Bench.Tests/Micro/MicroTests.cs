@@ -5,6 +5,7 @@ using Xunit;
 namespace Paxi.Bench.Tests.Micro;
 
 /// <summary>Each benchmark does what it says, once; how fast is not a test's business.</summary>
+[Trait("Category", "medium")]
 public sealed class MicroTests
 {
     [Fact]

@@ -11,6 +11,7 @@ using Xunit;
 
 namespace Paxi.Bench.Tests.MultiRegion;
 
+[Trait("Category", "medium")]
 public sealed class RegionsCommandTests
 {
     private static readonly RegionSpec s_spec = new()

@@ -8,6 +8,7 @@ using Xunit;
 namespace Paxi.Bench.Tests.Reports;
 
 /// <summary>Pages of runs of many kinds: each is well-formed, needs nothing else, and says what happened.</summary>
+[Trait("Category", "medium")]
 public sealed class ReportPageTests
 {
     private static readonly string[] Regions = ["Tokyo", "California", "Ohio", "Virginia", "Ireland"];

@@ -6,6 +6,7 @@ using Xunit;
 
 namespace Paxi.Bench.Tests.Reports;
 
+[Trait("Category", "medium")]
 public sealed class SweepPageTests
 {
     private static readonly KeyValuePair<string, string>[] Host = [new("processor", "2 cores")];

@@ -9,6 +9,7 @@ using Xunit;
 
 namespace Paxi.Bench.Tests.Runs;
 
+[Trait("Category", "medium")]
 public sealed class RunFolderTests : IDisposable
 {
     private readonly string _path = Directory.CreateTempSubdirectory("paxi-bench-tests-").FullName;

@@ -9,6 +9,7 @@ using Xunit;
 namespace Paxi.Integrations.Tests.Persistence;
 
 [Collection(nameof(PluginFixture))]
+[Trait("Category", "medium")]
 public sealed class JournalTests(PluginFixture fixture) : IDisposable
 {
     private readonly string _id = Guid.NewGuid().ToString("N");

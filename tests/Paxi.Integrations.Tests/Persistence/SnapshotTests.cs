@@ -6,6 +6,7 @@ using Xunit;
 namespace Paxi.Integrations.Tests.Persistence;
 
 [Collection(nameof(PluginFixture))]
+[Trait("Category", "medium")]
 public sealed class SnapshotTests(PluginFixture fixture) : IDisposable
 {
     private static readonly byte[] Large = [.. Enumerable.Range(0, 1_700_000).Select(static at => (byte)(at % 251))];

@@ -12,6 +12,7 @@ using Xunit;
 namespace Paxi.Integrations.Tests.Persistence;
 
 [Collection(nameof(PluginFixture))]
+[Trait("Category", "medium")]
 public sealed class TagQueryTests(PluginFixture fixture) : IDisposable
 {
     private readonly string _id = Guid.NewGuid().ToString("N");

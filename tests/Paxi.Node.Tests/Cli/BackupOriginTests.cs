@@ -6,6 +6,7 @@ using Xunit;
 namespace Paxi.Node.Tests.Cli;
 
 /// <summary>What a backup says about its cluster, and what a restore checks before it writes.</summary>
+[Trait("Category", "medium")]
 public sealed class BackupOriginTests : CommandLineSpec
 {
     /// <summary>Format 1 of the origin. Its floors are far ahead of any clock.</summary>

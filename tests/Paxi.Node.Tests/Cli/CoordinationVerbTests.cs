@@ -16,6 +16,7 @@ using Xunit;
 namespace Paxi.Node.Tests.Cli;
 
 /// <summary>The verbs for ranges, watches, leases, locks and files, on a real replica.</summary>
+[Trait("Category", "medium")]
 public sealed class CoordinationVerbTests : CommandLineSpec, IClassFixture<CoordinationVerbTests.OneReplica>, IAsyncLifetime
 {
     private const string Header = """{"paxi_export":1,"revision":2}""" + "\n";

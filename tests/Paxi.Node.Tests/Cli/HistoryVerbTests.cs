@@ -6,6 +6,7 @@ using Xunit;
 namespace Paxi.Node.Tests.Cli;
 
 /// <summary><c>history</c> and <c>consensus</c> from recorded answers of replicas.</summary>
+[Trait("Category", "medium")]
 public sealed class HistoryVerbTests : CommandLineSpec
 {
     private void Holds(int port, long executed, params string[] versions) => _replicas[port] = (executed, versions);

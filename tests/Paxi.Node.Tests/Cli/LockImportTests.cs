@@ -6,6 +6,7 @@ using Xunit;
 namespace Paxi.Node.Tests.Cli;
 
 /// <summary>Imports and restores of files that contain the keys of locks.</summary>
+[Trait("Category", "medium")]
 public sealed class LockImportTests : CommandLineSpec
 {
     private const string State = "job/.lock/state";

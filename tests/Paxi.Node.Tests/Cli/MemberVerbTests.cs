@@ -8,6 +8,7 @@ using Xunit;
 namespace Paxi.Node.Tests.Cli;
 
 /// <summary>Whom <c>leave</c> and <c>remove</c> ask, and what they say.</summary>
+[Trait("Category", "medium")]
 public sealed class MemberVerbTests : CommandLineSpec
 {
     private const string Refusal = "membership changes are accepted only from this replica's own machine";

@@ -3,6 +3,7 @@ using Xunit;
 namespace Paxi.Node.Tests.Cli;
 
 /// <summary><c>simulate</c> and <c>check</c>: what they return and where they print.</summary>
+[Trait("Category", "medium")]
 public sealed class ProofVerbTests : CommandLineSpec
 {
     [Fact]

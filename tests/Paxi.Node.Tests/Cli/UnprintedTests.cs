@@ -7,6 +7,7 @@ using Xunit;
 namespace Paxi.Node.Tests.Cli;
 
 /// <summary>Standard output that takes nothing: what was done is done, and nothing is thrown.</summary>
+[Trait("Category", "medium")]
 public sealed class UnprintedTests : CommandLineSpec
 {
     [Theory]

@@ -13,6 +13,7 @@ using Xunit;
 namespace Paxi.Node.Tests.Configuration;
 
 /// <summary>Names, ports and sections <c>akka</c> as people have them.</summary>
+[Trait("Category", "medium")]
 public sealed class AddressTests : ConfigurationFiles
 {
     private static readonly Set AnyWrite = new("k", "v"u8.ToArray());

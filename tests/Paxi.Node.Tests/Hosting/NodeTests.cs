@@ -7,6 +7,7 @@ using Xunit;
 namespace Paxi.Node.Tests.Hosting;
 
 /// <summary>Whole nodes on Akka.Remote and Akka.Cluster, and the traps of both.</summary>
+[Trait("Category", "medium")]
 public sealed class NodeTests
 {
     [Fact]

@@ -13,6 +13,7 @@ using Xunit;
 namespace Paxi.Node.Tests.UnversionedApi;
 
 /// <summary>REST with TLS, asked by Paxi's own client and by the verbs.</summary>
+[Trait("Category", "medium")]
 public sealed class HttpsTests(RestFixture server) : CommandLineSpec, IClassFixture<RestFixture>, IAsyncLifetime
 {
     private readonly ConcurrentQueue<string> _log = new();

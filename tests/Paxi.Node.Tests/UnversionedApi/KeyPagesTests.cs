@@ -15,6 +15,7 @@ using Xunit;
 namespace Paxi.Node.Tests.UnversionedApi;
 
 /// <summary>A replica's list of keys takes bounded memory, however many it has.</summary>
+[Trait("Category", "medium")]
 public sealed class KeyPagesTests
 {
     private const int PageBytes = 20_000;

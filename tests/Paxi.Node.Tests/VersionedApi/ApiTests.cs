@@ -15,6 +15,7 @@ public sealed class ApiTests(ApiReplicas replicas) : IClassFixture<ApiReplicas>
 
     [Theory]
     [MemberData(nameof(Protocols))]
+    [Trait("Category", "quick")]
     public async Task A_key_is_written_and_deleted_under_its_revision(string protocol)
     {
         var api = await replicas.OfAsync(protocol);

@@ -10,7 +10,6 @@ using static Paxi.Processes.Tests.EtcdUsers.RandomRequests;
 namespace Paxi.Processes.Tests.EtcdUsers;
 
 /// <summary>Compares the answers of the installed etcd and of three replicas to the same seeded requests.</summary>
-[Trait("Category", "etcd-users")]
 public sealed class DifferentialTests : IDisposable
 {
     private const int Rounds = 8;

@@ -10,18 +10,18 @@ internal sealed class RunOptions
     /// One for each protocol. Together they have every kind of event except a kill of one replica, a long outage, a
     /// lost zone and a waiting joiner. The last three take several minutes.
     /// </summary>
-    public const string DefaultSeeds = UsualSeeds + ",1624";
+    public const string DefaultSeeds = UsualSeed + ",519,1624";
 
     /// <summary>A short history with every procedure, old machines that come back, and a downed member.</summary>
     public const int DefaultMaintenanceSeed = 1_000_397;
 
-    /// <summary>Only an extended run has time for the seed of <c>raft</c>.</summary>
-    private const string UsualSeeds = "14,519";
+    /// <summary>The seed of <c>wpaxos</c>. Only an extended run has time for the others.</summary>
+    private const string UsualSeed = "14";
 
     private const string Prefix = "PAXI_ROBUSTNESS_";
 
     public IEnumerable<int> Seeds { get; } =
-        ParseSeeds(Read("SEEDS") ?? $"{(ExtendedRun.IsOn ? DefaultSeeds : UsualSeeds)},{DefaultMaintenanceSeed}");
+        ParseSeeds(Read("SEEDS") ?? (ExtendedRun.IsOn ? $"{DefaultSeeds},{DefaultMaintenanceSeed}" : UsualSeed));
 
     public TimeSpan Duration { get; } =
         Read("MINUTES") is { } minutes ? TimeSpan.FromMinutes(Number(minutes)) : TimeSpan.MaxValue;

@@ -7,6 +7,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.Abd;
 
 /// <summary>A replica that has just got its vote does not know how far the others are, after a day of deletions as an example. What they have stored has not failed.</summary>
+[Trait("Category", "medium")]
 public sealed class FarGenerationTests
 {
     [Fact]

@@ -9,6 +9,7 @@ using Request = Paxi.Protocols.Blockchain.Request;
 namespace Paxi.Protocols.Tests.Blockchain;
 
 /// <summary>One miner of three. It finds a block in half a minute or so; a block is deep with one on top.</summary>
+[Trait("Category", "medium")]
 public sealed class MinerTests() : RoleSpec(BlockchainProtocol.Role,
     "protocol.blockchain { confirmations = 2, block-interval = 10s }", protocol: new BlockchainProtocol())
 {

@@ -14,6 +14,7 @@ using LeaseExtended = Paxi.Actors.Epochs.LeaseExtended;
 namespace Paxi.Protocols.Tests.Chain;
 
 /// <summary>A middle with CRAQ; the tail does not answer.</summary>
+[Trait("Category", "medium")]
 public sealed class CraqReadsTests() : RoleSpec(ChainProtocol.Role, "protocol.chain.craq = on", protocol: new ChainProtocol(), adjust: Middle)
 {
     private static ReplicaContext Middle(ReplicaContext context) => context with

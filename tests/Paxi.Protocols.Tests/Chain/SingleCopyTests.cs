@@ -7,6 +7,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.Chain;
 
 /// <summary>Never more than one of three replicas is down, but each for long enough to be left out.</summary>
+[Trait("Category", "medium")]
 public sealed class SingleCopyTests
 {
     [Theory]

@@ -10,6 +10,7 @@ using Versions = Paxi.Protocols.Dynamo.Versions;
 namespace Paxi.Protocols.Tests.Dynamo;
 
 /// <summary>What the swarm's few keys and short values do not reach.</summary>
+[Trait("Category", "medium")]
 public sealed class DynamoClusterTests : IDisposable
 {
     private static readonly byte[] s_value = [1];

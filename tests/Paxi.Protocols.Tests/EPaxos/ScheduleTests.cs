@@ -5,6 +5,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.EPaxos;
 
 /// <summary>Random schedules of recoveries and checkpoints. <c>PAXI_SCHEDULES=100000</c> runs so many of each size.</summary>
+[Trait("Category", "medium")]
 public sealed class ScheduleTests
 {
     private static readonly int Count = int.Parse(Environment.GetEnvironmentVariable("PAXI_SCHEDULES") ?? "300");

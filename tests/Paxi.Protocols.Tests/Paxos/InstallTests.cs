@@ -14,6 +14,7 @@ namespace Paxi.Protocols.Tests.Paxos;
 /// A replica downloads a snapshot, which takes eight seconds to get to its slow disk; it executes nothing new
 /// meanwhile. Its vote is needed, for the leader has died, but somebody else must lead.
 /// </summary>
+[Trait("Category", "medium")]
 public sealed class InstallTests : IDisposable
 {
     private SimulatedCluster _cluster = null!;

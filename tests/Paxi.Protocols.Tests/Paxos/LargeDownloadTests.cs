@@ -11,6 +11,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.Paxos;
 
 /// <summary>A learner downloads 10 MiB; each of its two peers has a snapshot of another slot.</summary>
+[Trait("Category", "medium")]
 public sealed class LargeDownloadTests() : RoleSpec(PaxosRoles.Learner, "snapshot.every-bytes = 1")
 {
     private const int PartBytes = 256 << 10;

@@ -20,6 +20,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.Paxos;
 
 /// <summary>Replacements and changes of the members that are met by another loss on the way.</summary>
+[Trait("Category", "medium")]
 public sealed class LostAgainTests
 {
     private static readonly ReplicaId s_first = new(1, 1);

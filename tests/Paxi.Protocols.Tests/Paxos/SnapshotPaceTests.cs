@@ -9,6 +9,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.Paxos;
 
 /// <summary>A long snapshot while clients write much.</summary>
+[Trait("Category", "medium")]
 public sealed class SnapshotPaceTests() : RoleSpec(PaxosRoles.Learner, $"snapshot {{ every-slots = {Keys + 1}, every-bytes = 1g }}")
 {
     private const int Keys = 100;

@@ -12,6 +12,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.PaxosGroups;
 
 /// <summary>Whole clusters in the simulated world, with every check attached.</summary>
+[Trait("Category", "medium")]
 public sealed class PaxosGroupsTests : IDisposable
 {
     private SimulatedCluster? _cluster;

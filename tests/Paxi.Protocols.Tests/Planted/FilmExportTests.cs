@@ -7,6 +7,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.Planted;
 
 /// <summary>Films of runs. With <c>PAXI_FILMS=DIR</c> those of planted bugs are left there for <c>web/check</c>.</summary>
+[Trait("Category", "medium")]
 public sealed class FilmExportTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("paxi-films").FullName;

@@ -5,6 +5,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.Planted;
 
 /// <summary>The steps that <c>spec/check</c> judges. With <c>PAXI_STEPS=DIR</c> those of planted bugs are left there for it.</summary>
+[Trait("Category", "medium")]
 public sealed class StepExportTests : IDisposable
 {
     private static readonly SimulateOptions s_small = new() { Algorithm = "paxos", Zones = 1, Operations = 20, Faults = "none" };

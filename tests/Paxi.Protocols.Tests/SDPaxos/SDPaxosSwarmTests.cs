@@ -5,6 +5,7 @@ using Xunit;
 
 namespace Paxi.Protocols.Tests.SDPaxos;
 
+[Trait("Category", "medium")]
 public sealed class SDPaxosSwarmTests
 {
     [Theory]

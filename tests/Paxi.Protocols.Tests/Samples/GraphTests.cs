@@ -15,7 +15,7 @@ public sealed class GraphTests
     {
         var coverage = new Coverage();
         bool IsCovered() => coverage["operations done"] > 5_000 && (faults != "swarm" || coverage["fault crash"] > 0);
-        foreach (var seed in ExtendedRun.Seeds(10, 20, IsCovered))
+        foreach (var seed in ExtendedRun.Seeds(3, 20, IsCovered))
         {
             var report = Run(seed, GraphBug.None, zones, nodes, faults);
             Assert.True(report.Passed, $"seed {seed}: {report.Violation} {report.Undecided}");

@@ -13,6 +13,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.Scans;
 
 /// <summary>Scans on protocols without a total order, by the real client code on a simulated cluster.</summary>
+[Trait("Category", "medium")]
 public sealed class ScanTests
 {
     private static readonly KeyRange Jobs = KeyRange.Prefix("jobs/");

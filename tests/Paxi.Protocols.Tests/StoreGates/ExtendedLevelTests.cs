@@ -7,6 +7,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.StoreGates;
 
 /// <summary>The commands of <see cref="FeatureLevel.Extended"/> in a cluster.</summary>
+[Trait("Category", "medium")]
 public sealed class ExtendedLevelTests
 {
     private const string Key = "k\udcff";

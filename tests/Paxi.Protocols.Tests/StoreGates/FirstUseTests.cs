@@ -13,6 +13,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.StoreGates;
 
 /// <summary>Which voters must run for the first scan, watch, lease or lock.</summary>
+[Trait("Category", "medium")]
 public sealed class FirstUseTests
 {
     private static readonly ImmutableArray<ReplicaId> Voters = [new(1, 1), new(1, 2), new(1, 3)];

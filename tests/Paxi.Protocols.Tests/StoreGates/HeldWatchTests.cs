@@ -9,6 +9,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.StoreGates;
 
 /// <summary>Reads of changes that a replica holds. The watcher asks replica 1.3 first.</summary>
+[Trait("Category", "medium")]
 public sealed class HeldWatchTests
 {
     private static readonly ReplicaId s_serving = ReplicaId.Parse("1.3");

@@ -11,6 +11,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.StoreGates;
 
 /// <summary>Keys with a time to live in a cluster of a per-object protocol. All times are virtual seconds.</summary>
+[Trait("Category", "medium")]
 public sealed class KeyExpiryTests
 {
     private const double TimeToLive = 3;

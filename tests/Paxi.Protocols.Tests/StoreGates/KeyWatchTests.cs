@@ -11,6 +11,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.StoreGates;
 
 /// <summary>Watches where each key has its own log. The writer is in zone 1, and the watcher asks 2.3 first.</summary>
+[Trait("Category", "medium")]
 public sealed class KeyWatchTests
 {
     private static readonly ReplicaId s_serving = ReplicaId.Parse("2.3");

@@ -7,6 +7,7 @@ using Xunit;
 
 namespace Paxi.Protocols.Tests.StoreGates;
 
+[Trait("Category", "medium")]
 public sealed class LeaseClockTests
 {
     public static readonly TheoryData<string> OneLog = ["paxos", "chain", "hpaxos", "sdpaxos", "raft", "blockchain"];

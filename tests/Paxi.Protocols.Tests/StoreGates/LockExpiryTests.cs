@@ -14,6 +14,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.StoreGates;
 
 /// <summary>The replicas release the single-key lock of a dead holder. All times are virtual seconds.</summary>
+[Trait("Category", "medium")]
 public sealed class LockExpiryTests
 {
     private const double TimeToLive = 3;

@@ -13,6 +13,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.StoreGates;
 
 /// <summary>Locks work from a bounded reserve in a store that is far above its quota.</summary>
+[Trait("Category", "medium")]
 public sealed class LockReserveTests
 {
     private const int ReserveBytes = 1 << 20;

@@ -9,6 +9,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.StoreGates;
 
 /// <summary>The real lock, with the real client actor, over links of 10 ms in virtual time.</summary>
+[Trait("Category", "medium")]
 public sealed class LockRoundTests
 {
     [Theory]

@@ -6,6 +6,7 @@ using Xunit;
 
 namespace Paxi.Protocols.Tests.StoreGates;
 
+[Trait("Category", "medium")]
 public sealed class RestartCostTests
 {
     [Theory]

@@ -9,6 +9,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.StoreGates;
 
 /// <summary>The commands of <see cref="FeatureLevel.Retention"/> in a cluster.</summary>
+[Trait("Category", "medium")]
 public sealed class RetentionTests
 {
     private static readonly SetRetention TwoVersions = new() { MaxVersions = 2 };

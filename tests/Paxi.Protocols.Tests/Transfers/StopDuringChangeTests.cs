@@ -5,6 +5,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.Transfers;
 
 /// <summary>An orderly stop that overlaps with a membership change, which restarts the roles twice.</summary>
+[Trait("Category", "medium")]
 public sealed class StopDuringChangeTests : HandoverSpec
 {
     [Theory]

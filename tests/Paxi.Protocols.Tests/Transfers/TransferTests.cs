@@ -10,6 +10,7 @@ using Xunit.Abstractions;
 namespace Paxi.Protocols.Tests.Transfers;
 
 /// <summary>Leadership transfer on request and before a stop. All times are virtual.</summary>
+[Trait("Category", "medium")]
 public sealed class TransferTests(ITestOutputHelper output) : HandoverSpec
 {
     public static TheoryData<string, int> Clusters => new()

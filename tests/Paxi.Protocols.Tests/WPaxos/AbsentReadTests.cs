@@ -12,6 +12,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.WPaxos;
 
 /// <summary>Linearizable reads of keys that were never written.</summary>
+[Trait("Category", "medium")]
 public sealed class AbsentReadTests
 {
     private static readonly byte[] Value = [7];

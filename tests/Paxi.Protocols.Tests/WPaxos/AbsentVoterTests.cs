@@ -16,6 +16,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.WPaxos;
 
 /// <summary>Reclaiming while 3.1 is down or cut off.</summary>
+[Trait("Category", "medium")]
 public sealed class AbsentVoterTests : SweepScenario
 {
     private const byte HistoryTable = 7;

@@ -24,6 +24,7 @@ using Xunit.Sdk;
 namespace Paxi.Protocols.Tests.WPaxos;
 
 /// <summary>The removal of a lost zone. A scenario that takes a bug must fail when that bug is planted.</summary>
+[Trait("Category", "medium")]
 public sealed class AcceptLossTests
 {
     private static readonly ReplicaId s_second = new(2, 1);

@@ -8,6 +8,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.WPaxos;
 
 /// <summary>Changes of the rules and the voters while zone 3 fails or is down.</summary>
+[Trait("Category", "medium")]
 public sealed class ChangeDuringOutageTests
 {
     private const string Rules = "grid.fz = 1, placement = [{ prefix = carts/, zones = [2, 3], fz = 0 }]\n";

@@ -10,6 +10,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.WPaxos;
 
 /// <summary>Links that work one way: a replica does not hear a quorum, or a quorum does not hear it.</summary>
+[Trait("Category", "medium")]
 public sealed class DeafOwnerTests
 {
     private static readonly TimeSpan s_timeout = TimeSpan.FromMilliseconds(500);

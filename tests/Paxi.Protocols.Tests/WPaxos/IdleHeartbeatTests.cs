@@ -11,6 +11,7 @@ using Xunit.Abstractions;
 namespace Paxi.Protocols.Tests.WPaxos;
 
 /// <summary>An idle cluster sends half of the heartbeats. All times are simulated milliseconds.</summary>
+[Trait("Category", "medium")]
 public sealed class IdleHeartbeatTests(ITestOutputHelper output)
 {
     private const int Busy = 2_000;

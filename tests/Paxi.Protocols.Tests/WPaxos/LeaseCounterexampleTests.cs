@@ -16,6 +16,7 @@ namespace Paxi.Protocols.Tests.WPaxos;
 /// Why each rule of the owner leases is needed. In every schedule, another replica acknowledges a write, and then the
 /// previous owner reads. It returns the old value with the planted bug, and the new one without it.
 /// </summary>
+[Trait("Category", "medium")]
 public sealed class LeaseCounterexampleTests
 {
     [Fact]

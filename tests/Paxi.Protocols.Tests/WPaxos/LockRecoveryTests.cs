@@ -13,6 +13,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.WPaxos;
 
 /// <summary>Locks and floors across the removal of a lost zone and a restore.</summary>
+[Trait("Category", "medium")]
 public sealed class LockRecoveryTests
 {
     [Theory]

@@ -9,6 +9,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.WPaxos;
 
 /// <summary>Zone 3 of three is lost for good: what "A zone that is lost" in docs/protocols/wpaxos.md says.</summary>
+[Trait("Category", "medium")]
 public sealed class LostZoneTests
 {
     private static readonly string[] s_keys = ["a", "b", "h", "i", "q", "r", "s", "t"];

@@ -125,6 +125,7 @@ public sealed class WPaxosMemberChangeTests(ITestOutputHelper output) : ObjectMe
     public void The_objects_of_a_zone_that_leaves_have_new_owners_before_anybody_asks_for_them(string settings) => LeaveUnasked(settings);
 }
 
+[Trait("Category", "medium")]
 public sealed class M2PaxosMemberChangeTests(ITestOutputHelper output) : ObjectMemberChangeTests(output, "m2paxos")
 {
     [Fact]

@@ -8,6 +8,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.WPaxos;
 
 /// <summary>A holder in zone 2 renews its key once a second, while an observer in zone 3 reads it more often.</summary>
+[Trait("Category", "medium")]
 public sealed class ObserverTests
 {
     private const string LockKey = "job" + LockWrites.StateSuffix;

@@ -16,6 +16,7 @@ using Xunit.Abstractions;
 namespace Paxi.Protocols.Tests.WPaxos;
 
 /// <summary>What reads in the mode <c>leader</c> cost, in virtual milliseconds.</summary>
+[Trait("Category", "medium")]
 public sealed class OwnerLeaseTests(ITestOutputHelper output)
 {
     private const double Local = 1.5;

@@ -10,6 +10,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.WPaxos;
 
 /// <summary>Placement rules in <see cref="Regions"/>. All times are virtual.</summary>
+[Trait("Category", "medium")]
 public sealed class PlacementTests
 {
     private const string Rules = """

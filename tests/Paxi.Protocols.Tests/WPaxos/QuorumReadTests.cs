@@ -8,6 +8,7 @@ using static Paxi.Protocols.Tests.WPaxos.ThreeRegionCluster;
 namespace Paxi.Protocols.Tests.WPaxos;
 
 /// <summary>Reads of a key that another zone owns and keeps.</summary>
+[Trait("Category", "medium")]
 public sealed class QuorumReadTests
 {
     private const string NoMoves = "steal.policy = null";

@@ -15,6 +15,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.WPaxos;
 
 /// <summary>A replica repairs what it has missed under traffic, and serves watches once it has caught up.</summary>
+[Trait("Category", "medium")]
 public sealed class RepairTests
 {
     private static readonly ClusterOptions s_threeZones = new() { Zones = 3, Nodes = 1 };

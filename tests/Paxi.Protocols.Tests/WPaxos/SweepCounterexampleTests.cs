@@ -10,6 +10,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.WPaxos;
 
 /// <summary>Each schedule runs on the correct code, and then shows the fault of its planted bug.</summary>
+[Trait("Category", "medium")]
 public sealed class SweepCounterexampleTests : SweepScenario
 {
     private static readonly Get s_leasedRead = new("k") { Mode = ReadMode.Leader, Timeout = TimeSpan.FromSeconds(0.1) };

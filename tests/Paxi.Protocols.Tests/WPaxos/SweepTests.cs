@@ -13,6 +13,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.WPaxos;
 
 /// <summary>Reclaiming dead keys.</summary>
+[Trait("Category", "medium")]
 public sealed class SweepTests : SweepScenario
 {
     [Fact]

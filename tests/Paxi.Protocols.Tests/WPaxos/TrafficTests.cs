@@ -10,6 +10,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.WPaxos;
 
 /// <summary>Whom an owner asks for votes, and when it announces decisions. All times are virtual.</summary>
+[Trait("Category", "medium")]
 public sealed class TrafficTests
 {
     private readonly List<IWireMessage> _sent = [];

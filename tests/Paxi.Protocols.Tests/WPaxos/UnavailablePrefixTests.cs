@@ -7,6 +7,7 @@ using Xunit.Abstractions;
 namespace Paxi.Protocols.Tests.WPaxos;
 
 /// <summary>A client in zone 1 uses its own prefix while zone 3 is cut off. All times are virtual.</summary>
+[Trait("Category", "medium")]
 public sealed class UnavailablePrefixTests(ITestOutputHelper output) : IDisposable
 {
     private static readonly string[] s_lost = ["3.1", "3.2", "3.3"];

@@ -7,6 +7,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.WPaxos;
 
 /// <summary>Random faults, settings (with them fz, rows and the policies) and workloads in grids of zones. More seeds: <c>paxi simulate</c>.</summary>
+[Trait("Category", "medium")]
 public sealed class WPaxosSwarmTests
 {
     private static readonly RunOptions s_small = new() { Zones = 1, Operations = 150, Clients = 6 };

@@ -8,6 +8,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.WPaxos;
 
 /// <summary>4.1 copies the keys and asks for a vote, while names keep dying.</summary>
+[Trait("Category", "medium")]
 public sealed class WaitingJoinerTests : SweepScenario
 {
     private const string Settings = $"{Eager}, epochs.change-timeout = 10s";

@@ -8,6 +8,7 @@ using Xunit;
 
 namespace Paxi.Protocols.Tests.Zones;
 
+[Trait("Category", "medium")]
 public sealed class GroupTableTests
 {
     private const int LargeBytes = 250_000;

@@ -15,6 +15,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.Zones;
 
 /// <summary><c>vpaxos</c> and <c>wankeeper</c> as whole clusters, with every check attached.</summary>
+[Trait("Category", "medium")]
 public sealed class ZoneTests
 {
     private const string AtOnce = "steal.adaptive = off\nprotocol.wankeeper.policy = immediate\n";

@@ -6,6 +6,7 @@ using static Paxi.TestKit.Tests.OwnMachines.TallyCluster;
 namespace Paxi.TestKit.Tests.OwnMachines;
 
 /// <summary>The same state machine without versions on all replicas, which refuses bad input often: that must stop nothing.</summary>
+[Trait("Category", "medium")]
 public sealed class OrdinaryRefusalTests
 {
     private const string Invalid = "Failed: invalid: no such command";

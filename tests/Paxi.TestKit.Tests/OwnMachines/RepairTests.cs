@@ -11,6 +11,7 @@ using static Paxi.TestKit.Tests.OwnMachines.TallyCluster;
 namespace Paxi.TestKit.Tests.OwnMachines;
 
 /// <summary>A state machine without versions, of which some replicas refuse a command that others execute.</summary>
+[Trait("Category", "medium")]
 public sealed class RepairTests
 {
     private const string Both = "add 100=100,bonus 50=150";

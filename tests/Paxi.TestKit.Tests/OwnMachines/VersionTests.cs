@@ -18,6 +18,7 @@ using Xunit;
 namespace Paxi.TestKit.Tests.OwnMachines;
 
 /// <summary>A rolling upgrade of a state machine: no replica executes what another refuses.</summary>
+[Trait("Category", "medium")]
 public sealed class VersionTests
 {
     private const string FromPeer = "has executed";

@@ -7,6 +7,7 @@ using Xunit;
 
 namespace Paxi.TestKit.Tests.Simulation;
 
+[Trait("Category", "medium")]
 public sealed class FaultInjectorTests : IDisposable
 {
     private static readonly ReplicaId A = new(1, 1);

@@ -1,5 +1,6 @@
 using Paxi.TestKit.Linearizability;
 using Paxi.TestKit.Simulation;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.TestKit.Tests.Simulation;
@@ -51,14 +52,15 @@ public sealed class SimulationRunTests
     public void Filled_gaps_are_common()
     {
         var coverage = new Coverage();
-        for (var seed = 1UL; seed <= 80; seed++)
+        bool AreCommon() => coverage.NoOps > 0.005 * coverage.Slots;
+        foreach (var seed in ExtendedRun.Seeds(20, 80, AreCommon))
         {
             var report = SimulationRun.Run(TestProtocols.Find("paxos"), new RunOptions { Seed = seed });
             Assert.True(report.Passed, $"seed {seed}: {report.Violation?.ToString() ?? report.Undecided}");
             coverage.Add(report.Coverage);
         }
 
-        Assert.True(coverage.NoOps > 0.005 * coverage.Slots, $"{coverage.NoOps} no-ops in {coverage.Slots} slots");
+        Assert.True(AreCommon(), $"{coverage.NoOps} no-ops in {coverage.Slots} slots");
     }
 
     /// <summary>More clients than sessions: many are forgotten, and what was under way in them is of unknown outcome; nothing is left out.</summary>

@@ -7,6 +7,7 @@ using Xunit;
 
 namespace Paxi.TestKit.Tests.StoreRuns;
 
+[Trait("Category", "medium")]
 public sealed class StoreRunTests
 {
     private const string Answers = "answers of the store";

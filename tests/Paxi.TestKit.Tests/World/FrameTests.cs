@@ -12,6 +12,7 @@ using Xunit;
 namespace Paxi.TestKit.Tests.World;
 
 /// <summary>What Akka.Remote would discard, at every try, is lost in the world too, and fails it.</summary>
+[Trait("Category", "medium")]
 public sealed class FrameTests
 {
     private static readonly ReplicaId A = new(1, 1);

@@ -8,6 +8,7 @@ using Xunit.Abstractions;
 namespace Paxi.TestKit.Tests.World;
 
 /// <summary>Prints figures; asserts on no clock, only that the work was done.</summary>
+[Trait("Category", "medium")]
 public sealed class MeasurementTests(ITestOutputHelper output)
 {
     private const int Throws = 300_000;
