@@ -2,7 +2,6 @@
 
 installed() { # installed FOLDER [env SETTING...]
   local folder=$1 before=$failed ports index way
-  echo "----- packages, tools and samples elsewhere, after $SECONDS s"
   # Packages of Paxi get a version that no cache has, and go into none that stays.
   local version=0.7.0-ci.$EPOCHSECONDS
   local cache=${NUGET_PACKAGES:-$HOME/.nuget/packages}
@@ -12,7 +11,8 @@ installed() { # installed FOLDER [env SETTING...]
   cp global.json "$folder"
   echo "<configuration><packageSources><add key=\"paxi\" value=\"feed\" /></packageSources></configuration>" >"$folder/nuget.config"
 
-  in_background check_archive "the archive is built" "${building_in_background[@]}" deploy/build-archive "$folder/archive"
+  selected extended && in_background check_archive "the archive is built" \
+    "${building_in_background[@]}" deploy/build-archive "$folder/archive"
   timeout 300 dotnet pack -c Release --no-build -warnaserror "-p:MinVerVersionOverride=$version" -o "$folder/feed" >"$log" 2>&1
   count "dotnet pack" $?
   (cd "$folder" && tool paxi && tool paxi-bench) >>"$log" 2>&1
@@ -37,7 +37,7 @@ installed() { # installed FOLDER [env SETTING...]
     count "the samples run, by $way" $?
   done
   end "$up"
-  run_sharding "$folder/package"
+  selected extended && run_sharding "$folder/package"
 
   (cd "$folder" && "${elsewhere[@]}" tools/paxi-bench local --clients 2 --seconds 1 --warm-up 0 --check \
     --out bench && ls bench/charts/*.png) >>"$log" 2>&1

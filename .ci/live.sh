@@ -48,7 +48,7 @@ readme_tour() { # runs the shell blocks of the section "Try it"
 live_up() {
   local run before=$failed
   run=$(readme 'dotnet run .* -- up')
-  echo "----- $run"
+  echo "$run"
   start "$scratch/up.log" $run --data "$scratch/up"
   local up=$group
   wait_for 60 put_and_get 8080 8087 42 hello
@@ -70,7 +70,6 @@ live_up() {
 }
 
 live_seed_and_join() { # live_seed_and_join PAXI_DLL
-  echo "----- the README's seed and member nodes, and a zone that joins"
   local program folder=$scratch/hosts id server servers=() before=$failed
   program=$(realpath "$1")
   mkdir "$folder" && cp -r hocon "$folder"
@@ -94,7 +93,6 @@ start_readme_server() { # start_readme_server ID: uses the variables of live_see
 }
 
 live_kill_leader() {
-  echo "----- three processes, SIGKILL of the leader"
   local id leader other before=$failed
   declare -A server=() port=([1.1]=8181 [1.2]=8182 [1.3]=8183)
   for id in 1.1 1.2 1.3; do

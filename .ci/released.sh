@@ -5,8 +5,8 @@ declare -gA release_commit=(
   [0.1.0]=a502d1f [0.2.0]=679b48a [0.3.0]=ac8a013 [0.4.0]=7a57e6f [0.5.0]=928c061 [0.6.0]=e1b52a0
 )
 releases=($(printf '%s\n' "${!release_commit[@]}" | sort -V))
-# The oldest and the newest release stand for the others, so that a usual run takes no longer with each release.
-[ -n "${PAXI_EXTENDED:-}" ] || releases=("${releases[0]}" "${releases[-1]}")
+# The newest release stands for the others, so that a default run builds only one.
+[ -n "${PAXI_EXTENDED:-}" ] || releases=("${releases[-1]}")
 declare -gA release_program=()
 release_cache=${XDG_CACHE_HOME:-$HOME/.cache}/paxi/released
 program_in_release=src/Paxi.Node/bin/Release/net10.0/paxi.dll
@@ -59,18 +59,18 @@ check_released_clients() { # check_released_clients PAXI_DLL: call start_release
   await_background "releases"
   for number in "${releases[@]}"; do
     [ -n "${release_program[$number]:-}" ] || { count "release $number was built before its checks" 1; continue; }
-    check_released_client "$1" "$number"
+    timed "a client of $number" check_released_client "$1" "$number"
   done
 }
 
 check_upgrades() { # check_upgrades PAXI_DLL: call start_release_builds first
   local number rollback
   await_background "releases"
-  # Only the oldest and the newest release, so that this takes no longer with each release.
-  # The part "extended" adds 0.4.0, because a replica that is rolled back to it must block "paxi upgrade finish".
-  for number in "${releases[0]}" ${PAXI_EXTENDED:+0.4.0} "${releases[-1]}"; do
+  # The part "extended" adds the oldest release, and 0.4.0, because a replica that is rolled back to 0.4.0 must block
+  # "paxi upgrade finish".
+  for number in ${PAXI_EXTENDED:+0.1.0 0.4.0} "${releases[-1]}"; do
     [ -n "${release_program[$number]:-}" ] || { count "release $number was built before its upgrade" 1; continue; }
-    [ "$number" = "${releases[0]}" ] && rollback= || rollback=rollback
+    [ "$number" = 0.1.0 ] && rollback= || rollback=rollback
     step "upgrade from $number under load" 12 .ci/upgrade "$1" paxos,wpaxos 4 "${release_program[$number]}" $rollback
   done
 }
@@ -91,7 +91,6 @@ check_released_client() { # check_released_client PAXI_DLL NUMBER: that release'
   local present=$1 number=$2 folder=$scratch/client-$2 index before=$failed ports
   local config=$folder/cluster.hocon
   ports=($(free_ports 6))
-  echo "----- a client of $number, after $SECONDS s"
   mkdir -p "$folder"
   for index in 0 1 2; do
     echo "paxi.address.\"1.$((index + 1))\" = \"akka.tcp://paxi@127.0.0.1:${ports[$index]}\""

@@ -4,28 +4,32 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
 
 permissions:
   contents: read
 
 concurrency:
-  group: ci-${{ github.ref }}
+  group: ci-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
   ci:
-    name: ${{ matrix.parts }}
+    name: ${{ matrix.parts || 'default' }}
     strategy:
       fail-fast: false
       matrix:
-        # Every part of .ci/run, once.
-        parts:
-          - quick packages browser lint
-          - swarm papers
-          - processes compatibility
-          - robustness etcd-users
+        # A push or a pull request gets the default run. A scheduled or manual run has every part once, extended.
+        parts: >-
+          ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request') && '[""]' || '[
+          "extended lint quick medium packages browser website",
+          "extended swarm papers",
+          "extended processes compatibility",
+          "extended robustness etcd-users"]') }}
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 90
     container:
       # .ci/run installs Debian packages. The tests kill process groups, so an init process must reap the orphans.
       image: debian:bookworm
@@ -50,4 +54,4 @@ jobs:
           init-shell: none
       - name: Trust the checkout, which belongs to the runner's user
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: .ci/run extended ${{ matrix.parts }}
+      - run: .ci/run ${{ matrix.parts }}
