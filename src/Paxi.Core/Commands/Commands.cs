@@ -99,6 +99,7 @@ public enum Outcome : byte
 }
 
 /// <summary>The outcome and the result of a command.</summary>
+/// <remarks>Its text shows the first 32 characters of the value, so do not log a reply that has a secret.</remarks>
 public sealed record Reply : INoSerializationVerificationNeeded
 {
     /// <summary>Whether the command succeeded, certainly failed, or has an unknown outcome.</summary>
@@ -165,13 +166,30 @@ public sealed record Reply : INoSerializationVerificationNeeded
     /// <summary>The replica that proposed the command.</summary>
     public ReplicaId Leader { get; init; }
 
-    /// <summary>Omits <see cref="Text"/>, because replies get logged and a value may be secret or large.</summary>
+    /// <summary>Prints the outcome and the members that are set. A value is shortened and escaped.</summary>
     private bool PrintMembers(StringBuilder builder)
     {
-        builder.Append(CultureInfo.InvariantCulture,
-            $"Outcome = {Outcome}, Error = {Error}, Value = {Value}, IsValueKnown = {IsValueKnown}, "
-            + $"Swapped = {Swapped}, Versions = {Versions}, Siblings = {Siblings}, Parts = {Parts}, Store = {Store}, "
-            + $"Slot = {Slot}, Ballot = {Ballot}, Executed = {Executed}, Leader = {Leader}");
+        builder.Append("Outcome = ").Append(Outcome.ToString());
+        Print(nameof(Error), Error);
+        Print(nameof(Value), Value is { } bytes ? ValuePreview.Of(bytes.Span) : null);
+        Print(nameof(IsValueKnown), IsValueKnown ? null : false);
+        Print(nameof(Swapped), Swapped ? true : null);
+        Print("Versions.Count", Versions?.Count);
+        Print(nameof(Siblings), Siblings);
+        Print("Parts.Count", Parts?.Count);
+        Print(nameof(Store), Store);
+        Print(nameof(Slot), Slot == 0 ? null : Slot);
+        Print(nameof(Ballot), Ballot.IsZero ? null : Ballot);
+        Print(nameof(Executed), Executed == 0 ? null : Executed);
+        Print(nameof(Leader), Leader == default ? null : Leader);
         return true;
+
+        void Print(string name, object? value)
+        {
+            if (value is not null)
+            {
+                builder.Append(CultureInfo.InvariantCulture, $", {name} = {value}");
+            }
+        }
     }
 }

@@ -69,7 +69,7 @@ public sealed class ConvenienceTests
         Assert.Equal(asked.GrantedLease, (await replica.Client.GetEntryAsync("k"))!.Lease);
         var read = await AskAsync(replica, new Get("other"));
         Assert.Equal("café", read.Text);
-        Assert.DoesNotContain("café", read.ToString(), StringComparison.Ordinal);
+        Assert.Contains("Value = \"café\"", read.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
