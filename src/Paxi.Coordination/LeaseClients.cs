@@ -12,6 +12,7 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Hosting;
 using Paxi.Actors.Store;
 using Paxi.Client.Api;
+using Paxi.Client.Hosting;
 using Paxi.Client.KeyLocks;
 using Paxi.Client.WatchesAndLeases;
 using Paxi.Core.Commands;
@@ -116,6 +117,11 @@ internal sealed class LeaseClients : IExtension, IDisposable
     /// <summary>Uses the addresses, certificates and token of the embedded replica or client.</summary>
     private PaxiClient ConnectToEmbedded(ILoggerFactory? loggers)
     {
+        if (ConnectionSetup.FindGiven(_system) is { } connection)
+        {
+            return connection.OptionsFor(_system).Connect(loggers);
+        }
+
         var settings = Actors.Configuration.PaxiSettings.Of(_system);
         var own = settings.Replicas.FirstOrDefault(replica => replica.Remote.Equals(_system.Provider.DefaultAddress));
         return PaxiClient.Connect(settings, own?.Id, LocalHost.TowardsOrAny(settings.Replicas), loggers);

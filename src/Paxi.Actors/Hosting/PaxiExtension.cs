@@ -12,6 +12,7 @@ using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
+using Paxi.Client.Hosting;
 using Paxi.Client.Members;
 using Paxi.Core.Commands;
 using Paxi.Remoting.Configuration;
@@ -309,8 +310,21 @@ public sealed partial class PaxiExtension : IExtension
 
     private PaxiClient StartClient()
     {
+        if (_self is null && SeparateClient.StartIfNeeded(_system) is { } separate)
+        {
+            return separate;
+        }
+
+        if (ConnectionSetup.FindGiven(_system) is not null)
+        {
+            throw new ConfigurationException(
+                $"the actor system {_system.Name} hosts a replica, so it has a client already; remove WithPaxiClient, "
+                + "and use AddPaxiClient or PaxiClient.Connect for another cluster");
+        }
+
         TransportCheck.Check(_system, _settings.Value, isReplica: false);
         var settings = _settings.Value;
+        _transport.Value.Probe = _self is null ? new AddressProbe(_system, settings) : null;
         var own = PaxiClient.SettingsOf(settings, _self ?? settings.Ids[0]);
         var transport = _self is null
             ? MemberTransport.Around(_transport.Value, own.Replicas, MemberOptions.Of(settings))

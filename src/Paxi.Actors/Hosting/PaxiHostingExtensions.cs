@@ -1,7 +1,9 @@
+using Akka.Actor;
 using Akka.Hosting;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Wire;
+using Paxi.Client.Hosting;
 using Paxi.Remoting.Serialization;
 
 namespace Paxi.Actors.Hosting;
@@ -15,14 +17,46 @@ namespace Paxi.Actors.Hosting;
 public static class PaxiHostingExtensions
 {
     /// <summary>
-    /// Adds a client of remote replicas. The system needs Akka.Remote, for example from <c>WithRemoting</c>. The client
+    /// Adds a client of the replicas in <c>paxi.address</c>, or else in <c>ConnectionStrings:paxi</c>. Its actor is
+    /// registered as <c>IRequiredActor&lt;PaxiClient&gt;</c>. If neither is set, the host fails to start with a
+    /// <see cref="ConfigurationException"/>.
+    /// </summary>
+    public static AkkaConfigurationBuilder WithPaxiClient(this AkkaConfigurationBuilder builder) =>
+        builder.WithPaxiClient(new PaxiClientOptions());
+
+    /// <summary>
+    /// Adds a client for a connection string, such as <c>"localhost:4111"</c>. Its actor is registered as
+    /// <c>IRequiredActor&lt;PaxiClient&gt;</c>, and answers each <see cref="Command"/> with a <see cref="Reply"/>. It
+    /// neither needs nor changes the application's remoting. The cluster need not be running, but with an invalid
+    /// string the host fails to start with a <see cref="ConfigurationException"/>.
+    /// </summary>
+    /// <param name="builder">The application's actor system.</param>
+    /// <param name="connectionString">See <see cref="PaxiConnectionOptions.ConnectionString"/>.</param>
+    /// <param name="configure">Sets options that override the string, such as a token.</param>
+    /// <exception cref="ArgumentException">The connection string is null or empty.</exception>
+    public static AkkaConfigurationBuilder WithPaxiClient(
+        this AkkaConfigurationBuilder builder, string connectionString, Action<PaxiConnectionOptions>? configure = null)
+    {
+        // Without the optional parameter, WithPaxiClient(new() { ... }) would be ambiguous.
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentException.ThrowIfNullOrWhiteSpace(connectionString);
+        var serializers = Reference.Under("akka", Reference.Under("actor", Reference.Whole.GetConfig("akka.actor")));
+        return builder.AddSetup(new ConnectionSetup(connectionString, configure))
+            .AddHocon(serializers, HoconAddMode.Append)
+            .AddHocon(Reference.Under("paxi", Reference.Section()), HoconAddMode.Append)
+            .WithActors(RegisterClient);
+    }
+
+    /// <summary>
+    /// Adds a client of remote replicas. If the system has Akka.Remote, the client uses it, and each address must be
+    /// spelled as in its replica's configuration. Without addresses, <c>ConnectionStrings:paxi</c> applies. The client
     /// is <c>PaxiExtension.Get(system).Client</c>; its actor is registered as <c>IRequiredActor&lt;PaxiClient&gt;</c>.
     /// </summary>
     public static AkkaConfigurationBuilder WithPaxiClient(this AkkaConfigurationBuilder builder, PaxiClientOptions options)
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(options);
-        return builder.WithSettings(options).WithActors((system, registry) => registry.Register<PaxiClient>(PaxiExtension.Get(system).Client.Actor));
+        return builder.WithSettings(options).WithActors(RegisterClient);
     }
 
     /// <summary>
@@ -48,6 +82,9 @@ public static class PaxiHostingExtensions
             paxi.Forward(paxi.Replica!);
         });
     }
+
+    private static void RegisterClient(ActorSystem system, IActorRegistry registry) =>
+        registry.Register<PaxiClient>(PaxiExtension.Get(system).Client.Actor);
 
     private static AkkaConfigurationBuilder WithSettings(this AkkaConfigurationBuilder builder, PaxiClientOptions options)
     {

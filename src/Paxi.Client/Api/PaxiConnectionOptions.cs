@@ -81,6 +81,9 @@ public sealed class PaxiConnectionOptions
     /// <summary>The file that holds the token, instead of <see cref="Token"/>.</summary>
     public string? TokenFile { get; set; }
 
+    /// <summary>The content of a section <c>paxi</c> without addresses, which these options override.</summary>
+    internal Config Defaults { get; set; } = Config.Empty;
+
     internal bool HasAddresses => HasConnectionString || File is not null || Listed.Any();
 
     private bool HasConnectionString => !string.IsNullOrWhiteSpace(ConnectionString);
@@ -126,7 +129,8 @@ public sealed class PaxiConnectionOptions
 
         var settings = (File, Listed.Count()) switch
         {
-            (null, > 0) => SettingsLoader.Of(Source, ConfigurationFactory.ParseString(Addresses())),
+            (null, > 0) => SettingsLoader.Of(
+                Source, ConfigurationFactory.ParseString(Addresses()).WithFallback(Reference.Under("paxi", Defaults))),
             (not null, 0) => PaxiSettings.Load(File, SettingsOverrides.None),
             _ => throw Invalid("set a connection string, such as \"HOST:PORT,HOST:PORT\", or either File or Replicas"),
         };
@@ -161,6 +165,7 @@ public sealed class PaxiConnectionOptions
         (all.Zone, all.LearnMembers, all.Host) = (Zone ?? all.Zone, LearnMembers ?? all.LearnMembers, Host ?? all.Host);
         (all.Timeout, all.Read) = (Timeout ?? all.Timeout, Read ?? all.Read);
         all.ClusterId = string.IsNullOrEmpty(ClusterId) ? all.ClusterId : ClusterId;
+        all.Defaults = Defaults;
         all.Tls = Tls?.WithFallback(all.Tls) ?? all.Tls;
         if (!string.IsNullOrEmpty(Token) || !string.IsNullOrEmpty(TokenFile))
         {
@@ -226,7 +231,7 @@ public sealed class PaxiConnectionOptions
         return settings with { Access = new AccessSection(settings.Section, Source).Read(null, null) };
     }
 
-    private TlsFiles? OwnTls() => TlsFiles.Of(Tls?.ToHocon().GetConfig("paxi"));
+    private TlsFiles? OwnTls() => TlsFiles.Of(Tls?.ToHocon().GetConfig("paxi")) ?? TlsFiles.Of(Defaults);
 
     private static PaxiSettings With(PaxiSettings settings, string setting) =>
         settings with { Section = ConfigurationFactory.ParseString(setting).WithFallback(settings.Section) };

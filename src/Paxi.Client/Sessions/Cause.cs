@@ -7,5 +7,6 @@ internal sealed record Cause(FailureKind Kind, string Text)
 {
     public static readonly Cause TimedOut = new(FailureKind.TimedOut, "timed out");
     public static readonly Cause Cancelled = new(FailureKind.Cancelled, "cancelled");
+    public static readonly Cause WrongAddress = new(FailureKind.Unavailable, "abandoned");
     public static readonly Cause Stopped = new(FailureKind.ClientStopped, Replies.Stopped);
 }

@@ -91,6 +91,9 @@ public sealed class ClientActor : UntypedActor, IWithTimers
     private bool _flushQueued;
     private bool _isEnablingRevisions;
 
+    /// <summary>Null once a replica has answered, and if the transport explains its failures itself.</summary>
+    private AddressDiagnosis? _diagnosis;
+
     /// <inheritdoc cref="Props(ClientSettings, IClientTransport, Random)"/>
     public ClientActor(ClientSettings settings, IClientTransport transport, Random random)
     {
@@ -101,6 +104,11 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         if (_remote is not null)
         {
             Context.System.EventStream.Subscribe(Self, typeof(DisassociatedEvent));
+        }
+
+        if (_remote?.Probe is { } probe)
+        {
+            _diagnosis = new AddressDiagnosis(probe, _log);
         }
     }
 
@@ -121,6 +129,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         switch (message)
         {
             case ClientReplies replies:
+                _diagnosis = null;
                 OnReplies(replies, now);
                 break;
             case ClientIntake intake:
@@ -134,6 +143,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
                 FlushAll(now);
                 break;
             case ClientRefusal refusal:
+                _diagnosis = null;
                 _home.OnRefusal(refusal, now);
                 FindSession(refusal.Session)?.OnRefusal(refusal, now);
                 break;
@@ -148,6 +158,9 @@ public sealed class ClientActor : UntypedActor, IWithTimers
                 break;
             case MemberFinder.RefreshDue when _sessions.Length > 0:
                 Sender.Tell(new MemberFinder.Refresh(_remote!.Find(_sessions[0].Target)));
+                break;
+            case AddressDiagnosis.Result result:
+                OnDiagnosis(result, now);
                 break;
             case TargetQuery query:
                 var used = _byLaneAndMode[(int)ClientLane.Ordinary, (int)(query.Mode ?? _settings.ReadMode)]
@@ -367,6 +380,20 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         }
     }
 
+    private void OnDiagnosis(AddressDiagnosis.Result result, long now)
+    {
+        if (_diagnosis is null)
+        {
+            return;
+        }
+
+        _diagnosis.Record(result, now);
+        if (result.AreAllNamesWrong)
+        {
+            Array.ForEach(_sessions, static session => session.Stop(Cause.WrongAddress));
+        }
+    }
+
     private void OnDisconnected(Address address, long now)
     {
         for (var replica = 0; replica < _settings.Replicas.Length; replica++)
@@ -477,6 +504,11 @@ public sealed class ClientActor : UntypedActor, IWithTimers
     private void OnTimer(long now)
     {
         _timerAt = long.MaxValue;
+        if (_diagnosis is not null && _sessions.Any(static session => session.Bytes > 0))
+        {
+            _diagnosis.Probe(Self, now);
+        }
+
         foreach (var session in _sessions)
         {
             if (session.Due <= now)
@@ -551,8 +583,8 @@ public sealed class ClientActor : UntypedActor, IWithTimers
     {
         public string? ConnectionError =>
             RemoteAccess.Find(context.System) is { } access
-                ? access.Rejection?.Message ?? access.Unreached
-                : null;
+                ? access.Rejection?.Message ?? access.Unreached ?? client._diagnosis?.Error
+                : client._diagnosis?.Error;
 
         public bool IsClusterReplaced => client._remote is { IsClusterReplaced: true };
 

@@ -303,7 +303,7 @@ internal sealed class ClientSession
         }
     }
 
-    /// <summary>Ends all commands. The session is not used afterwards.</summary>
+    /// <summary>Ends all commands. Only a session that no replica has answered may be used afterwards.</summary>
     public void Stop(Cause reason)
     {
         foreach (var command in _window.InFlight.Where(static command => !command.IsOpening))

@@ -47,7 +47,9 @@ internal static class TransportCheck
         var (config, own) = (system.Settings.Config, system.Provider.DefaultAddress);
         if (!own.HasGlobalScope)
         {
-            return;
+            throw new ConfigurationException(
+                "a replica needs Akka.Remote, but this actor system is local; call WithRemoting with the host and "
+                + $"port of the replica's address, or set akka.actor.provider = remote ({settings.Source})");
         }
 
         if (isReplica)

@@ -11,6 +11,7 @@ using Paxi.Remoting.Configuration;
 using Paxi.Remoting.Messages;
 using Paxi.Remoting.Transport;
 using Paxi.Remoting.Transport.ActorPaths;
+using Paxi.Remoting.Transport.Admission;
 using Paxi.Remoting.Transport.AkkaWorkarounds;
 using Paxi.Remoting.Transport.Connections;
 using Paxi.Remoting.Transport.Framing;
@@ -101,6 +102,9 @@ public sealed class AkkaTransport : ITransport, IClientTransport
 
     /// <inheritdoc cref="ClusterPin.IsReplaced"/>
     internal bool IsClusterReplaced => _pin is { IsReplaced: true };
+
+    /// <summary>Null unless this transport serves a client in an application's actor system.</summary>
+    internal AddressProbe? Probe { get; set; }
 
     /// <summary>The replicas whose addresses are known.</summary>
     internal IEnumerable<ReplicaId> Replicas => _peers.Keys;

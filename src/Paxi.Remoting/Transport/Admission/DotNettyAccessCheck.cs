@@ -1,17 +1,10 @@
-using System.Net;
-using System.Net.Security;
-using System.Net.Sockets;
-using System.Security.Authentication;
 using Akka.Actor;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Security;
-using Paxi.Actors.Wire;
 using Paxi.Remoting.Configuration;
 using Paxi.Remoting.Security;
-using Paxi.Remoting.Transport.AkkaWorkarounds;
 using Paxi.Remoting.Transport.Connections;
 using Paxi.Remoting.Transport.Framing;
-using Paxi.Remoting.Transport.Network;
 
 namespace Paxi.Remoting.Transport.Admission;
 
@@ -66,38 +59,14 @@ internal static class DotNettyAccessCheck
         using var end = new CancellationTokenSource(timeout);
         try
         {
-            using var client = new TcpClient();
-            var found = await NameResolver.Shared.ResolveAsync(peer.Host!, end.Token).ConfigureAwait(false);
-            await client.ConnectAsync(found, peer.Port ?? 0, end.Token).ConfigureAwait(false);
-            using var tls = files is null ? null : new SslStream(client.GetStream());
-            if (tls is not null)
-            {
-                await tls.AuthenticateAsClientAsync(files!.ClientOptions(peer.Host), end.Token).ConfigureAwait(false);
-            }
-
-            // The peer's Akka must not take this connection for the system's real one.
-            var origin = own.WithProtocol(tls is null ? "tcp" : "ssl.tcp")
-                .WithPort(((IPEndPoint)client.Client.LocalEndPoint!).Port);
-            var stream = tls ?? (Stream)client.GetStream();
-            var question = HandshakeProbe.ToFrame(origin, HandshakeProbe.UnknownToken, cluster);
-            await InboundAuthenticator.WriteFrameAsync(stream, question, end.Token).ConfigureAwait(false);
-            var answered = InboundAuthenticator.ReadFrameAsync(stream, end.Token);
-            if (tls is not null)
-            {
-                await TlsWakeUp.RunAsync(answered, () => TlsWakeUp.TrySend(stream, AkkaInstruction.Heartbeat))
-                    .ConfigureAwait(false);
-            }
-
-            var frame = await answered.ConfigureAwait(false);
-            await InboundAuthenticator.WriteFrameAsync(stream, AkkaInstruction.ShuttingDown, end.Token)
-                .ConfigureAwait(false);
+            var frame = await SocketHandshake
+                .ExchangeAsync(own, peer, files, HandshakeProbe.UnknownToken, cluster, end.Token).ConfigureAwait(false);
             return AkkaHandshake.Find(frame) is { } answer && PeerInfo.NameOf(answer.Origin) == PeerInfo.NameOf(peer)
                 && PeerInfo.Find(frame) is not { IsOtherCluster: true }
                 ? answer.Cookie.Length > 0
                 : null;
         }
-        catch (Exception fault) when (fault is SocketException or IOException or OperationCanceledException
-            or AuthenticationException or WireFormatException)
+        catch (Exception fault) when (SocketHandshake.IsFailure(fault))
         {
             return null;
         }
