@@ -52,12 +52,15 @@ internal static class PaxiCommandLine
     {
         context.BeginCommand();
         var isJson = JsonLine.IsAskedFor(arguments);
-        var parsed = root.Parse(HelpRequest.AsOption(root, arguments), Parsing);
+        var written = HelpRequest.AsOption(root, arguments);
+        var hasCluster = context.InShell || !string.IsNullOrWhiteSpace(context.At);
+        var flags = OriginalFlags.Translate(written, root.Parse(written, Parsing), hasCluster);
+        var parsed = root.Parse(flags.Arguments, Parsing);
         var subcommand = parsed.CommandResult.Command as Subcommand;
         var name = subcommand is null ? "paxi" : context.NameOf(subcommand.Name);
         var status = arguments.Count == 0 ? PrintHelp(context, root)
             : isJson && HelpRequest.TryPrintJson(context.Out, "paxi", root, arguments, Parsing) ? ExitStatus.Good
-            : await RunAsync(parsed, subcommand, name, context, cancellation);
+            : await RunAsync(parsed, flags, name, context, cancellation);
         if (isJson && status != ExitStatus.Good && !context.HasPrinted)
         {
             JsonLine.PrintFailure(context.Out, name, status, context.Error.LastLine);
@@ -68,8 +71,13 @@ internal static class PaxiCommandLine
     }
 
     private static async Task<int> RunAsync(
-        ParseResult parsed, Subcommand? subcommand, string name, CliContext context, CancellationToken cancellation)
+        ParseResult parsed, OriginalFlags flags, string name, CliContext context, CancellationToken cancellation)
     {
+        if (!flags.Report(name, context.Error))
+        {
+            return ExitStatus.Usage;
+        }
+
         if (UsageErrors.Find(parsed, context) is { } error)
         {
             context.Error.WriteLine(error);
@@ -78,6 +86,7 @@ internal static class PaxiCommandLine
 
         try
         {
+            var subcommand = parsed.CommandResult.Command as Subcommand;
             return await parsed.InvokeAsync(
                 subcommand is { KeepsInterrupts: true } || context.InShell ? Uninterrupted : Invocation, cancellation);
         }

@@ -50,11 +50,14 @@ internal static class BenchCommandLine
     public static async Task<int> RunAsync(RootCommand root, IReadOnlyList<string> arguments, TextWriter error, TextWriter? output = null)
     {
         output ??= Console.Out;
-        var parsed = root.Parse(arguments.Count == 0 ? ["--help"] : HelpRequest.AsOption(root, arguments), Parser);
+        var written = arguments.Count == 0 ? ["--help"] : HelpRequest.AsOption(root, arguments);
+        var hasCluster = !string.IsNullOrWhiteSpace(Environment.GetEnvironmentVariable(AtOption.Variable));
+        var flags = OriginalFlags.Translate(written, root.Parse(written, Parser), hasCluster);
+        var parsed = root.Parse(flags.Arguments, Parser);
         var name = parsed.CommandResult.Command is RootCommand ? Program : $"{Program} {parsed.CommandResult.Command.Name}";
         if (!JsonLine.IsAskedFor(arguments))
         {
-            return await RunAsync(parsed, name, output, error);
+            return await RunAsync(parsed, flags, name, output, error);
         }
 
         if (HelpRequest.TryPrintJson(output, Program, root, arguments, Parser))
@@ -64,7 +67,7 @@ internal static class BenchCommandLine
 
         using var answer = new StringWriter { NewLine = "\n" };
         using var said = new ErrorWriter(error);
-        var status = await RunAsync(parsed, name, answer, said);
+        var status = await RunAsync(parsed, flags, name, answer, said);
         if (status != ExitStatus.Good && answer.GetStringBuilder().Length == 0)
         {
             JsonLine.PrintFailure(answer, name, status, said.LastLine);
@@ -74,8 +77,14 @@ internal static class BenchCommandLine
         return status;
     }
 
-    private static async Task<int> RunAsync(ParseResult parsed, string name, TextWriter output, TextWriter error)
+    private static async Task<int> RunAsync(
+        ParseResult parsed, OriginalFlags flags, string name, TextWriter output, TextWriter error)
     {
+        if (!flags.Report(name, error))
+        {
+            return ExitStatus.Usage;
+        }
+
         if (parsed.Errors.Count > 0)
         {
             error.WriteLine($"{name}: {Describe(parsed).TrimEnd('.')}; see {name} --help");

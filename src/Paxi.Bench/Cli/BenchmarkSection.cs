@@ -15,15 +15,19 @@ internal static class BenchmarkSection
     /// <param name="text">The file's contents.</param>
     /// <param name="options">The command-line option for each field name.</param>
     /// <exception cref="UsageException">The HOCON is invalid, lacks the section or has an unknown field.</exception>
-    public static IReadOnlyList<string> Arguments(string source, string text, IReadOnlyDictionary<string, Option> options)
+    public static List<string> Arguments(string source, string text, IReadOnlyDictionary<string, Option> options)
     {
         var arguments = new List<string>();
-        foreach (var (name, value) in Fields(source, text))
+        var spellings = new Dictionary<string, string>();
+        foreach (var (written, value) in Fields(source, text))
         {
-            if (!options.TryGetValue(name, out var option))
+            var name = options.Keys.FirstOrDefault(known => Letters(known) == Letters(written))
+                ?? throw new UsageException(
+                    $"{source}: benchmark has no field {written}; the fields are {string.Join(", ", options.Keys)}");
+            if (!spellings.TryAdd(name, written))
             {
                 throw new UsageException(
-                    $"{source}: benchmark has no field {name}; the fields are {string.Join(", ", options.Keys)}");
+                    $"{source}: benchmark: {spellings[name]} and {written} are the same field; remove one of them");
             }
 
             if (!value.IsString())
@@ -31,11 +35,14 @@ internal static class BenchmarkSection
                 throw new UsageException($"{source}: benchmark: {name} must be a single value");
             }
 
-            Add(arguments, source, name, value.GetString() ?? "null", option);
+            Add(arguments, source, name, value.GetString() ?? "null", options[name]);
         }
 
         return arguments;
     }
+
+    /// <summary>The original Paxi ignores case. Its sample file has Zipfian_s, but its code reads ZipfianS.</summary>
+    private static string Letters(string name) => name.Replace("_", "", StringComparison.Ordinal).ToUpperInvariant();
 
     private static Dictionary<string, HoconValue> Fields(string source, string text)
     {

@@ -78,6 +78,11 @@ internal static class ChaosCommand
         [
             .. Enumerable.Range(1, spec.Zones).SelectMany(zone => Enumerable.Range(1, spec.Nodes).Select(node => new ReplicaId((ushort)zone, (ushort)node))),
         ];
+        if (spec.Load.Seconds == 0)
+        {
+            throw new UsageException("faults are scheduled by time, but the workload has T = 0; add --seconds");
+        }
+
         var steps = Parse(text ?? DefaultFor(spec), path, members, spec);
         return spec.IsDurable || steps.All(static step => step.Kind != FaultKind.Restart)
             ? steps

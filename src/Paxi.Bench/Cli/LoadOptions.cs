@@ -13,6 +13,7 @@ namespace Paxi.Bench.Cli;
 internal sealed class LoadOptions
 {
     private const string Check = "LinearizabilityCheck";
+    private const string Seconds = "--seconds";
     private const int MaxClients = 100_000;
     private const double MaxRate = 10_000_000;
 
@@ -77,8 +78,18 @@ internal sealed class LoadOptions
             spec = ReadFile(path, spec);
         }
 
-        return Apply(parsed, spec);
+        spec = Apply(parsed, spec);
+        return spec is { Seconds: 0, Operations: 0 }
+            ? throw new UsageException("the workload has T = 0 and N = 0; set T to seconds, or N to operations")
+            : spec;
     }
+
+    /// <summary>Reads the options on top of a file's workload, unless they name another workload.</summary>
+    /// <inheritdoc cref="Read" path="/exception"/>
+    public LoadSpec ReadOver(string path, ParseResult parsed) =>
+        parsed.GetValue(_ycsb) is null && parsed.GetValue(_file) is null
+            ? Read(parsed, ReadFile(path, new LoadSpec { DefaultClients = _defaultClients }))
+            : Read(parsed);
 
     /// <summary>Applies the fields of a file's section <c>benchmark</c>.</summary>
     /// <exception cref="UsageException">The file is unreadable, or a field is unknown or out of range.</exception>
@@ -100,6 +111,15 @@ internal sealed class LoadOptions
     internal LoadSpec ReadText(string source, string text, LoadSpec basis)
     {
         var arguments = BenchmarkSection.Arguments(source, text, _fields.ToDictionary(static field => field.Name, static field => field.Option));
+
+        // Only a file may have T = 0, with which the original Paxi runs N operations.
+        var seconds = arguments.IndexOf(Seconds);
+        if (seconds >= 0 && arguments.ElementAtOrDefault(seconds + 1) == "0")
+        {
+            arguments.RemoveRange(seconds, 2);
+            basis = basis with { Seconds = 0 };
+        }
+
         var command = new Command("benchmark");
         AddTo(command, canCheck: true);
         var parsed = command.Parse(arguments);
@@ -136,7 +156,7 @@ internal sealed class LoadOptions
             BenchOptions.Integer("--clients", "the number of clients, each with one operation in flight; with --rate, "
             + "the maximum number of operations in flight; workload field: Concurrency", clients, 1, MaxClients),
             static (spec, value) => spec with { Clients = (int)value });
-        Add("T", BenchOptions.Real("--seconds", "the duration of the measurement; workload field: T", 10, 0.1, 1e6),
+        Add("T", BenchOptions.Real(Seconds, "the duration of the measurement; workload field: T", 10, 0.1, 1e6),
             static (spec, value) => spec with { Seconds = value });
         Add("WarmUp", BenchOptions.Real("--warm-up", "seconds of load before the measurement starts", 3, 0, 1e6),
             static (spec, value) => spec with { WarmUp = value });

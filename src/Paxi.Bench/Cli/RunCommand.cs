@@ -7,6 +7,7 @@ using Paxi.Node.Cli;
 using Paxi.Node.Common;
 using Paxi.Node.Configuration;
 using Paxi.Node.HttpCommon;
+using Paxi.Remoting.Configuration;
 
 namespace Paxi.Bench.Cli;
 
@@ -18,7 +19,8 @@ internal static class RunCommand
         var (load, access, output) = (new LoadOptions(), new AccessOptions(), new OutputOptions());
         var config = BenchOptions.Text("--config", "F", "the cluster's configuration file (default: cluster.hocon)");
         var at = AtOption.Create();
-        var command = new Command("run", "Benchmark a running cluster") { config, at };
+        var id = Inputs.Id("the replica that every client asks first (default: the clients are spread over the zones)");
+        var command = new Command("run", "Benchmark a running cluster") { config, at, id };
         var credentials = new CredentialOptions();
         Array.ForEach(credentials.All, command.Add);
         access.AddTo(command, hasSettings: false);
@@ -26,17 +28,26 @@ internal static class RunCommand
         output.AddTo(command);
         command.SetAction(async (parsed, cancellation) =>
         {
-            var (reach, spec) = (access.Read(parsed, new AccessSpec()), load.Read(parsed));
+            var first = parsed.GetValue(id);
+            var reach = access.Read(parsed, new AccessSpec { First = first, IsSpread = first is null });
+            if (reach is { First: not null, IsSpread: true })
+            {
+                throw new UsageException("--id puts all clients at one replica; omit it or --spread zones");
+            }
+
+            var spec = parsed.GetValue(config) is { } file && OriginalConfiguration.HasBenchmark(file)
+                ? load.ReadOver(file, parsed)
+                : load.Read(parsed);
             var settings = await SettingsAsync(
                 parsed.GetValue(at), parsed.GetValue(config), credentials.Read(parsed, SettingsOverrides.None), cancellation);
             Deployment.CheckForClient(settings);
             if (reach.IsHttp)
             {
                 // The constructor fails early if the replicas have no HTTP addresses.
-                await using var _ = new RestDriver(settings, 1, reach.IsSpread);
+                await using var _ = new RestDriver(settings, 1, reach.IsSpread, first);
             }
 
-            var zones = reach.IsSpread ? ZoneReplicas.Count(settings) : 1;
+            var zones = ZoneReplicas.Of(settings, reach.IsSpread, first).Count;
             reach.Check(spec, zones, settings.Algorithm);
             var folder = output.CreateFolder(parsed);
             var title = $"{settings.Algorithm}: the {settings.Ids.Length} replicas of {settings.Source}, {reach.Describe(zones)}, " +

@@ -116,7 +116,9 @@ internal static class SweepCommand
 
     private static int Finish(string axis, IReadOnlyList<double> values, List<RunResult> results, LocalSpec first, TextWriter? json, RunFolder folder)
     {
-        Console.Out.WriteLine($"{first.Algorithm}: {Replicas(first, axis)}replicas as processes, for each of {values.Count} values of {axis}, {first.Load.Seconds:0.#} s each");
+        var length = first.Load.Seconds > 0 ? $"{first.Load.Seconds:0.#} s" : $"{first.Load.Operations} operations";
+        Console.Out.WriteLine($"{first.Algorithm}: {Replicas(first, axis)}replicas as processes, "
+            + $"for each of {values.Count} values of {axis}, {length} each");
         Console.Out.WriteLine($"  {axis,10} {"operations/s",13} {"errors",8} {"unknown",8} {"missed",9} {"mean ms",9} {"p50",9} {"p95",9} {"p99",9} {"p99.9",9} {"msgs/op",8}");
         for (var index = 0; index < results.Count; index++)
         {

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Links;
@@ -20,9 +21,9 @@ internal sealed class PaxiDriver : IDriver
     /// <param name="actors">The number of client actors, each with its own session; per zone if spread.</param>
     /// <param name="isSpread">Whether client c is in zone c % zones, and prefers that zone's replicas.</param>
     /// <exception cref="ArgumentException">A client setting is out of range. The message names it.</exception>
-    public static PaxiDriver Connect(PaxiSettings settings, int actors, bool isSpread = false)
+    public static PaxiDriver Connect(PaxiSettings settings, int actors, bool isSpread = false, ReplicaId? first = null)
     {
-        var zones = ZoneReplicas.Of(settings, isSpread);
+        var zones = ZoneReplicas.Of(settings, isSpread, first);
         // Validate the settings first, so that a failure leaves no actor system running.
         var client = ClientSettings.Create(settings.Section, settings.Ids);
         var system = ActorSystem.Create("paxi-bench", QuietConfiguration.Client(settings));

@@ -26,9 +26,9 @@ internal sealed class RestDriver : IDriver
 
     /// <param name="isSpread">Whether client c is in zone c % zones, and prefers that zone's replicas.</param>
     /// <exception cref="ConfigurationException">No replica serves REST.</exception>
-    public RestDriver(PaxiSettings settings, int clients, bool isSpread = false)
+    public RestDriver(PaxiSettings settings, int clients, bool isSpread = false, ReplicaId? first = null)
     {
-        _zones = [.. ZoneReplicas.Of(settings, isSpread).Select(zone => Orders(settings, zone))];
+        _zones = [.. ZoneReplicas.Of(settings, isSpread, first).Select(zone => Orders(settings, zone))];
         if (Array.Exists(_zones, static zone => zone.Length == 0))
         {
             throw new ConfigurationException(

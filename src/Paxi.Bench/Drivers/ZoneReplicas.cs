@@ -17,6 +17,11 @@ internal static class ZoneReplicas
         ? [.. settings.Ids.GroupBy(static id => id.Zone).OrderBy(static zone => zone.Key).Select(static zone => zone.ToImmutableArray())]
         : [settings.Ids];
 
+    /// <summary>The same, unless all clients belong to the replica <paramref name="first"/>.</summary>
+    /// <exception cref="ConfigurationException">There is no such replica.</exception>
+    public static IReadOnlyList<ImmutableArray<ReplicaId>> Of(PaxiSettings settings, bool isSpread, ReplicaId? first) =>
+        first is { } id ? [[settings.Find(id).Id]] : Of(settings, isSpread);
+
     /// <summary>
     /// The failover order for a zone's client actor: the zone's replicas, rotated by <paramref name="index"/>, and then
     /// the other zones, starting with the next one.

@@ -64,6 +64,12 @@ internal static class LoadLoop
 
     private static async Task WindowAsync(Task load, LoadPlan plan, LoadMeter meter, LoadHooks hooks, CancellationToken cancellation)
     {
+        if (plan.Time == TimeSpan.Zero && plan.Operations > 0)
+        {
+            await CountAsync(load, plan, meter, hooks, cancellation);
+            return;
+        }
+
         bool IsEnough() => plan.Operations > 0 && meter.Operations >= plan.Operations;
         if (hooks.DuringWindow is not { } during)
         {
@@ -86,6 +92,23 @@ internal static class LoadLoop
         if (beside.IsFaulted)
         {
             await beside;
+        }
+    }
+
+    /// <summary>Waits for the planned number of operations, for as long as some succeed.</summary>
+    private static async Task CountAsync(
+        Task load, LoadPlan plan, LoadMeter meter, LoadHooks hooks, CancellationToken cancellation)
+    {
+        var counting = hooks with { OnTick = tick => hooks.OnTick(tick with { Total = plan.Operations }) };
+        for (var done = meter.Operations; done < plan.Operations; done = meter.Operations)
+        {
+            await WaitAsync(LoadPhase, load, plan.Drain, meter, () => meter.Operations > done, counting, cancellation);
+            if (meter.Operations == done)
+            {
+                throw new BenchException(string.Create(CultureInfo.InvariantCulture,
+                    $"no operation succeeded for {plan.Drain.TotalSeconds:0.#} s, after {done} of {plan.Operations}; "
+                    + $"check that the replicas are running"));
+            }
         }
     }
 

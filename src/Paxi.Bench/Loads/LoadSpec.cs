@@ -15,6 +15,7 @@ internal sealed record LoadSpec
     /// <summary>The default for <see cref="Clients"/> in a closed loop.</summary>
     public int DefaultClients { get; init; } = 64;
 
+    /// <summary>The longest measurement. With 0, only <see cref="Operations"/> ends it.</summary>
     public double Seconds { get; init; } = 10;
 
     public double WarmUp { get; init; } = 3;

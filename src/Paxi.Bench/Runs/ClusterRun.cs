@@ -39,8 +39,8 @@ internal sealed class ClusterRun(PaxiSettings settings, AccessSpec access, LoadS
     {
         var plan = load.Plan(Zones);
         await using IDriver driver = access.IsHttp
-            ? new RestDriver(settings, plan.Clients, access.IsSpread)
-            : PaxiDriver.Connect(settings, access.Actors, access.IsSpread);
+            ? new RestDriver(settings, plan.Clients, access.IsSpread, access.First)
+            : PaxiDriver.Connect(settings, access.Actors, access.IsSpread, access.First);
         await WaitForLeaderAsync(driver, plan, progress, cancellation);
         using var counters = new ReplicaCounters(settings);
 
@@ -78,9 +78,11 @@ internal sealed class ClusterRun(PaxiSettings settings, AccessSpec access, LoadS
         RunFolder folder, string title, IReadOnlyList<string> arguments, string configuration, IReadOnlyList<FaultMark> faults, string? invalid = null)
     {
         var run = _run ?? throw new InvalidOperationException("the load did not begin");
+        var firstZone = access.First?.Zone ?? 1;
         var result = run.ToResult(title, arguments, configuration, invalid) with
         {
-            Zones = [.. run.Meter.ZoneLatencies().Select(static (latencies, zone) => new ZoneLatency(zone + 1, (zone + 1).ToString(CultureInfo.InvariantCulture), latencies))],
+            Zones = [.. run.Meter.ZoneLatencies().Select((latencies, zone) => new ZoneLatency(
+                zone + firstZone, (zone + firstZone).ToString(CultureInfo.InvariantCulture), latencies))],
             Faults = faults,
             Ownership = _ownership?.Samples ?? [],
         };

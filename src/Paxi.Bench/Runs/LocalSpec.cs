@@ -1,3 +1,4 @@
+using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Bench.Loads;
 using Paxi.Bench.Processes;
@@ -18,10 +19,14 @@ internal sealed record AccessSpec
     /// <summary>Whether each client belongs to a zone and asks its replicas.</summary>
     public bool IsSpread { get; init; } = true;
 
+    /// <summary>The replica that every client asks first, if they are not spread; null for the default.</summary>
+    public ReplicaId? First { get; init; }
+
     /// <summary>HOCON for replicas and clients; null for none.</summary>
     public string? Settings { get; init; }
 
-    public string Describe(int zones) => (IsHttp ? "REST" : "actor client") + (IsSpread && zones > 1 ? " in each zone" : "");
+    public string Describe(int zones) => (IsHttp ? "REST" : "actor client")
+        + (IsSpread && zones > 1 ? " in each zone" : "") + (First is { } first ? $" at {first}" : "");
 
     /// <param name="zones">The number of zones that have clients.</param>
     /// <exception cref="UsageException">The options conflict with each other or with the protocol.</exception>

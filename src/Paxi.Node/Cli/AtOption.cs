@@ -2,6 +2,7 @@ using System.CommandLine;
 using Paxi.Actors.Configuration;
 using Paxi.Node.Common;
 using Paxi.Node.Discovery;
+using Paxi.Remoting.Configuration;
 using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Cli;
@@ -33,11 +34,22 @@ internal static class AtOption
             (not null, not null) => throw new UsageException("--at and --config cannot be used together"),
             (not null, null) => Ask(Name, at),
             (null, null) when !string.IsNullOrWhiteSpace(variable) => Ask(Variable, variable),
+            (null, not null) when OriginalConfiguration.IsAt(config) =>
+                AskReplicasIn(config, timeout ?? RequestTimeout, credentials ?? SettingsOverrides.None),
             _ => null,
         };
 
         DiscoveryClient Ask(string option, string text) => new(
             option, Contact.ParseList(option, text, anySystem: true), timeout ?? RequestTimeout,
             MachineSettings.Load(null, credentials ?? SettingsOverrides.None));
+    }
+
+    /// <summary>The original Paxi's file does not name the protocol, so its replicas are asked.</summary>
+    private static DiscoveryClient AskReplicasIn(string config, TimeSpan timeout, SettingsOverrides credentials)
+    {
+        var addresses = PaxiSettings.Load(config, SettingsOverrides.None).Replicas
+            .Select(static replica => replica.Rest?.ToString() ?? replica.Remote.ToString());
+        var contacts = Contact.ParseList(config, string.Join(',', addresses));
+        return new DiscoveryClient($"{config}:", contacts, timeout, MachineSettings.Load(config, credentials));
     }
 }

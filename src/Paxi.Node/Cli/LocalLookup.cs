@@ -4,6 +4,7 @@ using Paxi.Node.Common;
 using Paxi.Node.Configuration;
 using Paxi.Node.Discovery;
 using Paxi.Node.HttpCommon;
+using Paxi.Remoting.Configuration;
 using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Cli;
@@ -37,8 +38,11 @@ internal static class LocalLookup
         // The REST port is a common one, so it is asked only when the replica's own port is open.
         if (await Listeners.ListensAsync(replica, cancellation) == false)
         {
-            throw new ConfigurationException(
-                $"{missing} no local cluster listens at {place}; start one with paxi up, or {Remedy}");
+            const string original = OriginalConfiguration.DefaultFile;
+            var remedy = OriginalConfiguration.IsAt(original)
+                ? $"to use the replicas in {original}, add --config {original}"
+                : $"start one with paxi up, or {Remedy}";
+            throw new ConfigurationException($"{missing} no local cluster listens at {place}; {remedy}");
         }
 
         // REST answers sooner, because asking it needs no actor system.

@@ -72,6 +72,7 @@ internal static class SettingsLoader
 
     private static HoconFile Checked(HoconFile file)
     {
+        OriginalConfiguration.Translate(file);
         SettingsCheck.Check(file);
         foreach (var open in OfAkka.Where(file.Content.HasPath))
         {

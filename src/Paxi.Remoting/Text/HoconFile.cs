@@ -19,7 +19,10 @@ internal sealed class HoconFile
 
     private HoconFile(Func<string, string?> environment) => _environment = environment;
 
-    public Config Content { get; private set; } = Config.Empty;
+    public Config Content { get; set; } = Config.Empty;
+
+    /// <summary>Whether the text begins like a JSON object.</summary>
+    public bool IsJson => _texts[0].Text.AsSpan().TrimStart().StartsWith('{');
 
     /// <summary>False if the file or one that it includes is a pipe, which can be read only once.</summary>
     public bool IsRegular { get; private set; } = true;

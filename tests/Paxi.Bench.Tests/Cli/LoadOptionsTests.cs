@@ -191,6 +191,8 @@ public sealed class LoadOptionsTests
     [InlineData("local --transport http --transactions 0.5", "REST has no transactions")]
     [InlineData(
         "local --zones 3 --locality 0.7 --Distribution zipfian", "Distribution is zipfian; use only one of them")]
+    [InlineData("run -id=1.1 --spread zones", "--id puts all clients at one replica")]
+    [InlineData("run -load", "--preload")]
     [InlineData("wan --rate 0", "--rate is '0'")]
     [InlineData("wan --locality 0.7", "--locality requires --workload local, but the workload is normal")]
     [InlineData("sweep", "--over")]
@@ -224,6 +226,23 @@ public sealed class LoadOptionsTests
             var fault = Record.Exception(() => new AccessSpec().Check(Parse("--scan-keys 4"), 1, protocol.Name));
             Assert.Equal(protocol.Promises.Transactions, fault is null);
         }
+    }
+
+    [Fact]
+    public void A_file_may_be_written_as_the_original_reads_it()
+    {
+        var spec = Read("""{ "benchmark": { "T": 0, "n": 200, "ZipfianS": 1.5, "ZipfianV": 3 } }""");
+        Assert.Equal((TimeSpan.Zero, 200), (spec.Plan().Time, spec.Operations));
+        Assert.Equal((1.5, 3), (spec.Workload.ZipfianS, spec.Workload.ZipfianV));
+        Assert.Throws<UsageException>(() => Read("benchmark { ZipfianS = 2, Zipfian_s = 3 }"));
+    }
+
+    [Fact]
+    public void A_load_needs_a_duration_or_a_count()
+    {
+        var (command, options) = Options();
+        Assert.Throws<UsageException>(() => options.Read(command.Parse(""), Read("benchmark { T = 0 }")));
+        Assert.Equal(5, options.Read(command.Parse("--N 5"), Read("benchmark { T = 0 }")).Operations);
     }
 
     private static LoadSpec Read(string text) => new LoadOptions().ReadText("test", text, new LoadSpec());

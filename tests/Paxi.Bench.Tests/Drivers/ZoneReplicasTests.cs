@@ -29,6 +29,15 @@ public sealed class ZoneReplicasTests : IDisposable
     }
 
     [Fact]
+    public void Every_client_of_one_replica_asks_it_first_and_then_its_zone()
+    {
+        var settings = Settings("wpaxos", 3, 2);
+        var own = Assert.Single(ZoneReplicas.Of(settings, isSpread: false, new(2, 2)));
+        Assert.Equal("2.2 2.1 3.1 3.2 1.1 1.2", string.Join(' ', ZoneReplicas.Order(settings, own, 1)));
+        Assert.Throws<ConfigurationException>(() => ZoneReplicas.Of(settings, isSpread: false, new(4, 1)));
+    }
+
+    [Fact]
     public void A_client_without_a_zone_has_no_preferred_replicas()
     {
         var settings = Settings("wpaxos", 2, 1);

@@ -12,6 +12,21 @@ public sealed class LoadLoopTests
     private static readonly LoadPlan Short = new(4, TimeSpan.Zero, TimeSpan.FromHours(1), Operations: 200);
 
     [Fact]
+    [Trait("Category", "processes")]
+    public async Task A_load_without_a_duration_ends_at_its_count_or_when_nothing_succeeds()
+    {
+        var (plan, meter) = (Short with { Time = TimeSpan.Zero }, new LoadMeter());
+        var workload = new Workload(new WorkloadSettings(), 1);
+        await LoadLoop.RunAsync(new StoreDriver(), workload, plan, meter, new LoadHooks(), default);
+        Assert.InRange(meter.Operations, plan.Operations, long.MaxValue);
+
+        plan = plan with { Drain = TimeSpan.FromMilliseconds(1) };
+        var fault = await Assert.ThrowsAsync<BenchException>(() =>
+            LoadLoop.RunAsync(new SilentDriver(), workload, plan, new LoadMeter(), new LoadHooks(), default));
+        Assert.Contains("after 0 of 200", fault.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Every_key_is_written_before_the_load_when_that_is_asked_for()
     {
         var driver = new StoreDriver();
