@@ -27,7 +27,8 @@ public sealed class FailedCommandCheck(StoreModel model) : Check
         var parts = answer.Operation.Kind == OperationKind.Transaction ? answer.Operation.Parts : [answer.Operation];
         foreach (var part in answer.Operation.Ok == true && _failed.Count > 0 ? parts : [])
         {
-            if (part.Result is { } value && _values.TryGetValue((part.Key, value), out var write))
+            if (part.Result is { } value && _values.TryGetValue((part.Key, value), out var write)
+                && !model.IsRepeated(part.Key, value))
             {
                 Violate(
                     $"client {answer.Operation.Client}'s {answer.Operation.Describe()} finds client {write.Client}'s "
@@ -56,7 +57,7 @@ public sealed class FailedCommandCheck(StoreModel model) : Check
     {
         foreach (var body in effects.IsFirst && _failed.Count > 0 ? effects.Bodies : [])
         {
-            if (_failed.TryGetValue(body, out var operation))
+            if (_failed.TryGetValue(body, out var operation) && IsUnique(operation))
             {
                 Violate(
                     $"client {operation.Client}'s {operation.Describe()} was answered as failed, "
@@ -65,8 +66,8 @@ public sealed class FailedCommandCheck(StoreModel model) : Check
         }
     }
 
-    /// <summary>A delete looks like every other delete of its key.</summary>
-    private static bool IsUnique(Operation operation) =>
+    /// <summary>A delete looks like every other delete of its key, and a retry like its first attempt.</summary>
+    private bool IsUnique(Operation operation) =>
         (operation.Kind == OperationKind.Transaction ? operation.Parts : [operation])
-            .Any(part => part.Value is not null);
+            .Any(part => part.Value is not null && !model.IsRepeated(part.Key, part.Value));
 }

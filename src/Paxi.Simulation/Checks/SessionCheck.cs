@@ -60,8 +60,17 @@ public sealed class SessionCheck(SessionGuarantees guarantee, VersionOrder order
                     $"client {read.Client}'s {read.Describe()} finds nothing after {before.What.Describe()}, "
                     + "and nobody has deleted the key");
             }
+
+            return;
         }
-        else if (order.Add(before.Value, read) is { } contrary)
+
+        // A value that was written twice may be both older and newer than another one.
+        if (model.IsRepeated(read.Key, before.Value) || model.IsRepeated(read.Key, read.Result))
+        {
+            return;
+        }
+
+        if (order.Add(before.Value, read) is { } contrary)
         {
             Violate(
                 $"client {read.Client}'s {read.Describe()} is older than what it had seen by {before.What.Describe()}: "

@@ -11,12 +11,13 @@ public readonly record struct ModelResult(string Key, string? Found, bool Swappe
 
 /// <summary>
 /// A minimal model of the key-value store that follows the commands as they take effect. It is an independent
-/// implementation of their meaning. Clients write unique values, so a value identifies a version of its key.
+/// implementation of their meaning. A value that is issued only once identifies a version of its key.
 /// </summary>
 public sealed class StoreModel
 {
     private readonly Dictionary<UInt128, Operation> _issued = [];
     private readonly HashSet<(string Key, string Value)> _values = [];
+    private readonly HashSet<(string Key, string Value)> _repeated = [];
     private readonly HashSet<UInt128> _others = [];
     private readonly HashSet<string> _deleted = [];
     private readonly Dictionary<string, Versions> _keys = [];
@@ -31,9 +32,9 @@ public sealed class StoreModel
         _issued[body] = operation;
         foreach (var part in operation.Kind == OperationKind.Transaction ? operation.Parts : [operation])
         {
-            if (part.Value is { } value)
+            if (part.Value is { } value && !_values.Add((part.Key, value)))
             {
-                _values.Add((part.Key, value));
+                _repeated.Add((part.Key, value));
             }
             else if (part.Kind == OperationKind.Delete)
             {
@@ -47,6 +48,9 @@ public sealed class StoreModel
 
     /// <summary>Whether a client ever issued a write of that value to that key.</summary>
     public bool WasIssued(string key, string value) => _values.Contains((key, value));
+
+    /// <summary>Whether several writes of that value to that key were issued, so that it identifies none.</summary>
+    internal bool IsRepeated(string key, string value) => _repeated.Contains((key, value));
 
     /// <summary>Whether a client ever issued a deletion of that key.</summary>
     public bool WasDeleted(string key) => _deleted.Contains(key);
@@ -112,7 +116,7 @@ public sealed class StoreModel
 
     private sealed class Versions
     {
-        private readonly Dictionary<string, int> _byValue = [];
+        private readonly Dictionary<string, List<int>> _byValue = [];
         private readonly List<int> _absent = [0];
 
         public string? Value { get; private set; }
@@ -127,22 +131,18 @@ public sealed class StoreModel
             {
                 _absent.Add(Last);
             }
-            else
+            else if (!_byValue.TryAdd(value, [Last]))
             {
-                _byValue[value] = Last;
+                _byValue[value].Add(Last);
             }
         }
 
         public int Find(string? value, int min)
         {
-            if (value is not null)
-            {
-                return _byValue.TryGetValue(value, out var version) && version >= min ? version : -1;
-            }
-
-            var index = _absent.BinarySearch(min);
+            var versions = value is null ? _absent : _byValue.GetValueOrDefault(value) ?? [];
+            var index = versions.BinarySearch(min);
             index = index >= 0 ? index : ~index;
-            return index < _absent.Count ? _absent[index] : -1;
+            return index < versions.Count ? versions[index] : -1;
         }
     }
 }

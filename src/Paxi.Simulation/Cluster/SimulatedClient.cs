@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Unicode;
 using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
@@ -31,6 +32,7 @@ public sealed class SimulatedClient
     private readonly WireWriter _body = new();
     private readonly Random _leaseIds;
     private long _next;
+    private int _unansweredTells;
 
     internal SimulatedClient(
         SimulatedCluster cluster, SimulatedSystem system, int number, ClientSettings settings, int zone)
@@ -50,8 +52,12 @@ public sealed class SimulatedClient
     /// <summary>The client's name on the network, such as <c>c1</c>.</summary>
     public string Name { get; }
 
-    /// <summary>The client actor; what is sent to it directly is not recorded.</summary>
+    /// <summary>The client actor; the commands that it receives by Tell or Ask are recorded too.</summary>
     public IActorRef Actor { get; }
+
+    /// <summary>Whether a message to <see cref="Actor"/> is unanswered until the world runs.</summary>
+    internal bool OwesReply => !_system.IsDead
+        && (_unansweredTells > 0 || Actor is ActorRefWithCell { Underlying: UnstartedCell { HasMessages: true } });
 
     /// <summary>Sends a command. Nothing happens until the world runs.</summary>
     /// <param name="command">Any command.</param>
@@ -73,6 +79,41 @@ public sealed class SimulatedClient
 
     /// <summary>Records a command and sends it, or sends the equivalent conditional if one is given.</summary>
     internal void Send(Command command, Conditional? conditional, Action<Reply> answered, long? session)
+    {
+        var port = Record(command, conditional, answered, session);
+        _cluster.World.Adopt();
+        Actor.Tell(conditional ?? command, port);
+    }
+
+    /// <summary>Records a command that is entering the mailbox of <see cref="Actor"/>.</summary>
+    /// <returns>The sender that the actor must answer, so that the reply is recorded too.</returns>
+    internal IActorRef RecordTold(Command command, IActorRef sender)
+    {
+        // The actor sends itself the steps of such a write, and they are recorded then.
+        if (ExpiringWrite.Of(command, _leaseIds) is not null)
+        {
+            return sender;
+        }
+
+        try
+        {
+            PendingCommand.Of(command, sender);
+        }
+        catch (Exception fault) when (fault is InvalidCommandException or ArgumentException or NullReferenceException)
+        {
+            // The actor refuses it for the same reason, so it reaches no replica.
+            return sender;
+        }
+
+        _unansweredTells++;
+        return Record(command, null, reply =>
+        {
+            _unansweredTells--;
+            sender.Tell(reply, Actor);
+        }, null);
+    }
+
+    private ReplyPort Record(Command command, Conditional? conditional, Action<Reply> answered, long? session)
     {
         var body = Digest(conditional ?? command, isMarked: conditional is not null
             || (command is Conditional && !_cluster.Protocol.Promises.OneLog));
@@ -99,13 +140,13 @@ public sealed class SimulatedClient
         else
         {
             _cluster.Model.IssueOther(body);
+            _cluster.Unmodelled.Add(command);
         }
 
         var ended = _cluster.CustomMachine?.Begin(
             _body.ToArray(), isAnswerChecked: command is Invoke && mode != ReadMode.Any)
             ?? _cluster.StoreCheck?.Begin(number, command, body, mode);
-        _cluster.World.Adopt();
-        Actor.Tell(conditional ?? command, new ReplyPort(_system, message =>
+        return new ReplyPort(_system, message =>
         {
             if (session is null)
             {
@@ -127,7 +168,7 @@ public sealed class SimulatedClient
             }
 
             answered(reply);
-        }));
+        });
     }
 
     /// <summary>Sends a command on keys that are kept out of the history, because the caller checks them.</summary>
@@ -181,7 +222,7 @@ public sealed class SimulatedClient
             HistoryCommands.End(_cluster.History, open, done);
         }
 
-        if (done.Ok is not null)
+        if (done.Ok is not null && !_cluster.Unmodelled.Affects(done))
         {
             _cluster.Checks.Answered(new ClientAnswer(done, mode, body));
         }
@@ -269,6 +310,12 @@ internal static class HistoryCommands
         _ => operation with { Result = Text(reply.Value) },
     };
 
-    public static string? Text(ReadOnlyMemory<byte>? value) =>
-        value is { } bytes ? Encoding.UTF8.GetString(bytes.Span) : null;
+    public static string? Text(ReadOnlyMemory<byte>? value) => value switch
+    {
+        null => null,
+        { } bytes when Utf8.IsValid(bytes.Span) => Encoding.UTF8.GetString(bytes.Span),
+
+        // Decoding would make different binary values equal.
+        { } bytes => "\uFFFD" + Convert.ToHexString(bytes.Span),
+    };
 }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Akka.Actor;
 using Akka.Configuration;
 using Paxi.Actors;
 using Paxi.Actors.Commands;
@@ -33,10 +34,14 @@ public sealed class SimulatedCluster : IDisposable
     private static readonly SessionGuarantees[] Guarantees =
         [SessionGuarantees.ReadYourWrites, SessionGuarantees.MonotonicReads];
 
+    private static readonly TimeSpan JoinTimeout = TimeSpan.FromMinutes(2);
+
     private readonly ClusterOptions _options;
+    private readonly Config _systemConfig;
     private readonly WireRegistry _registry;
     private readonly Func<IStateMachine> _stateMachine;
     private readonly List<SimulatedClient> _clients = [];
+    private readonly Dictionary<int, SimulatedClient> _zoneClients = [];
     private SimulatedSystem? _clientSystem;
     private readonly Dictionary<string, (Ballot Ballot, ReplicaId Replica, ReplicaId? Deposed)> _leaders = [];
     private readonly List<string> _ledLogs = [];
@@ -45,10 +50,16 @@ public sealed class SimulatedCluster : IDisposable
     /// The settings are wrong; the message is one line that names the key.
     /// </exception>
     public SimulatedCluster(IProtocol protocol, ClusterOptions? options = null)
+        : this(protocol, options, new SimulatedWorld(), null) => CreatedWithOwnWorld.Value?.Invoke(this);
+
+    /// <param name="world">A world without a cluster. It takes the seed of the options.</param>
+    /// <param name="akka">Overrides the configuration of the cluster's actor systems.</param>
+    internal SimulatedCluster(IProtocol protocol, ClusterOptions? options, SimulatedWorld world, Config? akka)
     {
         ArgumentNullException.ThrowIfNull(protocol);
         Protocol = protocol;
         _options = options ?? new ClusterOptions();
+        _systemConfig = akka?.WithFallback(s_systemConfig) ?? s_systemConfig;
         Settings = Reference.Section(ConfigurationFactory.ParseString(_options.Settings));
         var sizes = _options.ZoneSizes.IsEmpty
             ? [.. Enumerable.Repeat(_options.Nodes, _options.Zones)]
@@ -64,7 +75,8 @@ public sealed class SimulatedCluster : IDisposable
         };
         Convergence = new ReplicasConvergeCheck(Epochs);
         Siblings = new SiblingsCheck(Epochs, Convergence);
-        World = new SimulatedWorld(new WorldOptions
+        World = world;
+        World.Configure(new WorldOptions
         {
             Seed = _options.Seed,
             ShuffleReadyWork = _options.ShufflesReadyWork,
@@ -108,7 +120,7 @@ public sealed class SimulatedCluster : IDisposable
         Nodes =
         [
             .. Replicas.Concat(Spares)
-                .Select(id => new SimulatedNode(World, Network, id, Boot, _options.Disk, s_systemConfig)),
+                .Select(id => new SimulatedNode(World, Network, id, Boot, _options.Disk, _systemConfig)),
         ];
         if (!_options.IsNew)
         {
@@ -121,6 +133,9 @@ public sealed class SimulatedCluster : IDisposable
                 && ((node.IsUp && node.Disk.HasFault) || node.Id == OnCopy
                     || RecordCorruptor.Explains(node.Disk, failure)));
     }
+
+    /// <summary>Reports the clusters that a test creates, but that its TestKit does not run.</summary>
+    internal static AsyncLocal<Action<SimulatedCluster>?> CreatedWithOwnWorld { get; } = new();
 
     public IProtocol Protocol { get; }
 
@@ -187,6 +202,8 @@ public sealed class SimulatedCluster : IDisposable
 
     /// <summary>The model of the key-value store, which follows the commands as they take effect.</summary>
     public StoreModel Model { get; } = new();
+
+    internal UnmodelledKeys Unmodelled { get; } = new();
 
     /// <summary>The history of client operations, without reads in the mode <see cref="ReadMode.Any"/>.</summary>
     public HistoryRecorder History { get; }
@@ -277,6 +294,35 @@ public sealed class SimulatedCluster : IDisposable
 
     /// <summary>Starts the spare replicas; they catch up, and vote when they are added to the members.</summary>
     public void StartSpares() => Start(Spares);
+
+    /// <summary>Starts the replicas of a spare zone, and runs the world until they are voters.</summary>
+    /// <exception cref="ArgumentException">The zone is not one of <see cref="ClusterOptions.SpareZones"/>.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// The first running voter refused the change, or did not finish it in two minutes of virtual time.
+    /// </exception>
+    public void JoinZone(int zone)
+    {
+        ImmutableArray<ReplicaId> joining = [.. Spares.Where(id => id.Zone == zone)];
+        if (joining.IsEmpty)
+        {
+            throw new ArgumentException(
+                $"zone {zone} is not a spare zone; reserve zones from {Replicas[^1].Zone + 1} on with the argument "
+                + "spareZones of StartCluster, or with ClusterOptions.SpareZones", nameof(zone));
+        }
+
+        var contact = Epochs.Newest.Voters.Select(Node).FirstOrDefault(static node => node.IsUp)
+            ?? throw new InvalidOperationException($"zone {zone} cannot join while all voters are down; start them");
+        World.Adopt();
+        Start(joining);
+        World.Settle();
+        var answers = ChangeMembers(contact.Id, joining, []);
+        World.Run(() => answers.Count > 0, JoinTimeout);
+        var error = answers.Count > 0 ? answers[0].Error : $"no answer within {JoinTimeout}";
+        if (error is not null)
+        {
+            throw new InvalidOperationException($"zone {zone} did not join through {contact.Id}: {error}");
+        }
+    }
 
     /// <summary>Fills the voters' disks as if the cluster had just been bootstrapped.</summary>
     private void Bootstrap()
@@ -427,7 +473,8 @@ public sealed class SimulatedCluster : IDisposable
     {
         if (_clientSystem is null)
         {
-            _clientSystem = World.CreateSystem("clients", s_systemConfig);
+            _clientSystem = World.CreateSystem("clients", _systemConfig);
+            _clientSystem.Intercept = RecordCommand;
             WireExtension.Attach(_clientSystem.ActorSystem, _registry);
         }
 
@@ -436,6 +483,47 @@ public sealed class SimulatedCluster : IDisposable
             this, _clientSystem, _clients.Count + 1, adjust is null ? settings : adjust(settings), zone);
         _clients.Add(client);
         return client;
+    }
+
+    /// <summary>
+    /// The client actor of a zone, which is added on first use. It answers a command such as <c>Get</c> or <c>Set</c>
+    /// with a <c>Reply</c>, and tries the replicas of its own zone first.
+    /// </summary>
+    /// <exception cref="ArgumentException">There is no such zone.</exception>
+    public IActorRef Client(int zone = 1)
+    {
+        if (!_zoneClients.TryGetValue(zone, out var client))
+        {
+            var local = Replicas.Concat(Spares).Where(id => id.Zone == zone).ToList();
+            if (local.Count == 0)
+            {
+                throw new ArgumentException(
+                    $"there is no zone {zone}; the zones are 1 to {Nodes[^1].Id.Zone}", nameof(zone));
+            }
+
+            _zoneClients.Add(zone, client = AddClient(local.Union(Replicas), zone: zone));
+        }
+
+        return client.Actor;
+    }
+
+    private Envelope RecordCommand(IActorRef receiver, Envelope envelope)
+    {
+        // A command whose sender is a port comes from SimulatedClient.Send, which has recorded it.
+        if (envelope is not { Message: Actors.Clients.Command command, Sender: not ReplyPort })
+        {
+            return envelope;
+        }
+
+        foreach (var client in _clients)
+        {
+            if (client.Actor.Equals(receiver))
+            {
+                return new Envelope(command, client.RecordTold(command, envelope.Sender));
+            }
+        }
+
+        return envelope;
     }
 
     /// <summary>
@@ -653,7 +741,7 @@ public sealed class SimulatedCluster : IDisposable
         foreach (var other in Nodes.Where(
             other => !Files.TryGetValue(node.Id, out var file) || file.Contains(other.Id)))
         {
-            handle.Links.Tell(new PeerSeen(other.Id), Akka.Actor.ActorRefs.NoSender);
+            handle.Links.Tell(new PeerSeen(other.Id), ActorRefs.NoSender);
         }
     }
 

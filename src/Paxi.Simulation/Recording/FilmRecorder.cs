@@ -36,7 +36,7 @@ internal sealed partial class FilmRecorder : Check
         reel.Lanes = [.. cluster.Nodes.Select(static node => node.Name), "clients"];
         cluster.Checks.Add(this);
         cluster.World.Recorded = Record;
-        cluster.Network.Moved = Move;
+        cluster.Network.Moved += Move;
         cluster.Network.CutChanged = () => _cutAt ??= Now;
     }
 

@@ -29,26 +29,29 @@ internal sealed class HistoryVerdict(RunContext run)
             return;
         }
 
-        if (run.Options.UsesDecidedOrder && run.Cluster.Order.Explains(history))
+        (Linearizability, Undecided) = Check(run.Cluster, history, run.Options);
+    }
+
+    /// <summary>Reports a history that is not linearizable to the cluster's checks.</summary>
+    /// <returns>The result of the search if one was needed, and the reason if it was inconclusive.</returns>
+    public static (CheckReport? Search, string? Undecided) Check(
+        SimulatedCluster cluster, History history, RunOptions options)
+    {
+        if (options.UsesDecidedOrder && cluster.Order.Explains(history))
         {
             // One order that keeps real time and gives every answer is a proof; the search is for histories that it
             // does not explain.
-            run.Cluster.Coverage["proven by the decided order"]++;
-            return;
+            cluster.Coverage["proven by the decided order"]++;
+            return (null, null);
         }
 
-        Linearizability = LinearizabilityChecker.Check(history, run.Options.Limits);
-        switch (Linearizability.Verdict)
+        var search = LinearizabilityChecker.Check(history, options.Limits);
+        if (search.Verdict == Verdict.No)
         {
-            case Verdict.No:
-                run.Cluster.Checks.Report(
-                    SimulationRun.Linearizable,
-                    "Herlihy and Wing (1990), section 2",
-                    $"key {Linearizability.Key}: {Linearizability.Reason}");
-                break;
-            case Verdict.Unknown:
-                Undecided = $"linearizability: {Linearizability.Reason}";
-                break;
+            cluster.Checks.Report(
+                SimulationRun.Linearizable, "Herlihy and Wing (1990), section 2", $"key {search.Key}: {search.Reason}");
         }
+
+        return (search, search.Verdict == Verdict.Unknown ? $"linearizability: {search.Reason}" : null);
     }
 }

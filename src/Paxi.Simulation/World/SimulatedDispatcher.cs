@@ -43,7 +43,7 @@ public sealed class SimulatedDispatcher : MessageDispatcher
     public override void Dispatch(ActorCell cell, Envelope envelope)
     {
         _host.World.CheckThread(cell, envelope.Message);
-        base.Dispatch(cell, envelope);
+        base.Dispatch(cell, _host.Intercept is { } intercept ? intercept(cell.Self, envelope) : envelope);
     }
 
     public override void SystemDispatch(ActorCell cell, SystemMessage message)
@@ -58,7 +58,8 @@ public sealed class SimulatedDispatcher : MessageDispatcher
     /// <summary>Stops an actor whose stop was put off to the end of its parent's turn.</summary>
     internal void Stop(ActorCell cell) => base.SystemDispatch(cell, new Terminate());
 
-    protected override void ExecuteTask(IRunnable run) => _host.World.Enqueue(run, _host);
+    protected override void ExecuteTask(IRunnable run) =>
+        _host.World.Enqueue(_host.WrapRun?.Invoke(run) ?? run, _host);
 
     protected override void Shutdown()
     {

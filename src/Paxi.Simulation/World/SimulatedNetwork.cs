@@ -76,6 +76,34 @@ public sealed partial class SimulatedNetwork
     public IClientTransport AttachClient(string name, SimulatedSystem system, int zone = 1) =>
         new ClientTransport(this, Register(name, zone, system), system);
 
+    /// <summary>
+    /// From now on, tells an actor each message of a type that one replica delivers to another. A broadcast appears
+    /// once for each replica that it reaches.
+    /// </summary>
+    /// <typeparam name="T">A message type of the protocol, or <see cref="object"/> for all.</typeparam>
+    /// <param name="subscriber">An actor in this world, usually a test probe.</param>
+    /// <param name="from">The ID of the sending replica, or null for any.</param>
+    /// <param name="to">The ID of the receiving replica, or null for any.</param>
+    /// <exception cref="ArgumentException">No replica with that ID has started.</exception>
+    public void Subscribe<T>(IActorRef subscriber, string? from = null, string? to = null)
+    {
+        ArgumentNullException.ThrowIfNull(subscriber);
+        var source = from is null ? null : Endpoint(from);
+        var target = to is null ? null : Endpoint(to);
+        Moved += (kind, delivery) =>
+        {
+            var link = delivery.Link;
+            var isSelected = link.From == (source ?? link.From) && link.To == (target ?? link.To);
+            if (kind == "deliver" && isSelected && delivery.Message is Envelope envelope)
+            {
+                foreach (var message in envelope.Messages.OfType<T>())
+                {
+                    subscriber.Tell(message, ActorRefs.NoSender);
+                }
+            }
+        };
+    }
+
     /// <summary>Sets the actor that receives a replica's incoming messages.</summary>
     public void SetLinks(ReplicaId id, IActorRef links) => _byId[id].SetLinks(links);
 

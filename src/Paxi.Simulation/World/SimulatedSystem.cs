@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Akka.Dispatch;
 using Paxi.Simulation.World;
 
 namespace Paxi.TestKit.World;
@@ -52,6 +53,12 @@ public sealed class SimulatedSystem
 
     /// <summary>The monotonic time that this system's actors read.</summary>
     public TimeSpan MonotonicNow => TimeSpan.FromTicks(Clock.Monotonic(World.NowTicks));
+
+    /// <summary>Sees each message before it enters a mailbox of this system, and may replace its sender.</summary>
+    internal Func<IActorRef, Envelope, Envelope>? Intercept { get; set; }
+
+    /// <summary>Wraps each run of a mailbox of this system.</summary>
+    internal Func<IRunnable, IRunnable>? WrapRun { get; set; }
 
     /// <summary>The world's handle for an actor system that lives in one.</summary>
     /// <exception cref="ArgumentException">The system is not of a simulated world.</exception>

@@ -196,8 +196,8 @@ public sealed partial class SimulatedWorld
     {
         var trace = Environment.StackTrace;
         return $"{what} came from thread {Environment.CurrentManagedThreadId}, "
-            + "which does not run the world (Ask timeout, "
-            + "PipeTo, Task and real input and output are forbidden in the simulation):\n"
+            + "which does not run the world (Task.Run, Task.Delay and real input and output are forbidden in the "
+            + "simulation, so use messages and timers; Ask timeouts and PipeTo need a ClusterSpec):\n"
             + trace[..Math.Min(trace.Length, MaxEscapeReportLength)];
     }
 

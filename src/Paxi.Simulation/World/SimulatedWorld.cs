@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Dispatch;
@@ -27,7 +28,7 @@ public sealed partial class SimulatedWorld : IDisposable
     private readonly WorkQueue _ready;
     private readonly TimerQueue _timers;
     private readonly List<SimulatedSystem> _systems = [];
-    private readonly SeededRandom? _shuffle;
+    private SeededRandom? _shuffle;
     private bool _isDisposed;
 
     public SimulatedWorld(ulong seed)
@@ -37,23 +38,21 @@ public sealed partial class SimulatedWorld : IDisposable
 
     public SimulatedWorld(WorldOptions? options = null)
     {
-        Options = options ?? new WorldOptions();
+        Configure(options ?? new WorldOptions());
         _ready = new WorkQueue(Options.LargestQueue);
         _timers = new TimerQueue(Options.LargestQueue);
-        Random = new SeededRandom(Options.Seed);
-        _shuffle = Options.ShuffleReadyWork ? Random.Fork("shuffle") : null;
         _driver = Environment.CurrentManagedThreadId;
     }
 
     /// <summary>HOCON that puts a system into the world; <see cref="CreateSystem"/> adds it by itself.</summary>
     public static Config DefaultConfig => WorldConfiguration.Default;
 
-    public WorldOptions Options { get; }
+    public WorldOptions Options { get; private set; }
 
     /// <summary>
     /// The source of all randomness. Use <see cref="SeededRandom.Fork"/> to get an independent stream.
     /// </summary>
-    public SeededRandom Random { get; }
+    public SeededRandom Random { get; private set; }
 
     /// <summary>True virtual time since the beginning.</summary>
     public TimeSpan Now => TimeSpan.FromTicks(NowTicks);
@@ -68,6 +67,11 @@ public sealed partial class SimulatedWorld : IDisposable
     public IReadOnlyList<SimulatedSystem> Systems => _systems;
 
     internal static SimulatedSystem? SystemBeingCreated => s_systemBeingCreated;
+
+    /// <summary>Whether a call of <see cref="Run"/> or <see cref="Step"/> is in progress.</summary>
+    internal bool IsRunning => _depth > 0;
+
+    internal bool IsDisposed => _isDisposed;
 
     /// <summary>Creates an actor system in this world. The name of a killed system may be reused.</summary>
     /// <param name="name">Unique among the living systems.</param>
@@ -144,6 +148,15 @@ public sealed partial class SimulatedWorld : IDisposable
 
         _ready.Clear();
         _timers.Clear();
+    }
+
+    /// <summary>Sets the seed and the trace. A test's world exists before the test method can choose them.</summary>
+    [MemberNotNull(nameof(Options), nameof(Random))]
+    internal void Configure(WorldOptions options)
+    {
+        Options = options;
+        Random = new SeededRandom(options.Seed);
+        _shuffle = options.ShuffleReadyWork ? Random.Fork("shuffle") : null;
     }
 
     internal void AddTimer(long time, in TimerWork work)
