@@ -25,6 +25,9 @@ public sealed class InMemoryReplica : IAsyncDisposable
     /// <summary>A client in the replica's actor system.</summary>
     public IPaxiClient Client => PaxiExtension.Get(_system).Client;
 
+    /// <summary>The actor of <see cref="Client"/>, which answers a command with a <see cref="Reply"/>.</summary>
+    public IActorRef ClientActor => ((PaxiClient)Client).Actor;
+
     /// <summary>The replica's address. Use it as <c>Replicas:1.1</c> in the application under test.</summary>
     public string Address => ((ExtendedActorSystem)_system).Provider.DefaultAddress.ToString();
 

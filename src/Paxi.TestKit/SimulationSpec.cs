@@ -1,12 +1,14 @@
 using Akka.Configuration;
 using Akka.TestKit;
+using Paxi.TestKit.VirtualTime;
 
 namespace Paxi.TestKit.World;
 
 /// <summary>
 /// The base class for tests that use Akka's TestKit in a deterministic simulation, on virtual time. Actors run only
 /// during <c>World.Run()</c>, <c>World.Advance(..)</c>, <c>World.Settle()</c> or <see cref="Expect{T}"/>. Akka's own
-/// Expect methods see only the messages that have already arrived, and their timeouts are in real time.
+/// Expect methods see only the messages that have already arrived, and their timeouts are in real time. To test a
+/// cluster, or to use those methods on virtual time, derive from <see cref="ClusterSpec"/>.
 /// </summary>
 public abstract class SimulationSpec : Akka.TestKit.Xunit2.TestKit
 {
@@ -16,6 +18,8 @@ public abstract class SimulationSpec : Akka.TestKit.Xunit2.TestKit
     private static readonly Config s_testConfig = ConfigurationFactory
         .ParseString("akka.loggers = []\nakka.test.single-expect-default = 100ms\nakka.test.default-timeout = 1s")
         .WithFallback(Akka.TestKit.TestKitBase.DefaultConfig);
+
+    private readonly SeparateClusters _separate = new();
 
     protected SimulationSpec(ulong seed = 1, Config? config = null)
         : this(new WorldOptions { Seed = seed }, config)
@@ -44,6 +48,11 @@ public abstract class SimulationSpec : Akka.TestKit.Xunit2.TestKit
     {
         var receiver = probe ?? this;
         World.Run(() => receiver.HasMessages, within ?? DefaultPatience);
+        if (!receiver.HasMessages)
+        {
+            _separate.ThrowIfReplyIsOwed();
+        }
+
         return receiver.ExpectMsg<T>(TimeSpan.Zero);
     }
 
@@ -52,6 +61,7 @@ public abstract class SimulationSpec : Akka.TestKit.Xunit2.TestKit
     {
         var receiver = probe ?? this;
         World.Run(() => receiver.HasMessages, span);
+        _separate.ThrowIfReplyIsOwed();
         receiver.ExpectNoMsg(TimeSpan.Zero);
     }
 

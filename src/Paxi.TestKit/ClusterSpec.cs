@@ -1,0 +1,157 @@
+using Akka.Configuration;
+using Paxi.Actors.Replicas;
+using Paxi.Protocols;
+using Paxi.Simulation.Runs;
+using Paxi.TestKit.Simulation;
+using Paxi.TestKit.VirtualTime;
+using Paxi.TestKit.World;
+using Xunit;
+using Xunit.Abstractions;
+
+namespace Paxi.TestKit;
+
+/// <summary>
+/// The base class for xunit tests of a cluster, and of actors that use one. It is Akka's TestKit in a deterministic
+/// simulation: the cluster and the actors of <c>Sys</c> run whenever the test waits, as in <c>ExpectMsg</c> or an
+/// awaited <c>Ask</c>, and timeouts are virtual time. A violated invariant, a logged error or a history that is not
+/// linearizable fails the test.
+/// </summary>
+public abstract class ClusterSpec : VirtualTimeTestKit
+{
+    private SimulatedCluster? _cluster;
+
+    /// <param name="config">The configuration of <c>Sys</c>. Its provider and loggers are ignored.</param>
+    /// <param name="output">Receives the log of <c>Sys</c>.</param>
+    protected ClusterSpec(Config? config = null, ITestOutputHelper? output = null)
+        : base(new TestContext(new SimulatedWorld()), config, output) => TestContext.Waits.Check = CheckStep;
+
+    /// <param name="output">Receives the log of <c>Sys</c>.</param>
+    protected ClusterSpec(ITestOutputHelper output)
+        : this(null, output)
+    {
+    }
+
+    /// <summary>The seeds from 1 to a count, for a theory with <c>[MemberData(nameof(Seeds), 20)]</c>.</summary>
+    public static TheoryData<int> Seeds(int count) => [.. Enumerable.Range(1, count)];
+
+    /// <summary>Starts the test's cluster, with one client in each zone. No time passes.</summary>
+    /// <param name="protocol">The protocol. A built-in one can be given by name, such as <c>wpaxos</c>.</param>
+    /// <param name="zones">The number of zones.</param>
+    /// <param name="nodes">The number of replicas in each zone.</param>
+    /// <param name="seed">Determines all delays and other random choices.</param>
+    /// <param name="spareZones">The number of further zones for <see cref="SimulatedCluster.JoinZone"/>.</param>
+    /// <exception cref="ArgumentException">The protocol is unknown, or a size or setting is wrong.</exception>
+    /// <exception cref="InvalidOperationException">The test already has a cluster.</exception>
+    public SimulatedCluster StartCluster(
+        string protocol, int zones = 1, int nodes = 3, int seed = 1, int spareZones = 0) =>
+        StartCluster(ProtocolList.Find(protocol), zones, nodes, seed, spareZones);
+
+    /// <inheritdoc cref="StartCluster(string, int, int, int, int)"/>
+    public SimulatedCluster StartCluster(
+        IProtocol protocol, int zones = 1, int nodes = 3, int seed = 1, int spareZones = 0)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(zones);
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(nodes);
+        ArgumentOutOfRangeException.ThrowIfNegative(spareZones);
+        return StartCluster(
+            protocol, new ClusterOptions { Zones = zones, Nodes = nodes, Seed = (ulong)seed, SpareZones = spareZones });
+    }
+
+    /// <inheritdoc cref="StartCluster(string, int, int, int, int)"/>
+    public SimulatedCluster StartCluster(string protocol, ClusterOptions options) =>
+        StartCluster(ProtocolList.Find(protocol), options);
+
+    /// <inheritdoc cref="StartCluster(string, int, int, int, int)"/>
+    public SimulatedCluster StartCluster(IProtocol protocol, ClusterOptions options)
+    {
+        if (_cluster is not null)
+        {
+            throw new InvalidOperationException(
+                "this test already has a cluster; for several seeds or protocols, make it a theory, "
+                + "as with [MemberData(nameof(Seeds), 20)]");
+        }
+
+        TestContext.Install();
+        var allowed = World.IsExpected;
+        _cluster = new SimulatedCluster(protocol, options, World, VirtualTimeProvider.Config);
+        if (allowed is not null)
+        {
+            AllowErrors(allowed);
+        }
+
+        _cluster.Start();
+
+        // A partition cuts only the links of the clients that exist.
+        foreach (var node in _cluster.Nodes)
+        {
+            _cluster.Client(node.Id.Zone);
+        }
+
+        World.Settle();
+        return _cluster;
+    }
+
+    /// <summary>From now on, matching logged errors, such as an actor's exception, do not fail the test.</summary>
+    public void AllowErrors(Func<WorldFailure, bool> isExpected)
+    {
+        ArgumentNullException.ThrowIfNull(isExpected);
+        var earlier = World.IsExpected;
+        World.IsExpected = failure => isExpected(failure) || earlier?.Invoke(failure) == true;
+    }
+
+    /// <summary>Checks the run, and disposes of the world.</summary>
+#pragma warning disable CA2215 // The base would terminate the system on the real clock.
+    protected override void Dispose(bool disposing)
+#pragma warning restore CA2215
+    {
+        if (World.IsDisposed)
+        {
+            return;
+        }
+
+        using (World)
+        {
+            try
+            {
+                AfterAll();
+            }
+            finally
+            {
+                TestContext.Stop();
+            }
+
+            TestContext.Waits.ThrowIfFailed();
+            World.Settle();
+            var undecided = CheckHistory() ?? _cluster?.UncheckedInvariant;
+            CheckStep();
+            Assert.True(undecided is null, $"The run could not be checked: {undecided}");
+        }
+    }
+
+    private void CheckStep()
+    {
+        _cluster?.Checks.ThrowIfViolated();
+        if (World.Failures.Count > 0)
+        {
+            throw new WorldFailedException(
+                $"an error was logged; if the test expects it, call AllowErrors first: {World.Failures[0]}",
+                new WorldFailedException([.. World.Failures]));
+        }
+
+        World.ThrowIfFailed();
+    }
+
+    /// <returns>The reason if a check was inconclusive.</returns>
+    private string? CheckHistory()
+    {
+        if (_cluster is not { Protocol.Promises.Linearizable: true })
+        {
+            return null;
+        }
+
+        // The decided order refers to operations by their positions in the complete history.
+        var options = new RunOptions { UsesDecidedOrder = _cluster.Unmodelled.IsEmpty };
+        var history = _cluster.Unmodelled.RemoveFrom(_cluster.History.ToHistory());
+        return HistoryVerdict.Check(_cluster, history, options).Undecided;
+    }
+}

@@ -1,0 +1,41 @@
+using Akka.Actor;
+using Akka.TestKit;
+using Paxi.TestKit.VirtualTime;
+
+namespace Paxi.TestKit;
+
+/// <summary>
+/// A test probe that waits on virtual time. If it is declared as a <see cref="TestProbe"/>, <c>FishForMessage</c> and
+/// <c>ReceiveN</c> throw a <see cref="NotSupportedException"/>.
+/// </summary>
+public sealed class SimulatedProbe : TestProbe
+{
+    private readonly VirtualDeadlines _deadlines;
+
+    internal SimulatedProbe(ActorSystem system, ITestKitAssertions assertions, string? name, TestContext context)
+        : base(system, assertions, name) => _deadlines = new VirtualDeadlines(this, context);
+
+    /// <summary>Skips messages until one matches, and fails after <paramref name="max"/> of virtual time.</summary>
+    public T FishForMessage<T>(Predicate<T> isMessage, TimeSpan? max = null, string hint = "") =>
+        _deadlines.FishAsync(isMessage, max, hint).GetAwaiter().GetResult();
+
+    /// <inheritdoc cref="FishForMessage{T}"/>
+    public object FishForMessage(Predicate<object> isMessage, TimeSpan? max = null, string hint = "") =>
+        FishForMessage<object>(isMessage, max, hint);
+
+    /// <inheritdoc cref="FishForMessage{T}"/>
+    public ValueTask<T> FishForMessageAsync<T>(Predicate<T> isMessage, TimeSpan? max = null, string hint = "") =>
+        new(_deadlines.FishAsync(isMessage, max, hint));
+
+    /// <inheritdoc cref="FishForMessage{T}"/>
+    public ValueTask<object> FishForMessageAsync(Predicate<object> isMessage, TimeSpan? max = null, string hint = "") =>
+        FishForMessageAsync<object>(isMessage, max, hint);
+
+    /// <summary>Receives that many messages, and fails after <paramref name="max"/> of virtual time.</summary>
+    public IReadOnlyCollection<object> ReceiveN(int numberOfMessages, TimeSpan? max = null) =>
+        _deadlines.Receive(numberOfMessages, max);
+
+    /// <inheritdoc cref="ReceiveN"/>
+    public IAsyncEnumerable<object> ReceiveNAsync(int numberOfMessages, TimeSpan? max = null) =>
+        _deadlines.ReceiveAsync(numberOfMessages, max);
+}

@@ -1,0 +1,98 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Threading.Channels;
+using Akka.Configuration;
+using Akka.Event;
+using Akka.TestKit;
+
+namespace Paxi.TestKit.VirtualTime;
+
+/// <summary>
+/// Replaces the queue of a TestKit or probe, so that all of Akka's methods that receive one message wait on virtual
+/// time. Akka gives the queue only a token of a real timer, but it logs the timeout just before.
+/// </summary>
+internal sealed class VirtualQueue : ChannelReader<MessageEnvelope>
+{
+    private static readonly Config s_settings =
+        ConfigurationFactory.ParseString("akka.test { testkit.debug = on, timefactor = 1 }");
+
+    private readonly ChannelReader<MessageEnvelope> _messages;
+    private readonly Func<TimeSpan, Task<bool>> _wait;
+    private TimeSpan? _timeout;
+
+    private VirtualQueue(ChannelReader<MessageEnvelope> messages, Func<TimeSpan, Task<bool>> wait)
+    {
+        _messages = messages;
+        _wait = wait;
+    }
+
+    public override int Count => _messages.Count;
+
+    /// <param name="wait">Returns whether a message arrived within a timeout.</param>
+    public static void Install(TestKitBase kit, Func<TimeSpan, Task<bool>> wait)
+    {
+        var state = PrivateMembers.StateOf(kit);
+        var original = PrivateMembers.GetProperty<Channel<MessageEnvelope>>(state, "Queue");
+        var queue = new VirtualQueue(original.Reader, wait);
+        PrivateMembers.SetProperty(state, "Queue", new Pair(queue, original.Writer));
+        PrivateMembers.SetProperty(state, "Log", new TimeoutLog(queue, kit.Log));
+        PrivateMembers.SetProperty(
+            state, "TestKitSettings", new TestKitSettings(s_settings.WithFallback(kit.Sys.Settings.Config)));
+    }
+
+    public override bool TryRead([MaybeNullWhen(false)] out MessageEnvelope item) => _messages.TryRead(out item);
+
+    public override bool TryPeek([MaybeNullWhen(false)] out MessageEnvelope item) => _messages.TryPeek(out item);
+
+    public override ValueTask<MessageEnvelope> ReadAsync(CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException("an infinite wait might run the simulation forever; pass a finite timeout");
+
+    public override ValueTask<bool> WaitToReadAsync(CancellationToken cancellationToken = default)
+    {
+        var timeout = _timeout ?? throw PrivateMembers.Missing("the timeout of this call");
+        _timeout = null;
+        return new ValueTask<bool>(_wait(timeout));
+    }
+
+    private sealed class Pair : Channel<MessageEnvelope>
+    {
+        public Pair(ChannelReader<MessageEnvelope> reader, ChannelWriter<MessageEnvelope> writer)
+        {
+            Reader = reader;
+            Writer = writer;
+        }
+    }
+
+    private sealed class TimeoutLog(VirtualQueue queue, ILoggingAdapter log) : ILoggingAdapter
+    {
+        public ILogMessageFormatter Formatter => log.Formatter;
+
+        public bool IsDebugEnabled => true;
+
+        public bool IsInfoEnabled => log.IsInfoEnabled;
+
+        public bool IsWarningEnabled => log.IsWarningEnabled;
+
+        public bool IsErrorEnabled => log.IsErrorEnabled;
+
+        public bool IsEnabled(LogLevel logLevel) => logLevel == LogLevel.DebugLevel || log.IsEnabled(logLevel);
+
+        public void Log(LogLevel logLevel, Exception cause, string format)
+        {
+            RealClockMethods.ThrowIfCalling();
+            if (log.IsEnabled(logLevel))
+            {
+                log.Log(logLevel, cause, format);
+            }
+        }
+
+        public void Log(LogLevel logLevel, Exception cause, LogMessage message)
+        {
+            RealClockMethods.ThrowIfCalling();
+            queue._timeout = message.Parameters().FirstOrDefault() as TimeSpan?;
+            if (log.IsEnabled(logLevel))
+            {
+                log.Log(logLevel, cause, message);
+            }
+        }
+    }
+}
