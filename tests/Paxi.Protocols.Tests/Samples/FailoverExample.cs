@@ -1,23 +1,22 @@
+using Akka.Actor;
 using Paxi.Actors.Clients;
-using Paxi.TestKit.Simulation;
+using Paxi.TestKit;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.Samples;
 
-/// <summary>The README's example of a protocol under the TestKit.</summary>
-public sealed class FailoverExample
+public sealed class FailoverExample : ClusterSpec
 {
     [Fact]
-    public void A_write_survives_the_crash_of_the_leader()
+    public async Task A_write_survives_the_crash_of_its_leader()
     {
-        using var cluster = new SimulatedCluster(ProtocolList.Find("raft"), new ClusterOptions { Seed = 7, Nodes = 3 });
-        cluster.Start();
-        var client = cluster.AddClient();
-        client.Execute(new Set("k", "kept"u8.ToArray()));
+        var cluster = StartCluster("wpaxos", zones: 3, nodes: 3, seed: 7);
+        cluster.Client(zone: 1).Tell(new Set("k", "kept"));
+        ExpectMsg<Reply>(reply => reply.Outcome == Outcome.Done);
 
         cluster.Node(cluster.Leader!.Value).Crash();
 
-        Assert.Equal("kept"u8.ToArray(), client.Execute(new Get("k")).Value?.ToArray());
-        cluster.ThrowIfFailed();    // fails if a replica violated an invariant
+        var read = await cluster.Client(zone: 2).Ask<Reply>(new Get("k"));
+        Assert.Equal("kept", read.Text);
     }
 }

@@ -1,7 +1,26 @@
+using Akka.Actor;
+using Paxi.Actors.Clients;
+using Paxi.TestKit;
 using Paxi.TestKit.Simulation;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.Samples;
+
+public sealed class FailoverTests : ClusterSpec
+{
+    [Fact]
+    public async Task KeepsAWriteWhenTheLeaderCrashes()
+    {
+        var cluster = StartCluster(new RotationProtocol(), nodes: 3);
+        cluster.Client().Tell(new Set("k", "v"));
+        ExpectMsg<Reply>(reply => reply.Outcome == Outcome.Done);
+
+        cluster.Node(cluster.Leader!.Value).Crash();
+
+        var read = await cluster.Client().Ask<Reply>(new Get("k"));
+        Assert.Equal("v", read.Text);
+    }
+}
 
 public sealed class RotationTests
 {
