@@ -89,7 +89,13 @@ public sealed class SimulatedClient
     /// <returns>The sender that the actor must answer, so that the reply is recorded too.</returns>
     internal IActorRef RecordTold(Command command, IActorRef sender)
     {
-        // The actor sends itself the steps of such a write, and they are recorded then.
+        // The actor's own commands, such as the one that enables revisions, are not operations of a caller.
+        if (sender.Equals(Actor))
+        {
+            return sender;
+        }
+
+        // A child of the actor sends the steps of such a write, and they are recorded then.
         if (ExpiringWrite.Of(command, _leaseIds) is not null)
         {
             return sender;
