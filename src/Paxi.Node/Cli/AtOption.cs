@@ -34,6 +34,8 @@ internal static class AtOption
             (not null, not null) => throw new UsageException("--at and --config cannot be used together"),
             (not null, null) => Ask(Name, at),
             (null, null) when !string.IsNullOrWhiteSpace(variable) => Ask(Variable, variable),
+            (null, not null) when OriginalConfiguration.IsAt(config) =>
+                AskReplicasIn(config, timeout ?? RequestTimeout, credentials ?? SettingsOverrides.None),
             _ => null,
         };
 
@@ -49,5 +51,14 @@ internal static class AtOption
         return new DiscoveryClient(
             $"{settings.Source}:", [.. nodes.Select(static node => Contact.Find(node)).OfType<Contact>().Distinct()],
             timeout ?? RequestTimeout, MachineSettings.OfFile(settings));
+    }
+
+    /// <summary>The original Paxi's file does not name the protocol, so its replicas are asked.</summary>
+    private static DiscoveryClient AskReplicasIn(string config, TimeSpan timeout, SettingsOverrides credentials)
+    {
+        var addresses = PaxiSettings.Load(config, SettingsOverrides.None).Replicas
+            .Select(static replica => replica.Rest?.ToString() ?? replica.Remote.ToString());
+        var contacts = Contact.ParseList(config, string.Join(',', addresses));
+        return new DiscoveryClient($"{config}:", contacts, timeout, MachineSettings.Load(config, credentials));
     }
 }

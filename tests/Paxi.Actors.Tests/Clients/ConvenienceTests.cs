@@ -10,6 +10,7 @@ using Xunit;
 namespace Paxi.Actors.Tests.Clients;
 
 /// <summary>Text values, null arguments and times to live, with the client's methods and with Ask.</summary>
+[Trait("Category", "medium")]
 public sealed class ConvenienceTests
 {
     private static readonly TimeSpan s_hour = TimeSpan.FromHours(1);
@@ -68,7 +69,7 @@ public sealed class ConvenienceTests
         Assert.Equal(asked.GrantedLease, (await replica.Client.GetEntryAsync("k"))!.Lease);
         var read = await AskAsync(replica, new Get("other"));
         Assert.Equal("café", read.Text);
-        Assert.DoesNotContain("café", read.ToString(), StringComparison.Ordinal);
+        Assert.Contains("Value = \"café\"", read.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]

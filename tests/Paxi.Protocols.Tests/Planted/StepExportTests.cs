@@ -5,6 +5,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.Planted;
 
 /// <summary>The steps that <c>spec/check</c> judges. With <c>PAXI_STEPS=DIR</c> those of planted bugs are left there for it.</summary>
+[Trait("Category", "medium")]
 public sealed class StepExportTests : IDisposable
 {
     private static readonly SimulateOptions s_small = new() { Algorithm = "paxos", Zones = 1, Operations = 20, Faults = "none" };
@@ -25,7 +26,8 @@ public sealed class StepExportTests : IDisposable
     {
         var bug = PlantedBugs.Find(name);
         using var steps = new StringWriter { NewLine = "\n" };
-        var report = (bug with { Options = bug.Options with { Steps = steps } }).Run(PlantedTable.SeedOf(bug)!.Value);
+        var seed = PlantedSearch.Require(bug).Seed;
+        var report = (bug with { Options = bug.Options with { Steps = steps } }).Run(seed);
         Assert.NotNull(report?.Violation);
         var lines = steps.ToString().TrimEnd().Split('\n').Select(line => JsonNode.Parse(line)!).ToList();
         Assert.Equal(bug.Protocol.Name, (string?)lines[0]["algorithm"]);
