@@ -123,6 +123,7 @@ samples() { # samples package|reference
   {
     echo "<Solution>"
     sample "$1" Client Microsoft.NET.Sdk Paxi.Client
+    sample "$1" Ask Microsoft.NET.Sdk Paxi.Actors Microsoft.Extensions.Hosting "$(pinned Microsoft.Extensions.Hosting)"
     sample "$1" Web Microsoft.NET.Sdk.Web Paxi.Client
     sample "$1" Bank Microsoft.NET.Sdk Paxi.Protocols Paxi.TestKit
     sample "$1" Replica Microsoft.NET.Sdk Paxi.Protocols \
@@ -145,6 +146,7 @@ program() { "${brief[@]}" timeout 120 dotnet "$1/$2/bin/Debug/net10.0/$2.dll" "$
 run_samples() { # run_samples FOLDER WEB-PORT
   local node first started=() web=http://127.0.0.1:$2 seat=${1##*/} status
   [ "$(program "$1" Client "localhost:${ports[1]}" | tee -a "$log" | grep -cxE 'True world|Done|again')" = 3 ] || return 1
+  program "$1" Ask --at "localhost:${ports[1]}" | tee -a "$log" | grep -x hello || return 1
   [ "$(program "$1" Bank | tee -a "$log" | grep -cE '^ann has 70$|: passed$')" = 7 ] || return 1
   if [ -d "$1/Integrations" ]; then
     program "$1" Integrations "--ConnectionStrings:paxi=localhost:${ports[1]}" | tee -a "$log" | grep -E '^sent by mail-.* under fence' || return 1
