@@ -67,8 +67,8 @@ check_upgrades() { # check_upgrades PAXI_DLL: call start_release_builds first
   local number rollback
   await_background "releases"
   # The part "extended" adds the oldest release, and 0.4.0, because a replica that is rolled back to 0.4.0 must block
-  # "paxi upgrade finish".
-  for number in ${PAXI_EXTENDED:+0.1.0 0.4.0} "${releases[-1]}"; do
+  # "paxi upgrade finish". It adds 0.5.0, whose envelopes do not name their sender.
+  for number in ${PAXI_EXTENDED:+0.1.0 0.4.0 0.5.0} "${releases[-1]}"; do
     [ -n "${release_program[$number]:-}" ] || { count "release $number was built before its upgrade" 1; continue; }
     [ "$number" = 0.1.0 ] && rollback= || rollback=rollback
     step "upgrade from $number under load" 12 .ci/upgrade "$1" paxos,wpaxos 4 "${release_program[$number]}" $rollback

@@ -6,6 +6,7 @@ using Xunit;
 
 namespace Paxi.Integrations.Tests;
 
+[Trait("Category", "medium")]
 public sealed class ShortLivedClientTests
 {
     [Fact]

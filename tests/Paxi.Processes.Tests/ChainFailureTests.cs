@@ -63,7 +63,7 @@ public sealed class ChainFailureTests(ITestOutputHelper output)
         await clients.FinishAsync(0, 1, 2, 3, 4);
     }
 
-    [Fact]
+    [ExtendedFact]
     public async Task A_joiner_announces_its_vote_once_in_sync_and_status_names_who_blocks_writes()
     {
         await using var cluster = new ProcessCluster(2, joining: 1, algorithm: "chain");

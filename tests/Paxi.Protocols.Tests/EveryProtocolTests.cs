@@ -10,10 +10,17 @@ public sealed class EveryProtocolTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void A_few_seeds_with_random_faults_pass(string name)
+    public void A_few_seeds_with_random_faults_pass(string name) => Run(name, (1, 1, 3), (2, 3, 1));
+
+    [Theory]
+    [MemberData(nameof(Names))]
+    [Trait("Category", "medium")]
+    public void A_seed_with_nine_replicas_passes(string name) => Run(name, (3, 3, 3));
+
+    private static void Run(string name, params (ulong Seed, int Zones, int Nodes)[] runs)
     {
         var acknowledged = 0;
-        foreach (var (seed, zones, nodes) in new[] { (1UL, 1, 3), (2UL, 3, 1), (3UL, 3, 3) })
+        foreach (var (seed, zones, nodes) in runs)
         {
             var options = new RunOptions { Seed = seed, Zones = zones, Nodes = nodes, Operations = 200, Clients = 6 };
             var report = SimulationRun.Run(ProtocolList.Find(name)!, options);

@@ -14,6 +14,7 @@ using Xunit;
 namespace Paxi.Actors.Tests.Hosting;
 
 /// <summary>The health check of an application whose replicas run elsewhere.</summary>
+[Trait("Category", "medium")]
 public sealed class ClusterHealthTests
 {
     private static readonly ReplicaStatus Status = new(new ReplicaId(1, 1), ReplicaState.Running, "", []);

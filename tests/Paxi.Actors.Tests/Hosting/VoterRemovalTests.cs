@@ -4,6 +4,7 @@ using Xunit;
 
 namespace Paxi.Actors.Tests.Hosting;
 
+[Trait("Category", "medium")]
 public sealed class VoterRemovalTests
 {
     private static readonly EpochView s_epoch = new(1, [new(1, 1)], []);

@@ -4,6 +4,7 @@ using Xunit;
 
 namespace Paxi.Actors.Tests.Journal;
 
+[Trait("Category", "medium")]
 public sealed class BlobCollectionTests : IDisposable
 {
     private const int Values = 64;

@@ -9,6 +9,7 @@ using Xunit;
 namespace Paxi.Actors.Tests.Security;
 
 /// <summary>What is said of a certificate or key that will not do.</summary>
+[Trait("Category", "medium")]
 public sealed class OwnCertificateTests : IDisposable
 {
     private static readonly string[] Hosts = ["127.0.0.1"];

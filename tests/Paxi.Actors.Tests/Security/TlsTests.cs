@@ -21,6 +21,7 @@ using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 namespace Paxi.Actors.Tests.Security;
 
 /// <summary>TLS on Akka.Remote, on both transports, over loopback.</summary>
+[Trait("Category", "medium")]
 public sealed class TlsTests : IDisposable
 {
     private readonly TestAuthority _authority = new();

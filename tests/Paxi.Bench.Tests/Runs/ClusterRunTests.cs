@@ -6,6 +6,7 @@ using Xunit;
 
 namespace Paxi.Bench.Tests.Runs;
 
+[Trait("Category", "medium")]
 public sealed class ClusterRunTests
 {
     [Fact]

@@ -22,7 +22,7 @@ public sealed class VersusEtcdTests
         Assert.Matches(@"^Grpc\.Net\.Client \d+\.\d+\.\d+$", report.GetProperty("client").GetString());
     }
 
-    [Fact]
+    [ExtendedFact]
     [Trait("Category", "processes")]
     public async Task Writes_and_transactions_with_the_largest_values_succeed()
     {
@@ -34,7 +34,7 @@ public sealed class VersusEtcdTests
         Assert.Equal(250, Finding(report, "memory").GetProperty("keys").GetInt64());
     }
 
-    [Fact]
+    [ExtendedFact]
     [Trait("Category", "processes")]
     public async Task Leases_outlive_their_ttl_while_they_are_renewed_and_then_expire()
     {
@@ -45,7 +45,7 @@ public sealed class VersusEtcdTests
         Assert.Equal(0, leases.GetProperty("unended").GetInt64());
     }
 
-    [Fact]
+    [ExtendedFact]
     [Trait("Category", "processes")]
     public async Task A_light_load_sends_its_scheduled_writes_and_the_build_is_recorded()
     {

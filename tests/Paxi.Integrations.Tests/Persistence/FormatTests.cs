@@ -6,6 +6,7 @@ using Xunit;
 namespace Paxi.Integrations.Tests.Persistence;
 
 [Collection(nameof(PluginFixture))]
+[Trait("Category", "medium")]
 public sealed class FormatTests(PluginFixture fixture)
 {
     private static readonly Gen<string> Texts = Property.Text(["a", "ä", "😀", "\0"], 0, 4);

@@ -3,6 +3,7 @@ using Xunit;
 
 namespace Paxi.Integrations.Tests.Persistence;
 
+[Trait("Category", "medium")]
 public sealed class OffsetClockTests
 {
     /// <summary>

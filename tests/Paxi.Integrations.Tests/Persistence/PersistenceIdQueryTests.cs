@@ -7,6 +7,7 @@ using Xunit;
 namespace Paxi.Integrations.Tests.Persistence;
 
 [Collection(nameof(PluginFixture))]
+[Trait("Category", "medium")]
 public sealed class PersistenceIdQueryTests(PluginFixture fixture) : IAsyncLifetime
 {
     private readonly string _root = $"{Guid.NewGuid():N}/";

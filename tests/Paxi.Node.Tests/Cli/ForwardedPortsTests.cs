@@ -5,6 +5,7 @@ using Xunit;
 
 namespace Paxi.Node.Tests.Cli;
 
+[Trait("Category", "medium")]
 public sealed class ForwardedPortsTests
 {
     private static readonly Address s_contact = new("akka.tcp", "paxi", "alias", 4111);

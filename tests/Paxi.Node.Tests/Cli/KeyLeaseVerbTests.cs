@@ -5,6 +5,7 @@ using Xunit;
 namespace Paxi.Node.Tests.Cli;
 
 /// <summary><c>put --ttl</c> and <c>lease</c> on a protocol in which each key has its own log.</summary>
+[Trait("Category", "medium")]
 public sealed class KeyLeaseVerbTests : CommandLineSpec
 {
     [Fact]

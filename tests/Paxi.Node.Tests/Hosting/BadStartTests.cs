@@ -9,6 +9,7 @@ using Xunit;
 namespace Paxi.Node.Tests.Hosting;
 
 /// <summary>What is wrong is said in one line before anything is started or written.</summary>
+[Trait("Category", "medium")]
 public sealed class BadStartTests
 {
     [Theory]

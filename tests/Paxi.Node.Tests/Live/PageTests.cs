@@ -9,6 +9,7 @@ using Xunit;
 namespace Paxi.Node.Tests.Live;
 
 /// <summary>The routes of the live page on two nodes. The page itself is tested in a browser, by <c>web/check</c>.</summary>
+[Trait("Category", "medium")]
 public sealed class PageTests
 {
     [Fact]

@@ -14,6 +14,7 @@ using Xunit;
 namespace Paxi.Node.Tests.UnversionedApi;
 
 /// <summary>Who may do what by REST, and what strangers can cost. A user is called as its one right, and so is its token.</summary>
+[Trait("Category", "medium")]
 public sealed class AccessTests(RestFixture server) : IClassFixture<RestFixture>, IAsyncLifetime
 {
     private const string Everybody = "read write members faults monitor";

@@ -10,6 +10,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.Authors;
 
 /// <summary>In these runs, the sequencer sends a no-op for slot 3 in place of the batch that it has stored.</summary>
+[Trait("Category", "medium")]
 public sealed class ExplanationTests
 {
     [Fact]

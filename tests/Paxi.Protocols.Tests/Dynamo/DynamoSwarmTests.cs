@@ -8,6 +8,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.Dynamo;
 
 /// <summary>Random faults, settings and workloads. More seeds: <c>paxi simulate --algorithm dynamo</c>.</summary>
+[Trait("Category", "medium")]
 public sealed class DynamoSwarmTests
 {
     [Fact]

@@ -8,6 +8,7 @@ using Versions = Paxi.Protocols.Dynamo.Versions;
 namespace Paxi.Protocols.Tests.Dynamo;
 
 /// <summary>Properties of versions and contexts, over drawn histories of four replicas.</summary>
+[Trait("Category", "medium")]
 public sealed class VersionsTests
 {
     private static readonly ObjectKey s_key = new("k");

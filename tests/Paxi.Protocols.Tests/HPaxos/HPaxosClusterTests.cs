@@ -9,6 +9,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.HPaxos;
 
 /// <summary>What commands cost, in round trips between replicas.</summary>
+[Trait("Category", "medium")]
 public sealed class HPaxosClusterTests
 {
     private static readonly TimeSpan s_trip = TimeSpan.FromMilliseconds(40);

@@ -11,6 +11,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.Paxos;
 
 /// <summary>Both peers of a learner have a snapshot of the same slot, with different bytes.</summary>
+[Trait("Category", "medium")]
 public sealed class DifferingSnapshotTests() : RoleSpec(PaxosRoles.Learner, "retransmit-interval = 100ms")
 {
     private const int Slot = 20;

@@ -16,6 +16,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.Paxos;
 
 /// <summary>First starts and replacements that are broken off, or meet lost messages and lost disks on the way.</summary>
+[Trait("Category", "medium")]
 public sealed class PastFaultTests : IDisposable
 {
     private static readonly ReplicaId s_first = new(1, 1);

@@ -14,6 +14,7 @@ namespace Paxi.Protocols.Tests.Paxos;
 /// Two deployments that clients may take for one: one of them serves. The checks know of one deployment, so nobody asks
 /// them here.
 /// </summary>
+[Trait("Category", "medium")]
 public sealed class RivalTests : IDisposable
 {
     private const ulong Old = 5;

@@ -93,7 +93,7 @@ internal static class AcceptorBugs
             "read leases bolted onto an election that does not know of them; a vote without a pre-vote (Ongaro's thesis, section 9.6)")
         {
             Checks = [Monotonic, Linearizability, Acknowledged],
-            Seeds = 1000,
+            Seeds = 4000,
             ReadsByLease = true,
             Plants = Acceptor(Seams.Hands(context => context.WithSettings("lease.duration = 0")))
                 .Add(KernelRoles.Detector, (right, context) => Props.Create(() => new AgreeingDetector(right, context))),

@@ -45,7 +45,7 @@ internal static class DegradationBugs
             Checks = [SimulationRun.BoundedLatency],
             Options = s_degraded,
             Plans = s_slowDisks,
-            Seeds = 200,
+            Seeds = 400,
             Plants = IgnoreDisk(PaxosRoles.Leader, KernelRoles.Detector),
         },
     ];

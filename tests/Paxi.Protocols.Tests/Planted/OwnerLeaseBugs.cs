@@ -65,7 +65,7 @@ internal static class OwnerLeaseBugs
             Protocol = WPaxosProtocol.WPaxos,
             Options = Runs.Three with { Operations = 600, Faults = FaultChoice.Parse("swarm,leases") },
             ReadsByLease = true,
-            Seeds = 20,
+            Seeds = 60,
             Plants = plants,
         };
 

@@ -31,8 +31,14 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
         }
 
         var found = PlantedSearch.Require(planted);
-        var isNewSeed = s_writes && found.Seed != PlantedTable.SeedOf(planted);
-        var (first, last) = isNewSeed ? WindowOf(planted, found.Seed) : (found.Seed, found.Seed);
+        var isNewSeed = found.Seed != PlantedTable.SeedOf(planted);
+        if (isNewSeed)
+        {
+            // .ci/run prints this line.
+            output.WriteLine($"The recorded seed no longer finds '{planted}'. PAXI_PLANTED=write saves the search.");
+        }
+
+        var (first, last) = isNewSeed && s_writes ? WindowOf(planted, found.Seed) : (found.Seed, found.Seed);
         Assert.Empty(PlantedSearch.FaultsOfCorrectCode(planted, first, last));
         output.WriteLine($"{planted}: seed {found.Seed}: {found.Violation}");
     }

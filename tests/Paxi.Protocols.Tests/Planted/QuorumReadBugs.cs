@@ -44,7 +44,7 @@ internal static class QuorumReadBugs
             Checks = [Monotonic, Linearizability, Acknowledged],
             Protocol = WPaxosProtocol.WPaxos,
             Options = Runs.Three with { Zones = 3, Nodes = 1, Operations = 600 },
-            Seeds = needsTransactions ? 1000 : 60,
+            Seeds = needsTransactions ? 2000 : 60,
             Plans = new PlanChange(
                 $"one zone may fail, and keys stay{(needsTransactions ? "; seeds with many transactions" : "")}",
                 plan => (needsTransactions ? ManyTransactions.Change(plan) : plan) is null ? null : plan with

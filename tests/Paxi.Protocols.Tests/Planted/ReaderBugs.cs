@@ -32,7 +32,7 @@ internal static class ReaderBugs
             Checks = s_stale,
             Options = Runs.Busy,
             ReadsByLease = true,
-            Seeds = 10000,
+            Seeds = 30000,
             Plans = new PlanChange(
                 "leases as long as an election, clocks as far apart as the bound of 30 % lets them be, a leader cut off", LongLeasesOnSkewedClocks),
             Plants = Role(KernelRoles.Detector, Seams.Hands(context => context.WithSettings("lease.max-drift = 0"))),
@@ -42,7 +42,7 @@ internal static class ReaderBugs
         {
             Checks = s_stale,
             ReadsByLease = true,
-            Seeds = 1000,
+            Seeds = 3000,
             Plants = Reader((right, context) => Props.Create(() => new WallClockReader(right, context))),
         },
         new("lease on a clock that stands still", "a leader counts on its lease though its machine is stopped and goes on without knowing of it",

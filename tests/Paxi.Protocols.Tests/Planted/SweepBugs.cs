@@ -80,7 +80,7 @@ internal static class SweepBugs
             Options = Runs.Three with { Zones = 3, Nodes = 1, Operations = 600 },
             ChangesMembers = true,
             Plans = new("only the seeds with sweeps", static plan => RunPlanner.Sweeps(plan) ? plan : null),
-            Seeds = 200,
+            Seeds = 600,
             Plants = plants,
         };
 

@@ -105,7 +105,7 @@ internal static class WPaxosEdgeBugs
     {
         Checks = LostCommand,
         Protocol = WPaxosProtocol.WPaxos,
-        Seeds = 300,
+        Seeds = 1000,
     };
 
     private static PlanChange Only(string what, Func<FaultPlan, bool> has) => new($"seeds with {what}", plan => has(plan) ? plan : null);

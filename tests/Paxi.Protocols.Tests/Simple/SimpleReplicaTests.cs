@@ -9,6 +9,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.Simple;
 
 /// <summary>The guarantees of the base class, with replicas that do nothing else.</summary>
+[Trait("Category", "medium")]
 public sealed class SimpleReplicaTests
 {
     private static readonly ReplicaId s_first = new(1, 1);

@@ -13,6 +13,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.StoreGates;
 
 /// <summary>A watch reports only what has happened since it began, whichever replica serves it.</summary>
+[Trait("Category", "medium")]
 public sealed class KeyWatchFailoverTests
 {
     private static readonly ClusterOptions s_threeZones = new() { Zones = 3, Nodes = 1 };

@@ -18,6 +18,7 @@ namespace Paxi.Protocols.Tests.StoreGates;
 /// The worst for a lease: its grant is executed the moment it is sent, while the ticks of three clocks take any time to the log
 /// and back. No protocol does that often.
 /// </summary>
+[Trait("Category", "medium")]
 public sealed class LeaseClockPropertyTests : ITimeProvider
 {
     private static readonly TimeSpan TimeToLive = TimeSpan.FromSeconds(2);

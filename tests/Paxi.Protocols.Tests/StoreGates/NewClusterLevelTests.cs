@@ -11,6 +11,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.StoreGates;
 
 /// <summary>A new cluster starts at the highest feature level, so a quorum is enough for every command.</summary>
+[Trait("Category", "medium")]
 public sealed class NewClusterLevelTests
 {
     private static readonly ClusterOptions New = new() { IsNew = true };

@@ -10,6 +10,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.WPaxos;
 
 /// <summary>The acceptor of WPaxos: how much it holds, and who ends that.</summary>
+[Trait("Category", "medium")]
 public sealed class AcceptorRoomTests() : RoleSpec("acceptor", "snapshot.every-bytes = 4000b", protocol: WPaxosProtocol.WPaxos)
 {
     private static readonly ObjectKey s_key = new("x");

@@ -6,6 +6,7 @@ using static Paxi.Protocols.Tests.WPaxos.ThreeRegionCluster;
 namespace Paxi.Protocols.Tests.WPaxos;
 
 /// <summary>Keys whose uses are further apart than <c>owners.idle</c>.</summary>
+[Trait("Category", "medium")]
 public sealed class ColdKeyTests
 {
     private const string ShortIdle = "owners.idle = 1s";

@@ -8,6 +8,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.WPaxos;
 
 /// <summary>The level of the epochs, in three zones of one replica. 1.1 receives the requests.</summary>
+[Trait("Category", "medium")]
 public sealed class FinishUpgradeTests : IDisposable
 {
     private static readonly ReplicaId s_first = new(1, 1);

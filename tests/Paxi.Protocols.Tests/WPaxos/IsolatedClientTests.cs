@@ -9,6 +9,7 @@ namespace Paxi.Protocols.Tests.WPaxos;
 /// A client knows all nine replicas and is cut off together with zone 1. Its commands without a quorum must not delay
 /// its other commands. All times are virtual.
 /// </summary>
+[Trait("Category", "medium")]
 public sealed class IsolatedClientTests : IDisposable
 {
     private readonly SimulatedCluster _cluster = Regions.Start(WPaxosProtocol.WPaxos, """

@@ -8,6 +8,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.WPaxos;
 
 /// <summary>4.1 joins while the voters keep the lists of sweeps for 3.1, which is down.</summary>
+[Trait("Category", "medium")]
 public sealed class JoinHistoryTests : SweepScenario
 {
     private const byte HistoryTable = 7;

@@ -9,6 +9,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.Zones;
 
 /// <summary>A <c>wankeeper</c> replica serves watches once it has caught up after a start.</summary>
+[Trait("Category", "medium")]
 public sealed class CatchUpTests
 {
     private static readonly ClusterOptions s_twoZones = new() { Zones = 2, Nodes = 3 };

@@ -12,6 +12,7 @@ using Xunit;
 namespace Paxi.TestKit.Tests.OwnMachines;
 
 /// <summary>Replicas find by their hashes that one of them went astray, and find nothing where none did.</summary>
+[Trait("Category", "medium")]
 public sealed class HashTests
 {
     public static TheoryData<string> Ordering => OwnMachineTests.Ordering;

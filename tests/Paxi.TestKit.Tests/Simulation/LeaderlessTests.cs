@@ -4,6 +4,7 @@ using Xunit;
 namespace Paxi.TestKit.Tests.Simulation;
 
 /// <summary>Protocols in which nobody leads and nothing is ordered are judged by what they promise.</summary>
+[Trait("Category", "medium")]
 public sealed class LeaderlessTests
 {
     [Fact]

@@ -7,6 +7,7 @@ using Xunit;
 namespace Paxi.TestKit.Tests.Simulation;
 
 /// <summary>What the swarm draws where each object has a log, and what can be told to it.</summary>
+[Trait("Category", "medium")]
 public sealed class ObjectLogDrawTests
 {
     [Fact]

@@ -5,6 +5,7 @@ using Xunit;
 
 namespace Paxi.TestKit.Tests.Simulation;
 
+[Trait("Category", "medium")]
 public sealed class SimulationRunTests
 {
     [Fact]

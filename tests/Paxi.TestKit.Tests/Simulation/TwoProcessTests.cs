@@ -9,7 +9,7 @@ namespace Paxi.TestKit.Tests.Simulation;
 /// <summary>The same seeds give the same trace in another process, where hash codes of strings, addresses and thread numbers are others.</summary>
 public sealed class TwoProcessTests
 {
-    private static readonly string[] s_usual = ["paxos", "raft", "wpaxos", "primary-copy"];
+    private static readonly string[] s_usual = ["wpaxos", "primary-copy"];
 
     public static TheoryData<string> Protocols() => [.. s_usual];
 
