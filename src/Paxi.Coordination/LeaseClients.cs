@@ -97,13 +97,18 @@ internal sealed class LeaseClients : IExtension, IDisposable
         _own.ForEach(static client => client.Dispose());
     }
 
-    /// <summary>The application's setup, or else one for the connection string in its configuration.</summary>
+    /// <summary>The application's setup, or else its client's connection string, or the configured one.</summary>
     private PaxiLeaseSetup? FindSetup()
     {
         var setups = _system.Settings.Setup;
         if (setups.Get<PaxiLeaseSetup>() is { HasValue: true } given)
         {
             return given.Value;
+        }
+
+        if (ConnectionSetup.FindGiven(_system) is { } connection)
+        {
+            return new PaxiLeaseSetup(connection.OptionsFor(_system));
         }
 
         var configuration = setups.Get<DependencyResolverSetup>().HasValue
@@ -117,11 +122,6 @@ internal sealed class LeaseClients : IExtension, IDisposable
     /// <summary>Uses the addresses, certificates and token of the embedded replica or client.</summary>
     private PaxiClient ConnectToEmbedded(ILoggerFactory? loggers)
     {
-        if (ConnectionSetup.FindGiven(_system) is { } connection)
-        {
-            return connection.OptionsFor(_system).Connect(loggers);
-        }
-
         var settings = Actors.Configuration.PaxiSettings.Of(_system);
         var own = settings.Replicas.FirstOrDefault(replica => replica.Remote.Equals(_system.Provider.DefaultAddress));
         return PaxiClient.Connect(settings, own?.Id, LocalHost.TowardsOrAny(settings.Replicas), loggers);

@@ -77,9 +77,18 @@ internal static class RunCommand
         {
             if (inquiry is null)
             {
-                return LocalLookup.ReplicaToAsk(config) is { } local
-                    ? await LocalLookup.FindAsync(local, credentials, null, cancellation)
-                    : PaxiSettings.Load(config, credentials);
+                if (LocalLookup.ReplicaToAsk(config) is { } local)
+                {
+                    return await LocalLookup.FindAsync(local, credentials, null, cancellation);
+                }
+
+                var configured = PaxiSettings.Load(config, credentials);
+                if (!configured.IsNodeFile)
+                {
+                    return configured;
+                }
+
+                inquiry = AtOption.ForNodeFile(configured, timeout: null);
             }
 
             var (told, source) = await inquiry.AskAsync(cancellation);

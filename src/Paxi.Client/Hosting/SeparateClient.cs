@@ -48,7 +48,7 @@ internal static class SeparateClient
         }
 
         // A connection string that is set for another integration must not move this client to another cluster.
-        if (system.Settings.Config.GetValue("paxi.address")?.GetObject() is { Items.Count: > 0 })
+        if (NodeFile.ListsReplicas(system.Settings.Config))
         {
             return null;
         }

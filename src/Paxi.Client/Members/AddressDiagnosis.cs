@@ -30,11 +30,13 @@ internal sealed class AddressDiagnosis(AddressProbe probe, ILoggingAdapter log)
     /// <summary>Logs each wrong name once. Akka.Remote itself logs the addresses that it cannot reach.</summary>
     public void Record(Result result, long now)
     {
-        _nextProbeAt = now + MinInterval.Ticks;
-        Error = result.Faults.OfType<AddressFault>().MaxBy(static fault => fault.IsFatal)?.Message;
+        Error = result.Faults.OfType<AddressFault>().MaxBy(static fault => fault.Kind)?.Message;
+
+        // If every address is right, the cluster is only slow, and further probes would add to its load.
+        _nextProbeAt = Error is null ? long.MaxValue : now + MinInterval.Ticks;
         foreach (var (address, fault) in probe.Addresses.Zip(result.Faults))
         {
-            if (fault is { IsFatal: true } && _reported.Add(address))
+            if (fault is { Kind: not AddressFaultKind.Silent } && _reported.Add(address))
             {
                 log.Warning("{0}", fault.Message);
             }
@@ -45,6 +47,6 @@ internal sealed class AddressDiagnosis(AddressProbe probe, ILoggingAdapter log)
     internal sealed record Result(AddressFault?[] Faults) : INoSerializationVerificationNeeded, IDeadLetterSuppression
     {
         /// <summary>Whether waiting is useless. An address that is only silent may still lead to a replica.</summary>
-        public bool AreAllNamesWrong => Faults.All(static fault => fault is { IsFatal: true });
+        public bool AreAllNamesWrong => Faults.All(static fault => fault is { Kind: AddressFaultKind.WrongName });
     }
 }

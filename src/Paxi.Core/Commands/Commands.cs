@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json.Serialization;
 using Akka.Actor;
+using Akka.Event;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
 using Paxi.Core.Commands;
@@ -99,8 +100,11 @@ public enum Outcome : byte
 }
 
 /// <summary>The outcome and the result of a command.</summary>
-/// <remarks>Its text shows the first 32 characters of the value, so do not log a reply that has a secret.</remarks>
-public sealed record Reply : INoSerializationVerificationNeeded
+/// <remarks>
+/// Its text shows the first 32 characters of the value, so do not log a reply that has a secret. For that reason, Akka
+/// does not log a reply that becomes a dead letter.
+/// </remarks>
+public sealed record Reply : INoSerializationVerificationNeeded, IDeadLetterSuppression
 {
     /// <summary>Whether the command succeeded, certainly failed, or has an unknown outcome.</summary>
     public required Outcome Outcome { get; init; }

@@ -129,6 +129,12 @@ internal sealed class OriginalFlags
             return _runsAllReplicas || value?.ToLowerInvariant() is "false" or "f" or "0";
         }
 
+        // The original's scripts spell out these defaults, which are the same here.
+        if ((name, value) is ("fz", "0") or ("adaptive", "true") or ("ephemeral_leader", "false"))
+        {
+            return true;
+        }
+
         if (RemedyFor(name) is { } remedy)
         {
             _error ??= $"{parts[0]} is a flag of the original Paxi; remove it, and {remedy}";
@@ -193,7 +199,8 @@ internal sealed class OriginalFlags
     private void AddDefaultFile(bool hasCluster, string directory)
     {
         // The other commands work without any file, so a config.json that happens to be there must not redirect them.
-        if (!_isTranslated && _command.Name != Server)
+        var isLikeOriginal = _command.Name == Server || (_command.Name == "run" && IndexOf("--id") >= 0);
+        if (!_isTranslated && !isLikeOriginal)
         {
             return;
         }

@@ -48,6 +48,11 @@ internal static partial class OriginalConfiguration
             {
                 settings.AddRange(translated);
             }
+            else if (Reference.Section().Root.GetObject().Items.ContainsKey(name.ToLowerInvariant()))
+            {
+                // Ignoring "tls" or "access" would start an unprotected server.
+                throw Wrong(file, name, "is a setting of this program; move it into an object \"paxi\"");
+            }
             else
             {
                 ignored.Add(Printable(name));
@@ -135,10 +140,18 @@ internal static partial class OriginalConfiguration
         return replicas;
     }
 
-    private static string AkkaAddress(HoconFile file, ReplicaId id, string text) =>
-        NodeAddress().Match(text) is { Success: true } match
+    private static string AkkaAddress(HoconFile file, ReplicaId id, string text)
+    {
+        // The original has no form for an address with TLS.
+        if (text.Split("://") is [ReplicaAddresses.Plain or ReplicaAddresses.Secure, _])
+        {
+            return text;
+        }
+
+        return NodeAddress().Match(text) is { Success: true } match
             ? $"{ReplicaAddresses.Plain}://{PaxiSettings.SystemName}@{match.Groups["place"].Value}"
             : throw Wrong(file, id.ToString(), $"has the address \"{Printable(text)}\"; it must be tcp://HOST:PORT");
+    }
 
     private static string Text(HoconFile file, string name, HoconValue value) =>
         value.IsString() && value.GetString() is { } text ? text : throw Wrong(file, name, "must have a single value");

@@ -46,8 +46,15 @@ public sealed class OriginalConfigurationTests
     [InlineData(OneReplica + """, "http_address": 3""", "must be an object")]
     [InlineData(OneReplica + """, "threshold": [1]""", "must have a single value")]
     [InlineData(OneReplica + """, "paxi": { "admn": true }""", "did you mean admin?")]
+    [InlineData(OneReplica + """, "access": { "users": {} }""", "move it into an object \"paxi\"")]
+    [InlineData(OneReplica + """, "TLS": { "key": "a.key" }""", "move it into an object \"paxi\"")]
     public void A_wrong_field_is_named(string fields, string error) => Assert.Contains(
         error, Assert.Throws<ConfigurationException>(() => Parse(fields)).Message, StringComparison.Ordinal);
+
+    [Fact]
+    public void An_Akka_address_stays_as_it_is() => Assert.Equal(
+        "akka.tcp://paxi@a:1",
+        Parse(""" "address": { "1.1": "akka.tcp://paxi@a:1" } """).Replicas[0].Remote.ToString());
 
     [Fact]
     public void Hocon_without_its_section_remains_an_error() => Assert.Throws<ConfigurationException>(

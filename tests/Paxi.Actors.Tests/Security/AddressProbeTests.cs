@@ -20,6 +20,6 @@ public sealed class AddressProbeTests
         var fault = await probe.FindFaultAsync(replica.Address.WithHost("localhost"));
 
         Assert.Contains($"identifies itself as {replica.Address}", fault!.Message, StringComparison.Ordinal);
-        Assert.Equal(isFatal, fault.IsFatal);
+        Assert.Equal(isFatal, fault.Kind == AddressFaultKind.WrongName);
     }
 }

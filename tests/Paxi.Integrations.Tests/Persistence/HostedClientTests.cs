@@ -30,7 +30,7 @@ public sealed class HostedClientTests(PluginFixture fixture)
         IActorRef client;
         await using (var app = await Application.StartAsync(akka => akka
             .WithPaxiClient(ConnectionString).WithRemoting("127.0.0.1", 0).WithPaxiPersistence()
-            .WithPaxiLease(new PaxiLeaseOption { OperationTimeout = Eventually.Patience })))
+            .WithPaxiLease(new PaxiLeaseOption { OperationTimeout = Eventually.Patience }), "not used"))
         {
             Assert.Null((await SetAsync(app)).Error);
             await (await app.RecoverAsync("hosted")).PersistAsync("a");

@@ -52,7 +52,7 @@ internal sealed class AddressProbe(ExtendedActorSystem system, PaxiSettings sett
 
             // A replica with users serves most of them under any name, but Paxi's transport would not connect to it.
             var isFatal = isOnPaxisTransport || await HasNoUsersAsync(replica, end.Token).ConfigureAwait(false);
-            return new(OtherName(replica, name), isFatal);
+            return new(OtherName(replica, name), isFatal ? AddressFaultKind.WrongName : AddressFaultKind.OtherName);
         }
         catch (Exception fault) when (fault is SocketException or AuthenticationException)
         {
@@ -86,5 +86,16 @@ internal sealed class AddressProbe(ExtendedActorSystem system, PaxiSettings sett
 
 /// <summary>Why an address gives no answer.</summary>
 /// <param name="Message">One line for the user.</param>
-/// <param name="IsFatal">Whether the actor system there has another name, and so certainly gets no command.</param>
-internal sealed record AddressFault(string Message, bool IsFatal = false);
+internal sealed record AddressFault(string Message, AddressFaultKind Kind = AddressFaultKind.Silent);
+
+/// <summary>In ascending order of how well the fault explains a client's timeout.</summary>
+internal enum AddressFaultKind
+{
+    Silent,
+
+    /// <summary>The actor system there has another name, but may still serve the client.</summary>
+    OtherName,
+
+    /// <summary>The actor system there has another name, and so certainly gets no command.</summary>
+    WrongName,
+}
