@@ -159,14 +159,11 @@ internal sealed class EmbeddedMember : IReplicaObserver
         ReplicaId[] Newcomers()
         {
             var epoch = Settled(_epoch!);
-            if (!isReplacement && IdSettings.ReadJoinWith(_settings.Section) is [_, ..] together)
-            {
-                return [.. together.Except(epoch.Voters).Union([Self]).Order()];
-            }
-
-            return isReplacement || epoch.Voters.Any(voter => voter.Zone == Self.Zone)
+            var joinsAlone = IdSettings.ReadJoinWith(_settings.Section).IsEmpty
+                && epoch.Voters.Any(voter => voter.Zone == Self.Zone);
+            return isReplacement || joinsAlone
                 ? [Self]
-                : [.. VoteRequest.NewcomersOf(_settings, Self.Zone, epoch)];
+                : [.. VoteRequest.NewcomersOf(_settings, Self, epoch).Union([Self])];
         }
     }
 

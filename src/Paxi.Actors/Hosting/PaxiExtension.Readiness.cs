@@ -51,7 +51,7 @@ public sealed partial class PaxiExtension : IEmbeddedPaxi
 
     internal string? WhyNotReady(ReplicaStatus? status) => (status, _member?.WhyNotJoined) switch
     {
-        (null, _) when Replica is null => "this actor system has not started a replica",
+        (null, _) when Replica is null => _seeds.WhyWaiting ?? "this actor system has not started a replica",
         (null, _) => "the replica does not answer; it may be reading its journal",
         ({ State: ReplicaState.Running }, { } joining) =>
             status.Parse().Links.Mismatched.IsEmpty

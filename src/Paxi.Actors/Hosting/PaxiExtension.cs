@@ -39,10 +39,13 @@ public sealed partial class PaxiExtension : IExtension
     private readonly EmbeddedActors _actors;
     private readonly EmbeddedSeeds _seeds;
     private readonly Lock _gate = new();
+
+    /// <summary>Held while a replica starts, which may wait for its seed nodes without a limit.</summary>
+    private readonly Lock _startGate = new();
     private readonly Lazy<PaxiSettings> _settings;
     private readonly Lazy<AkkaTransport> _transport;
     private PaxiClient? _client;
-    private ReplicaHandle? _replica;
+    private volatile ReplicaHandle? _replica;
     private EmbeddedMember? _member;
     private ReplicaId? _self;
     private bool _needsLeader;
@@ -55,7 +58,7 @@ public sealed partial class PaxiExtension : IExtension
         _self = system.Settings.Setup.Get<ReplicaSetup>() is { HasValue: true } setup ? setup.Value.Self : null;
         // The section akka is not injected, because it must keep showing the values that the system started with.
         system.Settings.InjectTopLevelFallback(Reference.Under("paxi", Reference.Section()));
-        _seeds = new EmbeddedSeeds(system);
+        _seeds = new EmbeddedSeeds(system, _actors);
         _settings = new(() => ReadSettings(system));
         _transport = new(() => new AkkaTransport(system, _settings.Value));
         if (system.Serialization.FindSerializerForType(typeof(IWireMessage)) is not PaxiSerializer)
@@ -82,16 +85,7 @@ public sealed partial class PaxiExtension : IExtension
     }
 
     /// <summary>The replica that this system hosts; null when it hosts none.</summary>
-    public ReplicaHandle? Replica
-    {
-        get
-        {
-            lock (_gate)
-            {
-                return _replica;
-            }
-        }
-    }
+    public ReplicaHandle? Replica => _replica;
 
     private Akka.Event.ILoggingAdapter Log => Akka.Event.Logging.GetLogger(_system, this);
 
@@ -156,6 +150,31 @@ public sealed partial class PaxiExtension : IExtension
     internal ReplicaHandle StartWithoutForwards(PaxiOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);
+        lock (_startGate)
+        {
+            var previous = _self;
+            Claim(options);
+            try
+            {
+                _seeds.BeginStart(options);
+                _replica = Start(options, _settings.Value);
+            }
+            catch
+            {
+                _seeds.AbandonStart();
+                _self = previous;
+                throw;
+            }
+
+            HandOverOnShutdown(_replica);
+            _ = StopIfExcludedAsync(_replica);
+            return _replica;
+        }
+    }
+
+    /// <summary>From now on, a client that the application creates belongs to this replica.</summary>
+    private void Claim(PaxiOptions options)
+    {
         lock (_gate)
         {
             if (_replica is not null || (_client is not null && _self != options.Self))
@@ -167,11 +186,8 @@ public sealed partial class PaxiExtension : IExtension
             }
 
             _seeds.ListSelf(options.Self);
-            _replica = Start(options, _settings.Value);
-            (_self, _needsLeader) = (options.Self, options.Protocol.NeedsLeader);
-            HandOverOnShutdown(_replica);
-            _ = StopIfExcludedAsync(_replica);
-            return _replica;
+            _self = options.Self;
+            _needsLeader = options.Protocol.NeedsLeader;
         }
     }
 

@@ -12,20 +12,23 @@ internal enum SeedState
     InCluster,
 }
 
-/// <summary>What a node of an application's Akka.Cluster has reported about its replica.</summary>
+/// <summary>What another node has reported about its replica.</summary>
 /// <param name="Cluster">Null unless the state is <see cref="SeedState.InCluster"/>.</param>
 internal sealed record SeedAnswer(Address Node, SeedState State, ClusterInfo? Cluster = null)
 {
+    /// <summary>Describes the answer more exactly than its state does.</summary>
+    public string? Detail { get; init; }
+
     public bool MayHaveData => State is SeedState.Silent or SeedState.Starting;
 
     /// <summary>The latest description of the first cluster that answered; null if none did.</summary>
     public static ClusterInfo? Newest(IEnumerable<SeedAnswer> answers) => answers
         .Select(static answer => answer.Cluster).OfType<ClusterInfo>().GroupBy(static info => info.Deployment)
-        .FirstOrDefault()?.MaxBy(static info => info.Epoch!.Number);
+        .FirstOrDefault()?.MaxBy(static info => info.Epoch?.Number);
 
-    public override string ToString() => State switch
+    public override string ToString() => Detail ?? State switch
     {
-        SeedState.Down => $"{Node} is not running",
+        SeedState.Down => $"{Node} refuses connections",
         SeedState.Silent => $"{Node} does not answer (the system name and host must be spelled as on that node, "
             + "and with access rules this replica needs the permission replicate)",
         SeedState.NoReplica => $"{Node} hosts no replica",

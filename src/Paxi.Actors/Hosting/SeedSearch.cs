@@ -2,9 +2,7 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Event;
-using Paxi.Actors.Configuration;
 using Paxi.Client.Members;
-using Paxi.Remoting.Configuration;
 using Paxi.Remoting.Discovery;
 using Paxi.Remoting.Transport.Network;
 using Envelope = Paxi.Actors.Links.Envelope;
@@ -13,22 +11,43 @@ namespace Paxi.Actors.Hosting;
 
 /// <summary>Looks for running replicas among the seed nodes and the members of an application's Akka.Cluster.</summary>
 /// <param name="seeds">The seed nodes other than this one.</param>
-internal sealed class SeedSearch(ActorSystem system, ReplicaId self, ImmutableArray<Address> seeds)
+internal sealed class SeedSearch(ActorSystem system, ReplicaId self, ImmutableArray<Address> seeds, StartMarker marker)
 {
-    /// <summary>Replicas probe a silent voter every second, so they are heard within this many rounds.</summary>
-    public const int QuietRounds = 8;
-
-    public static readonly TimeSpan Round = TimeSpan.FromMilliseconds(500);
-
     private static readonly TimeSpan s_askTimeout = TimeSpan.FromSeconds(5);
 
     private readonly Cluster _cluster = Cluster.Get(system);
     private readonly ILoggingAdapter _log = Logging.GetLogger(system, typeof(SeedSearch));
-    private string? _reported;
+    private volatile string? _reported;
+
+    /// <summary>The last line that was logged about the search; null if there is none.</summary>
+    public string? Progress => _reported;
 
     /// <summary>Asks each seed node once.</summary>
     public Task<SeedAnswer[]> AskSeedsAsync(CancellationToken cancellation) =>
         Task.WhenAll(seeds.Select(seed => AskAsync(seed, cancellation)));
+
+    /// <summary>Asks the seed nodes until one is in a cluster, or none is starting a replica.</summary>
+    public async Task<SeedAnswer[]> WaitWhileStartingAsync(CancellationToken cancellation)
+    {
+        Address[] starting = [];
+        while (true)
+        {
+            var answers = await AskSeedsAsync(cancellation).ConfigureAwait(false);
+
+            // A node that is busy with its start may miss a question.
+            var awaited = Array.FindAll(answers, answer =>
+                answer.State == SeedState.Starting || (answer.MayHaveData && starting.Contains(answer.Node)));
+            starting = Array.ConvertAll(awaited, static answer => answer.Node);
+            marker.Await(starting);
+            if (awaited.Length == 0 || SeedAnswer.Newest(answers) is not null)
+            {
+                return answers;
+            }
+
+            Inform($"Replica {self} waits for its seed nodes: {string.Join<SeedAnswer>("; ", awaited)}.");
+            await Task.Delay(BootstrapSearch.Round, cancellation).ConfigureAwait(false);
+        }
+    }
 
     /// <summary>Waits until a replica of a cluster answers.</summary>
     public async Task<ClusterInfo> WaitAsync(CancellationToken cancellation)
@@ -41,59 +60,43 @@ internal sealed class SeedSearch(ActorSystem system, ReplicaId self, ImmutableAr
                 return cluster;
             }
 
-            Report($"Replica {self} at {_cluster.SelfAddress} waits for a cluster to join: "
+            Warn($"Replica {self} at {_cluster.SelfAddress} waits for a cluster to join: "
                 + $"{string.Join("; ", answers.Take(seeds.Length))}. The first seed node bootstraps the cluster. "
                 + "If that node is to host no replica, let one replica list itself in PaxiOptions.Addresses.");
-            await Task.Delay(Round, cancellation).ConfigureAwait(false);
+            await Task.Delay(BootstrapSearch.Round, cancellation).ConfigureAwait(false);
         }
     }
 
-    /// <summary>Returns null once the first seed node may bootstrap a cluster. While that is unknown, waits.</summary>
-    /// <exception cref="ConfigurationException">A replica that is no seed node takes this one for a member.</exception>
-    public async Task<ClusterInfo?> FindExistingAsync(CancellationToken cancellation)
+    /// <inheritdoc cref="BootstrapSearch.RunAsync"/>
+    public async Task<ClusterInfo?> FindExistingAsync(string directory, CancellationToken cancellation)
     {
         // After a failed connection, the application's other nodes do not try again for this long.
         var gate = system.Settings.Config.GetTimeSpan("akka.remote.retry-gate-closed-for");
-        var rounds = QuietRounds + (int)(gate / Round);
+        var search = new BootstrapSearch(self, directory, Inform, Warn)
+        {
+            Rounds = BootstrapSearch.QuietRounds + (int)(gate / BootstrapSearch.Round),
+            HowToSkip = $"let {self} list itself in PaxiOptions.Addresses",
+        };
         var callers = new Callers(((ExtendedActorSystem)system).Provider);
         system.EventStream.Subscribe(callers, typeof(AllDeadLetters));
         try
         {
-            for (var quiet = 0; quiet < rounds; await Task.Delay(Round, cancellation).ConfigureAwait(false))
-            {
-                var answers = await AskAllAsync(cancellation).ConfigureAwait(false);
-                if (SeedAnswer.Newest(answers) is { } cluster)
-                {
-                    return cluster;
-                }
-
-                var doubts = Array.FindAll(answers, static answer => answer.MayHaveData);
-                if (doubts.Length == 0 && callers.Last is { } caller)
-                {
-                    throw LostData(caller.From);
-                }
-
-                quiet = doubts.Length == 0 ? quiet + 1 : 0;
-                if (doubts.Length > 0)
-                {
-                    Report($"Replica {self} waits, because another node may have the cluster's data: "
-                        + $"{string.Join<SeedAnswer>("; ", doubts)}. Start that node. If the cluster is new, you can "
-                        + "also let this replica list itself in PaxiOptions.Addresses.");
-                }
-            }
+            return await search.RunAsync(AskOnceAsync, FindCaller, cancellation).ConfigureAwait(false);
         }
         finally
         {
             system.EventStream.Unsubscribe(callers);
         }
 
-        return null;
-    }
+        string? FindCaller() => callers.Last is { } last ? $"replica {last.From}" : null;
 
-    private ConfigurationException LostData(ReplicaId caller) => new(
-        $"{self} has no data, but replica {caller} takes it for a member of a running cluster. Check that its volume "
-        + $"is mounted. To join that cluster again, add the address of {caller} to {NodeFile.SeedsKey}. To bootstrap "
-        + $"a separate one, let {self} list itself in PaxiOptions.Addresses");
+        async Task<SeedAnswer[]> AskOnceAsync()
+        {
+            var answers = await AskAllAsync(cancellation).ConfigureAwait(false);
+            marker.Await(answers.Where(static answer => answer.MayHaveData).Select(static answer => answer.Node));
+            return answers;
+        }
+    }
 
     /// <summary>Dedicated seed nodes host no replica, so the other members are asked too.</summary>
     private Task<SeedAnswer[]> AskAllAsync(CancellationToken cancellation)
@@ -102,7 +105,7 @@ internal sealed class SeedSearch(ActorSystem system, ReplicaId self, ImmutableAr
         return Task.WhenAll(seeds.Union(members).Select(node => AskAsync(node, cancellation)));
     }
 
-    private async Task<SeedAnswer> AskAsync(Address node, CancellationToken cancellation)
+    public async Task<SeedAnswer> AskAsync(Address node, CancellationToken cancellation)
     {
         try
         {
@@ -128,18 +131,25 @@ internal sealed class SeedSearch(ActorSystem system, ReplicaId self, ImmutableAr
         var roster = await RosterLookup.FindAsync(system, node, s_askTimeout, cancellation).ConfigureAwait(false);
         if (roster is null)
         {
-            return new SeedAnswer(node, SeedState.NoReplica);
+            var mustWait = await marker.MustWaitForAsync(system, node, s_askTimeout, cancellation)
+                .ConfigureAwait(false);
+            return new SeedAnswer(node, mustWait ? SeedState.Starting : SeedState.NoReplica);
         }
 
         var info = await RosterLookup.DescribeAsync(roster, s_askTimeout, cancellation).ConfigureAwait(false);
         return info?.Epoch is null ? new(node, SeedState.Starting) : new(node, SeedState.InCluster, info);
     }
 
-    private void Report(string line)
+    private void Inform(string line) => Report(LogLevel.InfoLevel, line);
+
+    private void Warn(string line) => Report(LogLevel.WarningLevel, line);
+
+    private void Report(LogLevel level, string line)
     {
         if (line != _reported)
         {
-            _log.Warning("{0}", _reported = line);
+            _reported = line;
+            _log.Log(level, null, line);
         }
     }
 

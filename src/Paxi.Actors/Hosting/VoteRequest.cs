@@ -2,6 +2,7 @@ using Akka.Actor;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
+using Paxi.Remoting.Configuration;
 using Paxi.Remoting.Transport.ActorPaths;
 
 namespace Paxi.Actors.Hosting;
@@ -17,9 +18,13 @@ internal sealed class VoteRequest(ActorSystem system, PaxiSettings settings, Rep
     private static readonly TimeSpan s_askTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan s_pause = TimeSpan.FromSeconds(1);
 
-    /// <summary>The replicas of a zone that the settings list and that do not vote yet.</summary>
-    public static IEnumerable<ReplicaId> NewcomersOf(PaxiSettings settings, ushort zone, Epoch epoch) =>
-        settings.Ids.Where(id => id.Zone == zone).Except(epoch.Voters).Order();
+    /// <summary>The replicas without a vote in <c>join-with</c>, or else among those listed in this zone.</summary>
+    public static IEnumerable<ReplicaId> NewcomersOf(PaxiSettings settings, ReplicaId self, Epoch epoch)
+    {
+        var together = IdSettings.ReadJoinWith(settings.Section);
+        var candidates = together.IsEmpty ? settings.Ids.Where(id => id.Zone == self.Zone) : together.Add(self);
+        return candidates.Except(epoch.Voters).Order();
+    }
 
     /// <summary>The epoch of the replica at an address; null if it does not answer soon.</summary>
     public static Task<EpochView?> AskEpochAsync(ActorSystem system, Address address, CancellationToken cancellation) =>

@@ -72,6 +72,19 @@ internal sealed class JournalDirectory : IDisposable
         }
     }
 
+    /// <summary>The owner that a directory names; null if that cannot be read.</summary>
+    public static JournalIdentity? FindIdentity(string path)
+    {
+        try
+        {
+            return ReadIdentity(System.IO.Path.Combine(path, IdentityFile), out _);
+        }
+        catch (Exception cause) when (cause is IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
+
     /// <summary>Joins the lines of an error message from RocksDB or the operating system.</summary>
     public static string OneLine(string message)
     {
@@ -120,17 +133,22 @@ internal sealed class JournalDirectory : IDisposable
         return false;
     }
 
+    private static JournalIdentity? ReadIdentity(string file, out int format)
+    {
+        var text = new FileInfo(file).Length > MaxIdentityBytes ? "" : File.ReadAllText(file);
+        return JournalIdentity.TryParse(text, out var found, out format) ? found : null;
+    }
+
     /// <returns>See <see cref="Mismatch"/>.</returns>
     private static ChangedSetting? CheckIdentity(string path, string identityFile, JournalIdentity identity)
     {
-        if (new FileInfo(identityFile).Length > MaxIdentityBytes
-            || !JournalIdentity.TryParse(File.ReadAllText(identityFile), out var found, out var format))
+        if (ReadIdentity(identityFile, out var format) is not { } found)
         {
             throw new JournalException(
                 $"{identityFile} does not name the replica that owns {path}, so it cannot be opened as {identity}");
         }
 
-        if (found!.Replica != identity.Replica || found.Algorithm != identity.Algorithm)
+        if (found.Replica != identity.Replica || found.Algorithm != identity.Algorithm)
         {
             throw new JournalException(
                 $"{path} belongs to replica {found} and cannot be opened as {identity}; "

@@ -78,7 +78,7 @@ internal sealed class JoinTarget
 
     /// <summary>The new replicas of a zone get their votes together.</summary>
     private static ImmutableArray<ReplicaId> Newcomers(PaxiSettings settings, ReplicaAddress self, Epoch epoch) =>
-        [.. VoteRequest.NewcomersOf(settings, self.Id.Zone, epoch)];
+        [.. VoteRequest.NewcomersOf(settings, self.Id, epoch)];
 
     /// <summary>Null if no replica of the journal's cluster answers soon.</summary>
     private async Task<Address?> TryAskAsync(

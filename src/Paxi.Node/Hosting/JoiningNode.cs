@@ -36,6 +36,9 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
 
     public JoinSource Source { get; init; } = JoinSource.CommandLine;
 
+    /// <summary>Why a node that waits for its seed nodes does not bootstrap a cluster.</summary>
+    public string WhyWaiting { get; init; } = "";
+
     /// <summary>Fetches the configuration, waiting until a replica has started.</summary>
     /// <exception cref="ConfigurationException">No replica answers.</exception>
     /// <exception cref="DeniedException">The replicas deny this caller.</exception>
@@ -232,8 +235,7 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
             {
                 // Nodes that start together normally wait for a few seconds.
                 Action<string> report = timeout == MaxWait ? output.Warning : output.Line;
-                report($"{silence.Message}; still waiting. Only the first seed node bootstraps a cluster, "
-                    + $"and this node is {self.Remote}");
+                report($"{silence.Message}; still waiting. {WhyWaiting}");
             }
         }
     }

@@ -1,8 +1,10 @@
 using System.Collections.Immutable;
 using System.Net;
+using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using Akka.Actor;
 using Paxi.Actors.Configuration;
+using Paxi.Node.Configuration;
 using Paxi.Remoting.Configuration;
 using Paxi.Remoting.Discovery;
 using Paxi.Remoting.Text;
@@ -14,6 +16,9 @@ namespace Paxi.Node.Hosting;
 /// <param name="Others">The seed nodes other than this one.</param>
 internal sealed record SeedList(bool IsFirst, ImmutableArray<Contact> Others)
 {
+    /// <summary>What is wrong with an entry that was meant to name a server; null if nothing is.</summary>
+    public string? Mistake { get; private init; }
+
     /// <returns>Null if the setting does not apply, because <c>paxi.address</c> describes the cluster.</returns>
     /// <param name="resolve">Finds the IP addresses of a host, or throws <see cref="SocketException"/>.</param>
     /// <exception cref="ConfigurationException">A node file has no seed node, or an invalid one.</exception>
@@ -25,33 +30,44 @@ internal sealed record SeedList(bool IsFirst, ImmutableArray<Contact> Others)
         }
 
         var written = NodeFile.SeedsOf(settings.Akka);
-        if (settings.IsNodeFile)
+        if (settings.IsNodeFile && written.IsEmpty)
         {
-            Check(written, self.Remote, settings.Source);
+            throw new ConfigurationException($"{NodeFile.SeedsKey} is missing: list a node of the cluster to join it, "
+                + $"or set it to [\"{self.Remote}\"] to bootstrap a new cluster ({settings.Source})");
         }
 
         // A section that was written for an application has the seed nodes of another actor system.
-        var seeds = written.Select(Find).OfType<Contact>().Distinct().ToArray();
-        var isSelf = await Task.WhenAll(seeds.Select(seed => IsSelfAsync(seed, self.Remote, resolve)));
-        return seeds.Length == 0 ? null : new SeedList(isSelf[0], [.. seeds.Where((_, index) => !isSelf[index])]);
+        var entries = written.Where(text => settings.IsNodeFile || IsMeantForServer(text)).ToArray();
+        var isSelf = await Task.WhenAll(entries.Select(text => IsSelfAsync(text, settings, resolve)));
+        var others = entries.Where((_, index) => !isSelf[index]).ToArray();
+        var wrong = Array.Find(others, static text => Find(text) is null);
+        var mistake = wrong is null ? null : Explain(wrong, self.Remote, settings.Source);
+        if (settings.IsNodeFile && mistake is not null)
+        {
+            throw new ConfigurationException(mistake);
+        }
+
+        return entries.Length == 0
+            ? null
+            : new SeedList(isSelf[0], [.. others.Select(Find).OfType<Contact>().Distinct()]) { Mistake = mistake };
     }
+
+    /// <summary>Whether another seed node is one of these replicas.</summary>
+    public async Task<bool> NamesAnyAsync(IEnumerable<ReplicaAddress> replicas, Func<string, Task<IPAddress[]>> resolve)
+    {
+        var matches = replicas.SelectMany(
+            replica => Others.Select(seed => IsAtAsync(seed, replica.Remote.Host, replica.Remote.Port, resolve)));
+        return (await Task.WhenAll(matches)).Contains(true);
+    }
+
+    private static bool IsMeantForServer(string text) => Contact.Find(text) is not null
+        || $"/{text}".Contains($"/{PaxiSettings.SystemName}@", StringComparison.Ordinal);
 
     private static Contact? Find(string text) =>
         Contact.Find(text, Contact.RemoteScheme) is { } seed && !Contact.IsAny(seed.Host) ? seed : null;
 
-    private static void Check(ImmutableArray<string> written, Address self, string source)
+    private static string Explain(string wrong, Address self, string source)
     {
-        if (written.IsEmpty)
-        {
-            throw new ConfigurationException($"{NodeFile.SeedsKey} is missing: list a node of the cluster to join it, "
-                + $"or set it to [\"{self}\"] to bootstrap a new cluster ({source})");
-        }
-
-        if (written.FirstOrDefault(static text => Find(text) is null) is not { } wrong)
-        {
-            return;
-        }
-
         var problem = Contact.FindActorSystem(wrong) switch
         {
             null => $"it must be {self.Protocol}://{self.System}@HOST:PORT",
@@ -59,33 +75,67 @@ internal sealed record SeedList(bool IsFirst, ImmutableArray<Contact> Others)
             var seed => $"the actor system of every paxi server is named {self.System}, "
                 + $"so write \"{seed.Remote.WithSystem(self.System)}\"",
         };
-        throw new ConfigurationException($"{NodeFile.SeedsKey} has {HoconValues.Quote(wrong)}: {problem} ({source})");
+        return $"{NodeFile.SeedsKey} has {HoconValues.Quote(wrong)}: {problem} ({source})";
     }
 
-    private static async Task<bool> IsSelfAsync(Contact seed, Address self, Func<string, Task<IPAddress[]>> resolve)
+    private static async Task<bool> IsSelfAsync(
+        string text, PaxiSettings settings, Func<string, Task<IPAddress[]>> resolve)
     {
-        if (seed.Port != self.Port)
+        var self = settings.Replicas[0];
+        if (Contact.Find(text, Contact.RemoteScheme) is not { } seed)
         {
             return false;
         }
 
-        if (string.Equals(seed.Host, self.Host, StringComparison.OrdinalIgnoreCase))
+        if (await IsAtAsync(seed, self.Remote.Host, self.Remote.Port, resolve))
         {
             return true;
         }
 
+        // Node files share their list, so localhost must not make each of them the first seed node.
+        return !settings.IsNodeFile && await IsAtAsync(
+            seed, PortCheck.RemotingHost(settings, self), PortCheck.RemotingPort(settings, self), resolve);
+    }
+
+    private static IPAddress[] LocalAddresses() =>
+    [
+        .. NetworkInterface.GetAllNetworkInterfaces()
+            .SelectMany(static one => one.GetIPProperties().UnicastAddresses).Select(static one => one.Address),
+    ];
+
+    private static async Task<bool> IsAtAsync(
+        Contact seed, string host, int? port, Func<string, Task<IPAddress[]>> resolve)
+    {
+        if (seed.Port != port)
+        {
+            return false;
+        }
+
+        if (string.Equals(seed.Host.Trim('[', ']'), host.Trim('[', ']'), StringComparison.OrdinalIgnoreCase))
+        {
+            return true;
+        }
+
+        // A wildcard address cannot be resolved.
+        if (Contact.IsAny(seed.Host))
+        {
+            return false;
+        }
+
         try
         {
-            var own = await resolve(self.Host);
+            var own = Contact.IsAny(host) ? LocalAddresses() : await resolve(host);
             var named = Array.FindAll(
                 await resolve(seed.Host), ip => own.Any(mine => mine.AddressFamily == ip.AddressFamily));
 
             // A name for several machines must not make each of them the first seed node.
-            return named.Length > 0 && named.All(own.Contains);
+            return named.Length > 0 && named.All(ip => own.Contains(ip) || IsBoundLoopback(ip));
         }
-        catch (SocketException)
+        catch (Exception fault) when (fault is SocketException or NetworkInformationException)
         {
             return false;
         }
+
+        bool IsBoundLoopback(IPAddress ip) => Contact.IsAny(host) && IPAddress.IsLoopback(ip);
     }
 }

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
+using System.Net;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Journal;
 using Paxi.Actors.Membership;
 using Paxi.Node.Configuration;
 using Paxi.Remoting.Configuration;
@@ -32,21 +34,25 @@ internal static class SeedStart
         PaxiSettings settings, ImmutableArray<Contact> join, Func<PaxiSettings, Task<int>> runFromFile,
         NodeConsole output, CancellationToken cancellation)
     {
-        var seeds = join.IsEmpty
-            ? await SeedList.ReadAsync(settings, host => NameResolver.Shared.ResolveAsync(host, cancellation))
-            : new SeedList(IsFirst: false, join);
+        var seeds = join.IsEmpty ? await SeedList.ReadAsync(settings, Resolve) : new SeedList(IsFirst: false, join);
         if (seeds is null)
         {
             return await runFromFile(settings);
         }
 
-        settings = settings with { Akka = AkkaLog.NoSeeds.WithFallback(settings.Akka) };
+        // Seed nodes that stay in the settings are reported as ignored.
+        var followsSeeds = join.IsEmpty && seeds.Mistake is null;
+        if (followsSeeds)
+        {
+            settings = settings with { Akka = AkkaLog.NoSeeds.WithFallback(settings.Akka) };
+        }
+
         var self = settings.Replicas[0];
 
         // The node reads this file again, and reports any damage then.
         var saved = new ClusterInfoFile(settings, self, static _ => { }).Read();
-        var stored = HasJoined(settings, saved) ? null : FindEpoch(settings, self);
-        var step = Decide(settings, seeds, saved, stored);
+        var (stored, fitsFile) = HasJoined(settings, saved) ? default : ReadJournal(settings, self);
+        var step = Decide(settings, seeds, saved, stored, fitsFile);
         if (step != SeedStep.RunFromFile)
         {
             RequireOwnTls(settings);
@@ -61,11 +67,15 @@ internal static class SeedStart
         if (step == SeedStep.Join)
         {
             var source = JoinSource.OfFile(settings.Source, join.IsEmpty ? NodeFile.SeedsKey : "--join");
-            var node = new JoiningNode(self, [], MachineSettings.OfFile(settings)) { Source = source };
+            var node = new JoiningNode(self, [], MachineSettings.OfFile(settings))
+            {
+                Source = source,
+                WhyWaiting = WhyWaiting(settings, seeds, stored),
+            };
             return await node.RunAsync(seeds.Others.IsEmpty ? ContactsIn(saved!) : seeds.Others, output, cancellation);
         }
 
-        if (join.IsEmpty && !seeds.IsFirst)
+        if (followsSeeds && !seeds.IsFirst && !await seeds.NamesAnyAsync(saved?.Replicas ?? [], Resolve))
         {
             output.Warning($"{NodeFile.SeedsKey} is ignored, because {self.Id} already has the data of a cluster "
                 + $"({stored}). If {seeds.Others[0]} is in another cluster that it should join, stop it and move "
@@ -73,11 +83,16 @@ internal static class SeedStart
         }
 
         return await runFromFile(settings);
+
+        Task<IPAddress[]> Resolve(string host) => NameResolver.Shared.ResolveAsync(host, cancellation);
     }
 
     /// <param name="saved">The description of the cluster beside the journal; null if there is none.</param>
     /// <param name="stored">The epoch in the journal; null if it is empty.</param>
-    public static SeedStep Decide(PaxiSettings settings, SeedList seeds, ClusterInfo? saved, Epoch? stored)
+    /// <param name="fitsFile">Whether the journal opens with the settings of the file.</param>
+    /// <exception cref="ConfigurationException">The journal is empty, and a seed node is mistyped.</exception>
+    public static SeedStep Decide(
+        PaxiSettings settings, SeedList seeds, ClusterInfo? saved, Epoch? stored, bool fitsFile = true)
     {
         // Its file lacks the settings that it has inherited.
         if (HasJoined(settings, saved))
@@ -87,9 +102,12 @@ internal static class SeedStart
 
         if (stored is not null)
         {
-            // Without the saved description, only a seed node knows the settings and the other voters' addresses.
-            var lacksPeers = settings.IsNodeFile && saved is null && stored.Members.Length > 1;
-            return lacksPeers && !seeds.IsFirst ? SeedStep.Join : SeedStep.RunFromFile;
+            return MustRejoin(settings, seeds, saved, stored, fitsFile) ? SeedStep.Join : SeedStep.RunFromFile;
+        }
+
+        if (seeds.Mistake is { } mistake)
+        {
+            throw new ConfigurationException(mistake);
         }
 
         if (!seeds.IsFirst)
@@ -103,8 +121,63 @@ internal static class SeedStart
             return seeds.Others.IsEmpty ? SeedStep.RunFromFile : SeedStep.Join;
         }
 
+        // As in Akka.Cluster, the first seed node bootstraps if it finds no other.
+        if (settings.IsNodeFile)
+        {
+            return SeedStep.Search;
+        }
+
         // A file that lists one voter and names no other node describes a complete cluster.
-        return seeds.Others.IsEmpty && !settings.IsNodeFile ? SeedStep.RunFromFile : SeedStep.Search;
+        if (seeds.Others.IsEmpty)
+        {
+            return SeedStep.RunFromFile;
+        }
+
+        // The other node may have such a file, and bootstrap without asking this one.
+        return settings.Overrides.Bootstrap is null ? SeedStep.Join : SeedStep.Search;
+    }
+
+    /// <summary>Whether a node with data needs more than its file to run in its cluster.</summary>
+    private static bool MustRejoin(
+        PaxiSettings settings, SeedList seeds, ClusterInfo? saved, Epoch stored, bool fitsFile)
+    {
+        var self = settings.Replicas[0];
+        if (stored.Members.All(member => member == self.Id))
+        {
+            return false;
+        }
+
+        // Only a node that joins announces its new address.
+        if (saved is not null)
+        {
+            var previous = saved.WithProtocol(self.Remote.Protocol).Find(self.Id)?.Remote;
+            return settings.IsNodeFile && !self.Remote.Equals(previous);
+        }
+
+        // Without the saved description, only a seed node knows the inherited settings.
+        if (!fitsFile)
+        {
+            return !seeds.Others.IsEmpty;
+        }
+
+        // A member's file also lacks the other voters' addresses.
+        return settings.IsNodeFile && !seeds.IsFirst;
+    }
+
+    private static string WhyWaiting(PaxiSettings settings, SeedList seeds, Epoch? stored)
+    {
+        if (stored is not null)
+        {
+            return "This node has data but no usable deployment.json, so it needs the settings of a running voter";
+        }
+
+        if (!seeds.IsFirst)
+        {
+            return $"Only the first seed node bootstraps a cluster, and this node is {settings.Replicas[0].Remote}";
+        }
+
+        var cause = settings.Section.GetBoolean("bootstrap") ? "paxi.address and another seed node" : "bootstrap = off";
+        return $"With {cause}, this node only joins. If the cluster is new, start it once with --bootstrap on";
     }
 
     /// <summary>A node file also applies to a directory from <c>--address</c> of a release without the mark.</summary>
@@ -112,10 +185,25 @@ internal static class SeedStart
         saved is not null && (saved.HasJoined || (settings.IsNodeFile && saved.Founder != saved.From));
 
     /// <summary>A new member's settings are not checked here, because its quorums may need the other voters.</summary>
-    private static Epoch? FindEpoch(PaxiSettings settings, ReplicaAddress self) =>
-        Directory.Exists(NodeStores.DirectoryOf(settings, self))
-            ? NodeStores.FindEpoch(Deployment.IgnoringGrid(settings), self)
-            : null;
+    private static (Epoch? Stored, bool FitsFile) ReadJournal(PaxiSettings settings, ReplicaAddress self)
+    {
+        var directory = NodeStores.DirectoryOf(settings, self);
+        if (!Directory.Exists(directory))
+        {
+            return (null, true);
+        }
+
+        try
+        {
+            return (NodeStores.FindEpoch(Deployment.IgnoringGrid(settings), self), true);
+        }
+        catch (JournalException) when (JournalDirectory.FindIdentity(directory) is { } own && own.Replica == self.Id)
+        {
+            // It may have been written with inherited settings. Any other fault occurs again.
+            using var store = new RocksDbJournalStore(directory, own);
+            return (Epoch.StoredIn(store), false);
+        }
+    }
 
     private static ImmutableArray<Contact> ContactsIn(ClusterInfo saved) =>
     [

@@ -5,6 +5,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using Paxi.Actors.Commands;
+using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Security;
 using Paxi.Remoting.Security;
@@ -47,7 +48,7 @@ internal static class SettingsLoader
         string path, HoconFile file, ImmutableArray<ReplicaAddress>? local, SettingsOverrides overrides,
         Func<Config>? readSection = null, bool anySystem = false)
     {
-        var own = local is null && NodeFile.IsOne(file.Content) ? TakeOwnAddress(file, overrides) : null;
+        var own = local is null && NodeFile.IsOne(file.Content) ? TakeOwnAddress(file, overrides, anySystem) : null;
         var (section, akka) = Sections(file);
         var listed = own is not null ? [own]
             : local is null ? ReplicaAddresses.Read(file, anySystem)
@@ -57,12 +58,15 @@ internal static class SettingsLoader
         return settings with { Warnings = [.. file.Warnings], Written = section, IsNodeFile = own is not null };
     }
 
-    private static ReplicaAddress TakeOwnAddress(HoconFile file, SettingsOverrides overrides)
+    private static ReplicaAddress TakeOwnAddress(HoconFile file, SettingsOverrides overrides, bool isClient)
     {
         var (section, akka) = Sections(file);
         var hasTls = TlsPaths.Of(section) is not null || (overrides.Authority ?? overrides.Certificate) is not null
             || ReplicaAddresses.HasAkkasTls(akka);
-        return NodeFile.Take(file, overrides.Id ?? IdSettings.ReadId(section), hasTls);
+
+        // The server may get its ID from --id. A client only asks that node for the cluster's replicas.
+        ReplicaId? placeholder = isClient ? new ReplicaId(1, 1) : null;
+        return NodeFile.Take(file, overrides.Id ?? IdSettings.ReadId(section) ?? placeholder, hasTls);
     }
 
     /// <summary>A function that reads the section <c>paxi</c> of the file again; null for a pipe.</summary>

@@ -4,6 +4,7 @@ using Akka.Configuration;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Hosting;
 using Paxi.Node.Configuration;
 using Paxi.Node.Hosting;
 using Paxi.Node.Tests.Samples;
@@ -67,14 +68,60 @@ public sealed class NodeFileTests : ConfigurationFiles
     [InlineData("shop@a:1", "so write \"akka.tcp://paxi@a:1\"")]
     [InlineData("paxi@a", "it must be akka.tcp://paxi@HOST:PORT")]
     [InlineData("paxi@0.0.0.0:1", "not a wildcard address")]
-    public async Task Unusable_seed_nodes_stop_only_a_node_without_a_list(string seeds, string remedy)
+    public async Task Unusable_seed_nodes_stop_a_node_without_a_list(string seeds, string remedy)
     {
         var fault = await Assert.ThrowsAsync<ConfigurationException>(
             () => SeedList.ReadAsync(Load(Node + Seeds(seeds)), ResolveAsync));
 
         Assert.Contains(remedy, fault.Message, StringComparison.Ordinal);
-        Assert.Null(await SeedList.ReadAsync(Load(Listed + Seeds(seeds)), ResolveAsync));
     }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("shop@a:1")]
+    public async Task A_list_ignores_the_seed_nodes_of_another_system(string seeds) =>
+        Assert.Null(await SeedList.ReadAsync(Load(Listed + Seeds(seeds)), ResolveAsync));
+
+    [Theory]
+    [InlineData("paxi@a")]
+    [InlineData("paxi@0.0.0.0:1")]
+    [InlineData($"{Self} paxi@a")]
+    public async Task A_mistyped_seed_node_stops_a_listed_node_only_if_it_is_empty(string seeds)
+    {
+        var file = Listed + Seeds(seeds);
+
+        await Assert.ThrowsAsync<ConfigurationException>(() => DecideAsync(file, saved: null, stored: null));
+        Assert.Equal(SeedStep.RunFromFile, await DecideAsync(file, saved: null, new Epoch(1, [s_self])));
+    }
+
+    [Theory]
+    [InlineData($"{Self} {Other}", null, nameof(SeedStep.Join))]
+    [InlineData($"{Self} {Other}", "off", nameof(SeedStep.Join))]
+    [InlineData($"{Self} {Other}", "on", nameof(SeedStep.Search))]
+    [InlineData(Other, "on", nameof(SeedStep.Join))]
+    public async Task A_listed_node_with_another_seed_bootstraps_only_on_request(
+        string seeds, string? bootstrap, string step) =>
+        Assert.Equal(step, $"{await DecideAsync(Listed + Seeds(seeds), saved: null, stored: null, bootstrap)}");
+
+    [Fact]
+    public void A_client_needs_no_id() => Assert.True(SettingsLoader
+        .Load(Write("node.hocon", $"{Node}paxi.id = none"), SettingsOverrides.None, anySystem: true).IsNodeFile);
+
+    [Fact]
+    public void Quorums_that_need_more_voters_name_the_list()
+    {
+        var settings = Load($"{Node}paxi {{ algorithm = wpaxos, grid.fz = 1 }}");
+
+        var fault = Assert.Throws<ConfigurationException>(
+            () => StartingDeployment.Of(settings, settings.Replicas, joins: false));
+
+        Assert.Contains("list all voters in paxi.address", fault.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_list_of_replicas_also_follows_join_with() => Assert.Equal(
+        [s_self, new ReplicaId(1, 3)],
+        VoteRequest.NewcomersOf(LoadPaxi("join-with = [1.3]"), s_self, new Epoch(1, [s_other])));
 
     [Fact]
     public async Task Seed_nodes_do_not_apply_to_a_list_of_voters() =>
@@ -90,6 +137,9 @@ public sealed class NodeFileTests : ConfigurationFiles
     [InlineData($"{Node}paxi.bootstrap = off\n", Self, nameof(SeedStep.RunFromFile))]
     [InlineData(Listed, Other, nameof(SeedStep.Join))]
     [InlineData(Listed, "paxi@localhost:1", nameof(SeedStep.RunFromFile))]
+    [InlineData($"{Listed}{Tcp} {{ hostname = 0.0.0.0, port = 2 }}\n", Other, nameof(SeedStep.RunFromFile))]
+    [InlineData($"{Listed}{Tcp}.hostname = 0.0.0.0\n", "paxi@0.0.0.0:1", nameof(SeedStep.RunFromFile))]
+    [InlineData($"{Node}{Tcp} {{ hostname = 0.0.0.0, public-hostname = a }}\n", Self, nameof(SeedStep.Join))]
     public async Task Only_the_first_seed_node_may_bootstrap(string file, string seeds, string step) =>
         Assert.Equal(step, $"{await DecideAsync(file + Seeds(seeds), saved: null, stored: null)}");
 
@@ -146,9 +196,9 @@ public sealed class NodeFileTests : ConfigurationFiles
         _ => throw new SocketException((int)SocketError.HostNotFound),
     });
 
-    private async Task<SeedStep> DecideAsync(string file, ClusterInfo? saved, Epoch? stored)
+    private async Task<SeedStep> DecideAsync(string file, ClusterInfo? saved, Epoch? stored, string? bootstrap = null)
     {
-        var settings = Load(file);
+        var settings = Load(file, new SettingsOverrides { Bootstrap = bootstrap });
         return SeedStart.Decide(settings, (await SeedList.ReadAsync(settings, ResolveAsync))!, saved, stored);
     }
 }

@@ -8,9 +8,11 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Hosting;
+using Paxi.Actors.Journal;
 using Paxi.Protocols;
 using Paxi.Remoting.Text;
 using Paxi.TestKit;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Node.Tests.Embedded;
@@ -71,28 +73,107 @@ public sealed class EmbeddedSeedTests : IAsyncLifetime
             Store = () =>
             {
                 _hosts[2].Services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
-                return new Actors.Journal.MemoryJournalStore();
+                return new MemoryJournalStore();
             },
         });
 
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => start);
     }
 
+    [Fact]
+    public async Task Readiness_and_the_client_do_not_block_while_a_replica_waits()
+    {
+        var opened = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var start = StartAsync(2, seeds: [1], OptionsOf(2, store: () =>
+        {
+            opened.SetResult();
+            return new MemoryJournalStore();
+        }));
+        await await Task.WhenAny(opened.Task, start);
+        var paxi = PaxiExtension.Get(_hosts[2].Services.GetRequiredService<ActorSystem>());
+
+        await UntilNotReadyAsync(paxi, "waits for a cluster");
+
+        Assert.NotNull(await Task.Run(() => paxi.Client).WaitAsync(s_timeout));
+        Assert.False(start.IsCompleted);
+    }
+
+    [Theory]
+    [InlineData(true, new[] { 1 }, true, new[] { 1 })]
+    [InlineData(false, new[] { 1, 2 }, false, new[] { 2, 1 })]
+    [InlineData(true, new[] { 1, 2 }, true, new[] { 1, 2 })]
+    public async Task Two_replicas_that_may_bootstrap_and_start_together_form_one_cluster(
+        bool firstListsItself, int[] firstSeeds, bool secondListsItself, int[] secondSeeds)
+    {
+        using var both = new Barrier(2);
+
+        var clients = await Task.WhenAll(
+            ReadyAsync(1, firstSeeds, firstListsItself, Open), ReadyAsync(2, secondSeeds, secondListsItself, Open));
+
+        await clients[0].SetAsync("k", "v");
+        Assert.Equal("v", await clients[1].GetStringAsync("k"));
+
+        IJournalStore Open()
+        {
+            Assert.True(both.SignalAndWait(s_timeout));
+            return new MemoryJournalStore();
+        }
+    }
+
+    [Fact]
+    public async Task A_copy_is_refused_while_the_original_runs_and_moves_even_if_its_seed_is_down()
+    {
+        await ReadyAsync(1, seeds: [1], listsItself: true);
+        await ReadyAsync(2, seeds: [1]);
+        await StopAsync(2);
+        var copy = Path.Combine(_data, "copy");
+        foreach (var file in Directory.GetFiles(Path.Combine(_data, "2.1"), "*", SearchOption.AllDirectories))
+        {
+            var target = new FileInfo(Path.Combine(copy, Path.GetRelativePath(_data, file)));
+            target.Directory!.Create();
+            File.Copy(file, target.FullName);
+        }
+
+        await ReadyAsync(2, seeds: [1]);
+        await AssertRefusedAsync(StartAsync(3, seeds: [1], OptionsOf(2, data: copy)), "is taken");
+        await StopAsync(1, 3);
+        await AssertRefusedAsync(StartAsync(3, seeds: [1], OptionsOf(2, data: copy)), "is taken");
+
+        await StopAsync(2, 3);
+        var moved = PaxiExtension.Get(await StartAsync(3, seeds: [1], OptionsOf(2)));
+        await UntilNotReadyAsync(moved, "move");
+        await ReadyAsync(1, seeds: [1]);
+        await moved.WhenReadyAsync().WaitAsync(s_timeout);
+    }
+
+    private static Task UntilNotReadyAsync(PaxiExtension paxi, string reason) => new Polling(s_timeout).UntilAsync(
+        async () => (await Task.Run(() => paxi.WhyNotReadyAsync()).WaitAsync(s_timeout))
+            ?.Contains(reason, StringComparison.Ordinal) == true,
+        $"the replica reports: {reason}");
+
     private static async Task AssertRefusedAsync(Task start, string reason) => Assert.Contains(
         reason, (await Assert.ThrowsAsync<ConfigurationException>(() => start)).Message, StringComparison.Ordinal);
 
     private Address AddressOf(int zone) => new("akka.tcp", "shop", "127.0.0.1", _ports[zone - 1]);
 
-    private async Task<PaxiClient> ReadyAsync(ushort zone, int[] seeds, bool listsItself = false)
+    private PaxiOptions OptionsOf(
+        ushort zone, bool listsItself = false, Func<IJournalStore>? store = null, string? data = null)
     {
         var self = new ReplicaId(zone, 1);
-        var paxi = PaxiExtension.Get(await StartAsync(zone, seeds, new PaxiOptions
+        return new PaxiOptions
         {
             Self = self,
             Protocol = ProtocolList.Find("paxos"),
             Addresses = listsItself ? [new(self, AddressOf(zone))] : null,
-            Settings = $"data = {HoconValues.Quote(_data)}, client.timeout = 90s",
-        }));
+            Settings = $"data = {HoconValues.Quote(data ?? _data)}, client.timeout = 90s",
+            Store = store,
+        };
+    }
+
+    private async Task<PaxiClient> ReadyAsync(
+        ushort zone, int[] seeds, bool listsItself = false, Func<IJournalStore>? store = null)
+    {
+        var paxi = PaxiExtension.Get(await StartAsync(zone, seeds, OptionsOf(zone, listsItself, store)));
         await paxi.WhenReadyAsync().WaitAsync(s_timeout);
         return paxi.Client;
     }

@@ -56,7 +56,45 @@ public sealed class SeedNodeTests : IAsyncLifetime
         Assert.Equal("kept", await s_http.GetStringAsync(Key));
     }
 
-    private void Start(int zone, int[] seeds, string more = "")
+    [Fact]
+    public async Task A_member_restarts_without_its_saved_settings()
+    {
+        await StartTwoAsync("paxi.algorithm = wpaxos");
+        await StopAsync(2);
+        await File.WriteAllTextAsync(Path.Combine(_data, "2.1", "deployment.json"), "{");
+
+        Start(2, seeds: [1]);
+
+        await UntilPrintedAsync(2, "is damaged");
+        await UntilPrintedAsync(2, "votes:");
+    }
+
+    [Fact]
+    public async Task The_founder_can_leave_the_seed_nodes_and_move()
+    {
+        await StartTwoAsync("");
+        await StopAsync(1);
+        Start(1, seeds: [2]);
+        await UntilPrintedAsync(1, "ready");
+        Assert.DoesNotContain("is ignored", $"{_nodes[1].Log}", StringComparison.Ordinal);
+
+        await StopAsync(1);
+        _ports[1] = _ports[3];
+        Start(1, seeds: [1], $"paxi {{ http-address = \"http://{Key.Authority}\", client.timeout = 90s }}");
+
+        await UntilPrintedAsync(2, "now sends to");
+        await UntilPrintedAsync(1, "votes:");
+        (await s_http.PutAsync(Key, new StringContent("moved"))).EnsureSuccessStatusCode().Dispose();
+    }
+
+    private Task StartTwoAsync(string shared)
+    {
+        Start(1, seeds: [1], shared, bootstrap: "on");
+        Start(2, seeds: [1]);
+        return UntilPrintedAsync(2, "votes:");
+    }
+
+    private void Start(int zone, int[] seeds, string more = "", string? bootstrap = null)
     {
         var list = string.Join(',', seeds.Select(seed => $"\"akka.tcp://paxi@localhost:{_ports[seed]}\""));
         var settings = PaxiSettings.Parse("node.hocon", $$"""
@@ -64,7 +102,7 @@ public sealed class SeedNodeTests : IAsyncLifetime
             akka.remote.dot-netty.tcp { hostname = 127.0.0.1, port = {{_ports[zone]}} }
             akka.cluster.seed-nodes = [{{list}}]
             {{more}}
-            """, new SettingsOverrides { Data = _data });
+            """, new SettingsOverrides { Data = _data, Bootstrap = bootstrap });
         var stop = new CancellationTokenSource();
         var log = new RecordingConsole();
         _nodes.Add(zone, (NodeHost.RunServerAsync(settings, settings.Ids[0], null, log, stop.Token), stop, log));
