@@ -1,7 +1,6 @@
 using Akka.Actor;
 using Akka.Cluster.Hosting;
 using Akka.Hosting;
-using Akka.Remote.Hosting;
 using Microsoft.AspNetCore.Builder;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
@@ -11,7 +10,6 @@ using Paxi.Actors.Membership;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Simple;
 using Paxi.Actors.Store;
-using Paxi.Protocols;
 using Paxi.Protocols.Raft;
 using Paxi.TestKit.Simulation;
 using Xunit;
@@ -28,14 +26,6 @@ internal static class ManualSnippets
     public static void Register(WebApplicationBuilder builder)
     {
         builder.Services.AddPaxiClient("localhost:4111");
-    }
-
-    public static void JoinThroughSeedNodes(WebApplicationBuilder builder)
-    {
-        builder.Services.AddAkka("shop", akka => akka
-            .WithRemoting("127.0.0.1", 4402)
-            .WithClustering(new ClusterOptions { SeedNodes = ["akka.tcp://shop@127.0.0.1:4401"] })
-            .WithPaxi(new PaxiOptions { Self = new ReplicaId(2, 1), Protocol = ProtocolList.Find("paxos") }));
     }
 
     public static void Join(
