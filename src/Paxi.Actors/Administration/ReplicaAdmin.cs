@@ -14,7 +14,7 @@ using Paxi.Remoting.Security;
 namespace Paxi.Actors.Administration;
 
 /// <summary>
-/// Serves the requests of <see cref="AdminWire"/> for an embedded replica. It sends the replica the same messages as
+/// Serves the requests of <see cref="AdminWire"/> for a replica without REST. It sends the replica the same messages as
 /// the REST endpoints of a server. The transport has checked the permission, and this class checks
 /// <c>epochs.changes</c>. Thread-safe.
 /// </summary>
@@ -39,6 +39,14 @@ internal sealed class ReplicaAdmin(ReplicaStart start, IActorRef replica, Addres
     public required Func<Epoch?> CurrentEpoch { get; init; }
 
     public required Lazy<RangeSnapshotCursors> RangeSnapshots { get; init; }
+
+    /// <param name="admin">Null until the replica has started.</param>
+    public static void Reply(ReplicaAdmin? admin, byte[] request, IActorRef sender)
+    {
+        var reply = admin?.ServeAsync(request, sender)
+            ?? Task.FromResult(AdminWire.Failure(AdminOutcome.Refused, "the replica has not started yet"));
+        _ = reply.PipeTo(sender, failure: static fault => AdminWire.Failure(AdminOutcome.Unknown, fault.Message));
+    }
 
     /// <summary>Returns the reply. The work does not run on the caller's thread.</summary>
     public async Task<byte[]> ServeAsync(byte[] request, IActorRef sender)

@@ -118,12 +118,7 @@ internal sealed class EmbeddedMember : IReplicaObserver
     /// <summary>A joint epoch may be rolled back, so a voter that it adds must keep asking.</summary>
     private static Epoch Settled(Epoch epoch) => epoch.IsJoint ? new Epoch(epoch.Number - 1, epoch.Before) : epoch;
 
-    private void Administer(byte[] request, IActorRef sender)
-    {
-        var reply = _admin?.ServeAsync(request, sender)
-            ?? Task.FromResult(AdminWire.Failure(AdminOutcome.Refused, "the replica has not started yet"));
-        _ = reply.PipeTo(sender, failure: static fault => AdminWire.Failure(AdminOutcome.Unknown, fault.Message));
-    }
+    private void Administer(byte[] request, IActorRef sender) => ReplicaAdmin.Reply(_admin, request, sender);
 
     private bool HasLostJournal()
     {
@@ -148,6 +143,12 @@ internal sealed class EmbeddedMember : IReplicaObserver
 
         _whyNotJoined = $"{Self} has no vote yet: waiting for {string.Join(", ", Newcomers())} to catch up";
         _log.Info("Replica {0}", _whyNotJoined);
+        if (!isReplacement
+            && VoteRequest.LoneZoneWarning(_options.Protocol, _settings, _epoch!, Newcomers()) is { } lone)
+        {
+            _log.Warning("Replica {0}", lone);
+        }
+
         await request.RunAsync(Newcomers, Voters, OnRefused, cancellation).ConfigureAwait(false);
         _whyNotJoined = null;
         _log.Info("Replica {0} votes: {1}", Self, _epoch);

@@ -61,7 +61,8 @@ public static class PaxiHostingExtensions
 
     /// <summary>
     /// Adds a replica, and a client that tries it first. The system must listen at the replica's address. It needs
-    /// Akka.Remote (<c>WithRemoting</c>), or Akka.Cluster with the roles of <see cref="Membership.NodeRoles.Of"/>. The
+    /// Akka.Remote (<c>WithRemoting</c>). With <c>WithClustering</c> and no addresses, the replica finds its cluster
+    /// through the seed nodes. The roles of <see cref="Membership.NodeRoles.Of"/> are optional. The
     /// replica's actor is registered as <c>IRequiredActor&lt;PaxiExtension&gt;</c>, and the client's as
     /// <c>IRequiredActor&lt;PaxiClient&gt;</c>.
     /// </summary>

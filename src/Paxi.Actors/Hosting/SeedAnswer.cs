@@ -30,6 +30,7 @@ internal sealed record SeedAnswer(Address Node, SeedState State, ClusterInfo? Cl
     {
         SeedState.Down => $"{Node} refuses connections",
         SeedState.Silent => $"{Node} does not answer (the system name and host must be spelled as on that node, "
+            + "the system of a paxi server is named paxi, "
             + "and with access rules this replica needs the permission replicate)",
         SeedState.NoReplica => $"{Node} hosts no replica",
         SeedState.Starting => $"the replica at {Node} is starting",

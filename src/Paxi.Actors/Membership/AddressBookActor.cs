@@ -30,7 +30,7 @@ internal sealed class AddressBookActor : ReceiveActor
     /// <param name="save">Called with the configuration whenever it may have changed.</param>
     /// <param name="contacts">The nodes through which this one joins.</param>
     /// <param name="cluster">The cluster ID that the node has before its roles start; 0 for none.</param>
-    /// <param name="administer">Gets each request of <c>AdminWire</c> with its sender; null in a server.</param>
+    /// <param name="administer">Gets each request of <c>AdminWire</c> with its sender; null with a REST port.</param>
     public AddressBookActor(
         AddressBook book, Action<ClusterInfo> save, ImmutableArray<Address> contacts, ulong cluster,
         Action<byte[], IActorRef>? administer)

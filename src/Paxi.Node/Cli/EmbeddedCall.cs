@@ -96,7 +96,9 @@ internal sealed class EmbeddedCall(AdminConnection connection, TimeSpan timeout,
         TransferLeadership { Target: { } next } => LeaderTransfer.ResponseTo(
             await AskAsync<TransferResult>(AdminOperation.TransferLeadership, change), Id, Settings.Algorithm, next),
         _ => throw new AdminException(
-            AdminOutcome.Unsupported, "this command needs a REST port, which an embedded replica does not have"),
+            AdminOutcome.Unsupported,
+            "this command needs a REST port, which an embedded replica does not have; "
+            + "a server needs paxi.http-address"),
     };
 
     private async Task<Epoch> ReadEpochAsync() => (await AskAsync<PlacementAnswer>(AdminOperation.ReadEpoch)).Epoch;

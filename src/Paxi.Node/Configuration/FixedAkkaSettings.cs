@@ -33,5 +33,5 @@ internal static class FixedAkkaSettings
         where !settings.Akka.IsEmpty && settings.Akka.HasPath(pair.Key)
             && settings.Akka.GetString(pair.Key) is var set && (set is "false" or "no" ? "off" : set) != pair.Value
         select $"{pair.Key} is ignored, because Akka must not stop or isolate a replica; "
-            + $"remove it from {settings.Source}";
+            + $"remove it from {settings.AkkaSource}";
 }

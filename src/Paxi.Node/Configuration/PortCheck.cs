@@ -121,7 +121,7 @@ internal static class PortCheck
 
         return $"paxi.address.\"{replica.Id}\" = {replica.Remote} is {Family(own)}, but {HostKey} = {bound} listens "
             + $"only on {Family(bound)}; the replica is unreachable unless a proxy translates, "
-            + $"so set it to {AllOf(own)} ({settings.Source})";
+            + $"so set it to {AllOf(own)} ({settings.AkkaSource})";
 
         static string Family(IPAddress ip) => ip.AddressFamily == AddressFamily.InterNetwork || ip.IsIPv4MappedToIPv6 ? "IPv4" : "IPv6";
     }

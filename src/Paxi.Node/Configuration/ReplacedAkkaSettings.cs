@@ -32,7 +32,7 @@ internal static class ReplacedAkkaSettings
         return Leaves("", settings.Akka.Root)
             .Where(leaf => leaf.Text.Length > 0 && !applied.Contains(leaf))
             .Where(leaf => !translated.Contains(leaf.Key) && !reported.Contains(leaf.Key))
-            .Select(leaf => $"{leaf.Key} is ignored, because {ReasonFor(leaf.Key)} ({settings.Source})");
+            .Select(leaf => $"{leaf.Key} is ignored, because {ReasonFor(leaf.Key)} ({settings.AkkaSource})");
     }
 
     private static string ReasonFor(string key) => key switch

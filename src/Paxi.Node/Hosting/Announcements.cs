@@ -135,7 +135,7 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
         if (serving.Count == 0)
         {
             output.Line("no REST address is configured; use paxi get, put, shell");
-            output.Line("paxi status, /health and /metrics need the setting paxi.http-address");
+            output.Line("/health and /metrics need the setting paxi.http-address");
             return;
         }
 

@@ -50,10 +50,16 @@ internal static class Joining
     /// <summary>Requests the membership change until this replica is a voter.</summary>
     /// <param name="arrival">The replicas to ask first, and those to add.</param>
     public static async Task AskForVotesAsync(
-        ReplicaNode node, PaxiSettings settings, JoinPlan arrival, NodeConsole output, CancellationToken cancellation)
+        ReplicaNode node, Deployment deployment, JoinPlan arrival, NodeConsole output, CancellationToken cancellation)
     {
+        var settings = deployment.Settings;
         var add = arrival.Newcomers.ToArray();
         output.Line($"{node.Id} has no vote yet in {arrival.Epoch}; asking for votes for {string.Join(", ", add)}");
+        if (VoteRequest.LoneZoneWarning(deployment.Protocol, settings, arrival.Epoch, add) is { } warning)
+        {
+            output.Warning(warning);
+        }
+
         await new VoteRequest(node.System, settings, node.Id, () => node.Epoch).RunAsync(
             () => add, () => arrival.Seeds.Union(node.Voters()), error => output.Line($"no vote yet: {error}"),
             cancellation);

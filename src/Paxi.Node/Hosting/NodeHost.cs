@@ -164,7 +164,7 @@ public static class NodeHost
             {
                 var vote = first.Voters.Contains(nodes[0].Id)
                     ? Joining.AwaitVoteAsync(nodes[0].Id, () => nodes[0].Epoch, output, cancellation)
-                    : Joining.AskForVotesAsync(nodes[0], deployment.Settings, arrival!, output, cancellation);
+                    : Joining.AskForVotesAsync(nodes[0], deployment, arrival!, output, cancellation);
                 await UnlessExcludedAsync(nodes, Task.WhenAny(vote, end));
                 if (!hasVote && nodes[0].HasLastingVote)
                 {
@@ -271,7 +271,8 @@ public static class NodeHost
         catch (Exception fault) when (FindAkkaConfigurationFault(fault) is { } wrong)
         {
             throw new ConfigurationException(
-                $"the akka section is invalid: {wrong.Message.ReplaceLineEndings(" ")} ({settings.Source})", fault);
+                $"the akka section is invalid: {wrong.Message.ReplaceLineEndings(" ")} ({settings.AkkaSource})",
+                fault);
         }
         finally
         {

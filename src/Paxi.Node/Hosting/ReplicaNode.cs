@@ -69,6 +69,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
     private ReplicaHandle? _handle;
     private IActorRef? _replica;
     private IActorRef? _membership;
+    private volatile ReplicaAdmin? _admin;
     private IActorRef? _rosterActor;
     private readonly Epoch? _first;
     private readonly AddressBook _roster;
@@ -341,10 +342,12 @@ internal sealed class ReplicaNode : IAsyncDisposable
         _observer.EpochBegan += epoch => transport.SetOtherVoters(epoch.Members.Remove(_self.Id));
         _ = DotNettyAccessCheck.RunAsync((ExtendedActorSystem)system, settings, stored, Access.Protection);
         _rosterActor = system.ActorOf(
-            AddressBookActor.Props(_roster, _keep, _arrival?.Seeds ?? [], cluster), AddressBookActor.Name);
+            AddressBookActor.Props(
+                _roster, _keep, _arrival?.Seeds ?? [], cluster, _self.Rest is null ? Administer : null),
+            AddressBookActor.Name);
         AddressBookActor.Subscribe(system, _rosterActor);
         var memoryBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / ReplicasInProcess;
-        var handle = ReplicaHandle.Start(system, new ReplicaStart
+        var start = new ReplicaStart
         {
             FirstEpoch = _first!,
             Joins = _first is not null,
@@ -365,7 +368,8 @@ internal sealed class ReplicaNode : IAsyncDisposable
             Seed = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))),
             Observer = _observer,
             LinkDelay = _deployment.Regions is null ? null : peer => RoundTripTo(peer) / 2,
-        });
+        };
+        var handle = ReplicaHandle.Start(system, start);
         (_handle, _replica) = (handle, handle.Replica);
         _membership = system.ActorOf(MembershipActor.Props(transport, handle.Links), MembershipActor.Name);
         system.ActorOf(
@@ -405,6 +409,12 @@ internal sealed class ReplicaNode : IAsyncDisposable
         _rest.Journal = new JournalEndpoint(system, _replica, _store, identity);
         var snapshots = new RangeSnapshotReader(system, local, () => _usage.Stores);
         _rest.RangeSnapshots = new RangeSnapshotEndpoint(snapshots.ReadAsync, () => _roster.Current.Deployment);
+        _admin = new ReplicaAdmin(start, _replica, _self.Remote)
+        {
+            Membership = _membership,
+            CurrentEpoch = () => _observer.Epoch,
+            RangeSnapshots = new(() => new RangeSnapshotCursors(snapshots)),
+        };
         _rest.Browse = new Live.BrowseEndpoint(access, client.SendAsync);
         _rest.Page = Live.PageEndpoint.Start(
             system, handle, access, () => _roster.Current, local.SendAsync, _deployment.Regions?.Names ?? [],
@@ -422,6 +432,8 @@ internal sealed class ReplicaNode : IAsyncDisposable
             MaxResponseBytes = LargeResponses.LimitFor(memoryBytes),
         };
     }
+
+    private void Administer(byte[] request, IActorRef sender) => ReplicaAdmin.Reply(_admin, request, sender);
 
     private TimeSpan RoundTripTo(ReplicaId peer) => _deployment.Regions!.RoundTrip(_self.Id.Zone, peer.Zone);
 

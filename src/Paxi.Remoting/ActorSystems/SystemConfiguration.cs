@@ -80,7 +80,7 @@ public static class SystemConfiguration
     public static PaxiSettings Check(PaxiSettings settings)
     {
         ArgumentNullException.ThrowIfNull(settings);
-        FrameSize.Check(settings.Akka, settings.Source);
+        FrameSize.Check(settings.Akka, settings.AkkaSource);
         return settings;
     }
 

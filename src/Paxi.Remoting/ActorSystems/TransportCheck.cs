@@ -63,7 +63,7 @@ internal static class TransportCheck
         {
             throw new ConfigurationException(
                 "paxi.tls is set, but Akka's own transport does not read it: pass it as the option Tls, "
-                + $"or set {Ours} ({settings.Source})");
+                + $"or set {Ours} ({settings.AkkaSource})");
         }
 
         if (own.Protocol is ReplicaAddresses.Plain or ReplicaAddresses.Secure
@@ -119,7 +119,7 @@ internal static class TransportCheck
         if (!isReplica && ClusterIdSetting.Read(settings.Section) > 0)
         {
             throw new ConfigurationException($"paxi.{ClusterIdSetting.Key} cannot be checked on Akka's own transport; "
-                + $"remove it, or set {Ours} ({settings.Source})");
+                + $"remove it, or set {Ours} ({settings.AkkaSource})");
         }
     }
 
@@ -135,7 +135,7 @@ internal static class TransportCheck
                     + "where any valid certificate has full access"
                 : $"Akka's own transport cannot present a token (paxi.access.token, {AccessRules.TokenVariable}), "
                     + "only a certificate")
-                + $"; remove the setting, or set {Ours} ({settings.Source})");
+                + $"; remove the setting, or set {Ours} ({settings.AkkaSource})");
         }
     }
 }

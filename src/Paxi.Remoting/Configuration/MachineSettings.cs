@@ -16,6 +16,7 @@ public sealed class MachineSettings
     {
         (Section, Akka) = file is null ? (Config.Empty, Config.Empty) : SettingsLoader.Sections(file);
         (Overrides, Warnings) = (overrides, [.. file?.Warnings ?? []]);
+        Source = source;
         Access = SettingsLoader.ReadAccess(Section, source, overrides, SettingsLoader.SectionReader(source, file));
         Tls = SettingsLoader.ReadTls(Section, overrides);
     }
@@ -30,6 +31,8 @@ public sealed class MachineSettings
 
     /// <inheritdoc cref="PaxiSettings.Tls"/>
     public TlsFiles? Tls { get; }
+
+    internal string? Source { get; private init; }
 
     internal Config Section { get; private init; }
 
@@ -46,6 +49,7 @@ public sealed class MachineSettings
     /// <summary>Equals <see cref="Load"/> for the file of these settings, which may be readable only once.</summary>
     internal static MachineSettings OfFile(PaxiSettings settings) => new(settings)
     {
+        Source = settings.Source,
         Section = settings.Written,
         Akka = settings.Akka,
         Overrides = settings.Overrides,

@@ -79,6 +79,9 @@ public sealed record PaxiSettings
     /// <summary>Whether the only replica is that of a <see cref="NodeFile"/>.</summary>
     internal bool IsNodeFile { get; init; }
 
+    /// <summary>Where <see cref="Akka"/> was written. A node that joins does not inherit that section.</summary>
+    internal string AkkaSource { get => field ?? Source; init; }
+
     /// <summary>The replica IDs, in the order in which they are listed.</summary>
     public ImmutableArray<ReplicaId> Ids => [.. Replicas.Select(replica => replica.Id)];
 

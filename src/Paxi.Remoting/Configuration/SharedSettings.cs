@@ -84,7 +84,7 @@ public static class SharedSettings
         own ??= MachineSettings.Load(null, SettingsOverrides.None);
         var written = own.Section.IsEmpty ? section : section.IsEmpty ? own.Section : own.Section.WithFallback(section);
         var settings = SettingsLoader.CreateFromFile(source, replicas, written, own.Akka, own.Overrides, own.Access);
-        return settings with { Warnings = own.Warnings };
+        return settings with { Warnings = own.Warnings, AkkaSource = own.Source ?? source };
     }
 
     private static HoconValue Tree((string[] Path, string Text)[] pairs, int depth, string source)

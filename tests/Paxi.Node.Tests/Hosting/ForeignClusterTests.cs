@@ -217,7 +217,7 @@ public sealed class ForeignClusterTests
         var store = NodeStores.Open(deployment, [self])[0];
         await using var node = new ReplicaNode(deployment, self, store, arrival, ours.Console);
         await node.StartAsync(CancellationToken.None);
-        var asking = Joining.AskForVotesAsync(node, ours.Settings, arrival, ours.Console, end.Token);
+        var asking = Joining.AskForVotesAsync(node, Deployment.Of(ours.Settings), arrival, ours.Console, end.Token);
         await UntilLoggedAsync(ours, $"1.2 warning: 127.0.0.1:{seed.Port} has a {Mismatch}");
         await end.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => asking);

@@ -1,4 +1,5 @@
 using Paxi.Actors.Configuration;
+using Paxi.Node.Cli;
 using Paxi.Node.Hosting;
 using Paxi.TestKit;
 using Paxi.Tests;
@@ -60,6 +61,7 @@ public sealed class SeedNodeTests : IAsyncLifetime
     public async Task A_member_restarts_without_its_saved_settings()
     {
         await StartTwoAsync("paxi.algorithm = wpaxos");
+        Assert.Contains("set paxi.join-with", $"{_nodes[2].Log}", StringComparison.Ordinal);
         await StopAsync(2);
         await File.WriteAllTextAsync(Path.Combine(_data, "2.1", "deployment.json"), "{");
 
@@ -87,10 +89,26 @@ public sealed class SeedNodeTests : IAsyncLifetime
         (await s_http.PutAsync(Key, new StringContent("moved"))).EnsureSuccessStatusCode().Dispose();
     }
 
-    private Task StartTwoAsync(string shared)
+    [Fact]
+    public async Task Nodes_without_REST_report_their_status_and_warnings_name_their_own_file()
+    {
+        await StartTwoAsync("", member: "akka.cluster { roles = [web], min-nr-of-members = 2 }");
+        var listed = string.Concat(_nodes.Keys.Select(
+            zone => $"paxi.address.\"{zone}.1\" = \"akka.tcp://paxi@127.0.0.1:{_ports[zone]}\"\n"));
+        await using var cluster = new ClusterAccess(PaxiSettings.Parse("client", listed, SettingsOverrides.None));
+        using var api = cluster.CreateRest(s_timeout);
+
+        var answers = await api.GetAllAsync(cluster.Settings.Replicas, static _ => "/status", default);
+
+        Assert.Equal([null, null], answers.Select(static answer => answer.Problem));
+        Assert.Contains("remove it from node.hocon", $"{_nodes[2].Log}", StringComparison.Ordinal);
+        Assert.Contains("remove it (node.hocon)", $"{_nodes[2].Log}", StringComparison.Ordinal);
+    }
+
+    private Task StartTwoAsync(string shared, string member = "")
     {
         Start(1, seeds: [1], shared, bootstrap: "on");
-        Start(2, seeds: [1]);
+        Start(2, seeds: [1], member);
         return UntilPrintedAsync(2, "votes:");
     }
 

@@ -30,14 +30,15 @@ internal sealed class JoinOptions
     private readonly Option<string?> _rest = Inputs.Word(
         "--http-address",
         "HOST:PORT",
-        "with --address: the address of the REST API, which paxi status and fault injection need (default: none)");
+        "with --address: the address of the REST API, which health checks and fault injection need (default: none)");
 
     private readonly Option<string?> _etcd = Inputs.Word(
         "--etcd-address", "HOST:PORT", "with --address: the address of the etcd API (default: none)");
 
     private readonly Option<string?> _with = Inputs.Word(
         "--with", "IDS",
-        "with --address: the new replicas that become voters together, such as a whole zone: 4.1,4.2,4.3");
+        "with --address: the new replicas that become voters together, such as a whole zone: 4.1,4.2,4.3 "
+        + "(in a file: paxi.join-with)");
 
     public static IReadOnlyList<string> Notes { get; } =
     [

@@ -30,7 +30,7 @@ namespace Paxi.Remoting.Transport.Admission;
 /// the status                                                   monitor or read
 /// a change of the members                                      members
 /// a fault                                                      faults
-/// administration of an embedded replica                        see AdminWire
+/// administration of a replica without REST                     see AdminWire
 /// </code>
 /// </summary>
 /// <param name="system">The actor system that receives the messages.</param>
