@@ -82,7 +82,7 @@ internal static class RunCommand
                     return await LocalLookup.FindAsync(local, credentials, null, cancellation);
                 }
 
-                var configured = PaxiSettings.Load(config, credentials);
+                var configured = SettingsLoader.Load(config, credentials, anySystem: true);
                 if (!configured.IsNodeFile)
                 {
                     return configured;
