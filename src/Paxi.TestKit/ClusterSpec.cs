@@ -18,6 +18,8 @@ namespace Paxi.TestKit;
 /// </summary>
 public abstract class ClusterSpec : VirtualTimeTestKit
 {
+    private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(2);
+
     private SimulatedCluster? _cluster;
 
     /// <param name="config">The configuration of <c>Sys</c>. Its provider and loggers are ignored.</param>
@@ -38,7 +40,7 @@ public abstract class ClusterSpec : VirtualTimeTestKit
     /// <param name="protocol">The protocol. A built-in one can be given by name, such as <c>wpaxos</c>.</param>
     /// <param name="zones">The number of zones.</param>
     /// <param name="nodes">The number of replicas in each zone.</param>
-    /// <param name="seed">Determines all delays and other random choices.</param>
+    /// <param name="seed">Determines all delays, and <c>World.Random</c> from this call on.</param>
     /// <param name="spareZones">The number of further zones for <see cref="SimulatedCluster.JoinZone"/>.</param>
     /// <exception cref="ArgumentException">The protocol is unknown, or a size or setting is wrong.</exception>
     /// <exception cref="InvalidOperationException">The test already has a cluster.</exception>
@@ -81,7 +83,8 @@ public abstract class ClusterSpec : VirtualTimeTestKit
 
         _cluster.Start();
 
-        // A partition cuts only the links of the clients that exist.
+        // A partition cuts only the links of the endpoints that exist, so spares and clients get theirs now.
+        AttachSpares(_cluster);
         foreach (var node in _cluster.Nodes)
         {
             _cluster.Client(node.Id.Zone);
@@ -92,11 +95,13 @@ public abstract class ClusterSpec : VirtualTimeTestKit
     }
 
     /// <summary>From now on, matching logged errors, such as an actor's exception, do not fail the test.</summary>
+    /// <remarks>A violated invariant always fails it.</remarks>
     public void AllowErrors(Func<WorldFailure, bool> isExpected)
     {
         ArgumentNullException.ThrowIfNull(isExpected);
         var earlier = World.IsExpected;
-        World.IsExpected = failure => isExpected(failure) || earlier?.Invoke(failure) == true;
+        World.IsExpected = failure => !failure.ViolatesInvariant
+            && (isExpected(failure) || earlier?.Invoke(failure) == true);
     }
 
     /// <summary>Checks the run, and disposes of the world.</summary>
@@ -122,10 +127,39 @@ public abstract class ClusterSpec : VirtualTimeTestKit
 
             TestContext.Waits.ThrowIfFailed();
             World.Settle();
+            CheckStep();
+            CheckActorsAndStates();
             var undecided = CheckHistory() ?? _cluster?.UncheckedInvariant;
             CheckStep();
             Assert.True(undecided is null, $"The run could not be checked: {undecided}");
         }
+    }
+
+    /// <summary>Puts the spare replicas on the network as machines that are down.</summary>
+    private void AttachSpares(SimulatedCluster cluster)
+    {
+        if (cluster.Spares.IsEmpty)
+        {
+            return;
+        }
+
+        var down = World.CreateSystem("spares");
+        foreach (var spare in cluster.Spares)
+        {
+            cluster.Network.Attach(spare, down);
+        }
+
+        down.Kill();
+    }
+
+    private void CheckActorsAndStates()
+    {
+        // These checks take virtual time, in which the test no longer answers its actors.
+        var application = SimulatedSystem.Of(Sys);
+        AllowErrors(error => error.System == application.Name);
+        AwaitingActors.ThrowIfStuck(application, TestContext.Waits.DefaultDeadline);
+        application.Pause();
+        _cluster?.CheckCaughtUp(CatchUpTimeout);
     }
 
     private void CheckStep()
@@ -152,6 +186,12 @@ public abstract class ClusterSpec : VirtualTimeTestKit
         // The decided order refers to operations by their positions in the complete history.
         var options = new RunOptions { UsesDecidedOrder = _cluster.Unmodelled.IsEmpty };
         var history = _cluster.Unmodelled.RemoveFrom(_cluster.History.ToHistory());
+        var skipped = _cluster.History.Count - history.Operations.Count;
+        if (skipped > 0)
+        {
+            Output?.WriteLine($"{skipped} operations were not checked, because they follow a Put or DeleteRange.");
+        }
+
         return HistoryVerdict.Check(_cluster, history, options).Undecided;
     }
 }

@@ -38,4 +38,28 @@ public sealed class SimulatedProbe : TestProbe
     /// <inheritdoc cref="ReceiveN"/>
     public IAsyncEnumerable<object> ReceiveNAsync(int numberOfMessages, TimeSpan? max = null) =>
         _deadlines.ReceiveAsync(numberOfMessages, max);
+
+    /// <inheritdoc cref="VirtualTimeTestKit.AwaitAssert(Action, TimeSpan?, TimeSpan?, CancellationToken)"/>
+    public new void AwaitAssert(
+        Action assertion, TimeSpan? duration = null, TimeSpan? interval = null,
+        CancellationToken cancellationToken = default) =>
+        AwaitAssertAsync(assertion, duration, interval, cancellationToken).GetAwaiter().GetResult();
+
+    /// <inheritdoc cref="VirtualTimeTestKit.AwaitAssert(Action, TimeSpan?, TimeSpan?, CancellationToken)"/>
+    public void AwaitAssert(
+        Func<Task> assertion, TimeSpan? duration = null, TimeSpan? interval = null,
+        CancellationToken cancellationToken = default) =>
+        AwaitAssertAsync(assertion, duration, interval, cancellationToken).GetAwaiter().GetResult();
+
+    /// <inheritdoc cref="VirtualTimeTestKit.AwaitAssert(Action, TimeSpan?, TimeSpan?, CancellationToken)"/>
+    public new Task AwaitAssertAsync(
+        Action assertion, TimeSpan? duration = null, TimeSpan? interval = null,
+        CancellationToken cancellationToken = default) =>
+        _deadlines.AssertAsync(VirtualDeadlines.AsAsync(assertion), duration, interval);
+
+    /// <inheritdoc cref="VirtualTimeTestKit.AwaitAssert(Action, TimeSpan?, TimeSpan?, CancellationToken)"/>
+    public new Task AwaitAssertAsync(
+        Func<Task> assertion, TimeSpan? duration = null, TimeSpan? interval = null,
+        CancellationToken cancellationToken = default) =>
+        _deadlines.AssertAsync(assertion, duration, interval);
 }

@@ -1,6 +1,6 @@
 using Akka.Configuration;
 using Akka.TestKit;
-using Paxi.TestKit.VirtualTime;
+using Paxi.Simulation.Cluster;
 
 namespace Paxi.TestKit.World;
 
@@ -50,7 +50,7 @@ public abstract class SimulationSpec : Akka.TestKit.Xunit2.TestKit
         World.Run(() => receiver.HasMessages, within ?? DefaultPatience);
         if (!receiver.HasMessages)
         {
-            _separate.ThrowIfReplyIsOwed();
+            ThrowIfClusterHasNotRun(receiver);
         }
 
         return receiver.ExpectMsg<T>(TimeSpan.Zero);
@@ -61,7 +61,7 @@ public abstract class SimulationSpec : Akka.TestKit.Xunit2.TestKit
     {
         var receiver = probe ?? this;
         World.Run(() => receiver.HasMessages, span);
-        _separate.ThrowIfReplyIsOwed();
+        ThrowIfClusterHasNotRun(receiver);
         receiver.ExpectNoMsg(TimeSpan.Zero);
     }
 
@@ -79,6 +79,9 @@ public abstract class SimulationSpec : Akka.TestKit.Xunit2.TestKit
             World.Dispose();
         }
     }
+
+    private void ThrowIfClusterHasNotRun(TestKitBase receiver) =>
+        _separate.ThrowIfAny(cluster => cluster.Clients.Any(client => client.HasUnreadCommandFrom(receiver.TestActor)));
 
     private static Config Merge(Config? config) => config is null ? s_testConfig : config.WithFallback(s_testConfig);
 }

@@ -13,6 +13,7 @@ namespace Paxi.TestKit;
 /// Akka's TestKit on virtual time, which tests use through <see cref="ClusterSpec"/>. Its methods hide those of Akka
 /// that read the real clock. Any other such method throws a <see cref="NotSupportedException"/> that names a remedy.
 /// </summary>
+[AbortsIfStuck]
 public abstract class VirtualTimeTestKit : Akka.TestKit.Xunit2.TestKit
 {
     /// <summary>A client gives up after 10 s, and its reply must still arrive within the default timeout.</summary>
@@ -90,31 +91,29 @@ public abstract class VirtualTimeTestKit : Akka.TestKit.Xunit2.TestKit
     /// <summary>Repeats an assertion until it passes. When the time is up, its exception fails the test.</summary>
     /// <param name="duration">Virtual time; null for <see cref="RemainingOrDefault"/>.</param>
     /// <param name="interval">The virtual time between attempts; null for 100 ms.</param>
-    public void AwaitAssert(Action assertion, TimeSpan? duration = null, TimeSpan? interval = null) =>
-        AwaitAssertAsync(assertion, duration, interval).GetAwaiter().GetResult();
+    /// <param name="cancellationToken">Has no effect, because its timer would use the real clock.</param>
+    public new void AwaitAssert(
+        Action assertion, TimeSpan? duration = null, TimeSpan? interval = null,
+        CancellationToken cancellationToken = default) =>
+        AwaitAssertAsync(assertion, duration, interval, cancellationToken).GetAwaiter().GetResult();
 
-    /// <inheritdoc cref="AwaitAssert(Action, TimeSpan?, TimeSpan?)"/>
-    public void AwaitAssert(Func<Task> assertion, TimeSpan? duration = null, TimeSpan? interval = null) =>
-        AwaitAssertAsync(assertion, duration, interval).GetAwaiter().GetResult();
+    /// <inheritdoc cref="AwaitAssert(Action, TimeSpan?, TimeSpan?, CancellationToken)"/>
+    public void AwaitAssert(
+        Func<Task> assertion, TimeSpan? duration = null, TimeSpan? interval = null,
+        CancellationToken cancellationToken = default) =>
+        AwaitAssertAsync(assertion, duration, interval, cancellationToken).GetAwaiter().GetResult();
 
-    /// <inheritdoc cref="AwaitAssert(Action, TimeSpan?, TimeSpan?)"/>
-    public Task AwaitAssertAsync(Action assertion, TimeSpan? duration = null, TimeSpan? interval = null) =>
-        AwaitAssertAsync(AsAsync(assertion), duration, interval);
+    /// <inheritdoc cref="AwaitAssert(Action, TimeSpan?, TimeSpan?, CancellationToken)"/>
+    public new Task AwaitAssertAsync(
+        Action assertion, TimeSpan? duration = null, TimeSpan? interval = null,
+        CancellationToken cancellationToken = default) =>
+        _deadlines.AssertAsync(VirtualDeadlines.AsAsync(assertion), duration, interval);
 
-    /// <inheritdoc cref="AwaitAssert(Action, TimeSpan?, TimeSpan?)"/>
-    public Task AwaitAssertAsync(Func<Task> assertion, TimeSpan? duration = null, TimeSpan? interval = null) =>
-        _deadlines.PollAsync(async isLast =>
-        {
-            try
-            {
-                await assertion();
-                return true;
-            }
-            catch (Exception) when (!isLast)
-            {
-                return false;
-            }
-        }, duration, interval);
+    /// <inheritdoc cref="AwaitAssert(Action, TimeSpan?, TimeSpan?, CancellationToken)"/>
+    public new Task AwaitAssertAsync(
+        Func<Task> assertion, TimeSpan? duration = null, TimeSpan? interval = null,
+        CancellationToken cancellationToken = default) =>
+        _deadlines.AssertAsync(assertion, duration, interval);
 
     /// <summary>Polls a condition until it holds, and fails when the time is up.</summary>
     /// <param name="max">Virtual time; null for <see cref="RemainingOrDefault"/>.</param>
@@ -158,7 +157,7 @@ public abstract class VirtualTimeTestKit : Akka.TestKit.Xunit2.TestKit
 
     /// <inheritdoc cref="Within(TimeSpan, Action, TimeSpan?)"/>
     public void Within(TimeSpan min, TimeSpan max, Action action, string? hint = null, TimeSpan? epsilonValue = null) =>
-        WithinAsync(min, max, AsAsync(action), hint, epsilonValue).GetAwaiter().GetResult();
+        WithinAsync(min, max, VirtualDeadlines.AsAsync(action), hint, epsilonValue).GetAwaiter().GetResult();
 
     /// <inheritdoc cref="Within(TimeSpan, Action, TimeSpan?)"/>
     public T Within<T>(TimeSpan max, Func<T> function, TimeSpan? epsilonValue = null) =>
@@ -201,12 +200,6 @@ public abstract class VirtualTimeTestKit : Akka.TestKit.Xunit2.TestKit
 
     private static NotSupportedException RefuseShutdown() =>
         RealClockMethods.Refusal("Shutdown", "the systems end with the test, and Sys.Stop stops an actor earlier");
-
-    private static Func<Task> AsAsync(Action action) => () =>
-    {
-        action();
-        return Task.CompletedTask;
-    };
 
     private static ActorSystem CreateSystem(TestContext context, Config? config)
     {

@@ -31,8 +31,9 @@ public sealed class SimulatedClient
     private readonly Stack<long> _free = new();
     private readonly WireWriter _body = new();
     private readonly Random _leaseIds;
+    private readonly List<IActorRef> _lastSenders = [];
+    private long _lastToldStep;
     private long _next;
-    private int _unansweredTells;
 
     internal SimulatedClient(
         SimulatedCluster cluster, SimulatedSystem system, int number, ClientSettings settings, int zone)
@@ -54,10 +55,6 @@ public sealed class SimulatedClient
 
     /// <summary>The client actor; the commands that it receives by Tell or Ask are recorded too.</summary>
     public IActorRef Actor { get; }
-
-    /// <summary>Whether a message to <see cref="Actor"/> is unanswered until the world runs.</summary>
-    internal bool OwesReply => !_system.IsDead
-        && (_unansweredTells > 0 || Actor is ActorRefWithCell { Underlying: UnstartedCell { HasMessages: true } });
 
     /// <summary>Sends a command. Nothing happens until the world runs.</summary>
     /// <param name="command">Any command.</param>
@@ -95,6 +92,14 @@ public sealed class SimulatedClient
             return sender;
         }
 
+        if (_lastToldStep != _cluster.World.Steps)
+        {
+            _lastToldStep = _cluster.World.Steps;
+            _lastSenders.Clear();
+        }
+
+        _lastSenders.Add(sender);
+
         // A child of the actor sends the steps of such a write, and they are recorded then.
         if (ExpiringWrite.Of(command, _leaseIds) is not null)
         {
@@ -111,12 +116,20 @@ public sealed class SimulatedClient
             return sender;
         }
 
-        _unansweredTells++;
-        return Record(command, null, reply =>
+        return Record(command, null, reply => sender.Tell(reply, Actor), null);
+    }
+
+    /// <summary>Whether an actor has sent a command to <see cref="Actor"/> since the world last ran.</summary>
+    internal bool HasUnreadCommandFrom(IActorRef sender)
+    {
+        // An actor that has not started keeps its messages outside of its mailbox, where RecordTold cannot see them.
+        if (Actor is RepointableActorRef { Underlying: UnstartedCell { HasMessages: true } } unstarted)
         {
-            _unansweredTells--;
-            sender.Tell(reply, Actor);
-        }, null);
+            _cluster.World.Adopt();
+            unstarted.Point();
+        }
+
+        return _lastToldStep == _cluster.World.Steps && _lastSenders.Exists(last => last.Equals(sender));
     }
 
     private ReplyPort Record(Command command, Conditional? conditional, Action<Reply> answered, long? session)
@@ -146,7 +159,7 @@ public sealed class SimulatedClient
         else
         {
             _cluster.Model.IssueOther(body);
-            _cluster.Unmodelled.Add(command);
+            _cluster.Unmodelled.Add(command, _cluster.History.LastTime);
         }
 
         var ended = _cluster.CustomMachine?.Begin(

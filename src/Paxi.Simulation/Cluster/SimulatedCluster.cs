@@ -50,7 +50,7 @@ public sealed class SimulatedCluster : IDisposable
     /// The settings are wrong; the message is one line that names the key.
     /// </exception>
     public SimulatedCluster(IProtocol protocol, ClusterOptions? options = null)
-        : this(protocol, options, new SimulatedWorld(), null) => CreatedWithOwnWorld.Value?.Invoke(this);
+        : this(protocol, options, new SimulatedWorld(), null) => SeparateClusters.Add(this);
 
     /// <param name="world">A world without a cluster. It takes the seed of the options.</param>
     /// <param name="akka">Overrides the configuration of the cluster's actor systems.</param>
@@ -128,14 +128,11 @@ public sealed class SimulatedCluster : IDisposable
         }
 
         // No injected fault excuses a violated invariant.
-        World.IsExpected = failure => InvariantViolationException.FindIn(failure.Cause) is null
+        World.IsExpected = failure => !failure.ViolatesInvariant
             && Nodes.Any(node => node.Starts > 0 && node.System.Name == failure.System
                 && ((node.IsUp && node.Disk.HasFault) || node.Id == OnCopy
                     || RecordCorruptor.Explains(node.Disk, failure)));
     }
-
-    /// <summary>Reports the clusters that a test creates, but that its TestKit does not run.</summary>
-    internal static AsyncLocal<Action<SimulatedCluster>?> CreatedWithOwnWorld { get; } = new();
 
     public IProtocol Protocol { get; }
 
@@ -298,7 +295,7 @@ public sealed class SimulatedCluster : IDisposable
     /// <summary>Starts the replicas of a spare zone, and runs the world until they are voters.</summary>
     /// <exception cref="ArgumentException">The zone is not one of <see cref="ClusterOptions.SpareZones"/>.</exception>
     /// <exception cref="InvalidOperationException">
-    /// The first running voter refused the change, or did not finish it in two minutes of virtual time.
+    /// The cluster refused the change, or did not finish it in two minutes of virtual time.
     /// </exception>
     public void JoinZone(int zone)
     {
@@ -310,11 +307,20 @@ public sealed class SimulatedCluster : IDisposable
                 + "spareZones of StartCluster, or with ClusterOptions.SpareZones", nameof(zone));
         }
 
-        var contact = Epochs.Newest.Voters.Select(Node).FirstOrDefault(static node => node.IsUp)
+        var contact = Epochs.Newest.Voters.Select(Node)
+            .Where(static node => node.IsUp && !node.System.IsPaused)
+            .MinBy(node => Network.Links.Count(link => link.IsCut && link.From.Name == node.Name))
             ?? throw new InvalidOperationException($"zone {zone} cannot join while all voters are down; start them");
         World.Adopt();
         Start(joining);
-        World.Settle();
+
+        // A replica refuses changes while it starts.
+        var deadline = World.Now + JoinTimeout;
+        while (StatusOf(contact.Id) is { State: ReplicaState.Starting } && World.Now < deadline)
+        {
+            World.Advance(TimeSpan.FromMilliseconds(10));
+        }
+
         var answers = ChangeMembers(contact.Id, joining, []);
         World.Run(() => answers.Count > 0, JoinTimeout);
         var error = answers.Count > 0 ? answers[0].Error : $"no answer within {JoinTimeout}";
@@ -604,6 +610,22 @@ public sealed class SimulatedCluster : IDisposable
         }
     }
 
+    /// <summary>Gives the voters some time to catch up, and compares the states of those that do.</summary>
+    internal void CheckCaughtUp(TimeSpan timeout)
+    {
+        if (!Ledger.IsFollowed)
+        {
+            return;
+        }
+
+        World.Run(HasConverged, timeout);
+        var voters = Epochs.Newest.Voters;
+        var behind = voters.Where(voter => !HasConverged(voters.Remove(voter)));
+
+        // An earlier version of the state machine may write other snapshots.
+        CheckConverged([.. behind.Union(Machines.Keys)]);
+    }
+
     private void CheckConverged(string? log, ImmutableArray<ReplicaId> broken)
     {
         ReadOnlyMemory<byte>? expected = Ledger.IsFollowed ? ExecutionLedger.SnapshotOf(Ledger.ReferenceOf(log)) : null;
@@ -639,7 +661,7 @@ public sealed class SimulatedCluster : IDisposable
 
         Checks.ThrowIfViolated();
         if (Tolerates == Tolerated.Nothing
-            || World.Failures.Any(static failure => InvariantViolationException.FindIn(failure.Cause) is not null))
+            || World.Failures.Any(static failure => failure.ViolatesInvariant))
         {
             World.ThrowIfFailed();
         }

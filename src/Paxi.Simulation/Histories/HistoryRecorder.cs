@@ -36,6 +36,9 @@ public sealed class HistoryRecorder
         }
     }
 
+    /// <summary>The timestamp of the latest event.</summary>
+    internal long LastTime => Volatile.Read(ref _last);
+
     /// <summary>Records the start of a get, set, delete or compare-and-set. Call it before sending.</summary>
     /// <returns>The token with which to record the outcome.</returns>
     public int Invoke(long client, OperationKind kind, string key, string? value = null, string? expected = null) =>

@@ -84,10 +84,18 @@ public sealed partial class SimulatedNetwork
     /// <param name="subscriber">An actor in this world, usually a test probe.</param>
     /// <param name="from">The ID of the sending replica, or null for any.</param>
     /// <param name="to">The ID of the receiving replica, or null for any.</param>
-    /// <exception cref="ArgumentException">No replica with that ID has started.</exception>
+    /// <exception cref="ArgumentException">The ID is unknown, or the actor is not in this world.</exception>
     public void Subscribe<T>(IActorRef subscriber, string? from = null, string? to = null)
     {
         ArgumentNullException.ThrowIfNull(subscriber);
+        var provider = (subscriber as IInternalActorRef)?.Provider;
+        if (provider?.Guardian.Underlying.System.Scheduler is not SimulatedScheduler home || home.Host.World != World)
+        {
+            throw new ArgumentException(
+                $"{subscriber.Path} is not in the cluster's world, so the cluster does not run while it waits; "
+                + "derive the test from ClusterSpec, and create the cluster with StartCluster", nameof(subscriber));
+        }
+
         var source = from is null ? null : Endpoint(from);
         var target = to is null ? null : Endpoint(to);
         Moved += (kind, delivery) =>

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Dispatch;
 using Akka.Event;
+using Akka.Pattern;
 using Paxi.Simulation.World;
 
 namespace Paxi.TestKit.World;
@@ -42,8 +43,18 @@ public sealed class SimulatedScheduler : SchedulerBase
         ICancelable cancelable) =>
         Add(initialDelay, interval, receiver, message, sender, cancelable);
 
-    protected override void InternalScheduleOnce(TimeSpan delay, Action action, ICancelable cancelable) =>
-        Add(delay, TimeSpan.Zero, action, null, null, cancelable);
+    protected override void InternalScheduleOnce(TimeSpan delay, Action action, ICancelable cancelable)
+    {
+        object work = action;
+
+        // Akka's own delay, which its retries use too, calls ContinueWith, and that would leave for the thread pool.
+        if (Host.WrapRun is { } wrap && action.Target?.GetType().DeclaringType == typeof(FutureTimeoutSupport))
+        {
+            work = wrap(new ActionRunnable(action));
+        }
+
+        Add(delay, TimeSpan.Zero, work, null, null, cancelable);
+    }
 
     protected override void InternalScheduleOnce(TimeSpan delay, IRunnable action, ICancelable cancelable) =>
         Add(delay, TimeSpan.Zero, action, null, null, cancelable);

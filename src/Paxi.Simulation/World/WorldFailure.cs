@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
+using Paxi.Actors.Replicas;
 
 namespace Paxi.TestKit.World;
 
@@ -14,6 +15,8 @@ namespace Paxi.TestKit.World;
 public sealed record WorldFailure(TimeSpan At, string System, string Source, string Message, Exception? Cause)
 {
     private const int MaxFrames = 8;
+
+    internal bool ViolatesInvariant => InvariantViolationException.FindIn(Cause) is not null;
 
     private static readonly string[] s_frameworkFrames = ["at System.", "at Akka.", "at InvokeStub_"];
 

@@ -1,5 +1,6 @@
 using System.Runtime.ExceptionServices;
 using Akka.Actor;
+using Paxi.Simulation.Cluster;
 using Paxi.TestKit.World;
 
 namespace Paxi.TestKit.VirtualTime;
@@ -11,7 +12,7 @@ namespace Paxi.TestKit.VirtualTime;
 internal sealed class PendingWaits(SimulatedWorld world)
 {
     /// <summary>The virtual time after which a wait without a timeout gives up. A cluster never falls silent.</summary>
-    public static readonly TimeSpan Limit = TimeSpan.FromMinutes(2);
+    public static readonly TimeSpan Limit = TimeSpan.FromMinutes(10);
 
     private readonly List<(Func<bool> IsOver, Action End)> _conditions = [];
     private readonly HashSet<Action<Exception>> _failers = [];
@@ -21,6 +22,11 @@ internal sealed class PendingWaits(SimulatedWorld world)
 
     /// <summary>Throws if the run has failed. It is called after each step.</summary>
     public Action Check { get; set; } = world.ThrowIfFailed;
+
+    public Exception? Failure => _failure;
+
+    /// <summary>The virtual time at which a wait without a timeout gives up, if it begins now.</summary>
+    public TimeSpan DefaultDeadline => Later(_lastDeadline, world.Now) + Limit;
 
     private bool HasWaitsToFail => _failure is not null && _failers.Count > 0;
 
@@ -33,7 +39,7 @@ internal sealed class PendingWaits(SimulatedWorld world)
             return Task.FromResult(true);
         }
 
-        _separate.ThrowIfReplyIsOwed();
+        _separate.ThrowIfAny(static _ => true);
         var result = new TaskCompletionSource<bool>();
         bool? atDeadline = null;
         var remove = Add(timeout, () => atDeadline = condition(), fault => result.TrySetException(fault));
@@ -64,7 +70,7 @@ internal sealed class PendingWaits(SimulatedWorld world)
     /// <returns>False if neither happened before the deadline.</returns>
     public bool Run(Func<bool> isInterrupted, TimeSpan? deadline)
     {
-        var end = Later(world.Now, deadline ?? Later(_lastDeadline, world.Now) + Limit);
+        var end = Later(world.Now, deadline ?? DefaultDeadline);
         var hadFailed = _failure is not null;
         try
         {
@@ -92,7 +98,7 @@ internal sealed class PendingWaits(SimulatedWorld world)
     public Exception FailForOtherThread() => Fail(new EscapedWorkException(
         "the test depends on the real clock or on another thread, which no seed can repeat. Instead of Task.Delay, use "
         + "ExpectNoMsg or World.Advance. Instead of Task.Run or ContinueWith, await the Ask. Instead of a token, give "
-        + "it a timeout. Call AwaitAssert on the test, not on a probe, and read files synchronously."));
+        + "it a timeout. Declare probes with var, and read files synchronously."));
 
     public void ThrowIfFailed()
     {

@@ -29,9 +29,12 @@ internal static class PrivateMembers
     }
 
     /// <summary>Stops the real timer of an Ask that is being sent.</summary>
+    /// <param name="cancellation">The registration with which the caller's token cancels the Ask.</param>
     /// <returns>The timeout of the Ask, or null if the timer has already fired.</returns>
-    public static TimeSpan? StopTimer(Task ask)
+    public static TimeSpan? StopTimer(Task ask, out CancellationTokenRegistration cancellation)
     {
+        cancellation = default;
+
         // The only continuation so far is Ask's own cleanup, whose closure holds the local variables of Ask.
         var continuation = Get(ask, "m_continuationObject");
         if (ask.IsCompleted)
@@ -41,6 +44,7 @@ internal static class PrivateMembers
 
         var locals = ((Delegate)Get(Get(continuation, "m_task"), "m_action")).Target!;
         (Field(locals, "timeoutCancellation").GetValue(locals) as CancellationTokenSource)?.Dispose();
+        cancellation = Field(locals, "ctr2").GetValue(locals) as CancellationTokenRegistration? ?? default;
         return ask.IsCompleted ? null : (TimeSpan)Get(locals, "timeout");
     }
 

@@ -17,6 +17,10 @@ namespace Paxi.TestKit.VirtualTime;
 internal sealed class TestContext : SynchronizationContext
 {
     private static readonly ConditionalWeakTable<SimulatedWorld, TestContext> s_byWorld = [];
+    private static readonly AsyncLocal<TestContext?> s_ofThisTest = new();
+
+    /// <summary>The real time in which a stuck test may still continue, and then fail in the ordinary way.</summary>
+    private static readonly TimeSpan AbortDelay = TimeSpan.FromSeconds(30);
 
     private readonly ConcurrentQueue<(SendOrPostCallback Callback, object? State)> _posts = new();
     private readonly object _gate = new();
@@ -34,10 +38,16 @@ internal sealed class TestContext : SynchronizationContext
         World = world;
         Waits = new PendingWaits(world);
         s_byWorld.Add(world, this);
+        s_ofThisTest.Value = this;
         SetWaitNotificationRequired();
         _testScope = new AmbientScope(this, null);
         _flow = new AsyncLocal<object?>(OnFlowChanged) { Value = this };
     }
+
+    public static TestContext? OfThisTest => s_ofThisTest.Value;
+
+    /// <summary>The name of the test method, if xunit would wait for it forever.</summary>
+    public string? UnboundedTest { get; set; }
 
     public SimulatedWorld World { get; }
 
@@ -50,7 +60,9 @@ internal sealed class TestContext : SynchronizationContext
 
     public bool IsThreadBlocked => _owner?.ThreadState.HasFlag(System.Threading.ThreadState.WaitSleepJoin) == true;
 
-    private bool IsTestCode => !_isStopped && _owner == Thread.CurrentThread && !World.IsRunning;
+    public bool IsOwnThread => _owner == Thread.CurrentThread;
+
+    private bool IsTestCode => !_isStopped && IsOwnThread && !World.IsRunning;
 
     public static TestContext Of(SimulatedWorld world) => s_byWorld.TryGetValue(world, out var context)
         ? context
@@ -87,7 +99,7 @@ internal sealed class TestContext : SynchronizationContext
 
     public void ThrowIfOtherThread()
     {
-        if (_owner != Thread.CurrentThread)
+        if (!IsOwnThread)
         {
             throw Waits.FailForOtherThread();
         }
@@ -97,13 +109,14 @@ internal sealed class TestContext : SynchronizationContext
     {
         lock (_gate)
         {
-            if (_isStopped)
+            // The final checks run the world, which must not start the rest of the test on other threads.
+            if (_isStopped && !World.IsRunning)
             {
                 base.Post(d, state);
                 return;
             }
 
-            if (_owner != Thread.CurrentThread)
+            if (!IsOwnThread)
             {
                 Waits.FailForOtherThread();
             }
@@ -218,6 +231,22 @@ internal sealed class TestContext : SynchronizationContext
                 StartThread();
             }
         }
+
+        AbortIfStuck();
+    }
+
+    /// <summary>Only its creator can end a task, and xunit 2 cannot fail a test that awaits one.</summary>
+    private void AbortIfStuck()
+    {
+        if (UnboundedTest is null || SpinWait.SpinUntil(() => _isStopped || _owner is not null, AbortDelay))
+        {
+            return;
+        }
+
+        throw new TimeoutException(
+            $"{UnboundedTest} awaits a task that has not ended at the virtual time {World.Now}. The test run is "
+            + "aborted, because xunit would wait forever. Create the cluster with StartCluster, and wait with a probe "
+            + "or with AwaitCondition(() => task.IsCompleted, timeout).", Waits.Failure);
     }
 
     /// <returns>False if the time ran out, or the world cannot run.</returns>

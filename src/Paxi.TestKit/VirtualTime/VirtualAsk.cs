@@ -7,10 +7,15 @@ namespace Paxi.TestKit.VirtualTime;
 internal sealed class VirtualAsk<T> : FutureActorRef<T>
 {
     private static readonly TimeSpan DeadlockCheckInterval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan DefaultTimeout = TimeSpan.FromMinutes(2);
+
+    /// <summary>Akka starts a real timer before this class can stop it, and a short one would sometimes win.</summary>
+    private static readonly TimeSpan MinTimeout = TimeSpan.FromSeconds(1);
 
     private readonly TaskCompletionSource<T> _result;
     private readonly TestContext _context;
     private Action? _removeWait;
+    private CancellationTokenRegistration _cancellation;
 
     public VirtualAsk(TaskCompletionSource<T> result, IActorRefProvider provider, TestContext context)
         : base(result, provider.TempPath(), provider)
@@ -21,7 +26,9 @@ internal sealed class VirtualAsk<T> : FutureActorRef<T>
 
     public override void DeliverAsk(object message, ICanTell destination)
     {
-        var given = PrivateMembers.StopTimer(_result.Task);
+        var given = PrivateMembers.StopTimer(_result.Task, out var cancellation);
+        var token = cancellation.Token;
+        cancellation.Dispose();
         _context.ThrowIfOtherThread();
         var name = $"the Ask of {message.GetType().Name}";
         if (_result.Task.IsCanceled)
@@ -30,10 +37,12 @@ internal sealed class VirtualAsk<T> : FutureActorRef<T>
             return;
         }
 
-        if (given is null)
+        var timeout = given <= TimeSpan.Zero ? DefaultTimeout : given.GetValueOrDefault();
+        if (timeout < MinTimeout)
         {
-            throw new InvalidOperationException(
-                $"{name} timed out in real time before it was sent; use a longer timeout, which costs no real time");
+            throw _context.Waits.Fail(new NotSupportedException(
+                $"{name} could time out in real time before it is sent; use a longer timeout of at least {MinTimeout}, "
+                + "which costs no real time, and assert a shorter one with Within or ExpectMsg"));
         }
 
         if (!_context.World.IsRunning)
@@ -45,9 +54,9 @@ internal sealed class VirtualAsk<T> : FutureActorRef<T>
 
         WatchForDeadlock(name);
         PrivateMembers.ContinueInline(_result.Task);
-        var timeout = given > TimeSpan.Zero ? given.Value : PendingWaits.Limit;
         _removeWait = _context.Waits.Add(
             timeout, () => Fail(new AskTimeoutException($"{name} got no reply in {timeout} of virtual time")), Fail);
+        _cancellation = token.Register(Cancel);
         base.DeliverAsk(message, destination);
     }
 
@@ -57,11 +66,21 @@ internal sealed class VirtualAsk<T> : FutureActorRef<T>
         _context.World.ScheduleOnce(TimeSpan.Zero, () => End(() => base.TellInternal(message, sender)));
     }
 
+    private void Cancel()
+    {
+        // The real timer of a token would end the Ask only on a slow machine.
+        if (_context.IsOwnThread)
+        {
+            _context.World.ScheduleOnce(TimeSpan.Zero, () => End(() => _result.TrySetCanceled()));
+        }
+    }
+
     private void Fail(Exception fault) => End(() => _result.TrySetException(fault));
 
     private void End(Action complete)
     {
         _removeWait?.Invoke();
+        _cancellation.Unregister();
         using var scope = new AmbientScope(null, null);
         complete();
     }

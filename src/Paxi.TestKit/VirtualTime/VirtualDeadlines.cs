@@ -31,6 +31,12 @@ internal sealed class VirtualDeadlines
 
     private TimeSpan Now => _context.World.Now;
 
+    public static Func<Task> AsAsync(Action action) => () =>
+    {
+        action();
+        return Task.CompletedTask;
+    };
+
     public async Task<T> FishAsync<T>(Predicate<T> isMessage, TimeSpan? max, string hint)
     {
         var timeout = max ?? RemainingOrDefault;
@@ -61,6 +67,19 @@ internal sealed class VirtualDeadlines
 
     public IReadOnlyCollection<object> Receive(int count, TimeSpan? max) =>
         ReceiveAsync(count, max).ToListAsync().AsTask().GetAwaiter().GetResult();
+
+    public Task AssertAsync(Func<Task> assertion, TimeSpan? max, TimeSpan? interval) => PollAsync(async isLast =>
+    {
+        try
+        {
+            await assertion();
+            return true;
+        }
+        catch (Exception) when (!isLast)
+        {
+            return false;
+        }
+    }, max, interval);
 
     /// <param name="attempt">Returns whether it succeeded. Its argument says whether it is the last one.</param>
     public async Task<bool> PollAsync(Func<bool, Task<bool>> attempt, TimeSpan? max, TimeSpan? interval)

@@ -39,7 +39,9 @@ internal sealed class VirtualQueue : ChannelReader<MessageEnvelope>
             state, "TestKitSettings", new TestKitSettings(s_settings.WithFallback(kit.Sys.Settings.Config)));
     }
 
-    public override bool TryRead([MaybeNullWhen(false)] out MessageEnvelope item) => _messages.TryRead(out item);
+    /// <summary>With a timeout of zero, Akka calls only this method. The actors that are ready still run.</summary>
+    public override bool TryRead([MaybeNullWhen(false)] out MessageEnvelope item) =>
+        _messages.TryRead(out item) || (_wait(TimeSpan.Zero).GetAwaiter().GetResult() && _messages.TryRead(out item));
 
     public override bool TryPeek([MaybeNullWhen(false)] out MessageEnvelope item) => _messages.TryPeek(out item);
 

@@ -1,7 +1,11 @@
+using System.Buffers;
 using Akka.Actor;
 using Akka.Actor.Dsl;
+using Akka.Event;
 using Paxi.Actors.Clients;
-using Paxi.Protocols;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Paxi.Samples.Counting;
 using Paxi.TestKit.Checks;
 using Paxi.TestKit.Histories;
@@ -51,8 +55,10 @@ public sealed class ClusterSpecTests
         Assert.Matches(@"Expected: 2\s+Actual: +3", failure.Message);
     }
 
-    [Fact]
-    public void A_stale_read_fails_the_test_at_its_end()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_stale_read_fails_the_test_at_its_end(bool cleansUp)
     {
         var spec = new Spec();
         var cluster = spec.StartCluster("paxos");
@@ -60,6 +66,11 @@ public sealed class ClusterSpecTests
         spec.ExpectMsg<Reply>();
         spec.ExpectNoMsg(1);
         cluster.History.Complete(cluster.History.Invoke(1, OperationKind.Get, "k"), result: null);
+        if (cleansUp)
+        {
+            cluster.Client().Tell(new DeleteRange(KeyRange.All));
+        }
+
         AssertFails<ViolationException>(SimulationRun.Linearizable, spec.Dispose);
     }
 
@@ -105,25 +116,54 @@ public sealed class ClusterSpecTests
     }
 
     [Fact]
-    public void Silence_of_a_cluster_in_another_world_does_not_pass()
+    public void No_predicate_allows_a_violated_invariant()
     {
-        using (var spec = new Spec())
-        {
-            AssertRefused(() => spec.ExpectNoMsg());
-        }
+        var spec = new Spec();
+        var cluster = spec.StartCluster("paxos", nodes: 1);
+        spec.AllowErrors(_ => true);
+        cluster.Node("1.1").System.ActorSystem.Log.Error(new InvariantViolationException("planted"), "failed");
+        AssertFails<WorldFailedException>("planted", spec.Dispose);
+    }
 
-        using var manual = new ManualSpec();
-        AssertRefused(manual.ExpectSilence);
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Different_states_fail_the_test_at_its_end(bool isOneCutOff)
+    {
+        var spec = new Spec();
+        var cluster = spec.StartCluster("paxos", new ClusterOptions { StateMachine = () => new RandomMachine() });
+        cluster.Network.Partition(isOneCutOff ? ["1.3"] : []);
+        cluster.Client().Tell(new Invoke("write"u8.ToArray(), IsReadOnly: false));
+        spec.ExpectMsg<Reply>(reply => reply.Outcome == Outcome.Done);
+        AssertFails<ViolationException>("states equal", spec.Dispose);
+    }
 
-        static void AssertRefused(Action expect)
-        {
-            using var cluster = new SimulatedCluster(ProtocolList.Find("paxos"), new ClusterOptions { Nodes = 1 });
-            cluster.Start();
-            cluster.AddClient().Actor.Tell(new Set("k", "v"));
-            AssertFails<InvalidOperationException>("StartCluster", expect);
-            cluster.World.Settle();
-            AssertFails<InvalidOperationException>("StartCluster", expect);
-        }
+    [Fact]
+    public void An_actor_that_awaits_the_real_clock_fails_the_test()
+    {
+        var spec = new Spec();
+        spec.ActorOf(actor => actor.ReceiveAnyAsync((_, _) => Task.Delay(Timeout.Infinite)), "sleeper").Tell(1);
+        spec.ExpectNoMsg();
+        AssertFails<EscapedWorkException>("/user/sleeper", spec.Dispose);
+    }
+
+    [Fact]
+    public void An_ask_whose_real_timer_might_win_is_always_refused()
+    {
+        var spec = new Spec();
+        AssertFails<NotSupportedException>("Within", () => spec.TestActor.Ask(1, TimeSpan.FromMilliseconds(999)));
+        AssertFails<NotSupportedException>("Within", spec.Dispose);
+    }
+
+    [Fact]
+    public void A_zone_joins_on_its_side_of_a_partition()
+    {
+        using var spec = new Spec();
+        var cluster = spec.StartCluster("paxos", zones: 3, nodes: 1, spareZones: 1);
+        cluster.Network.Partition("1.1");
+        cluster.Network.Subscribe<object>(spec.TestActor, from: "4.1", to: "1.1");
+        cluster.JoinZone(4);
+        spec.ExpectNoMsg();
     }
 
     [Fact]
@@ -142,8 +182,19 @@ public sealed class ClusterSpecTests
 
     private sealed class Spec : ClusterSpec;
 
-    private sealed class ManualSpec : SimulationSpec
+    private sealed class RandomMachine : IStateMachine
     {
-        public void ExpectSilence() => ExpectNothing(TimeSpan.FromSeconds(30));
+        private byte[] _state = [];
+
+        public void Execute(ReadOnlySpan<byte> command, IBufferWriter<byte> result) =>
+            _state = Guid.NewGuid().ToByteArray();
+
+        public bool IsReadOnly(ReadOnlySpan<byte> command) => false;
+
+        public bool Conflicts(ReadOnlySpan<byte> left, ReadOnlySpan<byte> right) => true;
+
+        public void WriteSnapshot(IBufferWriter<byte> snapshot) => snapshot.Write(_state);
+
+        public void ReadSnapshot(ReadOnlyMemory<byte> snapshot) => _state = snapshot.ToArray();
     }
 }

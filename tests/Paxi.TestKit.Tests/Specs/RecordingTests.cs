@@ -71,6 +71,24 @@ public sealed class RecordingTests : ClusterSpec
     [Theory]
     [MemberData(nameof(Names))]
     [Trait("Category", "swarm")]
+    public void Commands_overlap_a_put_and_the_end_of_the_test(string protocol)
+    {
+        var cluster = StartCluster(protocol);
+        cluster.Client().Tell(new Set("k", "first"));
+        ExpectMsg<Reply>();
+        cluster.Network.Partition("1.3");
+        for (var round = 0; round < 20; round++)
+        {
+            cluster.Client().Tell(new Get("k"));
+            cluster.Client().Tell(new Transact([new Get("k"), new Set("other", $"{round}")]));
+            cluster.Client().Tell(round == 10 ? new Put("k", "put") : new Set("k", $"{round}"));
+            World.Advance(TimeSpan.FromMilliseconds(2));
+        }
+    }
+
+    [Theory]
+    [MemberData(nameof(Names))]
+    [Trait("Category", "swarm")]
     public async Task Values_repeat_and_kinds_of_commands_mix(string protocol)
     {
         var client = StartCluster(protocol).Client();

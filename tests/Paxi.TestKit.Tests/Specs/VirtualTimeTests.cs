@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Actor.Dsl;
 using Akka.Event;
+using Akka.Pattern;
 using Akka.Routing;
 using Akka.TestKit;
 using Akka.TestKit.TestActors;
@@ -124,6 +125,52 @@ public sealed class VirtualTimeTests : ClusterSpec
     }
 
     [Fact]
+    public void Ready_actors_run_before_the_first_attempt()
+    {
+        var probe = CreateTestProbe();
+        var echo = ActorOf(EchoActor.Props(this, echoBackToSenderAsWell: true));
+        echo.Tell(1);
+        Assert.Throws<FailException>(() => ExpectNoMsg(TimeSpan.Zero));
+        echo.Tell(2);
+        Assert.Throws<FalseException>(
+            () => AwaitAssert(() => Assert.False(HasMessages), cancellationToken: CancellationToken.None));
+        echo.Tell(3, probe);
+        Assert.Throws<FalseException>(() => probe.AwaitAssert(() => Assert.False(probe.HasMessages)));
+    }
+
+    [Fact]
+    public async Task Only_the_simulation_cancels_an_ask()
+    {
+        using var inside = new CancellationTokenSource();
+        World.ScheduleOnce(Seconds(1), inside.Cancel);
+        await Assert.ThrowsAsync<TaskCanceledException>(() => _echo.Ask(1, inside.Token));
+
+        using var outside = new CancellationTokenSource();
+        var answer = _echo.Ask(2, outside.Token);
+        var timer = new Thread(outside.Cancel);
+        timer.Start();
+        timer.Join();
+        Assert.Equal(2, await answer);
+    }
+
+    [Fact]
+    public async Task An_awaited_task_outlasts_the_timeout_of_an_ask()
+    {
+        var done = new TaskCompletionSource();
+        World.ScheduleOnce(Seconds(180), done.SetResult);
+        await done.Task;
+    }
+
+    [Fact]
+    public void A_test_may_end_while_actors_await_virtual_time()
+    {
+        ActorOf(actor => actor.ReceiveAnyAsync((_, _) => TestActor.Ask(1, Seconds(3600)))).Tell(1);
+        ActorOf(actor => actor.ReceiveAnyAsync(
+            (_, _) => FutureTimeoutSupport.After(Seconds(9), Sys.Scheduler, () => Task.FromResult(1)))).Tell(1);
+        ExpectMsg(1);
+    }
+
+    [Fact]
     public void Blocking_on_a_task_runs_the_world()
     {
         Assert.Equal(3, AskTwiceAsync().Result);
@@ -176,6 +223,7 @@ public sealed class VirtualTimeTests : ClusterSpec
     [InlineData("await")]
     [InlineData("timeout")]
     [InlineData("timer")]
+    [InlineData("after")]
     public void An_actor_uses_tasks_and_timers(string style)
     {
         var actor = ActorOf(() => new Asker(_echo, TestActor));
@@ -232,6 +280,8 @@ public sealed class VirtualTimeTests : ClusterSpec
             On("helper", () => AskAsync().PipeTo(Self));
             On("timeout", () =>
                 Context.ActorOf(BlackHoleActor.Props).Ask(1, Seconds(5)).PipeTo(Self, failure: _ => 1));
+            On("after", () => FutureTimeoutSupport
+                .After(Seconds(5), Context.System.Scheduler, () => Task.FromResult(1)).PipeTo(Self));
             On("timer", () => Timers.StartSingleTimer("timer", 1, Seconds(5)));
             ReceiveAsync<string>(async _ =>
             {

@@ -1,0 +1,40 @@
+using System.Collections.Concurrent;
+using Akka.Actor;
+using Akka.Dispatch;
+using Paxi.TestKit.World;
+
+namespace Paxi.TestKit.VirtualTime;
+
+/// <summary>
+/// Finds actors that await something outside of the simulation when the test ends. On a slower machine, they would
+/// have continued during the test, so their silence proves nothing.
+/// </summary>
+internal static class AwaitingActors
+{
+    /// <summary>Runs the world until each actor that is in the middle of <c>ReceiveAsync</c> has continued.</summary>
+    public static void ThrowIfStuck(SimulatedSystem system, TimeSpan deadline)
+    {
+        var waiting = new ConcurrentDictionary<IRunnable, string>(
+            from cell in CellsFrom(((ExtendedActorSystem)system.ActorSystem).Guardian)
+            where cell.TaskScheduler.CurrentMessage is not null
+            select new KeyValuePair<IRunnable, string>(cell.Mailbox!, cell.Self.Path.ToStringWithoutAddress()));
+        var wrap = system.WrapRun!;
+        system.WrapRun = mailbox =>
+        {
+            waiting.TryRemove(mailbox, out _);
+            return wrap(mailbox);
+        };
+        system.World.Run(() => waiting.IsEmpty, deadline - system.World.Now);
+        if (waiting.Values.Min(StringComparer.Ordinal) is { } path)
+        {
+            throw new EscapedWorkException(
+                $"the actor {path} awaits a task that the simulation does not end. Instead of Task.Delay, Task.Run or "
+                + "real I/O, use timers and messages. If the test holds the task, complete it or stop the actor.");
+        }
+    }
+
+    private static IEnumerable<ActorCell> CellsFrom(IActorRef actor) =>
+        actor is ActorRefWithCell { Underlying: ActorCell cell }
+            ? cell.GetChildren().SelectMany(CellsFrom).Prepend(cell)
+            : [];
+}

@@ -1,0 +1,20 @@
+using Akka.Actor;
+using Paxi.Actors.Clients;
+using Paxi.Protocols;
+using Xunit;
+
+namespace Paxi.TestKit.Tests;
+
+[Trait("Category", "medium")]
+public sealed class InMemoryReplicaTests
+{
+    [Fact]
+    public async Task The_client_actor_answers_an_ask()
+    {
+        var timeout = TimeSpan.FromSeconds(90);
+        await using var replica =
+            await InMemoryReplica.StartAsync(ProtocolList.Find("paxos"), settings: "client.timeout = 60s");
+        Assert.Equal(Outcome.Done, (await replica.ClientActor.Ask<Reply>(new Set("k", "v"), timeout)).Outcome);
+        Assert.Equal("v", (await replica.ClientActor.Ask<Reply>(new Get("k"), timeout)).Text);
+    }
+}
