@@ -81,6 +81,7 @@ public abstract class ClusterSpec : VirtualTimeTestKit
             AllowErrors(allowed);
         }
 
+        TestContext.HasUnreadCommandFrom = _cluster.HasUnreadCommandFrom;
         _cluster.Start();
 
         // A partition cuts only the links of the endpoints that exist, so spares and clients get theirs now.
@@ -169,7 +170,7 @@ public abstract class ClusterSpec : VirtualTimeTestKit
         {
             throw new WorldFailedException(
                 $"an error was logged; if the test expects it, call AllowErrors first: {World.Failures[0]}",
-                new WorldFailedException([.. World.Failures]));
+                World.Failures[0].Cause!);
         }
 
         World.ThrowIfFailed();

@@ -81,7 +81,7 @@ public abstract class SimulationSpec : Akka.TestKit.Xunit2.TestKit
     }
 
     private void ThrowIfClusterHasNotRun(TestKitBase receiver) =>
-        _separate.ThrowIfAny(cluster => cluster.Clients.Any(client => client.HasUnreadCommandFrom(receiver.TestActor)));
+        _separate.ThrowIfAny(cluster => cluster.HasUnreadCommandFrom(receiver.TestActor));
 
     private static Config Merge(Config? config) => config is null ? s_testConfig : config.WithFallback(s_testConfig);
 }

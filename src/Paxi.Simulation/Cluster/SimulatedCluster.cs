@@ -88,6 +88,7 @@ public sealed class SimulatedCluster : IDisposable
         _stateMachine = _options.StateMachine
             ?? (() => _options.WrapStore?.Invoke(new KeyValueStore(versions)) ?? new KeyValueStore(versions));
         _registry = WireRegistry.Of(protocol);
+        Network.MessageTypes = _registry.Types.Select(static entry => entry.Type);
         Ledger = new ExecutionLedger(_stateMachine)
         {
             Histories = protocol.Promises.MovesObjects ? new ObjectHistoryCheck() : null,
@@ -512,6 +513,10 @@ public sealed class SimulatedCluster : IDisposable
 
         return client.Actor;
     }
+
+    /// <inheritdoc cref="SimulatedClient.HasUnreadCommandFrom"/>
+    internal bool HasUnreadCommandFrom(IActorRef sender) =>
+        _clients.Exists(client => client.HasUnreadCommandFrom(sender));
 
     private Envelope RecordCommand(IActorRef receiver, Envelope envelope)
     {

@@ -48,6 +48,9 @@ public sealed partial class SimulatedNetwork
 
     public NetworkCounters Counters { get; } = new();
 
+    /// <summary>The types of the messages between replicas, or null if they are unknown.</summary>
+    internal IEnumerable<Type>? MessageTypes { get; set; }
+
     /// <summary>
     /// Finds the endpoint of a client that did not send over this network. By default none is found, and the reply goes
     /// straight to the client.
@@ -84,7 +87,7 @@ public sealed partial class SimulatedNetwork
     /// <param name="subscriber">An actor in this world, usually a test probe.</param>
     /// <param name="from">The ID of the sending replica, or null for any.</param>
     /// <param name="to">The ID of the receiving replica, or null for any.</param>
-    /// <exception cref="ArgumentException">The ID is unknown, or the actor is not in this world.</exception>
+    /// <exception cref="ArgumentException">The ID or type is unknown, or the actor is in another world.</exception>
     public void Subscribe<T>(IActorRef subscriber, string? from = null, string? to = null)
     {
         ArgumentNullException.ThrowIfNull(subscriber);
@@ -94,6 +97,13 @@ public sealed partial class SimulatedNetwork
             throw new ArgumentException(
                 $"{subscriber.Path} is not in the cluster's world, so the cluster does not run while it waits; "
                 + "derive the test from ClusterSpec, and create the cluster with StartCluster", nameof(subscriber));
+        }
+
+        if (MessageTypes?.Any(typeof(T).IsAssignableFrom) == false)
+        {
+            var namesake = MessageTypes.FirstOrDefault(static type => type.Name == typeof(T).Name);
+            throw new ArgumentException(
+                $"this protocol never sends {typeof(T)}; subscribe to {namesake?.FullName ?? "object to see all"}");
         }
 
         var source = from is null ? null : Endpoint(from);

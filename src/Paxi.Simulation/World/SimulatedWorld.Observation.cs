@@ -173,7 +173,7 @@ public sealed partial class SimulatedWorld
         }
     }
 
-    private bool IsOfThisThread(object work)
+    internal bool IsOfThisThread(object work)
     {
         if (_driver == Environment.CurrentManagedThreadId)
         {
@@ -197,7 +197,7 @@ public sealed partial class SimulatedWorld
         var trace = Environment.StackTrace;
         return $"{what} came from thread {Environment.CurrentManagedThreadId}, "
             + "which does not run the world (Task.Run, Task.Delay and real input and output are forbidden in the "
-            + "simulation, so use messages and timers; Ask timeouts and PipeTo need a ClusterSpec):\n"
+            + "simulation, so use messages and timers; outside of a ClusterSpec, so are Ask timeouts and PipeTo):\n"
             + trace[..Math.Min(trace.Length, MaxEscapeReportLength)];
     }
 

@@ -35,6 +35,7 @@ internal sealed class TestContext : SynchronizationContext
 
     public TestContext(SimulatedWorld world)
     {
+        RealDelayListener.Start();
         World = world;
         Waits = new PendingWaits(world);
         s_byWorld.Add(world, this);
@@ -52,6 +53,9 @@ internal sealed class TestContext : SynchronizationContext
     public SimulatedWorld World { get; }
 
     public PendingWaits Waits { get; }
+
+    /// <summary>Whether an actor has sent a command to the cluster since the world last ran.</summary>
+    public Func<IActorRef, bool> HasUnreadCommandFrom { get; set; } = static _ => false;
 
     public ActorCell? ImplicitSender { get; set; }
 
@@ -221,6 +225,7 @@ internal sealed class TestContext : SynchronizationContext
 
     private void RunWhileAwaiting()
     {
+        s_ofThisTest.Value = this;
         World.Adopt();
         RunUntil(() => _isStopped, null);
         lock (_gate)

@@ -11,13 +11,17 @@ internal sealed class VirtualDeadlines
 
     private readonly TestKitBase _kit;
     private readonly TestContext _context;
+    private readonly VirtualQueue _queue;
     private TimeSpan? _blockEnd;
 
     public VirtualDeadlines(TestKitBase kit, TestContext context)
     {
         _kit = kit;
         _context = context;
-        VirtualQueue.Install(kit, timeout => WaitForMessageAsync(timeout == Default ? RemainingOrDefault : timeout));
+        _queue = VirtualQueue.Install(
+            kit,
+            timeout => WaitForMessageAsync(timeout == Default ? RemainingOrDefault : timeout),
+            () => !context.World.IsRunning && context.HasUnreadCommandFrom(kit.TestActor));
         context.ExpectsTestActor = false;
         context.Install();
     }
@@ -142,5 +146,5 @@ internal sealed class VirtualDeadlines
     private Task<bool> DelayAsync(TimeSpan span) => _context.WaitUntilAsync(static () => false, span);
 
     private Task<bool> WaitForMessageAsync(TimeSpan timeout) =>
-        _context.WaitUntilAsync(() => _kit.HasMessages, timeout);
+        _context.WaitUntilAsync(() => !_queue.IsEmpty, timeout);
 }

@@ -17,26 +17,37 @@ internal sealed class VirtualQueue : ChannelReader<MessageEnvelope>
 
     private readonly ChannelReader<MessageEnvelope> _messages;
     private readonly Func<TimeSpan, Task<bool>> _wait;
+    private readonly Func<bool> _isTooEarly;
     private TimeSpan? _timeout;
 
-    private VirtualQueue(ChannelReader<MessageEnvelope> messages, Func<TimeSpan, Task<bool>> wait)
+    private VirtualQueue(
+        ChannelReader<MessageEnvelope> messages, Func<TimeSpan, Task<bool>> wait, Func<bool> isTooEarly)
     {
         _messages = messages;
         _wait = wait;
+        _isTooEarly = isTooEarly;
     }
 
-    public override int Count => _messages.Count;
+    public bool IsEmpty => _messages.Count == 0;
+
+    public override int Count => IsEmpty && _isTooEarly()
+        ? throw new InvalidOperationException(
+            "HasMessages was read before the cluster ran, and Thread.Sleep does not run it; "
+            + "use ExpectNoMsg, AwaitCondition or World.Advance")
+        : _messages.Count;
 
     /// <param name="wait">Returns whether a message arrived within a timeout.</param>
-    public static void Install(TestKitBase kit, Func<TimeSpan, Task<bool>> wait)
+    /// <param name="isTooEarly">Returns whether a reply is missing only because the cluster has not run.</param>
+    public static VirtualQueue Install(TestKitBase kit, Func<TimeSpan, Task<bool>> wait, Func<bool> isTooEarly)
     {
         var state = PrivateMembers.StateOf(kit);
         var original = PrivateMembers.GetProperty<Channel<MessageEnvelope>>(state, "Queue");
-        var queue = new VirtualQueue(original.Reader, wait);
+        var queue = new VirtualQueue(original.Reader, wait, isTooEarly);
         PrivateMembers.SetProperty(state, "Queue", new Pair(queue, original.Writer));
         PrivateMembers.SetProperty(state, "Log", new TimeoutLog(queue, kit.Log));
         PrivateMembers.SetProperty(
             state, "TestKitSettings", new TestKitSettings(s_settings.WithFallback(kit.Sys.Settings.Config)));
+        return queue;
     }
 
     /// <summary>With a timeout of zero, Akka calls only this method. The actors that are ready still run.</summary>

@@ -2,6 +2,7 @@ using System.Buffers;
 using Akka.Actor;
 using Akka.Actor.Dsl;
 using Akka.Event;
+using Akka.Pattern;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
@@ -139,10 +140,48 @@ public sealed class ClusterSpecTests
     }
 
     [Fact]
-    public void An_actor_that_awaits_the_real_clock_fails_the_test()
+    public async Task A_real_delay_in_an_actor_fails_the_wait()
     {
         var spec = new Spec();
-        spec.ActorOf(actor => actor.ReceiveAnyAsync((_, _) => Task.Delay(Timeout.Infinite)), "sleeper").Tell(1);
+        spec.ActorOf(actor => actor.ReceiveAny((_, context) => Task.Delay(int.MaxValue).PipeTo(context.Self))).Tell(1);
+        await Assert.ThrowsAsync<EscapedWorkException>(() => spec.ExpectNoMsgAsync().AsTask());
+        AssertFails<EscapedWorkException>("Task.Delay", spec.Dispose);
+    }
+
+    [Fact]
+    public async Task A_real_delay_fails_the_test_even_if_it_loses_a_race()
+    {
+        var spec = new Spec();
+        await Task.WhenAny(spec.TestActor.Ask(1), Task.Delay(int.MaxValue));
+        AssertFails<EscapedWorkException>("Task.Delay", spec.Dispose);
+    }
+
+    [Fact]
+    public async Task A_retry_outside_of_an_actor_fails_instead_of_hanging()
+    {
+        var spec = new Spec();
+        await Assert.ThrowsAsync<EscapedWorkException>(
+            () => RetrySupport.Retry(() => spec.TestActor.Ask(1), 3, TimeSpan.FromSeconds(1), spec.Sys.Scheduler));
+        AssertFails<EscapedWorkException>("ContinueWith", spec.Dispose);
+    }
+
+    [Fact]
+    public void An_empty_queue_proves_nothing_before_the_cluster_runs()
+    {
+        using var spec = new Spec();
+        spec.StartCluster("paxos", nodes: 1).Client().Tell(new Get("k"));
+        AssertFails<InvalidOperationException>("ExpectNoMsg", () => _ = spec.HasMessages);
+        spec.World.Run(() => spec.HasMessages);
+        spec.ExpectMsg<Reply>();
+        Assert.False(spec.HasMessages);
+    }
+
+    [Fact]
+    public void An_actor_that_awaits_a_foreign_task_fails_the_test()
+    {
+        var spec = new Spec();
+        var outside = new TaskCompletionSource();
+        spec.ActorOf(actor => actor.ReceiveAnyAsync((_, _) => outside.Task), "sleeper").Tell(1);
         spec.ExpectNoMsg();
         AssertFails<EscapedWorkException>("/user/sleeper", spec.Dispose);
     }
@@ -174,6 +213,8 @@ public sealed class ClusterSpecTests
         var cluster = spec.StartCluster("paxos", nodes: 1);
         AssertFails<ArgumentException>("1 to 1", () => cluster.Client(zone: 2));
         AssertFails<ArgumentException>("spareZones", () => cluster.JoinZone(2));
+        AssertFails<ArgumentException>(
+            "Protocols.Paxos.Prepare", () => cluster.Network.Subscribe<Protocols.WPaxos.Prepare>(spec.TestActor));
         AssertFails<InvalidOperationException>("theory", () => spec.StartCluster("raft"));
     }
 

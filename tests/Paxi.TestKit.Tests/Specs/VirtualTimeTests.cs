@@ -153,6 +153,9 @@ public sealed class VirtualTimeTests : ClusterSpec
         Assert.Equal(2, await answer);
     }
 
+    [Fact(Timeout = int.MaxValue)]
+    public async Task The_timeout_of_xunit_is_not_a_real_delay() => Assert.Equal(1, await _echo.Ask(1));
+
     [Fact]
     public async Task An_awaited_task_outlasts_the_timeout_of_an_ask()
     {
@@ -223,7 +226,7 @@ public sealed class VirtualTimeTests : ClusterSpec
     [InlineData("await")]
     [InlineData("timeout")]
     [InlineData("timer")]
-    [InlineData("after")]
+    [InlineData("retry")]
     public void An_actor_uses_tasks_and_timers(string style)
     {
         var actor = ActorOf(() => new Asker(_echo, TestActor));
@@ -280,8 +283,11 @@ public sealed class VirtualTimeTests : ClusterSpec
             On("helper", () => AskAsync().PipeTo(Self));
             On("timeout", () =>
                 Context.ActorOf(BlackHoleActor.Props).Ask(1, Seconds(5)).PipeTo(Self, failure: _ => 1));
-            On("after", () => FutureTimeoutSupport
-                .After(Seconds(5), Context.System.Scheduler, () => Task.FromResult(1)).PipeTo(Self));
+            On("retry", () =>
+            {
+                var attempts = new Queue<Task<int>>([Task.FromException<int>(new IOException()), Task.FromResult(1)]);
+                RetrySupport.Retry(attempts.Dequeue, 3, Seconds(5), Context.System.Scheduler).PipeTo(Self);
+            });
             On("timer", () => Timers.StartSingleTimer("timer", 1, Seconds(5)));
             ReceiveAsync<string>(async _ =>
             {
