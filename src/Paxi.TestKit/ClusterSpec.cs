@@ -128,7 +128,7 @@ public abstract class ClusterSpec : VirtualTimeTestKit
 
             TestContext.Waits.ThrowIfFailed();
             World.Settle();
-            CheckStep();
+            TestContext.Waits.ThrowIfFailed();
             CheckActorsAndStates();
             var undecided = CheckHistory() ?? _cluster?.UncheckedInvariant;
             CheckStep();

@@ -35,7 +35,7 @@ internal sealed class TestContext : SynchronizationContext
 
     public TestContext(SimulatedWorld world)
     {
-        RealDelayListener.Start();
+        EscapeListener.Start();
         World = world;
         Waits = new PendingWaits(world);
         s_byWorld.Add(world, this);

@@ -100,7 +100,7 @@ public sealed class ClusterSpecTests
     {
         var spec = new Spec();
         var outside = new TaskCompletionSource();
-        spec.World.ScheduleOnce(TimeSpan.Zero, () => Task.Run(outside.SetResult));
+        spec.World.ScheduleOnce(TimeSpan.Zero, new Thread(outside.SetResult).Start);
         await outside.Task;
         AssertFails<EscapedWorkException>("World.Advance", () => spec.ExpectNoMsg());
         AssertFails<EscapedWorkException>("Task.Delay", spec.Dispose);
@@ -146,6 +146,14 @@ public sealed class ClusterSpecTests
         spec.ActorOf(actor => actor.ReceiveAny((_, context) => Task.Delay(int.MaxValue).PipeTo(context.Self))).Tell(1);
         await Assert.ThrowsAsync<EscapedWorkException>(() => spec.ExpectNoMsgAsync().AsTask());
         AssertFails<EscapedWorkException>("Task.Delay", spec.Dispose);
+    }
+
+    [Fact]
+    public void Work_for_the_thread_pool_fails_the_test_even_if_it_never_comes_back()
+    {
+        var spec = new Spec();
+        spec.ActorOf(actor => actor.ReceiveAny((_, _) => Task.Run(() => { }))).Tell(1);
+        AssertFails<EscapedWorkException>("Task.Run", spec.Dispose);
     }
 
     [Fact]
