@@ -14,10 +14,9 @@ public sealed class FailoverMeasurement(ITestOutputHelper output)
     /// <summary>Ten are for figures, with PAXI_MEASURE set; three show that it works.</summary>
     private static readonly int Kills = RecordedClients.IsMeasuring ? 10 : 3;
 
-    public static TheoryData<int> Sizes => ExtendedRun.IsOn || MeasurementSwitch.IsOn ? [3, 9] : [3];
-
-    [Theory]
-    [MemberData(nameof(Sizes))]
+    [ExtendedTheory]
+    [InlineData(3)]
+    [InlineData(9)]
     public async Task Leaders_are_killed_one_after_another(int replicas)
     {
         await using var cluster = new ProcessCluster(replicas);

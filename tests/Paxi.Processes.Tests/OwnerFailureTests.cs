@@ -14,7 +14,7 @@ public sealed class OwnerFailureTests(ITestOutputHelper output)
     /// <summary>The keys that the clients of each zone use.</summary>
     private static readonly int[][] KeysOfZones = [[0, 1], [2], [3, 4]];
 
-    [Fact]
+    [ExtendedFact]
     public async Task Another_takes_the_objects_of_an_owner_that_is_killed()
     {
         await using var cluster = Start("grid.fz = 0");

@@ -7,7 +7,9 @@ internal static class ExtendedRun
 {
     public static bool IsOn { get; } = Environment.GetEnvironmentVariable("PAXI_EXTENDED") is { Length: > 0 };
 
-    public static string? SkipReason => IsOn ? null : "This test is in the part 'extended'. Set PAXI_EXTENDED=1.";
+    /// <summary>Some of these tests are also measurements.</summary>
+    public static string? SkipReason =>
+        IsOn || MeasurementSwitch.IsOn ? null : "This test is in the part 'extended'. Set PAXI_EXTENDED=1.";
 
     /// <summary>Returns the seeds from 1 to <paramref name="usual"/>, or to <paramref name="extended"/>.</summary>
     /// <param name="isCovered">
@@ -23,7 +25,7 @@ internal static class ExtendedRun
     }
 }
 
-/// <summary>A test that is skipped unless <c>PAXI_EXTENDED</c> is set.</summary>
+/// <summary>A test that is skipped unless <c>PAXI_EXTENDED</c> or <c>PAXI_MEASURE</c> is set.</summary>
 internal sealed class ExtendedFactAttribute : FactAttribute
 {
     public ExtendedFactAttribute() => Skip = ExtendedRun.SkipReason;
