@@ -118,16 +118,14 @@ public sealed class ReplicaBackupTests : IDisposable
 
         Assert.Equal(before, Fingerprint());
         var isPartitioned = Path.GetFileName(sample) is "wpaxos.tar.gz" or "vpaxos.tar.gz";
-
-        // Under a placement rule with fz = 0, one replica decides a prefix alone.
-        var localPrefixes = File.ReadAllText(Path.Combine(_folder, "c.hocon")).Split("{ prefix = \"").Skip(1)
-            .Where(static rule => rule.Split('}')[0].Contains("fz = 0", StringComparison.Ordinal))
-            .Select(static rule => rule.Split('"')[0]).ToList();
+        var hasLocalPrefixes = Path.GetFileName(sample) == "wpaxos-regions.tar.gz"
+            && !sample.StartsWith("0.4.0/", StringComparison.Ordinal);
         foreach (var (key, value) in expected)
         {
             var found = saved.ConvertAll(keys => keys.GetValueOrDefault(key));
 
-            var isLocal = localPrefixes.Exists(prefix => key.StartsWith(prefix, StringComparison.Ordinal));
+            // The placement rules of those samples have fz = 0, so one replica decides these prefixes alone.
+            var isLocal = hasLocalPrefixes && key is ['k', '1' or '2', ..];
             Assert.True(found.Count(one => one == value) >= (isPartitioned || isLocal ? 1 : 2),
                 $"{key} is {string.Join('|', found)}");
         }
