@@ -164,8 +164,14 @@ internal sealed class EmbeddedSeeds(ExtendedActorSystem system, EmbeddedActors a
         }
 
         // The directory may have been moved or copied, and a copy must not take over from a running original.
-        var known = await FindOwnClusterAsync(options.Self, stored, search, cancellation).ConfigureAwait(false)
-            ?? saved;
+        var known = await FindOwnClusterAsync(options.Self, stored, search, cancellation).ConfigureAwait(false);
+        var peers = ClusterInfoFile.PeersAfterMove(saved, settings.Replicas[0]);
+        if (known is null && peers.Length > 0 && !peers.Any(peer => Seeds.Contains(peer.Remote)))
+        {
+            throw new ConfigurationException(ClusterInfoFile.MayBeCopy(options.Self, peers[0], settings.Source));
+        }
+
+        known ??= saved;
         if (known is not null
             && await FindHolderAsync(known, options.Self, search, cancellation).ConfigureAwait(false) is { } holder)
         {
@@ -242,18 +248,11 @@ internal sealed class EmbeddedSeeds(ExtendedActorSystem system, EmbeddedActors a
             return new EmbeddedStart(Joins: true);
         }
 
-        var line = $"Replica {options.Self} lists only itself, and starts as a cluster of its own: {obstacle}.";
-        if (answers.All(static answer => answer.State == SeedState.NoReplica))
-        {
-            Log.Info("{0}", line);
-        }
-        else
-        {
-            Log.Warning(
-                "{0} If it should join a replica at a seed node instead, stop it, move its data directory aside, "
-                + "and leave out PaxiOptions.Addresses.", line);
-        }
-
+        // Even a seed node without a replica may be about to start one.
+        Log.Warning(
+            "Replica {0} lists only itself, and starts as a cluster of its own: {1}. If a seed node will have a "
+            + "replica that it should join, stop it, move its data directory aside, and leave out "
+            + "PaxiOptions.Addresses.", options.Self, obstacle);
         return new EmbeddedStart(Joins: false);
     }
 

@@ -54,6 +54,21 @@ internal sealed class ClusterInfoFile(PaxiSettings settings, ReplicaAddress self
             ? saved
             : null;
 
+    /// <summary>The saved peers of a replica whose address has changed; empty if it has the same address.</summary>
+    public static ReplicaAddress[] PeersAfterMove(ClusterInfo? saved, ReplicaAddress replica)
+    {
+        var cluster = saved?.WithProtocol(replica.Remote.Protocol);
+        return cluster is null || replica.Remote.Equals(cluster.Find(replica.Id)?.Remote)
+            ? []
+            : [.. cluster.Replicas.Where(peer => peer.Id != replica.Id && cluster.HasVote(peer.Id))];
+    }
+
+    /// <summary>The error for such a replica if no seed node is a saved peer, or answers from its cluster.</summary>
+    public static string MayBeCopy(ReplicaId id, ReplicaAddress peer, string source) =>
+        $"{id} has a new address, and no seed node leads to its cluster, so its data may be a copy. To move this "
+        + $"replica, add a member such as {peer.Remote} to the seed nodes. To run a copy of the whole cluster, list "
+        + $"all replicas with their new addresses in paxi.address on every node ({source})";
+
     /// <summary>A replica whose settings have always listed every address needs no file.</summary>
     public void WriteIfNeeded(ClusterInfo info)
     {

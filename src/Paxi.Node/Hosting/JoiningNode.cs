@@ -39,6 +39,9 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
     /// <summary>Why a node that waits for its seed nodes does not bootstrap a cluster.</summary>
     public string WhyWaiting { get; init; } = "";
 
+    /// <summary>The error of a restart that no contact confirms; null if it may use the saved addresses.</summary>
+    public string? UnconfirmedError { get; init; }
+
     /// <summary>Fetches the configuration, waiting until a replica has started.</summary>
     /// <exception cref="ConfigurationException">No replica answers.</exception>
     /// <exception cref="DeniedException">The replicas deny this caller.</exception>
@@ -269,7 +272,7 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
             output.Line(fault.Message);
         }
 
-        return (kept, keptPath);
+        return UnconfirmedError is null ? (kept, keptPath) : throw new ConfigurationException(UnconfirmedError);
     }
 
     /// <summary>Whether the process at a replica's address is that replica; null if that is unknown.</summary>

@@ -66,11 +66,21 @@ internal static class SeedStart
 
         if (step == SeedStep.Join)
         {
+            // A copy of a cluster has other seed nodes, and must not contact the original at the saved addresses.
+            var peers = join.IsEmpty ? ClusterInfoFile.PeersAfterMove(saved, self) : [];
+            var mayBeCopy = peers.Length > 0 && !await seeds.NamesAnyAsync(peers, Resolve);
+            var unconfirmed = mayBeCopy ? ClusterInfoFile.MayBeCopy(self.Id, peers[0], settings.Source) : null;
+            if (unconfirmed is not null && seeds.Others.IsEmpty)
+            {
+                throw new ConfigurationException(unconfirmed);
+            }
+
             var source = JoinSource.OfFile(settings.Source, join.IsEmpty ? NodeFile.SeedsKey : "--join");
             var node = new JoiningNode(self, [], MachineSettings.OfFile(settings))
             {
                 Source = source,
                 WhyWaiting = WhyWaiting(settings, seeds, stored),
+                UnconfirmedError = unconfirmed,
             };
             return await node.RunAsync(seeds.Others.IsEmpty ? ContactsIn(saved!) : seeds.Others, output, cancellation);
         }

@@ -140,6 +140,8 @@ public sealed class EmbeddedSeedTests : IAsyncLifetime
         await AssertRefusedAsync(StartAsync(3, seeds: [1], OptionsOf(2, data: copy)), "is taken");
 
         await StopAsync(2, 3);
+        await AssertRefusedAsync(StartAsync(3, seeds: [3], OptionsOf(2, data: copy)), "may be a copy");
+        await StopAsync(3);
         var moved = PaxiExtension.Get(await StartAsync(3, seeds: [1], OptionsOf(2)));
         await UntilNotReadyAsync(moved, "move");
         await ReadyAsync(1, seeds: [1]);

@@ -82,7 +82,17 @@ public sealed class SeedNodeTests : IAsyncLifetime
 
         await StopAsync(1);
         _ports[1] = _ports[3];
-        Start(1, seeds: [1], $"paxi {{ http-address = \"http://{Key.Authority}\", client.timeout = 90s }}");
+
+        // Nothing listens at the port of index 0 while the founder is stopped.
+        foreach (var seeds in new int[][] { [1], [1, 0] })
+        {
+            Start(1, seeds);
+            var refusal = await Assert.ThrowsAsync<ConfigurationException>(() => _nodes[1].Run.WaitAsync(s_timeout));
+            Assert.Contains("may be a copy", refusal.Message, StringComparison.Ordinal);
+            await StopAsync(1);
+        }
+
+        Start(1, seeds: [1, 2], $"paxi {{ http-address = \"http://{Key.Authority}\", client.timeout = 90s }}");
 
         await UntilPrintedAsync(2, "now sends to");
         await UntilPrintedAsync(1, "votes:");
