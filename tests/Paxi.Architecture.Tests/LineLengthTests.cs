@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 using Microsoft.CodeAnalysis.Text;
@@ -9,6 +10,11 @@ namespace Paxi.Architecture.Tests;
 public sealed class LineLengthTests
 {
     private const int Limit = 120;
+
+    /// <summary>Release 0.6.0. Its files may keep their long lines, unless their folder is listed below.</summary>
+    private const string ExemptCommit = "e1b52a0c";
+
+    private static readonly string Repository = Path.GetFullPath(SourceProject.Folder(".."));
 
     [Theory]
     [InlineData("Paxi.Core")]
@@ -50,18 +56,16 @@ public sealed class LineLengthTests
             .Where(static file => Path.GetExtension(file) is ".cs" or ".csproj" or ".conf")
             .Order(StringComparer.Ordinal)
             .ToList();
-        Assert.NotEmpty(files);
+        AssertFit([.. files.Select(file => $"src/{project}/{file}")]);
+    }
 
-        var found = files
-            .SelectMany(file => LongLines(file, File.ReadAllText(Path.Combine(SourceProject.Folder(project), file)))
-                .Select(line => $"src/{project}/{file}:{line.LineNumber + 1} has {line.Span.Length} columns"))
-            .ToList();
-
-        Assert.True(found.Count == 0, $"""
-            Wrap these lines to {Limit} columns by hand; dotnet format does not do it. Continue a comment on the next
-            line, break code after a comma or before an operator, and split a long string with +.
-            {string.Join(Environment.NewLine, found)}
-            """);
+    [Fact]
+    public void Every_line_of_a_new_file_fits_the_limit()
+    {
+        var files = GitFiles("ls-files -z --cached --others --exclude-standard -- *.cs")
+            .Except(GitFiles($"ls-tree -z -r --name-only {ExemptCommit}"))
+            .Where(static file => File.Exists(Path.Combine(Repository, file)));
+        AssertFit([.. files]);
     }
 
     [Theory]
@@ -75,6 +79,31 @@ public sealed class LineLengthTests
     {
         var text = template.Replace("{0}", new string('x', filler), StringComparison.Ordinal);
         Assert.Equal(isReported, LongLines(file, text).Any());
+    }
+
+    private static void AssertFit(List<string> files)
+    {
+        Assert.NotEmpty(files);
+        var found = files
+            .SelectMany(static file => LongLines(file, File.ReadAllText(Path.Combine(Repository, file)))
+                .Select(line => $"{file}:{line.LineNumber + 1} has {line.Span.Length} columns"))
+            .ToList();
+
+        Assert.True(found.Count == 0, $"""
+            Wrap these lines to {Limit} columns by hand; dotnet format does not do it. Continue a comment on the next
+            line, break code after a comma or before an operator, and split a long string with +.
+            {string.Join(Environment.NewLine, found)}
+            """);
+    }
+
+    private static string[] GitFiles(string arguments)
+    {
+        using var git = Process.Start(
+            new ProcessStartInfo("git", arguments) { WorkingDirectory = Repository, RedirectStandardOutput = true })!;
+        var output = git.StandardOutput.ReadToEnd();
+        git.WaitForExit();
+        Assert.True(git.ExitCode == 0, $"git {arguments} failed. This test needs a clone with its full history.");
+        return output.Split('\0', StringSplitOptions.RemoveEmptyEntries);
     }
 
     private static IEnumerable<TextLine> LongLines(string file, string text) => SourceText.From(text).Lines
