@@ -18,6 +18,8 @@ namespace Paxi.Node.VersionedApi;
 /// </summary>
 internal sealed class EventStream(HttpResponse response, Func<long> clock, CancellationToken cancellation)
 {
+    public const string LastIdHeader = "Last-Event-ID";
+
     private const int FlushBytes = ConnectionMemory.UncountedBytes;
 
     /// <summary>The longest encoding of one character is an escaped surrogate pair.</summary>
@@ -31,8 +33,8 @@ internal sealed class EventStream(HttpResponse response, Func<long> clock, Cance
     /// <summary>Null if the events count against no budget.</summary>
     public EventMemory? Memory { get; init; }
 
-    /// <summary>The ID of the last event, or null before the first.</summary>
-    public string? LastId { get; private set; }
+    /// <summary>The ID of the reader's last event, on this or an earlier connection, or null.</summary>
+    public string? LastId { get; private set; } = response.HttpContext.Request.Headers[LastIdHeader];
 
     /// <summary>When the last change was written, or the stream was created. Thread-safe.</summary>
     public long ChangedAt => Volatile.Read(ref _changedAt);
@@ -107,8 +109,9 @@ internal sealed class EventStream(HttpResponse response, Func<long> clock, Cance
             response.Headers.Connection = "close";
         }
 
+        // By the HTML standard, a first event without an ID clears the reader's position.
         return response.HasStarted || (problem.Status == StatusCodes.Status503ServiceUnavailable && AcceptsEvents())
-            ? WriteAsync("error", id: null, problem.Write).AsTask()
+            ? WriteAsync("error", LastId, problem.Write).AsTask()
             : problem.SendAsync(response.HttpContext);
     }
 
@@ -135,7 +138,7 @@ internal sealed class EventStream(HttpResponse response, Func<long> clock, Cance
             await response.StartAsync(CancellationToken.None);
         }
 
-        (_isInEvent, LastId) = (true, id ?? LastId);
+        (_isInEvent, LastId) = (true, id);
         Encoding.ASCII.GetBytes(
             id is null ? $"event: {name}\ndata: " : $"event: {name}\nid: {id}\ndata: ", response.BodyWriter);
     }

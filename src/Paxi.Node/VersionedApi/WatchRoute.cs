@@ -11,7 +11,7 @@ namespace Paxi.Node.VersionedApi;
 internal sealed class WatchRoute(
     StoreClient store, bool hasTotalOrder, Func<ulong> clusterId, CancellationToken stopping)
 {
-    public const string Header = "Last-Event-ID";
+    public const string Header = EventStream.LastIdHeader;
 
     /// <summary>Ends a silent watch, so its reader can try another replica. The client would retry forever.</summary>
     private static readonly TimeSpan SilenceTimeout = TimeSpan.FromSeconds(10);
@@ -67,7 +67,7 @@ internal sealed class WatchRoute(
         {
             try
             {
-                await watch.RunAsync(events.LastId ?? request.Header(Header), wantsState, ended.Token);
+                await watch.RunAsync(events.LastId, wantsState, ended.Token);
             }
             catch (OverloadedException)
             {

@@ -81,6 +81,22 @@ public sealed class EventStreamTests
         Assert.StartsWith(status == 200 ? "event: error\ndata: {" : "{", await TextOfAsync(response));
     }
 
+    [Theory]
+    [InlineData(null, "earlier")]
+    [InlineData("later", "later")]
+    public async Task An_error_repeats_the_position_of_the_reader(string? sent, string expected)
+    {
+        var response = NewResponse();
+        response.HttpContext.Request.Headers.Accept = "text/event-stream";
+        response.HttpContext.Request.Headers[WatchRoute.Header] = "earlier";
+        var events = new EventStream(response, static () => 0, default);
+        await (sent is null ? Task.CompletedTask : events.SendAsync("ready", sent));
+
+        await events.FailAsync(Problem.Of(503, "stopping"));
+
+        Assert.Contains($"event: error\nid: {expected}\n", await TextOfAsync(response));
+    }
+
     private static KeyChange Put(byte[] value) => new("k", 2, new StoreEntry("k", value, 2, 2, 1, 0), null);
 
     private static HttpResponse NewResponse() =>
