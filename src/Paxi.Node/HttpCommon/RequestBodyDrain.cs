@@ -50,7 +50,7 @@ internal static class RequestBodyDrain
             using var timeout = new CancellationTokenSource(Timeout);
             await context.Request.BodyReader.CopyToAsync(Stream.Null, timeout.Token);
         }
-        catch (BadHttpRequestException)
+        catch (IOException fault) when (BadBody.Of(fault) is not null)
         {
             // The body is malformed or too long. The client still gets the response.
         }

@@ -85,13 +85,11 @@ internal sealed class RestHandler(
             // The client disconnected. The replicas still complete a command that was already sent.
             context.Abort();
         }
-        catch (BadHttpRequestException fault) when (!context.Response.HasStarted)
+        catch (IOException fault) when (!context.Response.HasStarted && BadBody.Of(fault) is { } bad)
         {
             // The body is too slow or malformed. Kestrel would log a stack trace for each such request.
             AccessGuard.Dismiss(context);
-            await Answers.TextAsync(context, fault.StatusCode, fault.StatusCode == StatusCodes.Status408RequestTimeout
-                ? "the request body arrived too slowly; nothing was done"
-                : "the request body does not match its headers; nothing was done");
+            await Answers.TextAsync(context, bad.Status, $"{bad.Reason}; nothing was done");
         }
         finally
         {

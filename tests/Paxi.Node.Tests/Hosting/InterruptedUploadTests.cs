@@ -22,6 +22,7 @@ public sealed class InterruptedUploadTests(RestFixture rest) : IClassFixture<Res
     [InlineData("PUT /k", Length, "part")]
     [InlineData("PUT /v1/kv/k", "Transfer-Encoding: chunked", "9\r\npart")]
     [InlineData("POST /v3/kv/put", Length, "{\"key\": \"aw==\"")]
+    [InlineData("POST /v3/kv/put", Length, "{\"key\": \"aw==\"}")]
     [InlineData("POST /v3/watch", Length, "{\"create_request\":")]
     public async Task An_interrupted_upload_writes_nothing_and_logs_no_error(string line, string framing, string part)
     {
@@ -41,6 +42,36 @@ public sealed class InterruptedUploadTests(RestFixture rest) : IClassFixture<Res
             using var reader = new StreamReader(new NetworkStream(socket));
             Assert.Equal("HTTP/1.1 100 Continue", await reader.ReadLineAsync().WaitAsync(Polling.Default.Timeout));
             await socket.SendAsync(Encoding.ASCII.GetBytes(part));
+        }
+
+        Assert.Equal("kept", await cluster.GetAsync(1, "k"));
+        await cluster.StopAsync(1);
+        Assert.DoesNotMatch("unhandled exception|ended abnormally", cluster.Console.ToString());
+    }
+
+    [Fact]
+    public async Task A_malformed_or_overflowing_chunk_size_gets_400_and_writes_nothing()
+    {
+        var etcd = FreePorts.Take(1)[0];
+        await using var cluster = new TestCluster(
+            1, $"journal = memory, reserve-v1 = on, etcd-address.\"1.1\" = \"http://127.0.0.1:{etcd}\"");
+        await cluster.StartAsync(1);
+        await cluster.PutAsync(1, "k", "kept");
+        var http = cluster.Settings.Replicas[0].Rest!.Port;
+        string[] sizes = ["80000000", "fffffffff", "x"];
+        (int Port, string Line)[] routes =
+        [
+            (http, "PUT /k"), (http, "PUT /v1/kv/k"), (http, "DELETE /v1/kv/k"),
+            (etcd, "POST /v3/kv/put"), (etcd, "POST /v3/watch"),
+        ];
+
+        foreach (var ((port, line), size) in from route in routes from size in sizes select (route, size))
+        {
+            using var socket = await SendAsync(
+                port, Headers(line, "Transfer-Encoding: chunked") + $"e\r\n{{\"key\":\"aw==\"}}\r\n{size}\r\n");
+            using var reader = new StreamReader(new NetworkStream(socket));
+            var response = await reader.ReadToEndAsync().WaitAsync(Polling.Default.Timeout);
+            Assert.True(response.StartsWith("HTTP/1.1 400", StringComparison.Ordinal), $"{line}, {size}: {response}");
         }
 
         Assert.Equal("kept", await cluster.GetAsync(1, "k"));

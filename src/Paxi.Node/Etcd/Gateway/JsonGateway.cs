@@ -1,5 +1,4 @@
 using System.Collections.Frozen;
-using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
@@ -62,16 +61,8 @@ internal sealed class JsonGateway(Dispatcher dispatcher, BrowserGuard browsers)
     {
         var requests = new JsonRequests(http.Request.BodyReader, call.Target);
         (call.RequestStream, call.ResponseStream) = (requests, responses);
-        IMessage? request = null;
-        if (call.Target.Type != MethodType.DuplexStreaming)
-        {
-            var bytes = http.Request.ContentLength ?? requests.MaxBytes;
-            await dispatcher.ReserveAsync(call, bytes <= requests.MaxBytes ? bytes : throw requests.TooLarge(), bytes);
-            request = await requests.MoveNext(CancellationToken.None)
-                ? requests.Current
-                : call.Target.Descriptor.InputType.Parser.ParseFrom(ByteString.Empty);
-        }
-
+        var request = call.Target.Type == MethodType.DuplexStreaming ? null : await requests.ReadSingleAsync(
+            http.Request.ContentLength, bytes => dispatcher.ReserveAsync(call, bytes, bytes));
         if (await dispatcher.ServeAsync(call, request) is { } response)
         {
             // The client actor may complete the call inline, and must not be held up by formatting.

@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using System.Text.Json;
 using Google.Protobuf;
 using Grpc.Core;
+using Paxi.Node.HttpCommon;
 
 namespace Paxi.Node.Etcd.Gateway;
 
@@ -15,23 +16,58 @@ internal sealed class JsonRequests(PipeReader body, EtcdMethod method) : IAsyncS
     private long _scanned;
 
     /// <summary>Base64 adds a third to the size of a message.</summary>
-    public int MaxBytes { get; } = method.MaxRequestBytes / 2 * 3;
+    private int MaxBytes { get; } = method.MaxRequestBytes / 2 * 3;
 
     public IMessage Current { get; private set; } = null!;
 
     /// <exception cref="RpcException">The request is malformed or too large.</exception>
-    public async Task<bool> MoveNext(CancellationToken cancellationToken)
+    public Task<bool> MoveNext(CancellationToken cancellationToken) => ReadNextAsync(reserve: null, cancellationToken);
+
+    /// <summary>Reads the request of a method that takes no stream. A blank body is an empty request.</summary>
+    /// <param name="length">The length of the body, if its headers give it.</param>
+    /// <param name="reserve">Waits until a request of that many bytes may be read. It is called at most once.</param>
+    /// <exception cref="RpcException">The request is malformed, too large or cut off.</exception>
+    public async Task<IMessage> ReadSingleAsync(long? length, Func<long, ValueTask> reserve)
+    {
+        if (length is { } bytes)
+        {
+            await reserve(bytes <= MaxBytes ? bytes : throw TooLarge());
+        }
+
+        if (!await ReadNextAsync(length is null ? reserve : null, CancellationToken.None))
+        {
+            return method.Descriptor.InputType.Parser.ParseFrom(ByteString.Empty);
+        }
+
+        // A method that returns a stream changes nothing, and its caller may keep the body open.
+        if (method.Type == MethodType.Unary)
+        {
+            await SkipToEndAsync();
+        }
+
+        return Current;
+    }
+
+    /// <param name="reserve">Called when the request turns out to be large.</param>
+    private async Task<bool> ReadNextAsync(Func<long, ValueTask>? reserve, CancellationToken cancellation)
     {
         while (true)
         {
-            var read = await body.ReadAsync(cancellationToken);
+            var read = await ReadAsync(cancellation);
             var (consumed, examined) = (read.Buffer.Start, read.Buffer.End);
             try
             {
                 var length = Scan(read.Buffer);
-                if ((length ?? read.Buffer.Length) > MaxBytes)
+                var received = length ?? read.Buffer.Length;
+                if (received > MaxBytes)
                 {
                     throw TooLarge();
+                }
+
+                if (reserve is not null && received > EtcdMethod.SmallRequestBytes)
+                {
+                    await reserve(length ?? MaxBytes);
+                    reserve = null;
                 }
 
                 if (length is not null)
@@ -58,7 +94,36 @@ internal sealed class JsonRequests(PipeReader body, EtcdMethod method) : IAsyncS
         }
     }
 
-    public RpcException TooLarge() => Errors.Of(StatusCode.ResourceExhausted,
+    /// <summary>A sender that gives up before the end of its body must not find that the call has run.</summary>
+    private async ValueTask SkipToEndAsync()
+    {
+        for (var skipped = 0L; skipped <= MaxBytes;)
+        {
+            var read = await ReadAsync(CancellationToken.None);
+            skipped += read.Buffer.Length;
+            body.AdvanceTo(read.Buffer.End);
+            if (read.IsCompleted)
+            {
+                return;
+            }
+        }
+
+        throw TooLarge();
+    }
+
+    private async ValueTask<ReadResult> ReadAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            return await body.ReadAsync(cancellation);
+        }
+        catch (IOException fault) when (BadBody.Of(fault) is { } bad)
+        {
+            throw Errors.Invalid($"paxi: {bad.Reason}");
+        }
+    }
+
+    private RpcException TooLarge() => Errors.Of(StatusCode.ResourceExhausted,
         $"paxi: this request may have at most {method.MaxRequestBytes} bytes, and {MaxBytes} bytes as JSON");
 
     private static bool IsBlank(ReadOnlySequence<byte> bytes)

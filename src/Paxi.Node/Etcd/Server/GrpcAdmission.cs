@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.IO.Compression;
 using System.Text;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
@@ -13,9 +14,6 @@ internal sealed class GrpcAdmission(Dispatcher dispatcher)
 
     /// <summary>Each message starts with a flag for compression and its length.</summary>
     private const int PrefixBytes = 5;
-
-    /// <summary>The highest ratio that deflate, and therefore gzip, can reach.</summary>
-    private const long MaxCompressionRatio = 1032;
 
     public static bool Serves(HttpRequest request) => HttpMethods.IsPost(request.Method)
         && request.ContentType?.StartsWith(ContentType, StringComparison.Ordinal) == true;
@@ -36,7 +34,7 @@ internal sealed class GrpcAdmission(Dispatcher dispatcher)
                 && await http.Request.BodyReader.PeekAsync(PrefixBytes, CancellationToken.None) is { } prefix
                 && BinaryPrimitives.ReadUInt32BigEndian(prefix.AsSpan(1)) is var length && length <= maxBytes)
             {
-                var bytes = prefix[0] == 0 ? length : Math.Min(maxBytes, length * MaxCompressionRatio);
+                var bytes = prefix[0] == 0 ? length : await UncompressedSizeAsync(http.Request, length, maxBytes);
                 await dispatcher.ReserveAsync(call, length, bytes);
             }
 
@@ -53,6 +51,44 @@ internal sealed class GrpcAdmission(Dispatcher dispatcher)
             http.Response.ContentType = ContentType;
             http.Response.Headers.GrpcStatus = Answers.Number((int)refusal.StatusCode);
             http.Response.Headers.GrpcMessage = Escape(refusal.Status.Detail);
+        }
+    }
+
+    /// <returns><paramref name="maxBytes"/> if the size is unknown or larger.</returns>
+    private static async ValueTask<long> UncompressedSizeAsync(HttpRequest request, uint length, int maxBytes)
+    {
+        // Only a small message may be read without a reservation.
+        if (length > EtcdMethod.SmallRequestBytes
+            || await request.BodyReader.PeekAsync(PrefixBytes + (int)length, CancellationToken.None) is not { } message)
+        {
+            return maxBytes;
+        }
+
+        // The size at the end of gzip data covers only its last member, so the bytes are counted.
+        var compressed = new MemoryStream(message, PrefixBytes, (int)length);
+        await using Stream uncompressed = request.Headers.GrpcEncoding == "deflate"
+            ? new ZLibStream(compressed, CompressionMode.Decompress)
+            : new GZipStream(compressed, CompressionMode.Decompress);
+        return CountBytes(uncompressed, maxBytes);
+    }
+
+    private static int CountBytes(Stream uncompressed, int maxBytes)
+    {
+        Span<byte> buffer = stackalloc byte[4 << 10];
+        try
+        {
+            var count = 0;
+            while (count < maxBytes && uncompressed.Read(buffer) is > 0 and var read)
+            {
+                count += read;
+            }
+
+            return Math.Min(count, maxBytes);
+        }
+        catch (InvalidDataException)
+        {
+            // The server reports the damage.
+            return maxBytes;
         }
     }
 }
