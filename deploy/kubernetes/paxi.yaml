@@ -153,7 +153,7 @@ spec:
                 fieldRef: {fieldPath: metadata.namespace}
             # A failed replica exits and is restarted, so no liveness probe is needed.
             - {name: PAXI_EXIT_ON_FAILURE, value: "1"}
-            # For commands under kubectl exec.
+            # For commands under kubectl exec. With TLS or users, give them --config /etc/paxi/cluster.hocon.
             - {name: PAXI_AT, value: "http://localhost:8080"}
           ports:
             - {name: replicas, containerPort: 4211}
