@@ -16,6 +16,9 @@ internal sealed class LeaseKey(IPaxiClient client, string key, LeaseSettings set
 {
     private readonly byte[] _owner = Encoding.UTF8.GetBytes(settings.OwnerName);
 
+    /// <summary>Reads the key through the log, regardless of the client's default read mode.</summary>
+    private readonly Scan _read = new(KeyRange.Of(key)) { Mode = ReadMode.Log };
+
     /// <summary>The grant that the key is attached to, or may be after an unknown outcome; 0 for none.</summary>
     private long _grant;
     private bool _hasAskedForKey;
@@ -82,9 +85,8 @@ internal sealed class LeaseKey(IPaxiClient client, string key, LeaseSettings set
 
     private bool IsOwn(StoreEntry entry) => entry.Value.Span.SequenceEqual(_owner);
 
-    /// <summary>Reads the key through the log, regardless of the client's default read mode.</summary>
     private async Task<StoreEntry?> ReadAsync(CancellationToken cancellation) =>
-        await SendAsync(new Scan(KeyRange.Of(key)) { Mode = ReadMode.Log }, cancellation).ConfigureAwait(false)
+        await SendAsync(_read, cancellation).ConfigureAwait(false)
             is ScanResult { Entries: [var entry] } ? entry : null;
 
     private async Task<long> GrantAsync(CancellationToken cancellation)
@@ -94,9 +96,16 @@ internal sealed class LeaseKey(IPaxiClient client, string key, LeaseSettings set
     }
 
     /// <summary>Renews the grant. Returns whether it still exists and the key is attached to it.</summary>
-    private async Task<bool> RenewAsync(long grant, CancellationToken cancellation) =>
-        await SendAsync(new RenewLeases([grant]), cancellation).ConfigureAwait(false) is RenewResult { TimesToLive: [{ Ticks: > 0 }] }
-        && (await ReadAsync(cancellation).ConfigureAwait(false))?.Lease == grant;
+    private async Task<bool> RenewAsync(long grant, CancellationToken cancellation)
+    {
+        // A confirmation counts until the lease is lost, which cancels both commands.
+        var timeout = settings.TimeoutSettings.HeartbeatTimeout;
+        var results = await Task.WhenAll(
+            SendAsync(new RenewLeases([grant]) { Timeout = timeout }, cancellation),
+            SendAsync(_read with { Timeout = timeout }, cancellation)).ConfigureAwait(false);
+        return results is [RenewResult { TimesToLive: [{ Ticks: > 0 }] }, ScanResult { Entries: [var entry] }]
+            && entry.Lease == grant;
+    }
 
     private async Task<bool> ReplaceAsync(StoreEntry? seen, StoreOperation write, CancellationToken cancellation) =>
         await SendAsync(new Conditional([Condition.ModifiedAt(key, seen?.ModRevision ?? 0)], [write], []), cancellation)
@@ -108,7 +117,8 @@ internal sealed class LeaseKey(IPaxiClient client, string key, LeaseSettings set
     /// <summary>Sends with priority, because the application may use the same client for its own traffic.</summary>
     private Task<Reply> AskAsync(StoreCommand command, CancellationToken cancellation)
     {
-        var sent = command with { Timeout = settings.TimeoutSettings.OperationTimeout, HasPriority = true };
+        var timeout = command.Timeout ?? settings.TimeoutSettings.OperationTimeout;
+        var sent = command with { Timeout = timeout, HasPriority = true };
         return client.SendAsync(sent, cancellation).WaitAsync(cancellation);
     }
 

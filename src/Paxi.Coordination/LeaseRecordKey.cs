@@ -84,7 +84,8 @@ internal sealed class LeaseRecordKey(KeyLockClient locks, string name, LeaseSett
 
     private async Task<bool> RenewAsync(LockTenure tenure, CancellationToken cancellation)
     {
-        var renewal = tenure.Renewal() with { Timeout = settings.TimeoutSettings.OperationTimeout, HasPriority = true };
+        // A confirmation counts until the lease is lost, which cancels the command.
+        var renewal = tenure.Renewal() with { Timeout = settings.TimeoutSettings.HeartbeatTimeout, HasPriority = true };
         return tenure.IsRenewed(
             await locks.Store.DoAsync<ConditionalResult>(renewal, cancellation).ConfigureAwait(false));
     }

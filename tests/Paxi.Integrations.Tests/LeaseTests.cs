@@ -164,6 +164,29 @@ public sealed class LeaseTests(ReplicaFixture replica) : IClassFixture<ReplicaFi
         }
     }
 
+    [Theory]
+    [InlineData("paxos")]
+    [InlineData("wpaxos")]
+    public async Task ARenewalIsNotEndedByTheOperationTimeout(string protocol)
+    {
+        await using var store = await InMemoryReplica.StartAsync(ProtocolList.Find(protocol));
+        var line = new Line(store.Client);
+        var timeouts = new ConcurrentQueue<TimeSpan?>();
+        Assert.True(await Lease("ann", line, "heartbeat-timeout = 1h, heartbeat-interval = 20ms").Acquire());
+        line.Intercept = command =>
+        {
+            if (command is StoreCommand { HasPriority: true })
+            {
+                timeouts.Enqueue(command.Timeout);
+            }
+
+            return null;
+        };
+
+        await Eventually.TrueAsync(() => timeouts.Count >= 2);
+        Assert.All(timeouts, static timeout => Assert.Equal(TimeSpan.FromHours(1), timeout));
+    }
+
     [Fact]
     public async Task ADeletedKeyIsALossForTheLatestCallback()
     {

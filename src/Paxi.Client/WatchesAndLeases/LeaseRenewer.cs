@@ -229,12 +229,11 @@ internal sealed class LeaseRenewer(StoreClient store)
 
     private async Task RenewAsync(HeldLease[] leases)
     {
-        // Short enough for a retry, and long enough for the client to fail over to another replica.
-        var timeout = Math.Clamp(
-            leases.Min(static lease => lease.TimeToLive.Ticks) / 4,
-            2 * TimeSpan.TicksPerSecond,
-            10 * TimeSpan.TicksPerSecond);
         var (sentAt, key) = (store.Now, leases[0].Key);
+
+        // A confirmation counts until the lease is lost, and a new attempt would only queue behind this one. The
+        // session sends the command again if it is lost. No command may have a timeout of more than a day.
+        var timeout = Math.Clamp(leases.Max(static lease => lease.LostAt) - sentAt, 1, TimeSpan.TicksPerDay);
         StoreCommand command = key is null
             ? new RenewLeases([.. leases.Select(static lease => lease.Id)])
             : key.Renewal() with { HasPriority = true };

@@ -36,6 +36,19 @@ public sealed class LeaseRenewalTests : IDisposable
         await UnsteadyClient.UntilAsync(() => lost.IsCancellationRequested);
     }
 
+    [Theory]
+    [InlineData(10, 5)]
+    [InlineData(100, 50)]
+    [InlineData(1_000_000, 86_400)]
+    public async Task A_renewal_waits_until_the_lease_is_lost_or_for_the_longest_timeout(int timeToLive, int timeout)
+    {
+        await _store.Client.GrantLeaseAsync(TimeSpan.FromSeconds(timeToLive));
+        _store.Clock.Advance(0.4 * timeToLive);
+        await UnsteadyClient.UntilAsync(() => Renewals.Any());
+
+        Assert.Equal(TimeSpan.FromSeconds(timeout), Renewals.First().Timeout);
+    }
+
     [Fact]
     public async Task After_a_pause_of_the_process_it_is_lost_at_the_first_look()
     {
