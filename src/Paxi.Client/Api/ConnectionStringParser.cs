@@ -15,8 +15,8 @@ namespace Paxi.Client.Api;
 /// </summary>
 internal static class ConnectionStringParser
 {
-    private const string Names = "zone, timeout, read, cluster-id, learn-members, host, token, token-file, "
-        + "authority, certificate, key, password";
+    private const string Names = "zone, timeout, retry-interval, read, cluster-id, learn-members, host, token, "
+        + "token-file, authority, certificate, key, password";
 
     /// <exception cref="ConfigurationException">An item is invalid, or there is no address.</exception>
     public static (ImmutableArray<Contact> Contacts, PaxiConnectionOptions Options) Parse(string text)
@@ -109,7 +109,8 @@ internal static class ConnectionStringParser
         "zone" => (object?)(options.Zone = ushort.TryParse(value, CultureInfo.InvariantCulture, out var zone)
             ? zone
             : throw new FormatException("zone must be the number of a zone, such as 2")),
-        "timeout" => options.Timeout = Duration(value),
+        "timeout" => options.Timeout = Duration(name, value),
+        "retry-interval" => options.RetryInterval = Duration(name, value),
         "read" => options.Read = value.ToLowerInvariant() is "log" or "leader" or "quorum" or "any"
             ? Enum.Parse<ReadMode>(value, ignoreCase: true)
             : throw new FormatException("read must be log, leader, quorum or any"),
@@ -132,11 +133,11 @@ internal static class ConnectionStringParser
         _ => throw new FormatException($"unknown option; commas must separate the items, and the options are {Names}"),
     };
 
-    private static TimeSpan Duration(string value) =>
+    private static TimeSpan Duration(string name, string value) =>
         Milliseconds(value) is { } milliseconds and >= 1 and < TimeSpan.MillisecondsPerDay
             ? TimeSpan.FromMilliseconds(milliseconds)
             : throw new FormatException(
-                "timeout must be a duration of less than a day, such as 500ms, 5s, 2m or 00:00:05");
+                $"{name} must be a duration of less than a day, such as 500ms, 5s, 2m or 00:00:05");
 
     /// <summary>A bare number is in seconds, as on the command line.</summary>
     private static double? Milliseconds(string value)
@@ -154,7 +155,7 @@ internal static class ConnectionStringParser
         }
 
         // Other clients read a bare number as milliseconds.
-        Require(number != value || count < 100, "a timeout of 100 or more needs a unit, as in 5000ms or 120s");
+        Require(number != value || count < 100, "a duration of 100 or more needs a unit, as in 5000ms or 120s");
         return count * SettingKind.TimeOf(number == value ? "1s" : $"1{value[number.Length..]}");
     }
 

@@ -27,9 +27,9 @@ public sealed class PaxiConnectionOptions
 
     /// <summary>
     /// One or more contact points and any options, separated by commas: <c>db1:4111,db2:4111,zone=2,timeout=5s</c>. The
-    /// options are <c>zone</c>, <c>timeout</c>, <c>read</c>, <c>cluster-id</c>, <c>learn-members</c>, <c>host</c>,
-    /// <c>token</c>, <c>token-file</c>, <c>authority</c>, <c>certificate</c>, <c>key</c> and <c>password</c>. A
-    /// property of this class overrides the option with the same meaning.
+    /// options are <c>zone</c>, <c>timeout</c>, <c>retry-interval</c>, <c>read</c>, <c>cluster-id</c>,
+    /// <c>learn-members</c>, <c>host</c>, <c>token</c>, <c>token-file</c>, <c>authority</c>, <c>certificate</c>,
+    /// <c>key</c> and <c>password</c>. A property of this class overrides the option with the same meaning.
     /// </summary>
     public string? ConnectionString { get; set; }
 
@@ -62,6 +62,11 @@ public sealed class PaxiConnectionOptions
 
     /// <summary>The default timeout of a command. Null uses <c>client.timeout</c>, which is 10 s by default.</summary>
     public TimeSpan? Timeout { get; set; }
+
+    /// <summary>
+    /// How long a replica may be silent before the client tries another. Null uses <c>client.retry-interval</c>.
+    /// </summary>
+    public TimeSpan? RetryInterval { get; set; }
 
     /// <summary>The default read mode. Null uses the setting <c>read</c>, which is <c>log</c> by default.</summary>
     public ReadMode? Read { get; set; }
@@ -164,6 +169,7 @@ public sealed class PaxiConnectionOptions
         var (contacts, all) = ConnectionStringParser.Parse(ConnectionString!);
         (all.Zone, all.LearnMembers, all.Host) = (Zone ?? all.Zone, LearnMembers ?? all.LearnMembers, Host ?? all.Host);
         (all.Timeout, all.Read) = (Timeout ?? all.Timeout, Read ?? all.Read);
+        all.RetryInterval = RetryInterval ?? all.RetryInterval;
         all.ClusterId = string.IsNullOrEmpty(ClusterId) ? all.ClusterId : ClusterId;
         all.Defaults = Defaults;
         all.Tls = Tls?.WithFallback(all.Tls) ?? all.Tls;
@@ -187,19 +193,8 @@ public sealed class PaxiConnectionOptions
 
     private PaxiSettings WithClientOptions(PaxiSettings settings)
     {
-        if (Timeout is { } timeout)
-        {
-            // The binder reads a bare number as days.
-            if (timeout < TimeSpan.FromMilliseconds(1) || timeout >= TimeSpan.FromDays(1))
-            {
-                throw Invalid(
-                    $"Timeout = {timeout}: it must be at least 1 ms and less than a day; write 5 s as 00:00:05");
-            }
-
-            settings = With(
-                settings, FormattableString.Invariant($"client.timeout = {(long)timeout.TotalMilliseconds}ms"));
-        }
-
+        settings = WithDuration(settings, nameof(Timeout), "client.timeout", Timeout);
+        settings = WithDuration(settings, nameof(RetryInterval), "client.retry-interval", RetryInterval);
         if (!string.IsNullOrEmpty(ClusterId))
         {
             settings = ClusterIdSetting.Accepts(ClusterId)
@@ -232,6 +227,19 @@ public sealed class PaxiConnectionOptions
     }
 
     private TlsFiles? OwnTls() => TlsFiles.Of(Tls?.ToHocon().GetConfig("paxi")) ?? TlsFiles.Of(Defaults);
+
+    private static PaxiSettings WithDuration(PaxiSettings settings, string option, string key, TimeSpan? duration)
+    {
+        if (duration is not { } time)
+        {
+            return settings;
+        }
+
+        // The binder reads a bare number as days.
+        return time >= TimeSpan.FromMilliseconds(1) && time < TimeSpan.FromDays(1)
+            ? With(settings, FormattableString.Invariant($"{key} = {(long)time.TotalMilliseconds}ms"))
+            : throw Invalid($"{option} = {time}: it must be at least 1 ms and less than a day; write 5 s as 00:00:05");
+    }
 
     private static PaxiSettings With(PaxiSettings settings, string setting) =>
         settings with { Section = ConfigurationFactory.ParseString(setting).WithFallback(settings.Section) };

@@ -26,6 +26,18 @@ public sealed class ConnectionStringTests
     }
 
     [Theory]
+    [InlineData("a:1", null, 500)]
+    [InlineData("a:1,retry-interval=2s", null, 2000)]
+    [InlineData("a:1;RetryInterval=00:00:02", 50, 50)]
+    public void The_retry_interval_needs_no_file(string text, int? property, int expected)
+    {
+        var interval = property * TimeSpan.FromMilliseconds(1);
+        var (settings, _) = new PaxiConnectionOptions { ConnectionString = text, RetryInterval = interval }.Resolve();
+
+        Assert.Equal(expected, settings.Section.GetTimeSpan("client.retry-interval").TotalMilliseconds);
+    }
+
+    [Theory]
     [InlineData("a:1,b:2,timeout=5,read=leader,cluster-id=any,learn-members=false,key=k")]
     [InlineData("a:1;b:2;Tls:Key=k;Timeout=00:00:05;Read=Leader;ClusterId=any;LearnMembers=False;")]
     [InlineData("a:1,b:2,paxi.client.timeout = 5 seconds,read=leader,cluster_id=any,learn-members=off,tls.key=k")]
@@ -58,6 +70,7 @@ public sealed class ConnectionStringTests
     [InlineData("0.0.0.0:1", "wildcard")]
     [InlineData("a:1,timeout=0:30", "such as 500ms")]
     [InlineData("a:1,timeout=5000", "needs a unit")]
+    [InlineData("a:1,retry-interval=0", "retry-interval must be a duration")]
     [InlineData("a:1,timeout=24h", "less than a day")]
     [InlineData("a:1,cluster-id=any;ClusterId=any", "twice")]
     [InlineData("a:1,server.timeout=5s", "unknown option")]
