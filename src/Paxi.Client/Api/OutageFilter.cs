@@ -34,7 +34,7 @@ internal sealed partial class OutageFilter(TimeProvider time, TimeSpan? reminder
 
     [GeneratedRegex(
         @"(?:(?:unreachable remote|Quarantined) address \[|Association with remote system |AssociationError \S+ -> )"
-        + @"(?<peer>akka[.a-z]+://[^\s/]+:\d+)"
+        + @"akka[.a-z]+://[^\s/@]+(?<peer>@[^\s/]+:\d+)"
         + $@"|(?<peer>[^\s/]+:\d+) {LogMarkers.OtherProtocol}")]
     private static partial Regex UnreachableWarning();
 

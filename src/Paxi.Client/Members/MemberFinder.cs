@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Remote;
 using Paxi.Remoting.Discovery;
+using Paxi.Remoting.Transport.ActorPaths;
 using Paxi.Remoting.Transport.Connections;
 
 namespace Paxi.Client.Members;
@@ -10,10 +11,12 @@ namespace Paxi.Client.Members;
 /// Finds the members of a client's cluster, and sends its parent a <see cref="MemberList"/> whenever they change.
 /// <code>
 ///   Resolve    A handshake at a contact point gives the address that its replica announces.
-///   Bypass     If the same process answers at that address, the client connects there. The contact point may be a
-///              load balancer, which leads to another replica each time.
+///   Bypass     If the same process answers at that address, the client connects there. Otherwise it uses a
+///              ContactChannel.
 ///   Describe   One replica returns its ClusterInfo. This is repeated, at the replica that the client uses.
 ///   Verify     A handshake at a voter's address checks its certificate, name and cluster ID, and is timed.
+///   Ping       A request opens and times a channel. The contact point may be a load balancer, so the client opens
+///              channels until it has one to each voter. The sessions then fail over as they do without a balancer.
 /// </code>
 /// A contact point that does not answer is listed as it is, so that commands fail with the transport's explanation.
 /// </summary>
@@ -34,7 +37,9 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
     /// <summary>Longer than the time for which Akka.Remote drops messages to a lost peer.</summary>
     private static readonly TimeSpan ReconnectDelay = TimeSpan.FromMilliseconds(400);
 
-    private readonly ContactRoutes _routes = ContactRoutes.Of(Context.System);
+    /// <summary>Shorter than a ping's timeout, so a channel that hangs is still busy and another is tried.</summary>
+    private static readonly TimeSpan MaxExplorationDelay = TimeSpan.FromSeconds(4);
+
     private readonly ImmutableArray<Address> _contacts;
     private readonly MemberOptions _options;
     private readonly ClusterPin _pin;
@@ -49,10 +54,12 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
     private readonly HashSet<Address> _unguarded = [];
 
     /// <summary>
-    /// For each contact point, an announced address that is not used until its bypass ends. A connection through a load
-    /// balancer would reach another replica, and its failure would start the search again.
+    /// For each contact point, an announced address that is not used until its bypass ends. Commands would otherwise
+    /// start on a channel, and be sent again when the client switches to the direct connection.
     /// </summary>
     private readonly Dictionary<Address, (Address Name, HandshakeAnswer Answer)> _pending = [];
+
+    private readonly Dictionary<Address, ChannelConnection> _channels = [];
 
     /// <summary>The replicas that are still to be asked in this refresh.</summary>
     private Queue<Address> _sources = new();
@@ -60,6 +67,7 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
     /// <summary>The list last sent to the client. It is empty while the first commands wait for it.</summary>
     private ImmutableArray<Member> _listed;
     private int _failures;
+    private TimeSpan _explorationDelay = ReconnectDelay;
 
     /// <summary>
     /// Whether a replica has answered at its announced address. Behind a tunnel, those addresses are other machines.
@@ -87,6 +95,7 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
         Bypass,
         Describe,
         Verify,
+        Ping,
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -101,7 +110,9 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
         Context.System.EventStream.Subscribe(Self, typeof(DisassociatedEvent));
         if (_options.HasContactPoints)
         {
-            _routes.SetContacts(_contacts);
+            Context.System.EventStream.Subscribe(Self, typeof(ChannelConnection.Opened));
+            Context.System.EventStream.Subscribe(Self, typeof(ChannelConnection.Closed));
+            ContactRoutes.Of(Context.System).SetContacts(_contacts);
             Timers.StartSingleTimer(nameof(StartupOver), new StartupOver(), _startupLimit);
             _contacts.ToList().ForEach(Resolve);
         }
@@ -127,6 +138,15 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
             case DisassociatedEvent closed:
                 OnDisconnected(closed.RemoteAddress);
                 break;
+            case ChannelConnection.Opened opened:
+                OnChannelOpened(opened.Connection, opened.Name);
+                break;
+            case ChannelConnection.Closed closed:
+                OnChannelClosed(closed.Connection);
+                break;
+            case ExplorationDue:
+                Explore();
+                break;
             case VerifyDue:
                 Candidates.ToList().ForEach(Verify);
                 break;
@@ -144,19 +164,27 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
         Publish(isOverdue: message is StartupOver);
         if (!IsDescribing && _sources.TryDequeue(out var source))
         {
+            _probes.Expect(source);
             Run(Step.Describe, source, () => _probes.DescribeAsync(source, _table.Info?.Deployment), OnDescribed);
+        }
+
+        CloseSurplusChannels();
+        if (!Timers.IsTimerActive(nameof(ExplorationDue)) && _table.ContactsToExplore.Any())
+        {
+            Timers.StartSingleTimer(nameof(ExplorationDue), new ExplorationDue(), _explorationDelay);
         }
     }
 
     private void Publish(bool isOverdue)
     {
         var members = _table.List();
-        _routes.SetRoutes(_table.Routes);
         _pin.Replicas = [.. members.Select(static member => member.Address)];
         var isSearching = _sources.Count > 0 || _running.Count > 0;
         if (_listed.IsEmpty ? isOverdue || !isSearching : !members.SequenceEqual(_listed))
         {
             _listed = members;
+            _explorationDelay = ReconnectDelay;
+            Timers.Cancel(nameof(ExplorationDue));
             Context.Parent.Tell(new MemberList(members));
         }
     }
@@ -165,23 +193,63 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
     {
         // The replica in use has a connection already, and is not cut off while it serves the client.
         List<Address> listed = [.. _table.List().Select(static member => member.Address)];
-        _sources = new Queue<Address>(listed.OrderBy(address => address != inUse).Union(_table.ConfiguredNames));
+        _sources = new Queue<Address>(listed.OrderBy(address => address != inUse).Union(_table.ConfiguredAddresses));
         var isOutside = _options.LearnsMembers && !_isOnClusterNetwork;
-        _contacts.Where(contact => isOutside || !listed.Contains(_table.NameAt(contact))).ToList().ForEach(Resolve);
+        _contacts.Where(one => isOutside || !listed.Contains(_table.AddressOf(one))).ToList().ForEach(Resolve);
     }
 
     private void OnDisconnected(Address address)
     {
+        var affected = _contacts.Where(contact => _table.AddressOf(contact) == address).ToList();
         if (_unguarded.Remove(address))
         {
             _table.SetVerified(address, false);
             Timers.StartSingleTimer(nameof(VerifyDue), new VerifyDue(), ReconnectDelay);
         }
 
-        foreach (var contact in _contacts.Where(one => _table.NameAt(one) == address && !Timers.IsTimerActive(one)))
+        foreach (var contact in affected.Where(contact => !Timers.IsTimerActive(contact)))
         {
             Timers.StartSingleTimer(contact, new ResolveDue(contact), ReconnectDelay);
         }
+    }
+
+    private void OnChannelOpened(ChannelConnection connection, Address origin)
+    {
+        var contact = _contacts.FirstOrDefault(one => MemberTable.HaveSameEndpoint(one, connection.RemoteAddress));
+        if (contact is not null && MemberProbes.NameIn(origin, contact) is { } name)
+        {
+            var channel = contact.WithSystem(connection.RemoteAddress.System);
+            _channels[channel] = connection;
+            _table.OnOpened(contact, channel, name);
+        }
+    }
+
+    private void OnChannelClosed(ChannelConnection connection)
+    {
+        if (_channels.FirstOrDefault(pair => pair.Value == connection).Key is { } channel)
+        {
+            _channels.Remove(channel);
+            _table.OnClosed(channel);
+        }
+    }
+
+    private void CloseSurplusChannels()
+    {
+        foreach (var connection in _table.SurplusChannels.Where(IsIdle).Select(one => _channels[one]).ToList())
+        {
+            connection.End();
+            OnChannelClosed(connection);
+        }
+    }
+
+    private bool IsIdle(Address address) => !_running.Any(request => request.Address == address);
+
+    /// <summary>It never gives up, because a balancer may offer another replica only after the first fails.</summary>
+    private void Explore()
+    {
+        _explorationDelay = 2 * _explorationDelay < MaxExplorationDelay ? 2 * _explorationDelay : MaxExplorationDelay;
+        _table.ContactsToExplore.SelectMany(one => _table.FreeChannels(one).Where(IsIdle).Take(1)).ToList()
+            .ForEach(Verify);
     }
 
     private void Resolve(Address contact) => Run(
@@ -198,7 +266,7 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
 
         _probes.Expect(name);
         _pending[contact] = (name, answer);
-        if ((name.Host, name.Port) == (contact.Host, contact.Port))
+        if (MemberTable.HaveSameEndpoint(name, contact))
         {
             Adopt(contact);
             OnAnnouncedAddressReached();
@@ -228,15 +296,15 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
         Timers.Cancel(new AdoptDue(contact));
         _table.SetName(contact, name);
         _table.AddRoundTrip(name, answer.RoundTrip);
-        if (_table.Info is null && !answer.IsDenied && !_sources.Contains(name))
+        var source = _table.AddressOf(contact);
+        if (_table.Info is null && !answer.IsDenied && !_sources.Contains(source))
         {
-            _sources.Enqueue(name);
+            _sources.Enqueue(source);
         }
     }
 
     private void OnBypassed(Address name, HandshakeAnswer atContact, HandshakeAnswer? direct)
     {
-        _pending.Keys.Where(contact => _pending[contact].Name == name).ToList().ForEach(Adopt);
         if (direct?.Uid == atContact.Uid)
         {
             Accept(name, direct);
@@ -246,6 +314,8 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
         {
             _table.SetVerified(name, false);
         }
+
+        _pending.Keys.Where(contact => _pending[contact].Name == name).ToList().ForEach(Adopt);
     }
 
     private void OnAnnouncedAddressReached()
@@ -267,7 +337,7 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
         }
 
         _sources.Clear();
-        _pin.Fallback = isCurrent ? [] : [.. _table.ConfiguredNames.Distinct()];
+        _pin.Fallback = isCurrent ? [] : [.. _table.ConfiguredAddresses.Distinct()];
         _failures = isCurrent ? 0 : Math.Min(_failures + 1, MaxQuickRetries);
         RefreshAfter(_failures is 0 or MaxQuickRetries ? RefreshInterval : RetryInterval);
         Candidates.Union(_table.Unmeasured(MaxSamples)).ToList().ForEach(Verify);
@@ -276,25 +346,34 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
     private void Verify(Address address)
     {
         _probes.Expect(address);
-        var isDirect = _routes.To(address) == address;
+        if (ContactChannel.IsOne(address))
+        {
+            Run(Step.Ping, address, () => _probes.PingAsync(address), time => OnMeasured(address, time));
+            return;
+        }
+
         Run(Step.Verify, address, () => _probes.VerifyAsync(address, _table.Info!.Deployment), answer =>
         {
-            if (answer is null)
-            {
-                return;
-            }
-
-            if (isDirect)
+            if (answer is not null)
             {
                 Accept(address, answer);
-            }
-
-            _table.AddRoundTrip(address, answer.RoundTrip);
-            if (_table.Unmeasured(FirstSamples).Contains(address))
-            {
-                Verify(address);
+                OnMeasured(address, answer.RoundTrip);
             }
         });
+    }
+
+    private void OnMeasured(Address address, TimeSpan? roundTrip)
+    {
+        if (roundTrip is null)
+        {
+            return;
+        }
+
+        _table.AddRoundTrip(address, roundTrip.Value);
+        if (_table.Unmeasured(FirstSamples).Contains(address))
+        {
+            Verify(address);
+        }
     }
 
     private void Accept(Address address, HandshakeAnswer answer)
@@ -310,14 +389,13 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
 
     /// <summary>Starts a request unless it is running. Its result is handled inside the actor.</summary>
     private void Run<T>(Step step, Address address, Func<Task<T?>> request, Action<T?> handle)
-        where T : class
     {
         if (_running.Add((step, address)))
         {
             _ = request().PipeTo(
                 Self,
                 success: result => new Completed((step, address), () => handle(result)),
-                failure: _ => new Completed((step, address), () => handle(null)));
+                failure: _ => new Completed((step, address), () => handle(default)));
         }
     }
 
@@ -330,6 +408,8 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
     private sealed record StartupOver : INoSerializationVerificationNeeded;
 
     private sealed record AdoptDue(Address Contact) : INoSerializationVerificationNeeded;
+
+    private sealed record ExplorationDue : INoSerializationVerificationNeeded;
 
     private sealed record VerifyDue : INoSerializationVerificationNeeded;
 

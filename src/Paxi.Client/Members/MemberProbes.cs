@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Akka.Actor;
 using Paxi.Remoting.Discovery;
 using Paxi.Remoting.Transport.Connections;
@@ -16,8 +17,11 @@ internal sealed class MemberProbes(ActorSystem system, ClusterPin pin)
     private readonly ClusterIds _clusters = ClusterIds.Of(system);
 
     /// <summary>The address that a contact point announces, or null if that is not a valid address.</summary>
-    public static Address? NameIn(HandshakeAnswer answer, Address contact) =>
-        Contact.FindActorSystem(answer.Name.WithProtocol(contact.Protocol).ToString())?.Remote;
+    public static Address? NameIn(HandshakeAnswer answer, Address contact) => NameIn(answer.Name, contact);
+
+    /// <inheritdoc cref="NameIn(HandshakeAnswer, Address)"/>
+    public static Address? NameIn(Address origin, Address contact) =>
+        Contact.FindActorSystem(origin.WithProtocol(contact.Protocol).ToString())?.Remote;
 
     /// <summary>From now on, every connection to the address is checked against the client's cluster ID.</summary>
     public void Expect(Address address) => _clusters.Expect(address, pin);
@@ -32,11 +36,10 @@ internal sealed class MemberProbes(ActorSystem system, ClusterPin pin)
     public async Task<HandshakeAnswer?> VerifyAsync(Address address, ulong cluster)
     {
         // On the client's network, the address may belong to another program, which must not get the token.
-        var route = _routes.To(address);
-        var answer = await HandshakeAsync(route, sendsToken: false).ConfigureAwait(false);
+        var answer = await HandshakeAsync(address, sendsToken: false).ConfigureAwait(false);
         if (answer is { IsDenied: true } && answer.IsFrom(address))
         {
-            answer = await HandshakeAsync(route, sendsToken: true).ConfigureAwait(false);
+            answer = await HandshakeAsync(address, sendsToken: true).ConfigureAwait(false);
         }
 
         if (answer is null || !answer.IsFrom(address))
@@ -72,18 +75,28 @@ internal sealed class MemberProbes(ActorSystem system, ClusterPin pin)
         return expected is null or 0 || expected == info.Deployment ? info : null;
     }
 
-    private async Task<ClusterInfo?> AskAsync(Address address)
+    /// <summary>Times a request on Akka's connection to the address, which it opens if necessary.</summary>
+    public Task<TimeSpan?> PingAsync(Address address)
+    {
+        var sentAt = Stopwatch.GetTimestamp();
+        return WithRosterAsync(address, _ => Task.FromResult<TimeSpan?>(Stopwatch.GetElapsedTime(sentAt)));
+    }
+
+    private Task<ClusterInfo?> AskAsync(Address address) =>
+        WithRosterAsync(address, static roster => RosterLookup.DescribeAsync(roster, Timeout, default));
+
+    private async Task<T?> WithRosterAsync<T>(Address address, Func<IActorRef, Task<T?>> use)
     {
         try
         {
             return await RosterLookup.FindAsync(system, address, Timeout, default).ConfigureAwait(false) is { } roster
-                ? await RosterLookup.DescribeAsync(roster, Timeout, default).ConfigureAwait(false)
-                : null;
+                ? await use(roster).ConfigureAwait(false)
+                : default;
         }
         catch (Exception silence)
             when (silence is AskTimeoutException or OperationCanceledException or SchedulerException)
         {
-            return null;
+            return default;
         }
     }
 }

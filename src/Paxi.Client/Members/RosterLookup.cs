@@ -26,13 +26,18 @@ internal static class RosterLookup
         ActorSystem system, Address address, string name, TimeSpan timeout, CancellationToken cancellation)
     {
         // In an application's actor system, the top-level name may belong to the application.
-        string[] parents = address.System == PaxiSettings.SystemName
+        string[] parents = ContactChannel.SystemOf(address) == PaxiSettings.SystemName
             ? [$"user/{EmbeddedActors.Name}", "user"]
             : [$"user/{EmbeddedActors.Name}"];
         var found = await Task.WhenAll(parents.Select(parent => system
             .ActorSelection($"{address}/{parent}/{name}")
             .Ask<object>(new Identify(null), timeout, cancellation))).ConfigureAwait(false);
-        return found.OfType<ActorIdentity>().FirstOrDefault(static one => one.Subject is not null)?.Subject;
+        var actor = found.OfType<ActorIdentity>().FirstOrDefault(static one => one.Subject is not null)?.Subject;
+
+        // The answer has the address that the replica announces, which the client has not verified.
+        return actor is not null && ContactChannel.IsOne(address)
+            ? ((ExtendedActorSystem)system).Provider.ResolveActorRef($"{address}{actor.Path.ToStringWithoutAddress()}")
+            : actor;
     }
 
     public static bool IsEmbedded(IActorRef roster) => roster.Path.Parent.Name == EmbeddedActors.Name;

@@ -9,6 +9,7 @@ using Akka.Configuration;
 using Akka.Event;
 using Akka.Remote.Transport;
 using Paxi.Remoting.Scheduling;
+using Paxi.Remoting.Transport.ActorPaths;
 using Paxi.Remoting.Transport.Admission;
 using Paxi.Remoting.Transport.AkkaWorkarounds;
 using Paxi.Remoting.Transport.Connections;
@@ -162,8 +163,12 @@ public sealed partial class SocketTransport : Transport
             var socket = await Dialer.DialAsync(() => ResolveAsync(route), ResolveInterval, timeout.Token)
                 .ConfigureAwait(false);
             _access.NoteDialled(route, fault: null);
-            return connection = await AuthenticateOutboundAsync(
+            var localPort = ((IPEndPoint)socket.LocalEndPoint!).Port;
+            connection = await AuthenticateOutboundAsync(
                 socket, remoteAddress, route, null, handoffs, reservation, timeout.Token).ConfigureAwait(false);
+            return IsChannel(remoteAddress)
+                ? new ChannelConnection(connection, localPort, System.EventStream)
+                : connection;
         }
         catch (Exception cause) when (cause is SocketException or OperationCanceledException or ObjectDisposedException)
         {
@@ -213,6 +218,8 @@ public sealed partial class SocketTransport : Transport
 
         return found;
     }
+
+    private bool IsChannel(Address address) => _access.IsClientAlone && ContactChannel.IsOne(address);
 
     private void Reread()
     {

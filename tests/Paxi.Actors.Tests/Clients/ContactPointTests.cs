@@ -69,6 +69,30 @@ public sealed class ContactPointTests
     }
 
     [Fact]
+    public async Task The_address_that_a_contact_point_announced_earlier_is_not_dialled()
+    {
+        using var other = new TcpListener(IPAddress.Loopback, 0);
+        other.Start();
+        var announced = ((IPEndPoint)other.LocalEndpoint).Port;
+        await using var earlier = new SecureNode(null, $"akka.remote.dot-netty.tcp.public-port = {announced}");
+        await using var later = new SecureNode(null).WithReplica();
+        var port = earlier.Ports[0];
+        using var balancer = new Relay { NextPort = () => Volatile.Read(ref port) };
+        await using var client = Connect($"127.0.0.1:{balancer.Port},token=secret,learn-members=false");
+        var write = client.SetAsync("k", "v");
+        var used = await AnsweredAsync(async () => (await client.Actor.Ask<ClientActor.Target>(
+            new ClientActor.TargetQuery(null), SecureNode.Patience)).Address);
+
+        Volatile.Write(ref port, later.Ports[0]);
+        balancer.Break(isReset: true);
+        await write;
+
+        // A request that began before the change, such as a health check, still has the earlier address.
+        await Record.ExceptionAsync(() => RosterLookup.FindReplicaAsync(SystemOf(client), used, SecureNode.Patience));
+        Assert.False(other.Pending());
+    }
+
+    [Fact]
     public async Task A_reader_learns_only_the_replicas_whose_certificates_it_trusts()
     {
         using TestAuthority trusted = new(), other = new();

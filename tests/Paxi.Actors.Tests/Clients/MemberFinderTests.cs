@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Paxi.Client.Members;
+using Paxi.Remoting.Transport.ActorPaths;
 using Paxi.Remoting.Transport.Connections;
 using Paxi.Tests;
 using Xunit;
@@ -12,13 +13,15 @@ public sealed class MemberFinderTests : IAsyncLifetime
 {
     private static readonly Address Contact = new("akka.tcp", "paxi", "127.0.0.1", 1);
     private static readonly Address Announced = Contact.WithPort(2);
+    private static readonly Address Channel = ContactChannel.At(Contact, 0, "paxi");
 
     private readonly ActorSystem _system = ActorSystem.Create("finder", "akka.loglevel = OFF");
     private readonly TaskCompletionSource _asked = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource<HandshakeAnswer?> _direct = new();
+    private readonly ClusterPin _pin = new([Contact], null);
     private Address _announced = Announced;
 
-    private Address Route => ContactRoutes.Of(_system).To(Announced);
+    private Address Route => _pin.Replicas.Single();
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -30,10 +33,10 @@ public sealed class MemberFinderTests : IAsyncLifetime
         var finder = Start(startupLimit: TimeSpan.FromHours(1));
         await _asked.Task.WaitAsync(Polling.Default.Timeout);
         await finder.Ask<ActorIdentity>(new Identify(null), Polling.Default.Timeout);
-        Assert.Equal(Announced, Route);
+        Assert.Equal(Contact, Route);
 
         _direct.SetResult(null);
-        await Polling.Default.UntilAsync(() => Route == Contact);
+        await Polling.Default.UntilAsync(() => Route == Channel);
     }
 
     [Fact]
@@ -41,22 +44,22 @@ public sealed class MemberFinderTests : IAsyncLifetime
     {
         Start(startupLimit: TimeSpan.FromMilliseconds(200));
 
-        await Polling.Default.UntilAsync(() => Route != Announced);
+        await Polling.Default.UntilAsync(() => Route != Contact);
 
-        Assert.Equal(Contact, Route);
+        Assert.Equal(Channel, Route);
     }
 
     [Fact]
     public async Task A_contact_point_that_later_announces_a_silent_address_becomes_its_route()
     {
         var finder = Start(startupLimit: TimeSpan.FromMilliseconds(200));
-        await Polling.Default.UntilAsync(() => Route == Contact);
+        await Polling.Default.UntilAsync(() => Route == Channel);
 
-        _announced = Contact.WithPort(3);
+        _announced = Contact.WithPort(3).WithSystem("Shop");
         finder.Tell(new MemberFinder.Refresh(InUse: null));
 
-        await Polling.Default.UntilAsync(() => Route != Contact);
-        Assert.Equal(Contact, ContactRoutes.Of(_system).To(_announced));
+        await Polling.Default.UntilAsync(() => Route != Channel);
+        Assert.Equal(ContactChannel.At(Contact, 0, "Shop"), Route);
     }
 
     private IActorRef Start(TimeSpan startupLimit)
@@ -73,6 +76,6 @@ public sealed class MemberFinderTests : IAsyncLifetime
         };
         ImmutableArray<Member> configured = [new(Member.Placeholder(0), Contact)];
         return _system.ActorOf(Props.Create<MemberFinder>(
-            configured, new MemberOptions { HasContactPoints = true }, new ClusterPin([], null), startupLimit));
+            configured, new MemberOptions { HasContactPoints = true }, _pin, startupLimit));
     }
 }

@@ -5,6 +5,7 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Client.Members;
 using Paxi.Remoting.Discovery;
+using Paxi.Remoting.Transport.ActorPaths;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Clients;
@@ -60,11 +61,33 @@ public sealed class MemberTableTests
         table.SetName(At("y"), At("a"));
         table.OnSilent(At("x"));
         table.OnSilent(At("y"));
-        Assert.Equal([(At("a"), At("y"))], table.Routes);
+        Assert.Equal(Channel("y", 0), Assert.Single(table.List()).Address);
 
         table.SetVerified(At("a"), true);
-        Assert.Empty(table.Routes);
+        Assert.Equal(Parse("1.1=a"), table.List().ToArray());
+        Assert.Empty(table.ContactsToExplore);
     }
+
+    [Fact]
+    public void Behind_a_load_balancer_each_replica_keeps_its_oldest_channel()
+    {
+        var table = Table("?=x", "1.1=a 1.2=b");
+        table.OnOpened(At("x"), Channel("x", 0), At("b"));
+        table.OnOpened(At("x"), Channel("x", 1), At("b"));
+        Assert.Equal([At("x")], table.ContactsToExplore);
+        Assert.Equal(Channel("x", 2), table.FreeChannels(At("x")).First());
+
+        table.OnOpened(At("x"), Channel("x", 2), At("a"));
+        Assert.Equal([new(new(1, 2), Channel("x", 0)), new(new(1, 1), Channel("x", 2))], table.List().ToList());
+        Assert.Equal([Channel("x", 1)], table.SurplusChannels);
+        Assert.Empty(table.ContactsToExplore);
+
+        table.OnClosed(Channel("x", 2));
+        Assert.Equal(Channel("x", 0), Assert.Single(table.List()).Address);
+        Assert.Equal([At("x")], table.ContactsToExplore);
+    }
+
+    private static Address Channel(string host, int number) => ContactChannel.At(At(host), number, "paxi");
 
     private static MemberTable Table(string given, string voters, MemberOptions? options = null)
     {

@@ -45,7 +45,8 @@ public sealed class ConnectionStringTests
                 await UntilListedAsync(cluster, client, first, cluster.Settings.Replicas[1], moved);
             }
 
-            await UntilListedAsync(cluster, restricted, first);
+            var listed = (await restricted.Actor.Ask<RoleStatus>(StatusQuery.Instance, Timeout)).Values;
+            Assert.Matches($@"^\S+@{contact}$", listed.Single(static pair => pair.Key == "replicas").Value);
             await cluster.StopAsync(1);
             await Task.WhenAll(learning.Select(static client => client.SetAsync("k", "late")));
         }

@@ -58,7 +58,7 @@ internal sealed class LinksFinder(ExtendedActorSystem system, Address address)
     private IActorRef Guess()
     {
         var isTaken = IsTakenHere();
-        if (!isTaken && address.System == PaxiSettings.SystemName)
+        if (!isTaken && ContactChannel.SystemOf(address) == PaxiSettings.SystemName)
         {
             // This is probably a `paxi` node. If not, its forwarder passes the messages on.
             Volatile.Write(ref _askAt, long.MaxValue);

@@ -69,6 +69,9 @@ internal sealed class ClusterGate(
     /// <summary>Whether the peer has the permission <c>replicate</c>.</summary>
     public bool IsTrusted { get; init; }
 
+    /// <summary>Whether this end has dialled without knowing which replica will answer.</summary>
+    public bool AcceptsAnyName { get; init; }
+
     public required PeerAccessCheck AccessCheck { get; init; }
 
     /// <summary>The hash is 0 unless the peer is a replica of this cluster with users.</summary>
@@ -129,7 +132,12 @@ internal sealed class ClusterGate(
         {
             _sent = InfoOf(_ids.FindPin(remote));
             var info = WithAge(_sent) with { Dialled = isDialled ? PeerInfo.NameOf(remote) : "" };
-            isWritten = _connection.WriteUnchecked(info.AppendTo(frame));
+
+            // A replica closes the connection if the info in the handshake does not name it, so a heartbeat carries it.
+            isWritten = AcceptsAnyName
+                ? _connection.WriteUnchecked(frame)
+                    && _connection.WriteUnchecked(info.AppendTo(AkkaInstruction.Heartbeat))
+                : _connection.WriteUnchecked(info.AppendTo(frame));
         }
 
         Refresh();

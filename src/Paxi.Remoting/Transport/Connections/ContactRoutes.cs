@@ -5,9 +5,9 @@ using Paxi.Remoting.Transport.Framing;
 namespace Paxi.Remoting.Transport.Connections;
 
 /// <summary>
-/// Where a client connects in order to reach a replica. An actor system accepts only messages for the address that it
-/// announces. A client that reaches it under another name, or through a forwarded port, therefore gives Akka the
-/// announced address, and the transport connects to the contact point instead. Thread-safe.
+/// The contact points of a client, and the forwarded ports of the <c>paxi</c> command. An actor system accepts only
+/// messages for the address that it announces. To reach one particular replica through a forwarded port, the command
+/// therefore gives Akka the announced address, and the transport connects to that port instead. Thread-safe.
 /// </summary>
 internal sealed class ContactRoutes : IExtension
 {
