@@ -15,7 +15,8 @@ internal static class VersusEtcdCommand
     private const int MaxClients = 4096;
 
     private static readonly string[] DefaultParts = ["writes", "watches", "leases", "memory"];
-    private static readonly string[] Parts = [.. DefaultParts, "stop", "large", "restart", "cold", "light"];
+    private static readonly string[] Parts =
+        [.. DefaultParts, "stop", "large", "restart", "cold", "light", "ranges", "outage"];
     private static readonly JsonSerializerOptions Json = new()
     {
         PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
@@ -31,12 +32,13 @@ internal static class VersusEtcdCommand
         var connections = BenchOptions.Integer(
             "--connections", "the number of connections that the clients share", 8, 1, 1024);
         var valueBytes = BenchOptions.Integer(
-            "--value-bytes", "the size of each value in bytes, except in large and restart", 100, sizeof(long), 8192);
+            "--value-bytes", "the size of each value in bytes, except in large, restart, ranges and outage",
+            100, sizeof(long), 8192);
         var warmUp = BenchOptions.Real("--warm-up",
-            "writes, watches, stop, large, cold: seconds of load that warm up each system; "
+            "writes, watches, stop, large, cold, outage: seconds of load that warm up each system; "
                 + "in light, only the client is warmed up", 25, 0, 3600);
         var turns = BenchOptions.Integer(
-            "--turns", "the number of turns for each system, except in leases and memory", 5, 1, 100);
+            "--turns", "the number of turns for each system, except in leases, memory and outage", 5, 1, 100);
         var seconds = BenchOptions.Real("--seconds",
             "writes, watches: the duration of each turn; stop: seconds of load before each signal", 3, 0.1, 3600);
         var keys = BenchOptions.Integer(
@@ -67,6 +69,8 @@ internal static class VersusEtcdCommand
         var lightSeconds = BenchOptions.Real("--light-seconds", "light: the duration of the load", 60, 0.1, 3600);
         var idleSeconds = BenchOptions.Real(
             "--idle-seconds", "light: the duration of the idle measurement after the load", 20, 0.1, 3600);
+        var afterOutage = BenchOptions.Real(
+            "--after-outage", "outage: seconds of load after the link has returned", 25, 2, 3600);
         var paxi = new BuildOption(takesSeveral: true);
         var program = BenchOptions.Text(
             "--program", "FILE", "the etcd executable, which Debian has in the package etcd-server (default: etcd)");
@@ -79,7 +83,7 @@ internal static class VersusEtcdCommand
         {
             only, without, connections, valueBytes, warmUp, turns, seconds, keys, clients, watchers, changes, leases, ttl, kept, stored, rest,
             stopClients, largeWrites, restartKeys, coldSeconds, coldClients, lightRate, lightSeconds, idleSeconds,
-            paxi, program, data, set, json,
+            afterOutage, paxi, program, data, set, json,
         };
         command.SetAction((parsed, cancellation) =>
         {
@@ -114,6 +118,7 @@ internal static class VersusEtcdCommand
                 LightRate = (int)parsed.GetValue(lightRate),
                 LightSeconds = parsed.GetValue(lightSeconds),
                 IdleSeconds = parsed.GetValue(idleSeconds),
+                AfterOutage = parsed.GetValue(afterOutage),
             };
             return RunAsync(spec, Chosen(parsed.GetValue(only)), parsed.JsonOutput(json), Console.Out, cancellation);
         });
@@ -166,6 +171,8 @@ internal static class VersusEtcdCommand
                 "stop" => TogetherAsync(spec, StopPart.RunAsync, output, cancellation),
                 "large" => TogetherAsync(spec, LargePart.RunAsync, output, cancellation),
                 "restart" => TogetherAsync(spec, RestartPart.RunAsync, output, cancellation),
+                "ranges" => TogetherAsync(spec, RangePart.RunAsync, output, cancellation),
+                "outage" => OutagePart.RunAsync(spec, output, cancellation),
                 "cold" => ColdPart.RunAsync(spec, output, cancellation),
                 "light" => LightPart.RunAsync(spec, output, cancellation),
                 "leases" => EachAloneAsync(spec, LeasePart.Announce, LeasePart.RunAsync, output, cancellation),

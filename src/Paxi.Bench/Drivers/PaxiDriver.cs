@@ -39,6 +39,9 @@ internal sealed class PaxiDriver : IDriver
     public static PaxiDriver Inside(ActorSystem system, IClientTransport transport, ClientSettings settings, int actors) =>
         new(null, [Clients(system, transport, _ => settings, actors, "client")]);
 
+    /// <summary>Uses clients that have their own actor systems, and disposes of them.</summary>
+    public static PaxiDriver Of(PaxiClient[] clients) => new(null, [clients]);
+
     public async ValueTask<LoadResult> SendAsync(int client, LoadOperation operation)
     {
         var own = _zones[client % _zones.Length];
@@ -54,6 +57,11 @@ internal sealed class PaxiDriver : IDriver
 
     public async ValueTask DisposeAsync()
     {
+        foreach (var client in _zones.SelectMany(static clients => clients))
+        {
+            await client.DisposeAsync();
+        }
+
         if (_system is not null)
         {
             await _system.Terminate();

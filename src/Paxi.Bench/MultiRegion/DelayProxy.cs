@@ -17,15 +17,18 @@ internal sealed class DelayProxy : IDisposable
     private readonly Socket _listener = NewSocket();
     private readonly IPEndPoint _target;
     private readonly Func<int, TimeSpan?> _delayOf;
+    private readonly Action<int>? _throttle;
     private readonly CancellationTokenSource _stop = new();
     private readonly CancellationToken _stopped;
 
     /// <param name="port">Where the proxy listens.</param>
     /// <param name="target">The port to which it forwards.</param>
     /// <param name="delayOf">The one-way delay of a connection by its source port; null closes the connection.</param>
+    /// <param name="throttle">Gets the size of each chunk before it is sent, and may block.</param>
     /// <exception cref="SocketException">The port is in use.</exception>
-    public DelayProxy(int port, int target, Func<int, TimeSpan?> delayOf)
+    public DelayProxy(int port, int target, Func<int, TimeSpan?> delayOf, Action<int>? throttle = null)
     {
+        _throttle = throttle;
         (_target, _delayOf, _stopped) = (new IPEndPoint(IPAddress.Loopback, target), delayOf, _stop.Token);
         _listener.Bind(new IPEndPoint(IPAddress.Loopback, port));
         _listener.Listen();
@@ -61,15 +64,16 @@ internal sealed class DelayProxy : IDisposable
         }
     }
 
-    private static void Send(Socket to, ReadOnlySpan<byte> bytes)
+    private void Send(Socket to, ReadOnlySpan<byte> bytes)
     {
+        _throttle?.Invoke(bytes.Length);
         while (!bytes.IsEmpty)
         {
             bytes = bytes[to.Send(bytes)..];
         }
     }
 
-    private static void Copy(Socket from, Socket to)
+    private void Copy(Socket from, Socket to)
     {
         var buffer = new byte[ChunkBytes];
         while (from.Receive(buffer) is > 0 and var length)
@@ -82,7 +86,7 @@ internal sealed class DelayProxy : IDisposable
     /// Reads while earlier chunks wait, so that the delay does not limit the rate. One thread both reads and sends,
     /// because waking a second one for each chunk would take processor time from the members.
     /// </summary>
-    private static void CopyLater(Socket from, Socket to, TimeSpan delay)
+    private void CopyLater(Socket from, Socket to, TimeSpan delay)
     {
         var ticks = (long)Math.Ceiling(delay.TotalSeconds * Stopwatch.Frequency);
         var waiting = new Queue<(long Due, byte[] Bytes)>();

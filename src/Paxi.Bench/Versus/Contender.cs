@@ -28,6 +28,9 @@ internal sealed class Contender(string name, IReadOnlyList<Uri> members, Process
     /// <summary>The members' processes, in the order that <see cref="Session.Leader"/> indexes.</summary>
     public IReadOnlyList<(string Name, int Id)> Processes => group.Processes;
 
+    /// <summary>Where each member serves the etcd API.</summary>
+    public IReadOnlyList<Uri> Addresses => members;
+
     public ProcessGroup Group => group;
 
     /// <summary>The name of a build of Paxi, counted from 0: paxi, paxi2, paxi3 and so on.</summary>
@@ -108,14 +111,19 @@ internal sealed class Contender(string name, IReadOnlyList<Uri> members, Process
         }
     }
 
-    private static Contender StartPaxi(VersusSpec spec, string name, string directory)
+    public static LocalCluster StartReplicas(VersusSpec spec, string name, string algorithm, string directory)
     {
         var own = Directory.CreateDirectory(Path.Combine(directory, name)).FullName;
         var path = ClusterFile.Write(own, 1, Members, servesRest: true, spec.Settings, servesEtcd: true);
         var settings = ClusterFile.Load(
-            path, new SettingsOverrides { Algorithm = "paxos", Journal = "disk", Data = Path.Combine(own, "data") });
-        var cluster = LocalCluster.Start(path, settings, spec.Servers[name]);
-        return new Contender(name, [.. settings.Replicas.Select(static replica => replica.Etcd!)], cluster.Group);
+            path, new SettingsOverrides { Algorithm = algorithm, Journal = "disk", Data = Path.Combine(own, "data") });
+        return LocalCluster.Start(path, settings, spec.Servers[name]);
+    }
+
+    private static Contender StartPaxi(VersusSpec spec, string name, string directory)
+    {
+        var cluster = StartReplicas(spec, name, "paxos", directory);
+        return new Contender(name, [.. cluster.Settings.Replicas.Select(static one => one.Etcd!)], cluster.Group);
     }
 
     private static Contender StartEtcd(VersusSpec spec, string directory)

@@ -73,6 +73,8 @@ internal sealed record VersusSpec
     public double LightSeconds { get; init; }
 
     public double IdleSeconds { get; init; }
+
+    public double AfterOutage { get; init; }
 }
 
 /// <summary>The result of one part of the comparison for one system.</summary>

@@ -100,6 +100,31 @@ public sealed class VersusEtcdTests
         Assert.Contains(part, Assert.Single(error.ToString().TrimEnd().Split('\n')), StringComparison.Ordinal);
     }
 
+    [ExtendedFact]
+    [Trait("Category", "processes")]
+    public async Task Ranges_succeed_and_an_outage_adds_few_bytes()
+    {
+        var report = await MeasureAsync("--only ranges,outage --turns 1 --warm-up 2 --after-outage 8");
+
+        Assert.Equal(0, Finding(report, "ranges").GetProperty("failed").GetInt32());
+        Assert.Equal(3, report.GetProperty("outage").GetArrayLength());
+        Assert.All(report.GetProperty("outage").EnumerateArray(), static protocol =>
+            Assert.InRange(protocol.GetProperty("bytes_per_payload_byte").GetDouble(), 1, 1.2));
+    }
+
+    /// <param name="seconds">The read of each second is normal (.), slow (s) or failed (f).</param>
+    [Theory]
+    [InlineData(".s.....", 0.0)]
+    [InlineData(".ss.s..", 2.0)]
+    [InlineData(".ssf...", 1.0)]
+    [InlineData(".s....s", null)]
+    public void Recovery_lasts_until_the_last_slow_or_failed_read(string seconds, double? expected)
+    {
+        var reads = seconds.Select(static (kind, at) => new OutagePart.Read(at, kind == 's' ? 1 : 0.01, kind != 'f'));
+
+        Assert.Equal(expected, OutagePart.RecoverySeconds([.. reads], outageEnd: 2));
+    }
+
     [Fact]
     public void A_watcher_counts_gaps_and_repetitions()
     {
