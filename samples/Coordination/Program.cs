@@ -41,4 +41,9 @@ await using (var leadership = await paxi.ElectAsync("scheduler", "starting"))
     await WorkAsync(leadership.Lost);
 }
 
+var entries = Enumerable.Range(1, 500).ToDictionary(number => $"products/{number}", number => $"Product {number}");
+var options = new ParallelOptions { MaxDegreeOfParallelism = 256 };
+await Parallel.ForEachAsync(entries, options, async (entry, cancellation) =>
+    await paxi.SetAsync(entry.Key, entry.Value, cancellation));
+
 static Task WorkAsync(CancellationToken cancellation) => Task.Delay(100, cancellation);
