@@ -86,6 +86,14 @@ internal sealed class ClusterGate(
     /// <summary>The peer's cluster ID; 0 if it reports none, or if the connection leads to another address.</summary>
     public ulong ReportedBy(Address peer) => PeerInfo.NameOf(peer) == PeerInfo.NameOf(remote) ? _state.Peer : 0;
 
+    public bool IsOtherProcess(string name, int uid)
+    {
+        lock (_lock)
+        {
+            return _hasHandshake && (int)_uid != uid && PeerInfo.NameOf(remote) == name;
+        }
+    }
+
     public void Attach(SocketConnection connection)
     {
         _connection = connection;

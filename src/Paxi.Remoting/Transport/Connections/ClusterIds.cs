@@ -104,6 +104,9 @@ internal sealed class ClusterIds : IExtension
             gate.Foreign is { } foreign && foreign.Name == name && (uid is null || (int)foreign.Uid == (int)uid));
     }
 
+    /// <summary>Whether a process with that <see cref="PeerInfo.NameOf"/> and another UID is connected.</summary>
+    public bool HasOtherProcess(string name, int uid) => _gates.Keys.Any(gate => gate.IsOtherProcess(name, uid));
+
     /// <summary>The hash of the access rules of each connected replica that has users.</summary>
     public ulong[] AccessHashes() =>
     [

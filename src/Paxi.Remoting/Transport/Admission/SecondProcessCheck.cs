@@ -1,0 +1,188 @@
+using System.Collections.Concurrent;
+using System.Net.Sockets;
+using Akka.Actor;
+using Akka.Remote.Transport;
+using Paxi.Actors.Security;
+using Paxi.Remoting.Transport.Connections;
+using Paxi.Remoting.Transport.Framing;
+using Paxi.Remoting.Transport.Network;
+
+namespace Paxi.Remoting.Transport.Admission;
+
+// A clone of a machine announces the address of its original. Akka keeps one association for each address, so the
+// clone would take the original's connection, and its messages would count as the original's. An address therefore
+// belongs to the process that answers there, which the UID in its handshake identifies:
+//
+//   At the address that an inbound peer announces     The peer
+//   the peer itself answers                           is admitted
+//   another process answers                           is refused, until it answers there itself
+//   nothing answers, or an unrelated process          is admitted, and checked again while it stays connected
+//
+// An unexpected source address only causes the question. It is no reason to refuse a peer, because NAT, a proxy and
+// stale DNS have the same effect.
+
+/// <summary>Whether an inbound peer is the process at the address that it announces.</summary>
+internal enum AddressClaim
+{
+    Accepted,
+    Unconfirmed,
+    Refuted,
+}
+
+/// <summary>Refuses a peer that announces the address of another running process. Thread-safe.</summary>
+/// <param name="shutdown">Ends all waiting.</param>
+internal sealed class SecondProcessCheck(
+    ActorSystem system, SocketSettings settings, HandshakeExchange exchange, PeerWarnings warnings,
+    CancellationToken shutdown)
+{
+    private const int MaxRemembered = 1024;
+
+    /// <summary>A peer whose address is silent, as with stale DNS or a one-way firewall, waits this long.</summary>
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
+
+    /// <summary>A process that accepts the connection may only be busy. The peer's Akka waits for 15 s.</summary>
+    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(8);
+
+    /// <summary>How long a refused connection stays open, which limits the rate of the peer's attempts.</summary>
+    private static readonly TimeSpan RefusalDelay = TimeSpan.FromSeconds(2);
+
+    private static readonly TimeSpan RecheckInterval = TimeSpan.FromSeconds(5);
+
+    private readonly ClusterIds _clusters = ClusterIds.Of(system);
+    private readonly SocketDialer _dialer = new(settings);
+
+    /// <summary>These processes stay refused while their original restarts.</summary>
+    private readonly ConcurrentDictionary<(string Name, int Uid), byte> _refuted = new();
+
+    public async Task<AddressClaim> CheckAsync(AdmittedPeer peer)
+    {
+        // A client is never dialled.
+        if (peer.Slot is not null)
+        {
+            return AddressClaim.Accepted;
+        }
+
+        // A peer on Akka's own transport does not say whether it is a client.
+        if (PeerInfo.Find(peer.Frame.Memory) is null)
+        {
+            return AddressClaim.Accepted;
+        }
+
+        var process = (Name: PeerInfo.NameOf(peer.Handshake.Origin), Uid: (int)peer.Handshake.Uid);
+        var wasRefuted = _refuted.ContainsKey(process);
+        var isContested = wasRefuted || _clusters.HasOtherProcess(process.Name, process.Uid);
+        var claim = await AskAsync(peer, isContested).ConfigureAwait(false);
+        if (claim == AddressClaim.Accepted)
+        {
+            _refuted.TryRemove(process, out _);
+        }
+        else if (claim == AddressClaim.Refuted)
+        {
+            if (_refuted.Count >= MaxRemembered)
+            {
+                _refuted.Clear();
+            }
+
+            _refuted.TryAdd(process, 0);
+        }
+
+        return claim == AddressClaim.Unconfirmed && wasRefuted ? AddressClaim.Refuted : claim;
+    }
+
+    /// <summary>
+    /// Closes the socket, and reports the peer if it is still connected by then. A process that has ended is no second
+    /// process: its connection may have waited in the backlog while it was restarted.
+    /// </summary>
+    public async Task RefuseAsync(Socket socket, AdmittedPeer peer)
+    {
+        using var tls = peer.Tls;
+        using var closing = socket;
+        using var delay = new CancellationTokenSource(RefusalDelay);
+        try
+        {
+            using var stream = new NetworkStream(socket);
+            await stream.CopyToAsync(Stream.Null, delay.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException)
+        {
+            var origin = peer.Handshake.Origin;
+            var source = SocketSettings.Bracketed(peer.From.Address.ToString());
+            warnings.Warn($"refusing a second process at {source}, which announces the address "
+                + $"{Refused.Line(ConnectionRejection.PeerAt(origin))} of another process. If it is a copy or an old "
+                + "machine, stop it. If it is the successor, make that address lead to it");
+            system.EventStream.Publish(new SecondProcessRefused(PeerInfo.NameOf(origin), source));
+        }
+    }
+
+    /// <summary>Closes the connection of an unconfirmed peer if another process begins to answer.</summary>
+    public async Task RecheckAsync(SocketConnection connection, AdmittedPeer peer)
+    {
+        var claim = AddressClaim.Unconfirmed;
+        while (claim == AddressClaim.Unconfirmed)
+        {
+            await Task.Delay(RecheckInterval, shutdown).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (connection.IsClosed || shutdown.IsCancellationRequested)
+            {
+                return;
+            }
+
+            claim = await CheckAsync(peer).ConfigureAwait(false);
+        }
+
+        if (claim == AddressClaim.Refuted)
+        {
+            connection.Close(DisassociateInfo.Unknown);
+        }
+    }
+
+    /// <param name="isContested">Whether another process has this address too, perhaps behind the same NAT.</param>
+    private async Task<AddressClaim> AskAsync(AdmittedPeer peer, bool isContested)
+    {
+        var origin = peer.Handshake.Origin;
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(shutdown);
+        try
+        {
+            timeout.CancelAfter(ConnectTimeout);
+            var (endpoint, other) = await settings.ResolveAsync(origin.Host, origin.Port ?? 0)
+                .WaitAsync(timeout.Token).ConfigureAwait(false);
+            var source = peer.From.Address;
+            if (!isContested && (source.Equals(endpoint.Address) || source.Equals(other?.Address)))
+            {
+                return AddressClaim.Accepted;
+            }
+
+            timeout.CancelAfter(ConnectTimeout);
+            (await _dialer.ConnectAsync(endpoint, other, timeout.Token).ConfigureAwait(false)).Dispose();
+        }
+        catch (Exception fault) when (fault is SocketException or OperationCanceledException or ArgumentException)
+        {
+            return AddressClaim.Unconfirmed;
+        }
+
+        timeout.CancelAfter(AnswerTimeout);
+        return Compare(peer.Handshake, await exchange(origin, sendsToken: true, timeout.Token).ConfigureAwait(false));
+    }
+
+    private AddressClaim Compare(AkkaHandshake claim, HandshakeAnswer? answer)
+    {
+        // A stale record may lead to a process with another name.
+        if (answer is null || !answer.IsFrom(claim.Origin))
+        {
+            return AddressClaim.Unconfirmed;
+        }
+
+        if ((int)answer.Uid == (int)claim.Uid)
+        {
+            return AddressClaim.Accepted;
+        }
+
+        // It may also lead to another cluster that uses the same names.
+        var isForeign = _clusters.Own != 0 && answer.Ids.Cluster > 0 && answer.Ids.Cluster != _clusters.Own;
+        return isForeign || answer.IsDenied ? AddressClaim.Unconfirmed : AddressClaim.Refuted;
+    }
+}
+
+/// <summary>Published on the event stream for each connection that <see cref="SecondProcessCheck"/> refuses.</summary>
+/// <param name="Name">The <see cref="PeerInfo.NameOf"/> the address that the process announces.</param>
+/// <param name="Source">The IP address from which it connects.</param>
+internal sealed record SecondProcessRefused(string Name, string Source) : INoSerializationVerificationNeeded;
