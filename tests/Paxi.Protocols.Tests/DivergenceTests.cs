@@ -4,7 +4,6 @@ using Akka.Configuration;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Quorums;
@@ -248,30 +247,23 @@ public sealed class DivergenceTests
     }
 
     [Theory]
-    [InlineData("wpaxos", "grid.fz = 0", "1.3", true)]
-    [InlineData("wpaxos", "grid.fz = 0", "1.3 3.1 3.2", true)]
-    [InlineData("wpaxos", "grid.fz = 0", "3.1 3.2 3.3", false)]
-    [InlineData("wpaxos", "grid.fz = 1", "1.3 2.1 3.1", false)]
-    [InlineData("wpaxos", "grid.fz = 1", "1.3 3.1 3.2", true)]
-    [InlineData("wpaxos", "grid.fz = 1, placement = [{ prefix = a, zones = [1], fz = 0 }]", "1.3", true)]
-    [InlineData("wpaxos", "grid.fz = 1, placement = [{ prefix = a, zones = [3], fz = 0 }]", "3.1 3.2", false)]
-    [InlineData("paxos", "quorum { q1 = 7, q2 = 3 }", "2.1 3.1", true)]
-    [InlineData("paxos", "", "1.3 2.1 3.1", false)]
-    [InlineData("vpaxos", "", "1.3", true)]
+    [InlineData("wpaxos", "grid.fz = 0", "1.3")]
+    [InlineData("wpaxos", "grid.fz = 0", "3.1, 3.2, 3.3")]
+    [InlineData("paxos", "", "3.1")]
+    [InlineData("vpaxos", "", "1.3")]
     [Trait("Category", "swarm")]
-    public void A_move_waits_for_voters_that_have_a_quorum_with_the_original(
-        string algorithm, string settings, string down, bool waits)
+    public void A_move_waits_for_every_voter_and_names_the_missing_ones(string algorithm, string settings, string down)
     {
         var options = new ClusterOptions { Zones = 3, Settings = $"epochs.beat-interval = 100ms\n{settings}" };
         using var cluster = new SimulatedCluster(ProtocolList.Find(algorithm), options);
         cluster.Start();
         Run(cluster, 3);
         Write(cluster, "old");
-        Array.ForEach(down.Split(' '), id => cluster.Node(ReplicaId.Parse(id)).Crash());
+        Array.ForEach(down.Split(", "), id => cluster.Node(ReplicaId.Parse(id)).Crash());
 
         BeginMove(cluster, s_two);
         Run(cluster, 2);
-        Assert.Equal(waits, cluster.StatusOf(s_two)!.Reason.StartsWith("has moved from", StringComparison.Ordinal));
+        AssertMoveWaits(cluster, down);
 
         cluster.Start();
         Run(cluster, 3);
@@ -279,14 +271,55 @@ public sealed class DivergenceTests
     }
 
     [Theory]
-    [InlineData("paxos", true)]
-    [InlineData("wpaxos", false)]
-    public void A_move_relies_on_no_zone_quorums_of_an_outdated_epoch(string algorithm, bool areKnown)
+    [InlineData("is down")]
+    [InlineData("was never heard")]
+    [InlineData("lacks its volume")]
+    public void A_waiting_move_completes_when_the_named_voter_is_removed(string fifth)
     {
-        using var cluster = new SimulatedCluster(ProtocolList.Find(algorithm), new ClusterOptions());
-        var (stored, current) = (new Epoch(1, [s_one, s_two, s_three]), new Epoch(3, [s_one, s_two]));
+        using var cluster = Started(new PaxosProtocol(), "", nodes: 5);
+        var missing = cluster.Node("1.5");
+        missing.Crash();
+        if (fifth == "was never heard")
+        {
+            ForgetPeers(cluster, s_two);
+        }
+        else if (fifth == "lacks its volume")
+        {
+            missing.Disk.Wipe();
+            missing.Start();
+        }
 
-        Assert.Equal(areKnown, MoveQuorums.Find(cluster.Protocol, cluster.Settings, stored, current) is not null);
+        BeginMove(cluster, s_two);
+        Run(cluster, 2);
+        AssertMoveWaits(cluster, "1.5");
+        Assert.Contains("`paxi remove 1.5`", cluster.StatusOf(s_two)!.Reason, StringComparison.Ordinal);
+
+        cluster.ChangeMembers(s_one, [], [missing.Id]);
+        Run(cluster, 3);
+        AssertRun(cluster, s_two);
+        Assert.Equal("old", Read(cluster, s_two));
+    }
+
+    [Fact]
+    public void A_move_waits_for_a_voter_that_was_added_while_the_replica_was_down()
+    {
+        using var cluster = Started(new PaxosProtocol(), "", nodes: 5);
+        var added = cluster.Node("1.5");
+        cluster.ChangeMembers(s_one, [], [added.Id]);
+        Run(cluster, 3);
+        cluster.Node(s_two).Crash();
+        var outcomes = cluster.ChangeMembers(s_one, [added.Id], []);
+        Run(cluster, 5);
+        Assert.Null(Assert.Single(outcomes).Error);
+        added.Crash();
+
+        BeginMove(cluster, s_two);
+        Run(cluster, 2);
+        AssertMoveWaits(cluster, "1.5");
+
+        added.Start();
+        Run(cluster, 3);
+        Assert.Equal("old", Read(cluster, s_two));
     }
 
     [Theory]
@@ -388,15 +421,43 @@ public sealed class DivergenceTests
         AssertRun(cluster, s_one, s_two);
     }
 
-    [Fact]
-    public void Two_replicas_can_move_at_once()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Two_replicas_can_move_at_once(bool knowEachOther)
     {
         using var cluster = Started("paxos");
+        if (!knowEachOther)
+        {
+            ForgetPeers(cluster, s_two);
+            ForgetPeers(cluster, s_three);
+        }
+
         BeginMove(cluster, s_two);
         BeginMove(cluster, s_three);
         Run(cluster, 5);
         AssertRun(cluster, s_one, s_two, s_three);
         Assert.Equal("old", Read(cluster, s_three));
+    }
+
+    [Fact]
+    public void Snapshots_of_all_replicas_from_different_times_advise_a_restore()
+    {
+        using var cluster = Started("paxos");
+        cluster.Tolerates = Tolerated.Everything;
+        var snapshots = new List<(ReplicaId Id, DiskImage Image)>();
+        foreach (var node in cluster.Nodes)
+        {
+            Write(cluster, $"before {node.Id}");
+            snapshots.Add((node.Id, node.Disk.TakeImage()));
+        }
+
+        snapshots.ForEach(snapshot => Restore(cluster, snapshot.Id, snapshot.Image));
+        cluster.Start();
+        Run(cluster, 5);
+
+        Assert.All(cluster.Replicas, id =>
+            Assert.Contains("`paxi backup FILE --data DIR`", cluster.StatusOf(id)!.Reason, StringComparison.Ordinal));
     }
 
     [Fact]
@@ -499,9 +560,9 @@ public sealed class DivergenceTests
     private static SimulatedCluster Started(string algorithm, string settings = "") =>
         Started(ProtocolList.Find(algorithm), settings);
 
-    private static SimulatedCluster Started(IProtocol protocol, string settings)
+    private static SimulatedCluster Started(IProtocol protocol, string settings, int nodes = 3)
     {
-        var options = new ClusterOptions { Settings = $"epochs.beat-interval = 100ms\n{settings}" };
+        var options = new ClusterOptions { Nodes = nodes, Settings = $"epochs.beat-interval = 100ms\n{settings}" };
         var cluster = new SimulatedCluster(protocol, options);
         cluster.Start();
         Run(cluster, 3);
@@ -521,7 +582,7 @@ public sealed class DivergenceTests
         Restore(cluster, s_two, two);
         if (forgetsPeers)
         {
-            cluster.Node(s_three).Disk.Store(JournalWrite.Delete(0, "peers"u8.ToArray()));
+            ForgetPeers(cluster, s_three);
         }
 
         cluster.Node(s_one).Start();
@@ -575,6 +636,19 @@ public sealed class DivergenceTests
         cluster.Joining.Remove(id);
         Restore(cluster, id, original);
         cluster.Node(id).Start();
+    }
+
+    private static void ForgetPeers(SimulatedCluster cluster, ReplicaId id)
+    {
+        cluster.Node(id).Crash();
+        cluster.Node(id).Disk.Store(JournalWrite.Delete(0, "peers"u8.ToArray()));
+    }
+
+    private static void AssertMoveWaits(SimulatedCluster cluster, string voters)
+    {
+        var status = cluster.StatusOf(s_two)!;
+        Assert.Equal(ReplicaState.Starting, status.State);
+        Assert.Contains($"The move waits for {voters}. ", status.Reason, StringComparison.Ordinal);
     }
 
     private static void CrashAll(SimulatedCluster cluster) =>

@@ -17,6 +17,6 @@ internal abstract record GuardEvent : INoSerializationVerificationNeeded
     /// <summary>The moved replica begins to announce its run, which invalidates the original journal.</summary>
     public sealed record MoveAnnounced : GuardEvent;
 
-    /// <summary>Enough voters have stored the run of the moved replica, so its roles may start.</summary>
+    /// <summary>All other voters have stored the run of the moved replica, so its roles may start.</summary>
     public sealed record MoveRecorded : GuardEvent;
 }

@@ -23,9 +23,6 @@ internal sealed class PeerHistory(ulong journal)
     /// <summary>Whether the peer knows the current run of this replica's journal.</summary>
     public bool HasConfirmed { get; set; }
 
-    /// <summary>Whether the peer has stored that run on its disk.</summary>
-    public bool HasStored { get; set; }
-
     /// <summary>Whether the peer knows a state of this replica's journal that this copy lacks.</summary>
     public bool IsWitness { get; set; }
 

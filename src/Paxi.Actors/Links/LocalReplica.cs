@@ -10,7 +10,7 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Links;
 
 /// <summary>
-/// The state of their own replica that all parts of the links read. Only <see cref="LinksActor"/> changes it.
+/// The state of their own replica that all parts of the links read. Only the links change it.
 /// <see cref="LinksActor.StartRoles"/> describes the properties that come from that message.
 /// </summary>
 internal sealed class LocalReplica(
@@ -64,6 +64,18 @@ internal sealed class LocalReplica(
 
     public void Start(LinksActor.StartRoles start, ulong cluster) =>
         (_start, Settings, Cluster) = (start, start.Settings ?? Settings, cluster);
+
+    /// <summary>Takes the voters of an epoch, unless it is of another cluster or not newer.</summary>
+    public bool TryFollow(Epoch epoch)
+    {
+        if (epoch.Number <= _start.VotersEpoch || epoch.Identity?.Id != Identity?.Id)
+        {
+            return false;
+        }
+
+        _start = _start with { Voters = epoch.Members, VotersEpoch = epoch.Number };
+        return true;
+    }
 
     public void Attach(ReplicaContext roles) =>
         (Roles, Store, Saturation, IsPaused) = (roles, roles.StoreMonitor, roles.Saturation, false);

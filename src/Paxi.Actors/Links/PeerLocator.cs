@@ -6,6 +6,7 @@ using Paxi.Actors.Divergence;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Stamps;
 using Paxi.Actors.Wire;
+using Paxi.Remoting.Transport.Admission;
 using Paxi.Remoting.Transport.Connections;
 
 namespace Paxi.Actors.Links;
@@ -55,6 +56,14 @@ internal sealed class PeerLocator
     public string[] Duplicates() =>
         [.. Addresses.Duplicates(Now).Select(static one => $"{one.Id}={one.Address}".TrimEnd('='))];
 
+    public void OnRefused(SecondProcessRefused refused)
+    {
+        foreach (var id in _transport.ReplicasAt(refused.Name))
+        {
+            Addresses.NoteDuplicate(id, _transport.Find(id)?.WithHost(refused.Source), isCertain: true, Now);
+        }
+    }
+
     /// <summary>Probes the silent voters at all their addresses, and asks for further candidates.</summary>
     public void Search(ImmutableArray<ReplicaId> voters)
     {
@@ -97,8 +106,15 @@ internal sealed class PeerLocator
         var origin = Addresses.Check(id, sender, stamp, envelope.Epoch, Now);
         if (origin != SenderProcess.Peer && stamp is not null && _guard.AnswerDuplicate(id, stamp, Now) is { } answer)
         {
-            // A replaced journal stops serving its outdated keys when it learns of the epoch.
-            IWireMessage[] messages = origin == SenderProcess.Replaced ? [new EpochNotice(_self, _stored!)] : [];
+            // A move that is announced invalidates the original, so it must wait while that still runs.
+            if (stamp.IsOfMove && Addresses.IsJournalHeld(id, Now))
+            {
+                answer = answer with { Flags = answer.Flags | StampFlags.CannotStore };
+            }
+
+            // From the epoch, a replaced journal learns that it must stop serving, and a moving one learns the voters.
+            var needsEpoch = origin == SenderProcess.Replaced || stamp.IsOfMove;
+            IWireMessage[] messages = needsEpoch && _stored is not null ? [new EpochNotice(_self, _stored)] : [];
             if (sender is null)
             {
                 SendToAll(id, messages, answer);

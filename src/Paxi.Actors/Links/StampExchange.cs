@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Divergence;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Stamps;
 
 namespace Paxi.Actors.Links;
@@ -46,10 +47,20 @@ internal sealed class StampExchange(
             return false;
         }
 
+        if (local.Guard.IsMoving)
+        {
+            FollowVoters(envelope, local.Guard);
+        }
+
         var (accepts, needsAnswer) =
             local.Guard.Check(link.Peer, stamp, now, hasNewerEpoch: envelope.Epoch > local.Stored?.Number);
         if ((accepts && RecordContact(envelope, stamp, now)) || needsAnswer)
         {
+            if (stamp.IsOfMove && local.Stored is { } stored)
+            {
+                outgoing.Queue(link.Peer, new EpochNotice(local.Self, stored));
+            }
+
             outgoing.Send(link, now, local.Guard.StampFor(link.Peer, now, isUrgent: true));
         }
 
@@ -108,6 +119,17 @@ internal sealed class StampExchange(
                     outgoing.Send(link, now, stamp);
                 }
             }
+        }
+    }
+
+    /// <summary>A moving replica runs no epochs actor, but must wait for exactly the current voters.</summary>
+    private void FollowVoters(Envelope envelope, DivergenceGuard guard)
+    {
+        var epoch = envelope.Messages.OfType<EpochNotice>().LastOrDefault()?.Epoch;
+        if (epoch is { Identity: { } cluster } && local.TryFollow(epoch))
+        {
+            peers.Add(epoch.Members.AsSpan());
+            guard.SetEpoch(cluster.Id, epoch.Members, cluster.JournalOf);
         }
     }
 

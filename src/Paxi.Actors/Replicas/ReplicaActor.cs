@@ -26,7 +26,7 @@ namespace Paxi.Actors.Replicas;
 /// Phase           Waits for                                  Next phase
 /// AwaitingLeases  leases of other settings to expire         OpeningJournal
 /// OpeningJournal  a commit, after all earlier writes         RecordingMove if the address has changed; else as below
-/// RecordingMove   enough voters to store the move            Running or AwaitingVote, as Startup.Decide says
+/// RecordingMove   all voters to store the move               Running or AwaitingVote, as Startup.Decide says
 /// AwaitingVote    an epoch in which it may act               Running; ChangingEpoch if earlier roles still stop
 /// Running         a new epoch, or the denial of its vote     ChangingEpoch, or AwaitingVote
 /// ChangingEpoch   the old roles to stop, and their writes    Running; AwaitingVote if its vote is denied
@@ -57,6 +57,8 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
     private static readonly TimeSpan s_restartWindow = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan s_restartPause = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan s_retryInterval = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan s_moveReportDelay = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan s_moveReportInterval = TimeSpan.FromMinutes(1);
 
     private readonly ReplicaStart _start;
     private readonly TrackedJournal _tracked;
@@ -137,6 +139,9 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
             case GuardEvent guardEvent:
                 OnGuardEvent(guardEvent);
                 break;
+            case MoveReportDue:
+                ReportWaitingMove();
+                break;
             case EpochChanged changed:
                 OnEpochChanged(changed);
                 break;
@@ -208,9 +213,14 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
     private void Enter(ReplicaPhase next)
     {
         Timers.Cancel(RestartDue.Instance);
+        Timers.Cancel(MoveReportDue.Instance);
         _phase = next;
         switch (next)
         {
+            case RecordingMove:
+                Timers.StartPeriodicTimer(
+                    MoveReportDue.Instance, MoveReportDue.Instance, s_moveReportDelay, s_moveReportInterval);
+                break;
             case Stopped { RestartAfter: { } pause }:
                 Timers.StartSingleTimer(RestartDue.Instance, RestartDue.Instance, pause);
                 break;
@@ -288,11 +298,19 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         }
 
         Enter(new RecordingMove(journal, startup, identity,
-            $"has moved from {address}, and waits until enough voters can record that. If this lasts, start the "
-            + "voters that are down, or return to the original. Keep this data directory until the replica serves"));
+            $"has moved from {address}, and waits until all other voters can record that. "
+            + "Keep this data directory until the replica serves"));
         _log.Warning("Replica {0} {1}.", _start.Self, _phase.Reason);
         _children.StartLinksWithoutRoles(
             identity, _epoch, peers: _start.FirstEpoch.Number > _epoch.Number ? _start.FirstEpoch : _epoch);
+    }
+
+    private void ReportWaitingMove()
+    {
+        if (_children.Guard?.MoveObstacle is { } obstacle)
+        {
+            _log.Warning("Replica {0} does not serve yet. {1}.", _start.Self, obstacle);
+        }
     }
 
     private void OnGuardEvent(GuardEvent guardEvent)
@@ -531,6 +549,11 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
     }
 
     private sealed record JournalOpened(JournalException? Fault) : INoSerializationVerificationNeeded;
+
+    private sealed record MoveReportDue : INoSerializationVerificationNeeded
+    {
+        public static readonly MoveReportDue Instance = new();
+    }
 
     /// <summary>The timer of AwaitingLeases, Stopped and Failed.</summary>
     private sealed record RestartDue : INoSerializationVerificationNeeded

@@ -53,6 +53,11 @@ internal sealed class StatusReporter(
 
         var objection = phase is Running or RecordingMove ? children.Guard?.Objection : null;
         var (state, reason) = objection is null ? (phase.State, phase.Reason) : (ReplicaState.Starting, objection);
+        if (objection is null && phase is RecordingMove && children.Guard?.MoveObstacle is { } obstacle)
+        {
+            reason = $"{reason}. {obstacle}";
+        }
+
         var health = objection is null && phase.RunningRoles is { } roles
             ? new HealthRules(start.Protocol, roles, disk)
             : null;

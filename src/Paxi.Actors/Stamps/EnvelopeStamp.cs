@@ -23,7 +23,10 @@ internal enum StampFlags : byte
     /// <summary>The receiver has admitted to being an old copy, and must stop.</summary>
     Rejects = 16,
 
-    /// <summary>The sender's journal is stopped or its disk has stalled, so it can neither vote nor record.</summary>
+    /// <summary>
+    /// The sender's journal is stopped or its disk has stalled, so it can neither vote nor record. A moving replica
+    /// also gets this answer while the sender still hears the original.
+    /// </summary>
     CannotStore = 32,
 
     /// <summary>The sender sets <see cref="Hears"/> and sends keepalives. Releases up to 0.4.0 do neither.</summary>
@@ -78,6 +81,9 @@ internal sealed record EnvelopeStamp(
     /// (PendingMove.cs), and the search for a silent peer (PeerAddresses.cs).
     /// </summary>
     public bool IsProbe => Has(StampFlags.IsMoving) && Lineage.Journal == 0;
+
+    /// <summary>Whether the sender is in either step of a move. A search for a silent peer has no position.</summary>
+    public bool IsOfMove => Has(StampFlags.IsMoving) && Seen is not null;
 
     public bool Has(StampFlags flag) => (Flags & flag) != 0;
 

@@ -220,6 +220,17 @@ public sealed class DivergenceGuardTests
     }
 
     [Fact]
+    public void A_move_does_not_wait_for_a_running_voter_of_a_release_without_stamps()
+    {
+        var (one, copy) = (Start(1), Start(2, Copy(Start(2)), moves: true));
+        Exchange(copy, one);
+        Assert.Empty(copy.Events);
+
+        copy.Guard.Accepts(new ReplicaId(1, 3), TimeSpan.Zero);
+        Assert.Single(copy.Events.OfType<GuardEvent.MoveAnnounced>());
+    }
+
+    [Fact]
     public void A_copy_that_may_still_be_abandoned_does_not_confirm_another_move()
     {
         var (one, two, three) = Acquainted();

@@ -91,6 +91,46 @@ public sealed class PeerAddressesTests
         Assert.Equal(_voter.Address, _address);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_copy_gets_the_traffic_only_when_the_original_is_silent(bool hasRestarted)
+    {
+        var copy = Add(_voter.Lineage);
+        if (hasRestarted)
+        {
+            Restart();
+        }
+
+        Assert.Equal(SenderProcess.Other, Hear(copy));
+
+        // The last envelope of the original is late.
+        _now += TimeSpan.FromSeconds(1);
+        Hear(_voter);
+        _now += TimeSpan.FromSeconds(TimeoutSeconds + 1);
+        Assert.Equal(SenderProcess.Peer, Hear(copy));
+        Assert.Empty(_addresses.Duplicates(_now));
+    }
+
+    [Fact]
+    public void A_copy_that_has_run_beside_the_original_is_refused_until_it_restarts()
+    {
+        var copy = Add(_voter.Lineage);
+        for (var second = 0; second < 2 * TimeoutSeconds; second++)
+        {
+            _now += TimeSpan.FromSeconds(1);
+            Hear(_voter);
+            Assert.Equal(SenderProcess.Other, Hear(copy));
+        }
+
+        Assert.Equal([(s_peer, copy.Address)], _addresses.Duplicates(_now));
+        _now += TimeSpan.FromMinutes(1);
+        Assert.Equal(SenderProcess.Other, Hear(copy));
+
+        copy.Lineage = copy.Lineage.Start(++_nonce);
+        Assert.Equal(SenderProcess.Peer, Hear(copy));
+    }
+
     [Fact]
     public void A_replica_that_has_missed_a_replacement_follows_the_newer_epoch()
     {
@@ -167,6 +207,7 @@ public sealed class PeerAddressesTests
                 break;
             case 1:
                 // A move completes only when this replica has recorded it.
+                _now += TimeSpan.FromSeconds(TimeoutSeconds + 1);
                 _voter = Add(_voter.Lineage);
                 _voter.Epoch = _epoch.Number;
                 Hear(_voter);
