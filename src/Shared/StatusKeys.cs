@@ -26,6 +26,7 @@ internal static class StatusKeys
     public const string Level = "level";
     public const string Synced = "synced";
     public const string Heard = "heard";
+    public const string NeverJoined = "never_joined";
 
     // The gateway.
     public const string Leader = "leader";

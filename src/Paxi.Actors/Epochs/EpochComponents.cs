@@ -59,7 +59,7 @@ internal sealed class EpochComponents
         Changer = new(
             host, state, options, Journals, InSync, rules, probe, Support, Losses, Proposer, Removal, Timeout,
             context.ExpectedVoters);
-        Replacement = new(host, state, options, changesMembers, Journal, report, roles, Changer);
+        Replacement = new(host, state, options, changesMembers, Journal, report, roles, Changer, Heartbeats);
         Eviction = new(host, state, options, Journals, Liveness, rules, context.Observer);
 
         Voter = new(host, state, acceptor, Proposer, Peers, Heartbeats, Bootstrap, Leases);

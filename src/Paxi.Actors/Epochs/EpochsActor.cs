@@ -159,6 +159,7 @@ public sealed class EpochsActor : UntypedActor, IWithTimers
                 break;
             case EpochNotice notice:
                 _parts.Floors.OnNotice(notice);
+                _parts.Replacement.OnNotice(notice);
                 AdvanceIf(_parts.Changer.OnNotice(notice));
                 _parts.Learner.Learn(notice.From, notice.Epoch);
                 break;
@@ -311,6 +312,8 @@ public sealed class EpochsActor : UntypedActor, IWithTimers
             _options.HasInSyncSet ? [new(StatusKeys.InSync, string.Join(' ', _parts.InSync.Current.Members))] : [];
         KeyValuePair<string, string>[] level = _options.SupportedLevel == 0 || state.IsNew ? []
             : [new(StatusKeys.Level, epoch.Level.ToString(CultureInfo.InvariantCulture))];
+        var absent = string.Join(' ', ForeignPeers.NeverJoined(epoch));
+        KeyValuePair<string, string>[] neverJoined = absent.Length > 0 ? [new(StatusKeys.NeverJoined, absent)] : [];
         return new(KernelRoles.Epochs,
         [
             new(StatusKeys.Epoch, state.Number.ToString(CultureInfo.InvariantCulture)),
@@ -320,6 +323,7 @@ public sealed class EpochsActor : UntypedActor, IWithTimers
             new(StatusKeys.Voters, string.Join(' ', epoch.Voters)),
             .. inSync,
             .. level,
+            .. neverJoined,
             new(StatusKeys.Synced, StatusValues.Of(state.IsSynced)),
             new(StatusKeys.Heard, string.Join(' ', epoch.Voters.Where(_parts.Heartbeats.WasHeardRecently))),
             new("missed", string.Join(' ', _parts.Liveness.Unreachable())),

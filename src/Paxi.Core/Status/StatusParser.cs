@@ -64,7 +64,8 @@ internal static class StatusParser
         InSync: epochs.Ids(StatusKeys.InSync),
         Level: epochs.Get<long>(StatusKeys.Level),
         IsSynced: epochs.IsSet(StatusKeys.Synced),
-        Heard: epochs.List<ReplicaId>(StatusKeys.Heard));
+        Heard: epochs.List<ReplicaId>(StatusKeys.Heard),
+        NeverJoined: epochs.Ids(StatusKeys.NeverJoined));
 
     private static GatewayStatus ParseGateway(Role gateway) => new(
         Leader: gateway.Get<ReplicaId>(StatusKeys.Leader),

@@ -26,9 +26,10 @@ internal sealed record LinksStatus(
 /// <param name="Level">The feature level; null in a protocol without levels, and up to release 0.4.0.</param>
 /// <param name="IsSynced">Whether the replica has copied the state that it needs to vote.</param>
 /// <param name="Heard">The voters whose membership heartbeats have arrived recently.</param>
+/// <param name="NeverJoined">The voters that have never taken part. Empty up to release 0.6.0.</param>
 internal sealed record EpochStatus(
     long? Number, string? ClusterId, bool IsJoint, ImmutableArray<ReplicaId> Voters, ImmutableArray<ReplicaId> InSync,
-    long? Level, bool IsSynced, ImmutableArray<ReplicaId>? Heard);
+    long? Level, bool IsSynced, ImmutableArray<ReplicaId>? Heard, ImmutableArray<ReplicaId> NeverJoined);
 
 /// <summary>The leader that a replica knows, and the figures of its requests and its store.</summary>
 /// <param name="WatchRevision">The revision that every watch which keeps up has read.</param>

@@ -46,12 +46,17 @@ internal sealed class JoinTarget
 
         if (NodeStores.FindEpoch(deployment, self, joins: true) is not { } stored)
         {
-            var seed = _address
-                ?? AddressOf(
-                    (await JoiningNode.AskAsync(_contacts, MachineSettings.Of(settings), cancellation)).ClusterInfo);
+            var own = MachineSettings.Of(settings);
+            var info = _address is null ? (await JoiningNode.AskAsync(_contacts, own, cancellation)).ClusterInfo : null;
+            var seed = _address ?? AddressOf(info!);
             CheckProtocol(seed, self);
             var (discovered, cluster) = await Joining.AskEpochAsync(settings, self, seed, cancellation);
             await JoinAccessCheck.RunAsync(settings, "--join", [ContactOf(seed)], cancellation);
+            if (discovered.Members.Contains(self.Id))
+            {
+                await RequireFreeIdAsync(self, own, info, cancellation);
+            }
+
             return new JoinPlan(discovered, [seed], Newcomers(settings, self, discovered)) { Cluster = cluster };
         }
 
@@ -79,6 +84,25 @@ internal sealed class JoinTarget
     /// <summary>The new replicas of a zone get their votes together.</summary>
     private static ImmutableArray<ReplicaId> Newcomers(PaxiSettings settings, ReplicaAddress self, Epoch epoch) =>
         [.. VoteRequest.NewcomersOf(settings, self.Id, epoch)];
+
+    /// <param name="cluster">Null if it has not been fetched yet.</param>
+    private async Task RequireFreeIdAsync(
+        ReplicaAddress self, MachineSettings own, ClusterInfo? cluster, CancellationToken cancellation)
+    {
+        var timeout = JoiningNode.RestartTimeout;
+        try
+        {
+            var client = new DiscoveryClient("--join", Contacts, timeout, own);
+            cluster ??= (await client.AskAsync(cancellation)).ClusterInfo;
+        }
+        catch (Exception fault) when (fault is NoAnswerException or ConfigurationException)
+        {
+            // Not every release reports the addresses. A running voter keeps its vote anyway (VoterReplacement.cs).
+            return;
+        }
+
+        await new TakenIdCheck(self, own, "--id", timeout).RunAsync(cluster, refusesUnknown: false, cancellation);
+    }
 
     /// <summary>Null if no replica of the journal's cluster answers soon.</summary>
     private async Task<Address?> TryAskAsync(

@@ -15,7 +15,7 @@ public sealed class SeedNodeTests : IAsyncLifetime
     private static readonly HttpClient s_http = new() { Timeout = s_timeout };
 
     private readonly string _data = Directory.CreateTempSubdirectory("paxi-seeds-").FullName;
-    private readonly int[] _ports = [.. FreePorts.Take(4)];
+    private readonly int[] _ports = [.. FreePorts.Take(5)];
     private readonly Dictionary<int, (Task Run, CancellationTokenSource Stop, RecordingConsole Log)> _nodes = [];
 
     private Uri Key => new($"http://127.0.0.1:{_ports[0]}/k");
@@ -99,6 +99,31 @@ public sealed class SeedNodeTests : IAsyncLifetime
         (await s_http.PutAsync(Key, new StringContent("moved"))).EnsureSuccessStatusCode().Dispose();
     }
 
+    [ExtendedFact]
+    public async Task A_cluster_whose_addresses_all_change_serves_after_following_the_refusal()
+    {
+        const string Shared = "paxi { algorithm = raft, client.timeout = 90s }";
+        await StartTwoAsync($"{Shared}\npaxi.http-address = \"http://{Key.Authority}\"");
+        (await s_http.PutAsync(Key, new StringContent("kept"))).EnsureSuccessStatusCode().Dispose();
+        await StopAsync(1, 2);
+        (_ports[1], _ports[2]) = (_ports[3], _ports[4]);
+        Start(1, seeds: [1], Shared);
+        var refusal = await Assert.ThrowsAsync<ConfigurationException>(() => _nodes[1].Run.WaitAsync(s_timeout));
+        Assert.Contains("list all replicas", refusal.Message, StringComparison.Ordinal);
+        await StopAsync(1);
+
+        var listed = $"""
+            {Shared}
+            paxi.address."1.1" = "akka.tcp://paxi@127.0.0.1:{_ports[1]}"
+            paxi.address."2.1" = "akka.tcp://paxi@127.0.0.1:{_ports[2]}"
+            """;
+        Start(1, seeds: [1], $"{listed}\npaxi.http-address = \"http://{Key.Authority}\"");
+        Start(2, seeds: [1], listed);
+
+        await UntilPrintedAsync(1, "ready after");
+        Assert.Equal("kept", await s_http.GetStringAsync(Key));
+    }
+
     [Fact]
     public async Task Nodes_without_REST_report_their_status_and_warnings_name_their_own_file()
     {
@@ -133,7 +158,8 @@ public sealed class SeedNodeTests : IAsyncLifetime
             """, new SettingsOverrides { Data = _data, Bootstrap = bootstrap });
         var stop = new CancellationTokenSource();
         var log = new RecordingConsole();
-        _nodes.Add(zone, (NodeHost.RunServerAsync(settings, settings.Ids[0], null, log, stop.Token), stop, log));
+        var id = settings.Ids.Single(listed => listed.Zone == zone);
+        _nodes.Add(zone, (NodeHost.RunServerAsync(settings, id, null, log, stop.Token), stop, log));
     }
 
     private Task StopAsync(params int[] zones) => Task.WhenAll(zones.Select(async zone =>

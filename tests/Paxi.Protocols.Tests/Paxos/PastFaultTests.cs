@@ -247,6 +247,11 @@ public sealed class PastFaultTests : IDisposable
         Run(later);
         _cluster.Network.Heal();
         _cluster.Network.Link(s_third, s_first).IsCut = true;
+
+        // The first voter might still reach the lost journal, so only an operator can remove its vote.
+        Run(5);
+        Assert.Equal(1, _cluster.Epochs.Newest.Number);
+        _cluster.ChangeMembers(s_second, [], [s_third]);
         Run(30, () => _cluster.Epochs.Newest is { IsJoint: false, Voters.Length: 2 } && IsRunning(s_third));
         Run(0.1);
         _cluster.Network.Link(s_third, s_first).IsCut = false;

@@ -14,7 +14,8 @@ internal sealed record ConflictReport(
     /// <summary>The message when this replica's cluster was bootstrapped without the peer.</summary>
     public string BootstrappedWithoutPeer =>
         $"{Mismatch} {Own.From} serves no requests, because its cluster was bootstrapped without the voter "
-        + $"{Peer.From}, which may hold the real data. {Choices(earlier: Peer, later: Own)}";
+        + $"{Peer.From}, which may hold the real data. {Choices(earlier: Peer, later: Own)} "
+        + $"If {Peer.From} stays stopped, restart the other replicas, and run `paxi remove {Peer.From}`.";
 
     /// <summary>The message when the peer's cluster is the larger one.</summary>
     public string PeerIsLarger => $"{Mismatch} {Own.From} serves no requests, because the other cluster is larger. "

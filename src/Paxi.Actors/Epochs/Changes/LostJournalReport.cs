@@ -42,7 +42,8 @@ internal sealed class LostJournalReport(
             : EpochJournal.Find(store) is not null ? "its current journal is from before the replica was replaced. "
                 + "To vote again, stop it, move its data directory aside, "
                 + "and start it with --join ADDRESS of another replica"
-            : state.FirstStart!.Asks ? "it is asking the other voters to let it vote with its empty journal"
+            : state.FirstStart!.Asks ? "it is asking the other voters to let it vote with its empty journal. "
+                + $"Most of them must be running, and must no longer reach another process with the ID {state.Self}"
             : "to let it vote with an empty journal, start it with --join ADDRESS of another replica";
     }
 }

@@ -8,11 +8,15 @@ namespace Paxi.Actors.Epochs.Changes;
 /// <remarks>
 /// The replica asks one voter after the other. A voter first removes the replica, and on a later request adds it like
 /// any replica that joins. A voter that refuses gives its reason.
+/// <para>
+/// A voter answers the replica only while it does not hear the journal that has the vote (PeerAddresses.cs). The
+/// replica requests the removal only while most other voters answer it, so one cut link evicts no running voter.
+/// </para>
 /// </remarks>
 /// <param name="changesMembers">Whether the protocol supports membership changes.</param>
 internal sealed class VoterReplacement(
     IEpochHost host, IEpochState state, EpochOptions options, bool changesMembers, LocalJournal journal,
-    LostJournalReport report, RoleControl roles, MembershipChanger changer)
+    LostJournalReport report, RoleControl roles, MembershipChanger changer, EpochHeartbeats heartbeats)
 {
     /// <summary>A request goes to the next voter after this many heartbeat intervals.</summary>
     private const int RequestIntervals = 4;
@@ -23,6 +27,9 @@ internal sealed class VoterReplacement(
     private const int MaxReasonLength = 400;
 
     private readonly HashSet<string> _refusals = new(StringComparer.Ordinal);
+
+    /// <summary>When each voter last answered a heartbeat of this replica with its epoch.</summary>
+    private readonly Dictionary<ReplicaId, TimeSpan> _answeredAt = [];
     private string? _lastRefusal;
     private long _intervals;
 
@@ -49,6 +56,14 @@ internal sealed class VoterReplacement(
         }
     }
 
+    public void OnNotice(EpochNotice notice)
+    {
+        if (state.IsNew && notice.Epoch.Voters.Contains(notice.From))
+        {
+            _answeredAt[notice.From] = host.Now;
+        }
+    }
+
     public void OnInterval()
     {
         var epoch = state.IsNew ? state.Past : state.Current;
@@ -65,7 +80,13 @@ internal sealed class VoterReplacement(
         }
 
         ReplicaId[] others = [.. epoch.Voters.Where(voter => voter != state.Self)];
-        if (others.Length > 0)
+        var silent = Array.FindAll(others, voter => !HasAnswered(voter));
+        if (state.IsNew && epoch.Voters.Contains(state.Self) && 2 * silent.Length >= others.Length)
+        {
+            // The regular heartbeats go only to the configured voters.
+            Array.ForEach(silent, voter => heartbeats.Send(voter, withIdentity: true));
+        }
+        else if (others.Length > 0)
         {
             var voter = others[(int)(_intervals / RequestIntervals % others.Length)];
             host.Send(voter, new SeatRequest(state.Self, journal.Id));
@@ -122,6 +143,9 @@ internal sealed class VoterReplacement(
             host.Log.Warning("{0} refused to make {1} a voter again: {2}", refusal.From, state.Self, reason);
         }
     }
+
+    private bool HasAnswered(ReplicaId voter) => _answeredAt.TryGetValue(voter, out var at)
+        && host.Now - at <= (RequestIntervals + 1) * options.BeatInterval;
 
     private void OnChangeEnded(ReplicaId requester, bool wasRemoval, ChangeEnded outcome)
     {

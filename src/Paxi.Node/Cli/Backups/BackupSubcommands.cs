@@ -132,7 +132,13 @@ internal static class BackupSubcommands
                                 ? ". Use --overwrite only to resume a restore before any client has written, "
                                     + "because it gives the keys their old revisions again"
                                 : ", or use --overwrite"))
-                        : await restore(call), cancellation);
+                        : await WarnAndRestoreAsync(call), cancellation);
+
+                async Task<int> WarnAndRestoreAsync(StoreCall call)
+                {
+                    await AbsentVoters.WarnAsync(context, cluster, cancellation);
+                    return await restore(call);
+                }
             }
             catch (Exception problem) when (problem is InvalidDataException || Files.IsOfThePath(problem))
             {

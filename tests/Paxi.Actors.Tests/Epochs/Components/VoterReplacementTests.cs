@@ -10,12 +10,35 @@ public sealed class VoterReplacementTests : EpochComponentSpec
     {
         StartNew();
         Parts.Learner.Learn(B, EpochOf(1, [A, B, C]));
+        Answer(B, C);
         for (var interval = 0; interval < 9; interval++)
         {
             Parts.Replacement.OnInterval();
         }
 
         Assert.Equal([B, C, B], Host.RecipientsOf<SeatRequest>());
+    }
+
+    [Fact]
+    public void No_removal_is_requested_until_most_voters_answer_at_the_same_time()
+    {
+        StartNew();
+        Parts.Learner.Learn(B, EpochOf(1, [A, B, C]));
+        foreach (var voter in (ReplicaId[])[B, C])
+        {
+            Host.Pass(seconds: 10);
+            Answer(voter);
+            for (var interval = 0; interval < 4; interval++)
+            {
+                Parts.Replacement.OnInterval();
+            }
+        }
+
+        Assert.Empty(Host.RecipientsOf<SeatRequest>());
+
+        Answer(B);
+        Parts.Replacement.OnInterval();
+        Assert.Single(Host.RecipientsOf<SeatRequest>());
     }
 
     [Fact]
@@ -43,4 +66,7 @@ public sealed class VoterReplacementTests : EpochComponentSpec
         Assert.False(Parts.Replacement.OnRequest(new SeatRequest(C, 99)));
         Assert.Equal([C], Host.RecipientsOf<SeatRefusal>());
     }
+
+    private void Answer(params ReplicaId[] voters) =>
+        Array.ForEach(voters, voter => Parts.Replacement.OnNotice(new EpochNotice(voter, EpochOf(1, [A, B, C]))));
 }
