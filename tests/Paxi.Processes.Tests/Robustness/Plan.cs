@@ -56,6 +56,7 @@ internal sealed record Plan(Topology Topology, TimeSpan RoundTrip, int SnapshotS
             [
                 SampleSingleFault(random, topology), SampleRound(random, topology, 1), SampleRound(random, topology, 2),
                 .. SampleZoneRounds(new SeededRandom((ulong)seed).Fork("zones"), topology),
+                .. CloneRounds(seed),
             ]);
     }
 
@@ -99,6 +100,13 @@ internal sealed record Plan(Topology Topology, TimeSpan RoundTrip, int SnapshotS
             RoundPlan.Of(new LostZone(lost, keepsAddress: random.Next(2) == 0)),
             RoundPlan.Of(new WaitingJoiner("8.1", partner: "9.1")),
         ];
+    }
+
+    /// <summary>No fault overlaps the start of the clones, because only a running original reveals one.</summary>
+    private static RoundPlan[] CloneRounds(int seed)
+    {
+        ClusterEvent[] events = [new Clones(), new RollingRestart(abandonedAt: null, isolation: null)];
+        return seed % 4 == 3 ? [new RoundPlan(events, events, TimeSpan.Zero, StartsClientsLate: false)] : [];
     }
 
     private static Isolation SampleIsolation(SeededRandom random) =>

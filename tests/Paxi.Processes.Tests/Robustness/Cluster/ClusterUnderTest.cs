@@ -88,7 +88,7 @@ internal sealed class ClusterUnderTest : IRestCluster
     /// <summary>The list repeats, because the recorded clients keep their indexes when a voter is removed.</summary>
     public IReadOnlyList<Uri> Rest => [.. Enumerable.Repeat(Listed, 2).SelectMany(all => all).Select(one => one.Rest)];
 
-    private string ConfigurationFile => Sandbox.PathOf("cluster.hocon");
+    public string ConfigurationFile => Sandbox.PathOf("cluster.hocon");
 
     public Replica this[string id] => Listed.Single(replica => replica.Id == id);
 

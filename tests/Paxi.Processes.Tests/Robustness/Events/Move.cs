@@ -36,7 +36,10 @@ internal sealed class Move(string id, TimeSpan? abandonAfter) : ClusterEvent($"m
     public override async Task ContinueAsync(Round round)
     {
         var (cluster, replica) = (round.Cluster, round.Cluster[id]);
-        if (replica.State == NodeState.Arriving && 2 * cluster.Intact.Count > cluster.Count)
+
+        // A move needs every other voter, but not the links between them.
+        if (replica.State == NodeState.Arriving
+            && cluster.Listed.All(other => other == replica || other.State is NodeState.Intact or NodeState.LinkCut))
         {
             await replica.UntilMovedAsync();
             cluster.CompleteArrival(replica);

@@ -79,7 +79,7 @@ internal sealed class MaintenancePlanner(SeededRandom random, SeededRandom resta
         else if (kind == 2)
         {
             var id = Pick(Running);
-            MakeRoomFor(id);
+            RecoverAllBut(null);
             Add(new MoveVoter(id, Retire(id), isSilent: Coin(), usesFile: Coin()));
         }
         else

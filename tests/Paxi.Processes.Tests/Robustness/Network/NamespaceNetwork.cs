@@ -48,6 +48,8 @@ internal sealed class NamespaceNetwork : INetwork
         return await trial.ExitStatusAsync() == 0 ? null : trial.Output.ReplaceLineEndings(" ");
     }
 
+    public static string IpOf(Host host) => $"{Subnet}.{host.Number}";
+
     public Host AddHost(string owner)
     {
         var name = Attach(owner);

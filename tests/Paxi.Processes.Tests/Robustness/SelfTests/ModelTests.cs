@@ -1,4 +1,3 @@
-using System.Globalization;
 using Xunit;
 
 namespace Paxi.Processes.Tests.Robustness;
@@ -37,8 +36,24 @@ public sealed class ModelTests
         Assert.Equal(Plan.Of(seed).ToString(), Plan.Of(seed, Plan.Of(seed).Topology.Protocol).ToString()));
 
     [Fact]
-    public void The_seeds_of_CI_have_no_long_rounds() => Assert.All(RunOptions.DefaultSeeds.Split(','), seed =>
-        Assert.Equal(3, Plan.Of(int.Parse(seed, CultureInfo.InvariantCulture)).Rounds.Length));
+    public void The_seeds_of_CI_have_every_kind_of_event_except_a_kill_and_the_long_ones()
+    {
+        var missing = KindsOf(Enumerable.Range(1, 100)).Except(KindsOf(RunOptions.ParseSeeds(RunOptions.DefaultSeeds)));
+
+        Assert.Equal([nameof(Kill), nameof(LongOutage), nameof(LostZone), nameof(WaitingJoiner)], missing.Order());
+    }
+
+    [Fact]
+    public void The_maintenance_seed_of_CI_has_every_procedure_an_old_machine_and_a_downed_member()
+    {
+        string[] expected =
+        [
+            nameof(AddVoter), nameof(MoveVoter), nameof(RemoveVoter), nameof(ReplaceVoter), nameof(ReviveOldMachine),
+            nameof(DownMember),
+        ];
+
+        Assert.Empty(expected.Except(KindsOf([RunOptions.DefaultMaintenanceSeed])));
+    }
 
     [Fact]
     public void Plans_overlap_two_or_three_events_and_use_every_kind()
@@ -52,4 +67,7 @@ public sealed class ModelTests
             .Where(type => !type.IsAbstract)
             .Except(rounds.SelectMany(round => round.Events).Select(step => step.GetType())));
     }
+
+    private static IEnumerable<string> KindsOf(IEnumerable<int> seeds) => seeds
+        .SelectMany(seed => Plan.Of(seed).Rounds).SelectMany(round => round.Events).Select(step => step.GetType().Name);
 }
