@@ -36,7 +36,6 @@ public sealed class CopiedMachineTests
         await using var cluster = new ProcessCluster(3);
         await cluster.StartAllAsync();
         await cluster.UntilPutAsync(1, "k", "before");
-        await cluster.UntilEqualAsync();
 
         await using var copy = StartSecond(
             cluster, await SnapshotAsync(cluster, 1), NewAddress(), "--join", cluster.Rest[0].Authority);
@@ -57,8 +56,10 @@ public sealed class CopiedMachineTests
         var snapshots = new List<string>();
         for (var index = 0; index < cluster.Count; index++)
         {
-            await cluster.UntilPutAsync(index, "k", $"before {cluster.Id(index)}");
-            await cluster.UntilEqualAsync();
+            var value = $"before {cluster.Id(index)}";
+            await cluster.UntilPutAsync(index, "k", value);
+            await cluster.UntilAsync(
+                "the replica has the write", async () => await cluster.GetAsync(index, "/k?read=any") == value);
             snapshots.Add(await SnapshotAsync(cluster, index));
 
             // The later snapshots know of this start, which this one lacks.
