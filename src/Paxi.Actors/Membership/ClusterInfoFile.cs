@@ -67,8 +67,8 @@ internal sealed class ClusterInfoFile(PaxiSettings settings, ReplicaAddress self
     public static string MayBeCopy(ReplicaId id, ReplicaAddress peer, string source) =>
         $"{id} has a new address, and no seed node leads to its cluster, so its data may be a copy. To move this "
         + $"replica, add a member such as {peer.Remote} to the seed nodes. To run a copy of the whole cluster, list "
-        + "all replicas with their new addresses in paxi.address, and the cluster's settings, on every node "
-        + $"({source})";
+        + "all replicas with their new addresses by ID in paxi.address and any paxi.http-address, and give "
+        + $"every node that list and the cluster's settings ({source})";
 
     /// <summary>A replica whose settings have always listed every address needs no file.</summary>
     public void WriteIfNeeded(ClusterInfo info)

@@ -116,8 +116,9 @@ public sealed class SeedNodeTests : IAsyncLifetime
             {Shared}
             paxi.address."1.1" = "akka.tcp://paxi@127.0.0.1:{_ports[1]}"
             paxi.address."2.1" = "akka.tcp://paxi@127.0.0.1:{_ports[2]}"
+            paxi.http-address."1.1" = "http://{Key.Authority}"
             """;
-        Start(1, seeds: [1], $"{listed}\npaxi.http-address = \"http://{Key.Authority}\"");
+        Start(1, seeds: [1], listed);
         Start(2, seeds: [1], listed);
 
         await UntilPrintedAsync(1, "ready after");
