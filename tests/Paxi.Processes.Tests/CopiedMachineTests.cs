@@ -93,7 +93,8 @@ public sealed class CopiedMachineTests
         }
 
         await UntilLoggedAsync(cluster, cluster[0], "ready after");
-        Assert.Contains("`paxi remove 1.3`", await RunAsync(cluster, "restore", file), StringComparison.Ordinal);
+        var warnings = await RunAsync(cluster, "restore", file, "--timeout", "60");
+        Assert.Contains("`paxi remove 1.3`", warnings, StringComparison.Ordinal);
         await RunAsync(cluster, "remove", "1.3");
         cluster.Start(2);
         await cluster.UntilAsync("the old machine runs", async () => await cluster.GetAsync(2, "/status") != "");
