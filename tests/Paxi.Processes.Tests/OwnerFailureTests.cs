@@ -60,7 +60,7 @@ public sealed class OwnerFailureTests(ITestOutputHelper output)
     public async Task The_objects_of_a_zone_that_is_killed_wait_for_it_when_none_may_fail_and_all_others_go_on()
     {
         // An object that is changing hands when the zone dies waits for it too. So none follows its clients, and an owner that lacks the processor for a moment is not suspected.
-        await using var cluster = Start("grid.fz = 0, steal.policy = \"null\", election-timeout = 5s, client.retry-interval = 2s");
+        await using var cluster = Start("grid.fz = 0, steal.policy = \"null\", election-timeout = 5s");
         await cluster.StartAllAsync();
         foreach (var (index, keys) in KeysOfZones.Index())
         {

@@ -15,7 +15,7 @@ public sealed class ZoneFailureTests
     public async Task A_leader_is_killed_and_then_the_zone_that_leads_all(string algorithm)
     {
         // A replica that lacks the processor for a moment is not to lose the lead.
-        const string Settings = "steal.policy = consecutive, election-timeout = 2s, client.retry-interval = 1s";
+        const string Settings = "steal.policy = consecutive, election-timeout = 2s";
         await using var cluster = new ProcessCluster(9, Settings, algorithm: algorithm, nodes: 3);
         await cluster.StartAllAsync();
         await using var clients = RecordedClients.Start(cluster, clients: 0);

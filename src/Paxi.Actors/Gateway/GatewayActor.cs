@@ -164,6 +164,12 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
             case QuorumMissing missing:
                 _replies.Report(missing);
                 break;
+            case CommandsDropped dropped:
+                _replies.ReportDropped(dropped.Batch);
+                break;
+            case ProposerLost lost:
+                _replies.Interrupt(lost.Peer);
+                break;
             case PassOn passed:
                 _router.PassOn(passed);
                 break;

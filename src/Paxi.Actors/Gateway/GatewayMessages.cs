@@ -32,7 +32,7 @@ public sealed record Forward(ReplicaId From, byte Hops, ulong Session, long Requ
 /// <summary>
 /// Blocks of any number of sessions on their way to their proposer, in a protocol where every replica proposes and each
 /// command belongs to one of them (<see cref="PassOn"/>). They are parts of requests, so they are never refused. If
-/// they cannot be served, the clients retry.
+/// they cannot be served, the clients are told that they were dropped.
 /// </summary>
 /// <param name="From">
 /// The gateway that the clients contacted and that waits for the replies, never an intermediate one.

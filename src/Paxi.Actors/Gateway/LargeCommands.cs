@@ -154,6 +154,14 @@ internal sealed class LargeCommands(LinkSaturation saturation, ITimeProvider clo
         }
     }
 
+    public void Release(DropNotice dropped)
+    {
+        if (_sessions.TryGetValue(dropped.Session, out var commands))
+        {
+            dropped.Sequences.ForEach(sequence => Remove(dropped.Session, commands, sequence));
+        }
+    }
+
     /// <summary>Forgets the commands of a request, or with null those of the whole session.</summary>
     public void Release(ulong session, long? request)
     {

@@ -31,6 +31,8 @@ internal sealed class ReplyRouter(
     /// <summary>The large commands that wait for a reply.</summary>
     public LargeCommands Large { get; } = new(context.Saturation, actor.System.Scheduler);
 
+    public WaitingSessions Waiting { get; } = new(context.Quorums);
+
     /// <summary>Sends the session's future replies to this origin.</summary>
     public void Expect(ulong session, Origin origin) => _origins.Put(session, origin);
 
@@ -59,11 +61,16 @@ internal sealed class ReplyRouter(
     {
         foreach (var block in executed.Blocks)
         {
-            if (_origins.Find(block.Session) is { } origin)
+            var replies = new ClientReplies(
+                block.Session, context.Self, executed.Slot, executed.Ballot, executed.ExecutedTo, block.Count,
+                block.Results);
+            if (DropNotice.Read(replies) is { } omitted)
             {
-                Send(origin, new ClientReplies(
-                    block.Session, context.Self, executed.Slot, executed.Ballot, executed.ExecutedTo, block.Count,
-                    block.Results));
+                Report(omitted, mayForward: true);
+            }
+            else if (_origins.Find(block.Session) is { } origin)
+            {
+                Send(origin, replies);
             }
         }
     }
@@ -74,6 +81,12 @@ internal sealed class ReplyRouter(
     /// </summary>
     public void DeliverLocally(IClientReply reply)
     {
+        if (DropNotice.Read(reply) is { } dropped)
+        {
+            Report(dropped, mayForward: false);
+            return;
+        }
+
         served.Answer(reply);
         Large.Release(reply);
         if (_origins.Find(reply.Session) is { Client: { } client })
@@ -136,6 +149,7 @@ internal sealed class ReplyRouter(
         if (missing.IsRefused)
         {
             served.Refuse(missing.Batch, RefusalReason.NoLeader);
+            Waiting.Remove(session, sequences.Count);
             Release(session, sequences);
         }
 
@@ -149,6 +163,48 @@ internal sealed class ReplyRouter(
         foreach (var (session, origin) in _origins.All)
         {
             Send(origin, new ClientInterrupted(session));
+        }
+    }
+
+    /// <summary>Notifies the clients whose requests went to a leader or owner that is lost.</summary>
+    public void Interrupt(ReplicaId proposer)
+    {
+        foreach (var session in Waiting.Take(proposer))
+        {
+            if (_origins.Find(session) is { Client: { } client } origin && !ReferenceEquals(client, _gateway))
+            {
+                Send(origin, new ClientInterrupted(session));
+            }
+        }
+    }
+
+    /// <summary>Sends a <see cref="DropNotice"/> for each of these well-formed blocks.</summary>
+    public void ReportDropped(Batch batch)
+    {
+        for (var reader = new BatchReader(batch); reader.NextBlock();)
+        {
+            var notice = new DropNotice(reader.Session, NeedsPause: true, []);
+            while (reader.NextCommand())
+            {
+                notice.Sequences.Add(reader.Sequence);
+            }
+
+            Report(notice, mayForward: true);
+        }
+    }
+
+    private void Report(DropNotice notice, bool mayForward)
+    {
+        Large.Release(notice);
+        Waiting.Remove(notice.Session, notice.Sequences.Count);
+        switch (_origins.Find(notice.Session))
+        {
+            case { Client: { } client } when !ReferenceEquals(client, _gateway):
+                transport.Reply(client, notice.ToReplies());
+                break;
+            case { Client: null, Gateway: var asked } when mayForward:
+                context.Links.Send(asked, new ForwardReplies(notice.ToReplies()));
+                break;
         }
     }
 
@@ -178,6 +234,7 @@ internal sealed class ReplyRouter(
             return;
         }
 
+        Waiting.Remove(reply.Session, (reply as ClientReplies)?.Count ?? 0);
         Answered?.Invoke(reply);
         _sampler?.Answer(reply);
         transport.Reply(client, reply);

@@ -49,6 +49,9 @@ internal sealed class RequestRouter
     /// <summary>The protocol's last report. Its leader is null while none is known.</summary>
     private (ReplicaId? Leader, Ballot Ballot) _known;
 
+    /// <summary>The last report that named a leader.</summary>
+    private (ReplicaId Leader, Ballot Ballot)? _lastLeader;
+
     /// <param name="actor">The gateway's actor context.</param>
     public RequestRouter(
         ReplicaContext context, IProtocol protocol, ReplyRouter replies, ServedCommands served, IWithTimers gateway,
@@ -146,6 +149,11 @@ internal sealed class RequestRouter
         if (!_forwarder.TrySend(passed))
         {
             Drop(passed.Batch);
+            _replies.ReportDropped(passed.Batch);
+        }
+        else if (passed.Asked == _context.Self)
+        {
+            _replies.Waiting.OnPassedOn(passed.Batch, passed.To);
         }
     }
 
@@ -157,6 +165,20 @@ internal sealed class RequestRouter
         _known = (leader, ballot);
         _context.Position.ReportLeader(leader);
         _replies.Large.Clear();
+
+        // Until there is a successor, a retry could only wait, and the previous leader may still answer.
+        if (leader is not { } next || _protocol.ProposesAnywhere)
+        {
+            return;
+        }
+
+        // A peer that leads with a new ballot may have restarted.
+        if (_lastLeader is { } last && (last.Leader != next || (last.Ballot != ballot && next != _context.Self)))
+        {
+            _replies.Interrupt(last.Leader);
+        }
+
+        _lastLeader = (next, ballot);
     }
 
     /// <summary>Routes the held blocks again, if a leader is known.</summary>
@@ -188,11 +210,13 @@ internal sealed class RequestRouter
     {
         if (batch is not IncomingBatch incoming)
         {
-            // The protocol created this batch itself, so no client waits for it.
+            // A peer has passed these blocks on, or the protocol created them, so there is no request to refuse.
+            _replies.ReportDropped(batch);
             return;
         }
 
         _deduplicator?.Release(incoming);
+        _replies.Waiting.Remove(incoming.Session, incoming.Count);
         _replies.Large.Release(incoming.Session, incoming.Request);
         if (reason == RefusalReason.Overloaded && incoming.Mode == ReadMode.Quorum && Leader is null
             && _protocol.Promises.OneLog)
@@ -254,6 +278,7 @@ internal sealed class RequestRouter
     private void ServeLocally(IncomingBatch batch)
     {
         _replies.Expect(batch.Session, batch.Origin);
+        CountWaiting(batch, _context.Self);
         if (batch.Mode == ReadMode.Log || (batch.Mode == ReadMode.Leader && _protocol.Promises.OwnerLeases))
         {
             var asked = batch.Origin.Client is null ? batch.Origin.Gateway : _context.Self;
@@ -297,9 +322,21 @@ internal sealed class RequestRouter
 
     private void Forward(IncomingBatch batch, ReplicaId to)
     {
-        if (!_forwarder.TrySend(batch, to))
+        if (_forwarder.TrySend(batch, to))
+        {
+            CountWaiting(batch, to);
+        }
+        else
         {
             Refuse(batch, RefusalReason.NoLeader, to);
+        }
+    }
+
+    private void CountWaiting(IncomingBatch batch, ReplicaId proposer)
+    {
+        if (batch is { Origin.Client: not null, Mode: ReadMode.Log or ReadMode.Leader })
+        {
+            _replies.Waiting.Add(batch.Session, batch.Count, proposer);
         }
     }
 

@@ -20,9 +20,6 @@ namespace Paxi.Actors.Gateway;
 /// <param name="random">Chooses the range of session IDs for this start.</param>
 internal sealed class WriteDeduplicator(ReplicaId self, IStateMachine machine, Random random)
 {
-    /// <summary>Clients choose IDs at or above this value only when a replica tells them to.</summary>
-    private const ulong AssignedIdBit = 1UL << 63;
-
     /// <summary>
     /// A client that is given a floor chooses the ID bits below this position (<see cref="SessionIds"/>).
     /// </summary>
@@ -174,7 +171,7 @@ internal sealed class WriteDeduplicator(ReplicaId self, IStateMachine machine, R
     private static ulong ChooseFloor(ReplicaId self, Random random)
     {
         var replica = ((ulong)self.Zone * 31) + self.Node;
-        return AssignedIdBit | (replica << (ClientBits + StartBits))
+        return SessionIds.AssignedIdBit | (replica << (ClientBits + StartBits))
             | ((ulong)random.Next((1 << StartBits) - 1) << ClientBits);
     }
 

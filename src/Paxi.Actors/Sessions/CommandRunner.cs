@@ -64,6 +64,7 @@ internal sealed class CommandRunner(IStateMachine machine, int maxOutstanding, M
     {
         if (results is not { IsFull: false })
         {
+            results?.Omit(sequence);
             return;
         }
 
@@ -79,7 +80,7 @@ internal sealed class CommandRunner(IStateMachine machine, int maxOutstanding, M
             return;
         }
 
-        if (!results.TryOmitRead(Result.Length, BusyHeapBytes))
+        if (!results.TryOmitRead(sequence, Result.Length, BusyHeapBytes))
         {
             results.Add(sequence, status, Result, limit);
         }

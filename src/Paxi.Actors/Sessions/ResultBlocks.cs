@@ -1,6 +1,7 @@
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
+using Paxi.Core.Requests;
 using Paxi.KeyValue.Mvcc;
 
 namespace Paxi.Actors.StateMachines;
@@ -36,6 +37,8 @@ public sealed class ResultBlocks(int commands)
     private int _count;
     private int _start;
     private int _earlierBytes;
+    private List<DropNotice>? _omitted;
+    private bool _isHeapBusy;
 
     /// <summary>Whether a result was omitted for lack of room. All later ones are omitted too.</summary>
     public bool IsFull { get; private set; }
@@ -72,6 +75,7 @@ public sealed class ResultBlocks(int commands)
         if (IsFull || size > MaxBytes - _earlierBytes - _writer.Length)
         {
             IsFull = true;
+            Omit(sequence);
             return;
         }
 
@@ -96,7 +100,7 @@ public sealed class ResultBlocks(int commands)
     /// Omits the large result of a read while the heap is nearly full, because no budget counts results on their way to
     /// a port. The client repeats the read. Each batch still returns a few megabytes, so all reads make progress.
     /// </summary>
-    internal bool TryOmitRead(int bytes, long busyHeapBytes)
+    internal bool TryOmitRead(long sequence, int bytes, long busyHeapBytes)
     {
         if (bytes <= SmallResultBytes || _earlierBytes + _writer.Length < Math.Max(MaxBlockBytes, busyHeapBytes / 64)
             || GC.GetTotalMemory(forceFullCollection: false) < busyHeapBytes)
@@ -106,10 +110,26 @@ public sealed class ResultBlocks(int commands)
 
         _earlierBytes += bytes;
         IsFull |= _earlierBytes >= MaxBytes;
+        _isHeapBusy = true;
+        Omit(sequence);
         return true;
     }
 
-    /// <summary>All pieces, in the order of the commands.</summary>
+    /// <summary>Notes a command that gets no result, so that its client is told to send it again.</summary>
+    internal void Omit(long sequence)
+    {
+        if (_omitted?[^1].Session != _session)
+        {
+            (_omitted ??= []).Add(new DropNotice(_session, NeedsPause: _isHeapBusy, []));
+        }
+
+        _omitted![^1].Sequences.Add(sequence);
+    }
+
+    /// <summary>
+    /// All pieces, in the order of the commands. If results were omitted, pieces without results follow, from which the
+    /// gateway notifies the clients.
+    /// </summary>
     public ResultBlock[] ToBlocks()
     {
         Cut();
@@ -120,7 +140,13 @@ public sealed class ResultBlocks(int commands)
             blocks[index] = new ResultBlock(session, count, writer.WrittenMemory[bytes]);
         }
 
-        return blocks;
+        return _omitted is null ? blocks : [.. blocks, .. _omitted.Select(ToBlock)];
+    }
+
+    private static ResultBlock ToBlock(DropNotice notice)
+    {
+        var replies = notice.ToReplies();
+        return new ResultBlock(replies.Session, replies.Count, replies.Results);
     }
 
     private void Cut()

@@ -35,6 +35,11 @@ internal sealed class BlockSender(ReadMode mode, ClientSettings settings, IReque
     /// </summary>
     public bool CanProbe => _commands[0].Lane != ClientLane.Held || HasHeldRead;
 
+    /// <summary>The earliest deadline of the block's commands.</summary>
+    public long Deadline { get; private set; } = long.MaxValue;
+
+    public bool HasWrite => _commands.Exists(static command => command is { IsRead: false, IsOpening: false });
+
     private bool HasHeldRead => _commands.Exists(static command => command.IsHeld);
 
     public bool HasRoomFor(PendingCommand command) =>
@@ -44,6 +49,7 @@ internal sealed class BlockSender(ReadMode mode, ClientSettings settings, IReque
     {
         _commands.Add(command);
         _bytes += command.Body.Length;
+        Deadline = Math.Min(Deadline, command.Deadline);
     }
 
     /// <summary>Sends the block and empties it.</summary>
@@ -52,7 +58,7 @@ internal sealed class BlockSender(ReadMode mode, ClientSettings settings, IReque
     /// <param name="target">The index of the replica.</param>
     /// <param name="timeout">How long to wait for the reply, in addition to the time that a read may be held.</param>
     /// <param name="now">The current time in ticks.</param>
-    /// <returns>When its unanswered commands are to be sent again.</returns>
+    /// <returns>When its unanswered commands become overdue.</returns>
     public long Send(ulong session, long lowest, int target, long timeout, long now)
     {
         var request = NextRequest++;
@@ -69,10 +75,14 @@ internal sealed class BlockSender(ReadMode mode, ClientSettings settings, IReque
             {
                 (command.FirstLowest, command.AttemptsDiffer, command.SentAt) = (lowest, false, now);
             }
+            else
+            {
+                ClientTelemetry.CountResent(isOverdue: command.IsAwaited);
+            }
 
             command.AttemptsDiffer |= command.FirstLowest != lowest;
             (command.Request, command.Target, command.RetryAt) = (request, target, retryAt);
-            command.IsRefusedOrLost = false;
+            command.Attempt = AttemptState.Awaited;
             _bodies.Add((command.Sequence, command.Body));
         }
 
@@ -80,6 +90,7 @@ internal sealed class BlockSender(ReadMode mode, ClientSettings settings, IReque
         _commands.Clear();
         _bodies.Clear();
         _bytes = 0;
+        Deadline = long.MaxValue;
         var traced = traces is null ? null : new CommandTraces(session, traces);
         sink.Send(Replicas[target], new ClientRequests(session, request, mode, block) { Traces = traced });
         return retryAt;

@@ -12,6 +12,7 @@ using Paxi.Actors.Wire;
 using Paxi.Client.Members;
 using Paxi.Client.Sessions;
 using Paxi.Core.Requests;
+using Paxi.Remoting.Messages;
 using Paxi.Remoting.Transport.Connections;
 
 namespace Paxi.Actors.Clients;
@@ -27,9 +28,8 @@ namespace Paxi.Actors.Clients;
 //     |          | <---------------------------------- 2, 3 are done  |
 //     | <- Reply |                                                    |
 //
-// If no reply arrives within the retry interval, or the connection closes, the client resends the commands to the next
-// replica with the same sequence numbers, so that the session table executes them only once. A command has one of three
-// outcomes:
+// If commands are lost, for example because the connection closes, the client resends them with the same sequence
+// numbers, so that the session table executes them only once. A command has one of three outcomes:
 //
 //   done      a replica answered with its result.
 //   failed    it certainly had no effect: it was never sent, it is invalid, or its only attempt was rejected.
@@ -104,6 +104,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         if (_remote is not null)
         {
             Context.System.EventStream.Subscribe(Self, typeof(DisassociatedEvent));
+            Context.System.EventStream.Subscribe(Self, typeof(ConnectionSaturated));
         }
 
         if (_remote?.Probe is { } probe)
@@ -152,6 +153,9 @@ public sealed class ClientActor : UntypedActor, IWithTimers
                 break;
             case DisassociatedEvent closed:
                 OnDisconnected(closed.RemoteAddress, now);
+                break;
+            case ConnectionSaturated connection:
+                OnSaturated(connection, now);
                 break;
             case MemberList list when _sessions.Length > 0:
                 OnMembers(list, now);
@@ -398,12 +402,23 @@ public sealed class ClientActor : UntypedActor, IWithTimers
     {
         for (var replica = 0; replica < _settings.Replicas.Length; replica++)
         {
-            if (_settings.Replicas.Length > 1 && address.Equals(_remote?.Find(_settings.Replicas[replica])))
+            if (address.Equals(_remote?.Find(_settings.Replicas[replica])))
             {
                 foreach (var session in _sessions)
                 {
                     session.OnDisconnected(replica, now);
                 }
+            }
+        }
+    }
+
+    private void OnSaturated(ConnectionSaturated connection, long now)
+    {
+        foreach (var replica in _remote!.ReplicasAt(connection.Peer))
+        {
+            foreach (var session in _sessions)
+            {
+                session.OnSaturated(_settings.Replicas.IndexOf(replica), now);
             }
         }
     }
@@ -445,7 +460,11 @@ public sealed class ClientActor : UntypedActor, IWithTimers
     {
         try
         {
-            if (QuorumNotice.Read(replies) is not { } notice)
+            if (DropNotice.Read(replies) is { } dropped)
+            {
+                FindSession(dropped.Session)?.OnDropped(dropped, now);
+            }
+            else if (QuorumNotice.Read(replies) is not { } notice)
             {
                 FindSession(replies.Session)?.OnReplies(replies, now);
             }

@@ -11,8 +11,13 @@ namespace Paxi.Client.Sessions;
 //
 //   Add        puts it into the CommandQueue.
 //   Flush      opens the session if necessary. CommandSender then numbers the write in the CommandWindow, and sends it.
-//   Sweep      sends it again if the reply is late, and gives up at its deadline.
+//   Sweep      sends it again if it was lost, and gives up at its deadline.
 //   OnReplies  passes its result to the ResultHandler, which completes the caller's task.
+//
+// When a command is sent again:
+//
+// Copies of late commands would keep a slow cluster overloaded, so the session needs evidence of a loss: a closed
+// connection, a ClientRefusal, a ClientInterrupted, a DropNotice or a QuorumNotice. OverdueCommands finds other losses.
 //
 // Why a write may be sent again:
 //
@@ -66,8 +71,9 @@ internal sealed class ClientSession
         _lifecycle = new SessionLifecycle(mode, sink, _queue, _window);
         var replicas = new ReplicaSelector(mode, settings, home, first);
         var block = new BlockSender(mode, settings, sink);
-        _sender = new CommandSender(_lifecycle, _window, block, replicas, _timer, _backoff);
-        _results = new ResultHandler(mode, _lifecycle, _queue, _window, _ledger, _sender, _timer, _storeRetries);
+        var overdue = new OverdueCommands(_window, _timer);
+        _sender = new CommandSender(_lifecycle, _window, block, replicas, _timer, overdue, _backoff);
+        _results = new ResultHandler(mode, _lifecycle, _queue, _window, _ledger, _sender, overdue, _storeRetries);
         _refusals = new RefusalHandler(mode, _lifecycle, _window, _ledger, _sender, _timer);
     }
 
@@ -148,7 +154,7 @@ internal sealed class ClientSession
         _timer.OnHeard(now);
         if (ProgressNotice.IsOne(replies))
         {
-            _sender.PostponeRetries(ProgressNotice.Sequences(replies), now);
+            _sender.PostponeRetries(_window.FindAll(ProgressNotice.Sequences(replies)), now);
             return;
         }
 
@@ -157,8 +163,7 @@ internal sealed class ClientSession
         _ledger.TimeoutKind = FailureKind.TimedOut;
         if (Mode is ReadMode.Log or ReadMode.Leader)
         {
-            _sender.Replicas.OnAnswer(replies);
-            _sender.Replicas.Follow(replies.Leader);
+            _sender.Replicas.OnAnswer(replies, now);
         }
 
         var followUp = default(ResultHandler.FollowUp);
@@ -177,7 +182,7 @@ internal sealed class ClientSession
         }
     }
 
-    /// <summary>Ends commands past their deadline, resends unanswered ones, and resumes after a pause.</summary>
+    /// <summary>Ends commands past their deadline, resends lost ones, and resumes after a pause.</summary>
     public void Sweep(long now)
     {
         _queue.Expire(now);
@@ -186,7 +191,6 @@ internal sealed class ClientSession
         {
             if (command.Deadline <= now)
             {
-                _timer.OnTimedOut(command, now);
                 if (_timer.IsSilent(now) && !_sender.Replicas.IsProbe(command.Request))
                 {
                     _sender.Replicas.OnUnanswered(now);
@@ -223,6 +227,29 @@ internal sealed class ClientSession
     public List<PendingCommand> OnQuorumNotice(QuorumNotice notice, long now) =>
         _refusals.OnQuorumNotice(notice, IsDeferred, now);
 
+    public void OnDropped(DropNotice notice, long now)
+    {
+        var dropped = _window.FindAll(notice.Sequences);
+        if (notice.NeedsPause)
+        {
+            _sender.ResendLater(dropped, now);
+        }
+        else
+        {
+            _sender.ResendSoon(dropped.ToHashSet().Contains, now);
+        }
+    }
+
+    /// <summary>
+    /// Results are queued on the connection from a replica. They may be those of other commands, so this excuses only
+    /// the first half of a command's time. The other lanes must not wait behind them at all.
+    /// </summary>
+    public void OnSaturated(int replica, long now) => _sender.PostponeRetries(
+        _window.InFlight.Where(command => command.Target == replica
+            && command is { Lane: ClientLane.Ordinary, IsOpening: false }
+            && now - command.SentAt < command.Deadline - now),
+        now);
+
     /// <summary>The commands in flight may be lost, but the replica is alive, so it gets them again at once.</summary>
     public void OnInterrupted(long now)
     {
@@ -239,6 +266,12 @@ internal sealed class ClientSession
     /// <param name="now">The current time.</param>
     public void OnDisconnected(int replica, long now)
     {
+        if (_sender.ReplicaCount == 1)
+        {
+            _sender.ResendLater(_window.InFlight, now);
+            return;
+        }
+
         _sender.Replicas.OnDisconnected(replica, now);
         _sender.ResendSoon(command => command.Target == replica, now);
     }
@@ -347,7 +380,7 @@ internal sealed class ClientSession
         var due = Math.Min(_batching.Until, Math.Min(_queue.EarliestDeadline(), _storeRetries.EarliestDeadline()));
         foreach (var command in _window.InFlight)
         {
-            due = Math.Min(due, Math.Min(command.Deadline, Math.Max(command.RetryAt, _backoff.Until)));
+            due = Math.Min(due, Math.Min(command.Deadline, _sender.DueOf(command)));
         }
 
         return _backoff.IsPaused(now) && Waiting > 0 ? Math.Min(due, _backoff.Until) : due;

@@ -8,8 +8,8 @@ namespace Paxi.Actors.Clients;
 /// <param name="Replicas">The replicas that the client may contact, starting with the first.</param>
 /// <param name="Timeout">The default timeout of a command.</param>
 /// <param name="RetryInterval">
-/// How long to wait for a replica before resending to the next one with the same sequence numbers. The wait grows to
-/// twice this if replies are slow.
+/// How long to wait for a silent replica before one command is tried at the next one. The wait grows if replies are
+/// slow.
 /// </param>
 /// <param name="ReadMode">The default read mode.</param>
 /// <param name="MaxOutstanding">

@@ -19,11 +19,20 @@ public static class ClientTelemetry
 
     private static readonly ActivitySource Source = new(Name);
 
-    private static readonly Histogram<double> Duration = new Meter(Name).CreateHistogram(
+    private static readonly Meter Meter = new(Name);
+
+    private static readonly Counter<long> Resent = Meter.CreateCounter<long>(
+        "paxi.client.commands.resent", "{command}", "Commands that were sent again");
+
+    private static readonly Histogram<double> Duration = Meter.CreateHistogram(
         "db.client.operation.duration", "s", "Time from the call of a command until it completes", tags: null,
         new InstrumentAdvice<double> { HistogramBucketBoundaries = Buckets });
 
     internal static bool HasListeners => Source.HasListeners() || Duration.Enabled;
+
+    /// <param name="isOverdue">False if a replica or the transport has reported a refusal or a loss.</param>
+    internal static void CountResent(bool isOverdue) =>
+        Resent.Add(1, new KeyValuePair<string, object?>("reason", isOverdue ? "overdue" : "reported"));
 
     internal static async Task<Reply> ObserveAsync(Command command, Func<Activity?, Task<Reply>> send)
     {

@@ -1,9 +1,10 @@
 using Paxi.Actors.Clients;
+using Paxi.Actors.StateMachines;
 
 namespace Paxi.Client.Sessions;
 
 /// <summary>
-/// Sends the commands of a session, and retransmits them until they leave the window. It never ends a command or
+/// Sends the commands of a session, and sends them again on evidence of their loss. It never ends a command or
 /// changes the number of one in flight, so nothing here can make a write execute twice. Replicas are named by their
 /// index in the settings, and times are ticks of the monotonic clock.
 /// </summary>
@@ -14,10 +15,13 @@ namespace Paxi.Client.Sessions;
 /// <param name="block">Its block is empty between two calls of this class.</param>
 internal sealed class CommandSender(
     SessionLifecycle session, CommandWindow window, BlockSender block, ReplicaSelector replicas, ReplyTimer timer,
-    Backoff backoff)
+    OverdueCommands overdue, Backoff backoff)
 {
-    /// <summary>At this time every command is due, except those that must not be resent.</summary>
-    private const long LatestRetryTime = PendingCommand.NeverAgain - 1;
+    /// <summary>
+    /// The retry intervals for which a write waits in a session that belongs to one replica. No other replica can
+    /// execute it, so a trial would only make the outcome of a slow write unknown.
+    /// </summary>
+    private const int AssignedWriteIntervals = 6;
 
     public ReplicaSelector Replicas { get; private set; } = replicas;
 
@@ -41,34 +45,17 @@ internal sealed class CommandSender(
     public void SendAlone(PendingCommand command, int target, long now)
     {
         block.Add(command);
-        SendBlock(target, timer.ResendAfter, now);
+        SendBlock(target, timer.Timeout(now), now);
     }
 
-    /// <summary>
-    /// Resends an unanswered probe and refused commands to the target, and other unanswered ones to the next replica.
-    /// </summary>
+    /// <summary>Resends the commands that are lost, and one that is overdue.</summary>
     public void Retry(long now)
     {
         session.SuspendUnneededOpening(now);
+        overdue.PostponeQueued(now);
         Resend(Unanswered(now).Where(command => Replicas.IsProbe(command.Request)), Replicas.Target, now);
-        if (Unanswered(now).Any())
-        {
-            var due = now;
-            if (timer.MayRotate(now))
-            {
-                timer.OnRotated(now);
-                Replicas.RotateRetries();
-                if (timer.IsSilent(now))
-                {
-                    // A replica that has been silent for this long will not answer its latest requests either.
-                    Replicas.AbandonTarget(now);
-                    due = LatestRetryTime;
-                }
-            }
-
-            Resend(Unanswered(due), Replicas.RetryTarget, now);
-        }
-
+        ResendReleased(now);
+        ResendToNextReplica(now);
         var refusedOrLost = window.InFlight.Where(command => command.IsRefusedOrLost && command.RetryAt <= now);
         Resend(refusedOrLost, Replicas.Target, now);
     }
@@ -80,7 +67,7 @@ internal sealed class CommandSender(
         {
             if (!block.HasRoomFor(command))
             {
-                SendBlock(target, timer.ResendAfter, now);
+                SendBlock(target, timer.Timeout(now), now);
             }
 
             block.Add(command);
@@ -88,7 +75,7 @@ internal sealed class CommandSender(
 
         if (!block.IsEmpty)
         {
-            SendBlock(target, timer.ResendAfter, now);
+            SendBlock(target, timer.Timeout(now), now);
         }
     }
 
@@ -97,7 +84,7 @@ internal sealed class CommandSender(
     {
         foreach (var command in window.InFlight.Where(command => command.MayBeResent && isLost(command)))
         {
-            (command.IsRefusedOrLost, command.RetryAt) = (true, Math.Max(now, backoff.Until));
+            (command.Attempt, command.RetryAt) = (AttemptState.RefusedOrLost, Math.Max(now, backoff.Until));
         }
 
         if (!backoff.IsPaused(now))
@@ -123,20 +110,35 @@ internal sealed class CommandSender(
 
         foreach (var command in refused)
         {
-            (command.IsRefusedOrLost, command.RetryAt) = (true, backoff.Until);
+            (command.Attempt, command.RetryAt) = (AttemptState.RefusedOrLost, backoff.Until);
         }
     }
 
     /// <summary>Restarts the reply timeout of commands that wait for a saturated link. Deadlines stay.</summary>
-    public void PostponeRetries(List<long> sequences, long now)
+    public void PostponeRetries(IEnumerable<PendingCommand> commands, long now)
     {
-        foreach (var sequence in sequences)
+        foreach (var command in commands.Where(static command => command.IsAwaited))
         {
-            if (window.Find(sequence) is { IsRefusedOrLost: false } command)
-            {
-                command.RetryAt = Math.Max(command.RetryAt, now + timer.Timeout);
-            }
+            command.Postpone(now + timer.Interval);
         }
+    }
+
+    /// <summary>Resends dropped commands within a retry interval. An immediate retry could spin.</summary>
+    public void ResendLater(IEnumerable<PendingCommand> dropped, long now)
+    {
+        foreach (var command in dropped.Where(static command => command is { IsAwaited: true, MayBeResent: true }))
+        {
+            command.Attempt = AttemptState.Dropped;
+            command.RetryAt = Math.Min(command.RetryAt, now + timer.Interval);
+            WakeAt(command.RetryAt);
+        }
+    }
+
+    /// <summary>When <see cref="Retry"/> may next resend a command in flight.</summary>
+    public long DueOf(PendingCommand command)
+    {
+        var due = Math.Max(command.RetryAt, backoff.Until);
+        return command.NeedsTrial && !Replicas.IsProbe(command.Request) ? Math.Max(due, overdue.NextTrialAt) : due;
     }
 
     /// <summary>Continues with another list of replicas, and resends what was sent to one that is not in it.</summary>
@@ -157,9 +159,57 @@ internal sealed class CommandSender(
         ResendSoon(lost.Contains, now);
     }
 
+    private void ResendReleased(long now)
+    {
+        if (overdue.TakeReleased(now) is [var first, ..] released)
+        {
+            Resend(released, first.Target == Replicas.Target ? Replicas.RetryTarget : Replicas.Target, now);
+            overdue.OnReleasedSent(released);
+        }
+    }
+
+    /// <summary>Resends dropped commands, unanswered held reads, and the trial if one is due.</summary>
+    private void ResendToNextReplica(long now)
+    {
+        if (overdue.FindTrial(now) is null && Unanswered(now).All(static command => command.NeedsTrial))
+        {
+            return;
+        }
+
+        if (timer.MayRotate(now))
+        {
+            Rotate(now);
+        }
+
+        var trial = overdue.FindTrial(now);
+        Resend(Unanswered(now).Where(command => !command.NeedsTrial || command == trial), Replicas.RetryTarget, now);
+        if (trial is not null)
+        {
+            overdue.OnTrialSent(trial, ReplicaCount, now);
+        }
+    }
+
+    private void Rotate(long now)
+    {
+        timer.OnRotated(now);
+        Replicas.RotateRetries();
+        if (!timer.IsSilent(now))
+        {
+            return;
+        }
+
+        // If the silent replica has lost the overdue commands, it has lost its latest ones too.
+        Replicas.AbandonTarget(now);
+        foreach (var command in Unanswered(PendingCommand.NeverAgain - 1))
+        {
+            command.RetryAt = now;
+        }
+    }
+
     /// <summary>Sends new commands to the target, or to a local replica as a probe.</summary>
     private void SendNewBlock(long now)
     {
+        Replicas.JoinOtherSessions(now);
         if (Replicas.UsesOtherZone && block.CanProbe)
         {
             Replicas.PingHome(now);
@@ -171,11 +221,18 @@ internal sealed class CommandSender(
             }
         }
 
-        SendBlock(Replicas.Target, timer.ResendAfter, now);
+        SendBlock(Replicas.Target, timer.Timeout(now), now);
     }
 
-    private void SendBlock(int target, long timeout, long now) =>
-        WakeAt(block.Send(session.Id, window.Lowest, target, timeout, now));
+    private void SendBlock(int target, long timeout, long now)
+    {
+        if (session.Id >= SessionIds.AssignedIdBit && block.HasWrite)
+        {
+            timeout = Math.Max(timeout, AssignedWriteIntervals * timer.Interval);
+        }
+
+        WakeAt(block.Send(session.Id, window.Lowest, target, timer.Limit(timeout, block.Deadline, now), now));
+    }
 
     private IEnumerable<PendingCommand> Unanswered(long due) =>
         window.InFlight.Where(command => !command.IsRefusedOrLost && command.RetryAt <= due);

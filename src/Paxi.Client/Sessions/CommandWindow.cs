@@ -83,6 +83,9 @@ internal sealed class CommandWindow(int limit)
     public PendingCommand? Find(long sequence) =>
         sequence >= Lowest && sequence < Next ? _slots[Index(sequence)] : null;
 
+    /// <summary>The commands with these numbers that are still in flight.</summary>
+    public IEnumerable<PendingCommand> FindAll(List<long> sequences) => sequences.Select(Find).OfType<PendingCommand>();
+
     /// <summary>Notes that no reply to a command in flight is expected soon.</summary>
     public void MarkStalled(PendingCommand command)
     {

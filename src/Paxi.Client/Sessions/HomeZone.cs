@@ -31,6 +31,9 @@ internal sealed class HomeZone
         _answeredAt = [.. all.Select(static _ => long.MinValue)];
     }
 
+    /// <summary>The local replica to which a session has moved last. The client's other sessions join it.</summary>
+    public int? Current { get; set; }
+
     public bool Contains(int replica) =>
         _settings.Own is { } own ? replica < own : _settings.Replicas[replica].Zone == _settings.Replicas[0].Zone;
 

@@ -100,13 +100,25 @@ internal sealed class PendingCommand
     /// <summary>When it was first sent in its session, in ticks of the scheduler's monotonic clock.</summary>
     public long SentAt { get; set; }
 
-    /// <summary>When it is to be sent again, in ticks of the scheduler's monotonic clock.</summary>
+    /// <summary>When it may be sent again, in ticks of the scheduler's monotonic clock.</summary>
     public long RetryAt { get; set; }
 
     public bool MayBeResent => RetryAt != NeverAgain;
 
-    /// <summary>Whether its last attempt was refused or is known to be lost.</summary>
-    public bool IsRefusedOrLost { get; set; }
+    public AttemptState Attempt { get; set; }
+
+    public bool IsAwaited => Attempt is AttemptState.Awaited or AttemptState.Speculative;
+
+    public bool IsRefusedOrLost => Attempt == AttemptState.RefusedOrLost;
+
+    /// <summary>
+    /// Whether only <see cref="OverdueCommands"/> may repeat it. A held read is exempt, because its trial would be held
+    /// too. The hold already limits its copies.
+    /// </summary>
+    public bool NeedsTrial => IsAwaited && !IsHeld;
+
+    /// <summary>How often it was the trial of <see cref="OverdueCommands"/>.</summary>
+    public int Trials { get; set; }
 
     /// <summary>The lowest outstanding number with which it was first sent.</summary>
     public long FirstLowest { get; set; }
@@ -150,6 +162,8 @@ internal sealed class PendingCommand
         IsHeld = Mode == ReadMode.Any && Command is ReadChanges read && WatchHold.ChannelOf(read) is not null;
         Deadline = now + (Command!.Timeout ?? settings.Timeout).Ticks + (IsHeld ? WatchHold.MaxDuration.Ticks : 0);
     }
+
+    public void Postpone(long until) => RetryAt = Math.Max(RetryAt, until);
 
     /// <summary>Prefixes the body with the replica's continuation. Earlier attempts had no effect.</summary>
     /// <returns>By how many bytes it grew.</returns>

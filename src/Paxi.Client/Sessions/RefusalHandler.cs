@@ -103,6 +103,7 @@ internal sealed class RefusalHandler(
             }
         }
 
+        sender.ResendLater(window.FindAll(notice.Sequences), now);
         return moved;
     }
 

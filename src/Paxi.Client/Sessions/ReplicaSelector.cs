@@ -42,6 +42,12 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
     /// <summary>The target at the last answer, until a target is abandoned.</summary>
     private int _answeredBy = None;
 
+    /// <summary>The <see cref="HomeZone.Current"/> that this session has seen last.</summary>
+    private int? _joined;
+
+    /// <summary>Until then, replies may still come from the previous target, and their hints would lead back.</summary>
+    private long _settledAt = long.MinValue;
+
     /// <summary>
     /// Whether a reply has shown that the protocol has no common log and no leader. A client that has only addresses
     /// cannot know that from its settings.
@@ -61,6 +67,9 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
 
     private bool StaysHome => settings.Own is not null || HasNoLeader || mode is ReadMode.Any or ReadMode.Quorum;
 
+    /// <summary>Any replica serves the other modes itself, and a watch loses its position when it moves.</summary>
+    private bool NeedsProposer => mode is ReadMode.Log or ReadMode.Leader;
+
     /// <summary>
     /// Whether the other zone has not answered either. The client may be cut off together with its own zone, which was
     /// silent only because the commands in flight have no quorum.
@@ -72,12 +81,37 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
     /// <summary>Learns from the reply that opened the session whether the protocol has a leader.</summary>
     public void OnOpened(ClientReplies from) => HasNoLeader = from.Slot == 0 && from.Ballot == Ballot.Zero;
 
-    /// <summary>
-    /// A session for leader reads is never opened. It learns the same from the answer of an object's owner, which has
-    /// the object's slot but no position in a common log.
-    /// </summary>
-    public void OnAnswer(ClientReplies from) =>
+    /// <summary>Follows the hint of a reply.</summary>
+    public void OnAnswer(ClientReplies from, long now)
+    {
+        // A session for leader reads is never opened. The answer of an object's owner has the object's slot, but no
+        // position in a common log.
         HasNoLeader |= mode == ReadMode.Leader && from is { Slot: > 0, Executed: 0 };
+        if (HasNoLeader && now < _settledAt)
+        {
+            return;
+        }
+
+        var before = Target;
+        Follow(from.Leader);
+        if (Target != before)
+        {
+            _settledAt = now + settings.RetryInterval.Ticks;
+        }
+    }
+
+    /// <summary>
+    /// Moves to the local replica to which another session has moved. Objects follow the writes, so reads at any other
+    /// replica would be forwarded.
+    /// </summary>
+    public void JoinOtherSessions(long now)
+    {
+        if (NeedsProposer && home.Current is { } current && current != _joined && !UsesOtherZone)
+        {
+            _joined = Target = RetryTarget = _lastLocal = current;
+            _settledAt = now + settings.RetryInterval.Ticks;
+        }
+    }
 
     /// <summary>Only a protocol without a leader has quorums that depend on the key.</summary>
     public void OnQuorumNotice() => HasNoLeader = true;
@@ -111,6 +145,11 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
         _answeredBy = Target;
         if (StaysHome && !UsesOtherZone && (Target != _lastLocal || isIdle))
         {
+            if (NeedsProposer && Target != _lastLocal)
+            {
+                home.Current = _joined = Target;
+            }
+
             (_lastLocal, RetryTarget) = (Target, Target);
         }
     }
@@ -226,5 +265,6 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
         }
 
         Target = replica;
+        _settledAt = long.MinValue;
     }
 }

@@ -6,12 +6,14 @@ namespace Paxi.Client.Sessions;
 /// </summary>
 internal sealed class ReplyTimer
 {
-    /// <summary>The upper bound of the timeout, in retry intervals.</summary>
-    private const int MaxTimeoutIntervals = 2;
+    /// <summary>A long timeout is kept for this multiple of itself, even if other replies are fast.</summary>
+    private const int KeptTimeouts = 4;
 
     private readonly long _retryInterval;
     private readonly Random _random;
-    private readonly ReplyTimeEstimator _answers;
+
+    /// <summary>The timeout that the longest recent wait would have needed, and until when it is kept.</summary>
+    private (long Ticks, long Until) _needed;
 
     /// <summary>When any replica last sent this session something.</summary>
     private long _heardAt = long.MinValue;
@@ -22,48 +24,51 @@ internal sealed class ReplyTimer
     public ReplyTimer(TimeSpan retryInterval, Random random)
     {
         (_retryInterval, _random) = (retryInterval.Ticks, random);
-        _answers = new ReplyTimeEstimator(MaxTimeoutIntervals * _retryInterval);
         Interval = Jittered();
     }
 
     /// <summary>The retry interval with jitter.</summary>
     public long Interval { get; private set; }
 
-    /// <summary>How long after it was sent a block is sent again.</summary>
-    public long ResendAfter => Math.Max(Interval, _answers.Late);
+    /// <summary>How long the latest result took.</summary>
+    public long Latency { get; set; }
 
     /// <summary>
     /// How long to wait for a probe of the client's zone. Its replica may have to steal the key first, which takes
-    /// about twice as long as the replies from the other zone do.
+    /// at least twice as long as the replies from the other zone do.
     /// </summary>
-    public long ProbeTimeout => Math.Max(Interval, Math.Min(2 * _answers.Late, MaxTimeoutIntervals * _retryInterval));
+    public long ProbeTimeout => Math.Max(Interval, Math.Min(Math.Max(3 * Latency, _needed.Ticks), UsualLimit));
 
-    /// <summary>How long to wait for a replica before trying the next one.</summary>
-    public long Timeout => Math.Max(_retryInterval, _answers.Late);
+    /// <summary>Only recent proof that the cluster is slow raises a timeout above this.</summary>
+    private long UsualLimit => 2 * _retryInterval;
+
+    private long SilenceTimeout => Math.Clamp(_needed.Ticks, _retryInterval, UsualLimit);
+
+    /// <summary>After this time without progress, a command is overdue.</summary>
+    public long Timeout(long now) => Math.Max(Interval, now < _needed.Until ? _needed.Ticks : SilenceTimeout);
+
+    /// <summary>Shortens a wait, so that another replica can still be tried before the deadline.</summary>
+    public long Limit(long wait, long deadline, long now) => Math.Min(wait, Math.Max(Interval, (deadline - now) / 2));
 
     /// <summary>Whether nothing has arrived for a whole timeout.</summary>
-    public bool IsSilent(long now) => _heardAt <= now - Timeout;
+    public bool IsSilent(long now) => _heardAt <= now - SilenceTimeout;
 
-    /// <summary>Retries move to the next replica at most once per timeout.</summary>
-    public bool MayRotate(long now) => _rotatedAt + Timeout <= now;
+    /// <summary>Retries move to the next replica at most once per retry interval.</summary>
+    public bool MayRotate(long now) => _rotatedAt + _retryInterval <= now;
 
     public void OnRotated(long now) => (_rotatedAt, Interval) = (now, Jittered());
 
     public void OnHeard(long now) => _heardAt = now;
 
-    /// <summary>Notes how long a reply took.</summary>
-    public void OnAnswered(long ticks) => _answers.Add(ticks);
-
-    /// <summary>
-    /// Resets an estimate that exceeds the timeout of the commands. They would otherwise end before their replies count
-    /// as late, and no other replica would ever be tried.
-    /// </summary>
-    public void OnTimedOut(PendingCommand command, long now)
+    /// <summary>Notes how long a command waited without progress before it was answered.</summary>
+    /// <param name="mayIncludeLoss">Whether the answer may be that to a later attempt.</param>
+    public void OnAnswered(long waited, bool mayIncludeLoss, long now)
     {
-        if (command.SentAttempts == 1 && _heardAt < now - (2 * Timeout)
-            && command.SentAt + _answers.Late >= command.Deadline)
+        var needed = Math.Min(waited + (waited / 2), mayIncludeLoss ? UsualLimit : long.MaxValue);
+        if (needed >= _needed.Ticks || now >= _needed.Until - _needed.Ticks)
         {
-            _answers.Forget();
+            // The last of the kept timeouts is the time in which the next answer replaces this one without a gap.
+            _needed = (needed, now + (KeptTimeouts * needed));
         }
     }
 

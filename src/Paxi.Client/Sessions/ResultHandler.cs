@@ -17,11 +17,16 @@ namespace Paxi.Client.Sessions;
 /// </remarks>
 internal sealed class ResultHandler(
     ReadMode mode, SessionLifecycle session, CommandQueue queue, CommandWindow window, CommandLedger ledger,
-    CommandSender sender, ReplyTimer timer, StoreRetries storeRetries)
+    CommandSender sender, OverdueCommands overdue, StoreRetries storeRetries)
 {
     public void OnResult(in ResultReader result, ClientReplies from, ref FollowUp followUp, long now)
     {
         var command = window.Find(result.Sequence);
+        if (command is not null)
+        {
+            overdue.OnResult(command, result.Body.Length, now);
+        }
+
         if (result.Status == CommandStatus.SessionExpired && mode == ReadMode.Log)
         {
             session.OnExpired(command, result.Floor);
@@ -47,10 +52,10 @@ internal sealed class ResultHandler(
 
         if (command is null)
         {
+            overdue.OnSurplusResult(result.Sequence, now);
             return;
         }
 
-        followUp.MaxWait = Math.Max(followUp.MaxWait, command.IsHeld ? 0 : now - command.SentAt);
         if (Denials.IsDenial(from, result.Status))
         {
             OnDenied(command, $"denied: {Encoding.UTF8.GetString(result.Body.Span)}");
@@ -71,9 +76,10 @@ internal sealed class ResultHandler(
     public void AfterResults(FollowUp followUp, long now)
     {
         sender.Replicas.OnReplies(isIdle: window.Count == 0);
-        if (followUp.MaxWait > 0)
+        if (overdue.HasReleased)
         {
-            timer.OnAnswered(followUp.MaxWait);
+            // Until the timer fires, the results that are arriving now can still show that nothing was lost.
+            sender.WakeAt(now);
         }
 
         if (followUp.Expired is { } expired)
@@ -175,8 +181,5 @@ internal sealed class ResultHandler(
 
         /// <summary>The commands that a replica wants again with its continuation.</summary>
         public List<PendingCommand>? Continued { get; set; }
-
-        /// <summary>The longest time that one of the commands waited for its result, not counting held reads.</summary>
-        public long MaxWait { get; set; }
     }
 }

@@ -9,6 +9,9 @@ namespace Paxi.Actors.StateMachines;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class SessionIds
 {
+    /// <summary>Clients choose IDs at or above this value only when a replica tells them to.</summary>
+    internal const ulong AssignedIdBit = 1UL << 63;
+
     private const int RandomBits = 43;
 
     /// <summary>How far above the floor an id is chosen when the hour's ids are below it.</summary>

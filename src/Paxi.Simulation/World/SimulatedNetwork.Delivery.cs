@@ -23,6 +23,12 @@ public sealed partial class SimulatedNetwork
     /// <summary>Called when a link is cut or restored.</summary>
     internal Action? CutChanged { get; set; }
 
+    /// <summary>Whether the replies to clients share the <see cref="NetworkOptions.Bandwidth"/> of a replica.</summary>
+    internal bool LimitsReplies { get; set; }
+
+    /// <summary>Selects messages that are always lost.</summary>
+    internal Predicate<object>? Loses { get; set; }
+
     internal void Send(NetworkEndpoint from, NetworkEndpoint to, object message, IActorRef? receiver, IActorRef? sender)
     {
         var link = Link(from, to);
@@ -38,9 +44,9 @@ public sealed partial class SimulatedNetwork
         }
 
         if (from.Uplink is { } uplink && (_options.Bandwidth is not null || !uplink.IsIdle)
-            && message is Envelope envelope && !link.IsCut && !to.System.IsDead)
+            && (message is Envelope || LimitsReplies) && !link.IsCut && !to.System.IsDead)
         {
-            uplink.Send(delivery, envelope);
+            uplink.Send(delivery);
         }
         else
         {
@@ -73,7 +79,7 @@ public sealed partial class SimulatedNetwork
             return;
         }
 
-        if (Happens(link.Loss ?? _options.Loss))
+        if (Loses?.Invoke(message) == true || Happens(link.Loss ?? _options.Loss))
         {
             Lose(link, delivery);
             return;

@@ -22,7 +22,7 @@ internal sealed class Uplink(SimulatedNetwork network, SimulatedSystem system)
 
     public bool IsIdle => _turns.Count == 0;
 
-    public void Send(NetworkDelivery delivery, Envelope envelope)
+    public void Send(NetworkDelivery delivery)
     {
         if (!_connections.TryGetValue(delivery.Link, out var connection))
         {
@@ -30,8 +30,9 @@ internal sealed class Uplink(SimulatedNetwork network, SimulatedSystem system)
         }
 
         // The links actor bounds this queue, as it bounds that of Akka.Remote.
-        (envelope.Messages as OutgoingMessages)?.Hand();
-        connection.Frames.Enqueue((delivery, envelope, delivery.Form?.Bytes.Length ?? envelope.SizeHint));
+        var envelope = delivery.Message as Envelope;
+        (envelope?.Messages as OutgoingMessages)?.Hand();
+        connection.Frames.Enqueue((delivery, envelope, delivery.Form?.Bytes.Length ?? envelope?.SizeHint ?? 0));
         if (connection.Frames.Count == 1)
         {
             _turns.Enqueue(connection);
@@ -69,7 +70,8 @@ internal sealed class Uplink(SimulatedNetwork network, SimulatedSystem system)
         var (delivery, envelope, length) = connection.Frames.Peek();
         network.Counters.LimitedBytes += bytes;
         connection.SentOfFrame += bytes;
-        if (connection.Meter.OnRead(connection.SentOfFrame < length, system.ActorSystem.Scheduler))
+        if (connection.Meter.OnRead(connection.SentOfFrame < length, system.ActorSystem.Scheduler)
+            && envelope is not null)
         {
             network.ReportSaturated(delivery.Link, envelope.From);
         }
@@ -78,7 +80,7 @@ internal sealed class Uplink(SimulatedNetwork network, SimulatedSystem system)
         {
             connection.SentOfFrame = 0;
             connection.Frames.Dequeue();
-            (envelope.Messages as OutgoingMessages)?.Discard();
+            (envelope?.Messages as OutgoingMessages)?.Discard();
             network.Propagate(delivery);
         }
 
@@ -95,7 +97,7 @@ internal sealed class Uplink(SimulatedNetwork network, SimulatedSystem system)
 
     private sealed class Connection
     {
-        public Queue<(NetworkDelivery Delivery, Envelope Envelope, long Bytes)> Frames { get; } = [];
+        public Queue<(NetworkDelivery Delivery, Envelope? Envelope, long Bytes)> Frames { get; } = [];
 
         public ArrivalMeter Meter { get; } = new();
 

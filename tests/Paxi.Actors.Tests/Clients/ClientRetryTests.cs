@@ -1,6 +1,8 @@
+using System.Diagnostics.Metrics;
 using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Core.Requests;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Clients;
@@ -64,7 +66,7 @@ public sealed class ClientRetryTests : ClientSpec
     public void Silence_sends_the_same_numbers_to_the_next_replica()
     {
         StartOpen();
-        Send(new Set("k", Bytes("v")), new Get("k"));
+        Send(new Set("k", Bytes("v")));
         var sent = Next();
         ExpectNothing(TimeSpan.FromMilliseconds(499), Wire);
 
@@ -110,7 +112,54 @@ public sealed class ClientRetryTests : ClientSpec
         Ended();
         Send(new Get("c"));
         Next();
-        Assert.Equal([3L, 5L], Next(LongestInterval).Sequences);
+        var trial = Next(LongestInterval);
+        Assert.Equal([5L], trial.Sequences);
+        Answer(trial);
+        Assert.Equal([3L], Next(TimeSpan.FromMilliseconds(20)).Sequences);
+    }
+
+    [Fact]
+    public void Dropped_commands_are_resent_together_after_a_pause_and_counted()
+    {
+        // The simulation runs on this thread, and the clients of other tests do not.
+        var (thread, reasons) = (Environment.CurrentManagedThreadId, new List<object?>());
+        using var listener = new MeterListener();
+        listener.InstrumentPublished = static (instrument, self) =>
+        {
+            if (instrument.Name == "paxi.client.commands.resent")
+            {
+                self.EnableMeasurementEvents(instrument);
+            }
+        };
+        listener.SetMeasurementEventCallback<long>((_, _, tags, _) =>
+        {
+            if (Environment.CurrentManagedThreadId == thread)
+            {
+                reasons.Add(tags[0].Value);
+            }
+        });
+        listener.Start();
+
+        StartOpen();
+        Send(new Get("a"), new Get("b"), new Get("late"), new Get("trial"));
+        Client.Tell(new DropNotice(Next().Session, NeedsPause: true, [3, 4, 99]).ToReplies());
+        ExpectNothing(TimeSpan.FromMilliseconds(499), Wire);
+        Assert.Equal([3L, 4L, 6L], Next(LongestInterval).Sequences);
+        Assert.Equal(["reported", "reported", "overdue"], reasons);
+    }
+
+    [Fact]
+    public void The_trials_of_a_command_back_off()
+    {
+        StartOpen();
+        Send(new Get("k") { Timeout = TimeSpan.FromMinutes(1) });
+        for (var attempt = 0; attempt < 9; attempt++)
+        {
+            Next(2 * LongestInterval);
+        }
+
+        ExpectNothing(3 * LongestInterval, Wire);
+        Next(2 * LongestInterval);
     }
 
     [Fact]
@@ -232,7 +281,7 @@ public sealed class ClientRetryTests : ClientSpec
     }
 
     [Fact]
-    public void The_retries_of_many_blocks_go_together_and_to_one_replica()
+    public void Overdue_blocks_are_resent_together_once_a_trial_is_answered()
     {
         StartOpen();
         for (var n = 0; n < 20; n++)
@@ -242,8 +291,13 @@ public sealed class ClientRetryTests : ClientSpec
             World.Advance(TimeSpan.FromMilliseconds(5));
         }
 
-        var again = Next(LongestInterval);
-        Assert.Equal((Second, 20), (again.To, again.Sequences.Length));
+        var trial = Next(LongestInterval);
+        Assert.Equal((Second, 1), (trial.To, trial.Sequences.Length));
+        ExpectNothing(TimeSpan.FromMilliseconds(100), Wire);
+        Answer(trial);
+
+        var again = Next(TimeSpan.FromMilliseconds(20));
+        Assert.Equal((Second, 19), (again.To, again.Sequences.Length));
         ExpectNothing(TimeSpan.FromMilliseconds(499), Wire);
     }
 
@@ -347,7 +401,7 @@ public sealed class ClientRetryTests : ClientSpec
         Assert.Equal(sent.Sequences, again.Sequences);
         ExpectNothing(TimeSpan.FromMilliseconds(499), Wire);
 
-        Answer(Next(LongestInterval));
+        Answer(again);
         Ended();
         Ended();
         Client.Tell(new ClientInterrupted(sent.Session));

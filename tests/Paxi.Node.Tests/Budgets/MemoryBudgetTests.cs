@@ -140,11 +140,11 @@ public sealed class MemoryBudgetTests
     public void A_full_heap_omits_only_the_large_reads_after_the_first_block_and_blocks_share_no_large_buffer()
     {
         var results = new ResultBlocks(3);
-        Assert.False(results.TryOmitRead(Megabyte, busyHeapBytes: 0));
+        Assert.False(results.TryOmitRead(2, Megabyte, busyHeapBytes: 0));
         results.Add(1, CommandStatus.Done, new byte[Megabyte]);
-        Assert.False(results.TryOmitRead(Megabyte, busyHeapBytes: long.MaxValue));
-        Assert.True(results.TryOmitRead(Megabyte, busyHeapBytes: 0));
-        Assert.False(results.TryOmitRead(100, busyHeapBytes: 0));
+        Assert.False(results.TryOmitRead(2, Megabyte, busyHeapBytes: long.MaxValue));
+        Assert.True(results.TryOmitRead(2, Megabyte, busyHeapBytes: 0));
+        Assert.False(results.TryOmitRead(2, 100, busyHeapBytes: 0));
         results.Add(3, CommandStatus.Done, new byte[100]);
 
         Assert.True(MemoryMarshal.TryGetArray(results.ToBlocks()[1].Results, out var small));

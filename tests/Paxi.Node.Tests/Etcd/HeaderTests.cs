@@ -169,7 +169,7 @@ public sealed class HeaderTests : IDisposable
     private static long RevisionOf(JsonNode response) => Number(response["header"]!["revision"]);
 
     private TestCluster NewCluster(string algorithm, int nodes = 3) => new(nodes, $"algorithm = {algorithm}\n"
-        + $"{TestCluster.FailoverTimeout}\n" + string.Concat(_ports.Take(nodes).Select(
+        + string.Concat(_ports.Take(nodes).Select(
             static (port, at) => $"etcd-address.\"1.{at + 1}\" = \"http://127.0.0.1:{port}\"\n")));
 
     /// <returns>The leader.</returns>

@@ -92,7 +92,7 @@ public sealed class NodeTests
     [Trait("Category", "processes")]
     public async Task A_peer_that_restarts_at_its_address_is_reached_again()
     {
-        await using var cluster = new TestCluster(3, TestCluster.FailoverTimeout);
+        await using var cluster = new TestCluster(3);
         await cluster.StartAsync(1, 2, 3);
         await cluster.UntilLedAsync();
         await cluster.PutAsync(1, "k", "one");
@@ -115,7 +115,7 @@ public sealed class NodeTests
     [Trait("Category", "processes")]
     public async Task A_node_that_is_gone_is_never_downed_and_one_that_returns_serves_all_the_same()
     {
-        await using var cluster = new TestCluster(5, $"journal = disk, {TestCluster.FailoverTimeout}",
+        await using var cluster = new TestCluster(5, "journal = disk",
             "akka.cluster.failure-detector { heartbeat-interval = 200ms, acceptable-heartbeat-pause = 1s }");
         await cluster.StartAsync(1, 2, 3, 4, 5);
         await cluster.UntilMembersAsync(1, "1.1:Up 1.2:Up 1.3:Up 1.4:Up 1.5:Up");
@@ -141,7 +141,7 @@ public sealed class NodeTests
     public async Task A_node_whose_journal_is_in_memory_votes_again_after_a_restart(string algorithm, long epoch)
     {
         await using var cluster = new TestCluster(
-            3, $"journal = memory, algorithm = {algorithm}, {TestCluster.FailoverTimeout}");
+            3, $"journal = memory, algorithm = {algorithm}");
         await cluster.StartAsync(1, 2, 3);
         await cluster.UntilMembersAsync(1, "1.1:Up 1.2:Up 1.3:Up");
         await cluster.PutAsync(1, "k", "v");

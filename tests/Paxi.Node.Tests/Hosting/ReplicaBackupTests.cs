@@ -33,9 +33,7 @@ public sealed class ReplicaBackupTests : IDisposable
     [Trait("Category", "processes")]
     public async Task The_last_replica_is_saved_while_it_runs_and_after_it_has_stopped(string algorithm)
     {
-        // In dynamo, a write that is sent again to another replica has an unknown outcome, even if it was only slow.
-        var retries = algorithm == "dynamo" ? ", client.retry-interval = 10s" : "";
-        await using var cluster = new TestCluster(3, $"algorithm = {algorithm}{retries}");
+        await using var cluster = new TestCluster(3, $"algorithm = {algorithm}");
         var expected = new Dictionary<string, string> { ["a"] = "1", ["large"] = new('x', 200_000), ["z"] = "2" };
         await cluster.StartAsync(1, 2, 3);
         await cluster.PutAsync(2, "a", "overwritten");

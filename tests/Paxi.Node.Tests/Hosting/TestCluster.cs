@@ -13,11 +13,7 @@ namespace Paxi.Node.Tests.Hosting;
 /// <summary>A few nodes in this process on ports of their own, with a directory that goes away with them.</summary>
 internal sealed class TestCluster : IAsyncDisposable
 {
-    /// <summary>For tests in which a failover must not wait for a connection attempt to time out.</summary>
-    public const string FailoverTimeout = "client.timeout = 10s";
-
-    /// <summary>With the default timeout of 10 s, every request would also check the speed of the machine.</summary>
-    private const string Defaults = " admin = on\n client.timeout = 60s\n";
+    private const string Defaults = " admin = on\n";
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
 

@@ -109,8 +109,8 @@ internal sealed record Lost(ObjectKey Object, Ballot Highest, IReadOnlyList<Owne
 /// <summary>Owner → router: this request was not proposed, and must be routed again.</summary>
 internal sealed record Returned(ObjectKey Object, OwnedRequest Request) : INoSerializationVerificationNeeded;
 
-/// <summary>Owner → router: this many commands were dropped. Their clients retry.</summary>
-internal sealed record Dropped(ObjectKey Object, int Commands) : INoSerializationVerificationNeeded;
+/// <summary>Owner → router: these requests were dropped. Their clients retry.</summary>
+internal sealed record Dropped(ObjectKey Object, OwnedRequest[] Requests) : INoSerializationVerificationNeeded;
 
 /// <summary>Router → owner: answer with <see cref="Retire"/> if nothing is in progress.</summary>
 internal sealed record Rest : INoSerializationVerificationNeeded

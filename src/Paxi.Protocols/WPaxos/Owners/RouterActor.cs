@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
@@ -188,12 +189,14 @@ internal sealed class RouterActor : RoleActor
             // Failure detection.
             case PeerSuspected suspected:
                 _neighbours.Suspect(suspected.Peer, suspected.IsSuspected);
+                ReportIfReplaceable(suspected.Peer);
                 break;
             case PeerLate late:
                 _neighbours.SetLate(late.Peer, late.IsLate);
                 break;
             case PeerReaches reach:
                 _neighbours.SetReach(reach.Peer, reach.Members);
+                ReportIfReplaceable(reach.Peer);
                 break;
 
             // Timers, start and stop.
@@ -264,9 +267,13 @@ internal sealed class RouterActor : RoleActor
             _shared.Demand?.Count();
         }
 
-        if (_quorumFilter.Refuses(part, request) || _sweepFilter.IsFrozen(part))
+        if (_quorumFilter.Refuses(part, request))
         {
             _shared.Counts.Dropped.Add(request.Batch.Count);
+        }
+        else if (_sweepFilter.IsFrozen(part))
+        {
+            _shared.Drop(request);
         }
         else if (part.Transaction is not { } objects)
         {
@@ -305,8 +312,21 @@ internal sealed class RouterActor : RoleActor
 
     private void OnDropped(Dropped dropped)
     {
-        _shared.Counts.Dropped.Add(dropped.Commands);
-        _owners.ReduceWaiting(dropped.Object, dropped.Commands);
+        Array.ForEach(dropped.Requests, _shared.Drop);
+        _owners.ReduceWaiting(dropped.Object, dropped.Requests.Sum(static request => request.Batch.Count));
+    }
+
+    /// <summary>
+    /// Has the requests that went to a failed owner sent again. A replica that cannot take the objects says nothing,
+    /// because it may be cut off itself, and its clients should then try another.
+    /// </summary>
+    private void ReportIfReplaceable(ReplicaId peer)
+    {
+        var index = _context.Quorums.IndexOf(peer);
+        if (_neighbours.Groups.Any(voters => voters.All.Contains(index) && voters.IsGone(peer) && voters.CanPrepare))
+        {
+            _shared.Tell(KernelRoles.Gateway, new ProposerLost(peer));
+        }
     }
 
     /// <summary>The learner must get the decisions before the reads and queries that depend on them.</summary>

@@ -210,7 +210,7 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
         {
             // The queue is so slow that this request's client would time out before the request completes.
             (_state as Ownership)?.RecheckTie();
-            TellRouter(new Dropped(Key, request.Batch.Count));
+            TellRouter(new Dropped(Key, [request]));
             return;
         }
 
@@ -494,7 +494,7 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
     /// <summary>Drops the waiting requests. Their clients retry.</summary>
     private void GiveUp()
     {
-        TellRouter(new Dropped(Key, WaitingCommands));
+        TellRouter(new Dropped(Key, [.. Waiting.Select(static waiting => waiting.Request)]));
         Waiting.Clear();
         BecomeIdle([]);
     }

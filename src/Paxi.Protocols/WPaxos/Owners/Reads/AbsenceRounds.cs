@@ -113,7 +113,7 @@ internal sealed class AbsenceRounds(RouterContext router, OwnerPool owners, Acti
             }
             else
             {
-                round.Drop(router.Counts);
+                round.Drop(router);
             }
         }
 

@@ -77,11 +77,14 @@ internal sealed class ReadRound : Round
     }
 
     /// <summary>Removes all reads without answering them.</summary>
-    public void Drop(RouterCounts counts)
+    public void Drop(RouterContext router)
     {
         for (var index = 0; index < _requests.Length; index++)
         {
-            counts.Dropped.Add(Take(index)?.Batch.Count ?? 0);
+            if (Take(index) is { } request)
+            {
+                router.Drop(request);
+            }
         }
     }
 }

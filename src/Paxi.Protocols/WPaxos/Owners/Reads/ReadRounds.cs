@@ -96,7 +96,7 @@ internal sealed class ReadRounds(
     {
         foreach (var round in _rounds.GiveUp(round => round.IsOverdue(router)))
         {
-            round.Drop(router.Counts);
+            round.Drop(router);
         }
 
         Retransmissions.AskAgain();

@@ -72,6 +72,13 @@ internal sealed class RouterContext
 
     public void Tell(string role, object message) => Replica.Role(role).Tell(message, Actor);
 
+    /// <summary>Gives up on a request, and has its client told to send it again.</summary>
+    public void Drop(OwnedRequest request)
+    {
+        Counts.Dropped.Add(request.Batch.Count);
+        Tell(KernelRoles.Gateway, new CommandsDropped(request.Batch));
+    }
+
     public void Send(VoteSet members, IWireMessage message)
     {
         foreach (var member in members)

@@ -97,7 +97,7 @@ internal sealed class Routes(
         else if (row.IsOwned && !voters.CanCommit && router.Neighbours.Groups.Length > 1)
         {
             // The request would wait until the quorum returns, in queue space that the keys of other rules need.
-            router.Counts.Dropped.Add(request.Batch.Count);
+            router.Drop(request);
         }
         else if (row.IsOwned)
         {
@@ -120,7 +120,7 @@ internal sealed class Routes(
         else if (!mayForward && HasIrreplaceableOwner(voters, row.Ballot))
         {
             // The request has reached the hop limit, and taking the object would leave it without an owner.
-            router.Counts.Dropped.Add(request.Batch.Count);
+            router.Drop(request);
         }
         else
         {

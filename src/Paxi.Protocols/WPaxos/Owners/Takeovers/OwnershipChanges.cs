@@ -149,7 +149,7 @@ internal sealed class OwnershipChanges(
             }
             else
             {
-                router.Counts.Dropped.Add(request.Batch.Count);
+                router.Drop(request);
             }
         }
 

@@ -147,7 +147,7 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
         }
         else if (_running.Count >= MaxTransactions || !MayReserve(objects))
         {
-            router.Counts.Dropped.Add(request.Batch.Count);
+            router.Drop(request);
         }
         else
         {
@@ -325,7 +325,7 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
         else
         {
             End(transaction);
-            router.Counts.Dropped.Add(transaction.Request.Batch.Count);
+            router.Drop(transaction.Request);
         }
     }
 
@@ -638,7 +638,7 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
         }
         else
         {
-            router.Counts.Dropped.Add(client.Request.Batch.Count);
+            router.Drop(client.Request);
         }
     }
 

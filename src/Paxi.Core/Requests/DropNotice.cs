@@ -1,0 +1,55 @@
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Core.Requests;
+
+/// <summary>
+/// Tells a client that a replica has dropped some commands or their results. Unlike a refusal, it does not say whether
+/// they took effect. It travels as a <see cref="ClientReplies"/> without results for a session that no client has, so
+/// the clients and gateways of releases up to 0.6.0 ignore it.
+/// <code>
+/// notice := session u64, needsPause bool, sequence varint*
+/// </code>
+/// </summary>
+/// <param name="Session">The session of the commands.</param>
+/// <param name="NeedsPause">Whether an immediate retry would probably be dropped too.</param>
+/// <param name="Sequences">The sequence numbers of the commands.</param>
+internal sealed record DropNotice(ulong Session, bool NeedsPause, List<long> Sequences)
+{
+    private const ulong NoSession = ulong.MaxValue;
+
+    /// <summary>Returns null if the message is not a well-formed notice.</summary>
+    public static DropNotice? Read(IClientReply reply)
+    {
+        if (reply is not ClientReplies { Session: NoSession, Count: 0 } replies)
+        {
+            return null;
+        }
+
+        try
+        {
+            var reader = new WireReader(replies.Results);
+            var notice = new DropNotice(reader.UInt64(), reader.Bool(), []);
+            while (!reader.End)
+            {
+                notice.Sequences.Add(reader.VarInt());
+            }
+
+            return notice;
+        }
+        catch (WireFormatException)
+        {
+            return null;
+        }
+    }
+
+    public ClientReplies ToReplies()
+    {
+        var writer = new WireWriter();
+        writer.UInt64(Session);
+        writer.Bool(NeedsPause);
+        Sequences.ForEach(sequence => writer.VarInt(sequence));
+        return new ClientReplies(NoSession, default, 0, Ballot.Zero, 0, 0, writer.WrittenMemory);
+    }
+}

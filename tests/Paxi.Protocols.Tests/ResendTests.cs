@@ -1,0 +1,272 @@
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Core.Requests;
+using Paxi.TestKit.Simulation;
+using Paxi.TestKit.World;
+using Paxi.Tests;
+using Xunit;
+using Xunit.Abstractions;
+
+namespace Paxi.Protocols.Tests;
+
+/// <summary>A client resends lost commands soon, and late ones hardly ever. All times are simulated.</summary>
+[Trait("Category", "swarm")]
+public sealed class ResendTests(ITestOutputHelper output) : IDisposable
+{
+    private static readonly string[] s_protocols = ["paxos", "raft", "wpaxos"];
+    private static readonly string[] s_faults = ["killed", "frozen", "cut off"];
+
+    private readonly List<(ReplicaId To, ClientRequests Requests)> _sent = [];
+    private readonly List<TimeSpan> _latencies = [];
+    private SimulatedCluster _cluster = null!;
+    private ReplicaId _leader;
+    private int _commands;
+
+    public static TheoryData<string> Protocols => [.. s_protocols];
+
+    private double AttemptsPerCommand => (double)_sent.Sum(static sent => sent.Requests.Block.Count) / _commands;
+
+    public void Dispose() => _cluster?.Dispose();
+
+    [Theory]
+    [MemberData(nameof(Protocols))]
+    public void The_backlog_of_an_outage_drains_under_normal_load(string protocol)
+    {
+        Start(protocol);
+        var clients = Enumerable.Range(0, 4).Select(_ => Open(_leader, bytes: 20_000)).ToList();
+        Limit(megabits: 10);
+        foreach (var replica in _cluster.Replicas)
+        {
+            clients.ForEach(client => _cluster.Network.Link(client.Name, $"{replica}").Clog(TimeSpan.FromSeconds(3)));
+        }
+
+        // These reads need 56 % of the bandwidth, and last until 10 s after the outage.
+        for (var read = 0; read < 13 * 35; read++)
+        {
+            Send(clients[read % clients.Count], new Get("k0"));
+            _cluster.World.Advance(TimeSpan.FromSeconds(1.0 / 35));
+        }
+
+        AssertDone(maxAttempts: 1.2);
+        Assert.InRange(_latencies.TakeLast(35).Max().TotalSeconds, 0, 0.2);
+    }
+
+    [Theory]
+    [MemberData(nameof(Protocols))]
+    public void Reads_that_wait_behind_other_results_are_sent_once(string protocol)
+    {
+        Start(protocol);
+        var client = Open(_leader, bytes: 100_000);
+        Limit(megabits: 40);
+        Repeat(200, _ => Send(client, new Get("k0")));
+        AssertDone(maxAttempts: 1);
+    }
+
+    [Theory]
+    [MemberData(nameof(Protocols))]
+    public void A_burst_with_late_replies_is_not_repeated(string protocol)
+    {
+        Start(protocol);
+        var client = Open(_leader);
+        DelayReplies(client, TimeSpan.FromSeconds(3));
+        Repeat(60, _ => Send(client, new Set("k0", new byte[20_000])));
+        AssertDone(maxAttempts: 1.05);
+    }
+
+    [Theory]
+    [MemberData(nameof(Protocols))]
+    public void A_sequential_client_learns_that_replies_are_late(string protocol)
+    {
+        Start(protocol);
+        var client = Open(_leader);
+        DelayReplies(client, TimeSpan.FromSeconds(2));
+        Repeat(25, _ =>
+        {
+            Send(client, new Set("k0", new byte[1]));
+            Finish();
+        });
+        AssertDone(maxAttempts: 1.2);
+    }
+
+    [Fact]
+    public void Results_that_exceed_the_limit_of_a_batch_are_requested_again_at_once()
+    {
+        Start("paxos");
+        var client = Open(_cluster.Replicas.First(replica => replica != _leader), bytes: 1_000_000, stays: true);
+        Repeat(70, _ => Send(client, new Get("k0")));
+        AssertDone(maxAttempts: 1.05);
+        Assert.InRange(_latencies.Max().TotalSeconds, 0, 0.2);
+    }
+
+    [Fact]
+    public void A_slow_write_in_dynamo_has_a_known_outcome()
+    {
+        Start("dynamo");
+        var client = Open(_leader);
+        _cluster.Network.Link($"{_leader}", client.Name).Clog(TimeSpan.FromSeconds(2));
+        Send(client, new Set("k0", new byte[2]));
+        AssertDone(maxAttempts: 1);
+    }
+
+    [Fact]
+    public void Reads_follow_the_writes_to_another_replica()
+    {
+        Start("wpaxos");
+        var client = Open(_leader);
+        var read = new Get("k0") { Mode = ReadMode.Leader };
+        client.Execute(read);
+        var link = _cluster.Network.Link(client.Name, $"{_leader}");
+        link.IsCut = true;
+        client.Execute(new Set("k0", new byte[1]));
+        link.IsCut = false;
+
+        _sent.Clear();
+        client.Execute(read);
+        client.Execute(new Set("k0", new byte[1]));
+        Assert.Single(_sent.Select(static sent => sent.To).Distinct());
+    }
+
+    [Theory]
+    [MemberData(nameof(Protocols))]
+    public void A_replica_reports_the_loss_of_the_proposer_to_which_it_forwarded(string protocol)
+    {
+        Start(protocol, "client.retry-interval = 1h");
+        Assert.InRange(FailOver("frozen", isAtLeader: false), 0, 1.5);
+    }
+
+    [Theory]
+    [MemberData(nameof(Protocols))]
+    public void A_client_fails_over_without_notices(string protocol) => Assert.All(s_faults, fault =>
+    {
+        Start(protocol, hasNotices: false);
+        Assert.InRange(FailOver(fault, isAtLeader: true), 0, 2.5);
+    });
+
+    /// <summary>Prints the mean and the maximum, over ten seeds, of the slowest write.</summary>
+    [ExtendedFact]
+    public void Failovers_are_fast()
+    {
+        bool[] both = [true, false];
+        var cases = from protocol in s_protocols
+                    from fault in s_faults
+                    from isAtLeader in both
+                    from hasNotices in both
+                    select (protocol, fault, isAtLeader, hasNotices);
+        Assert.All(cases, one =>
+        {
+            var seconds = Enumerable.Range(1, 10).Select(seed =>
+            {
+                Start(one.protocol, hasNotices: one.hasNotices, seed: (ulong)seed);
+                return FailOver(one.fault, one.isAtLeader);
+            }).ToList();
+            output.WriteLine($"{one}: {seconds.Average():0.00} s, at most {seconds.Max():0.00} s");
+            Assert.InRange(seconds.Max(), 0, 3);
+        });
+    }
+
+    private static void Repeat(int times, Action<int> action) => Enumerable.Range(0, times).ToList().ForEach(action);
+
+    private void Start(string protocol, string settings = "", bool hasNotices = true, ulong seed = 1)
+    {
+        _cluster?.Dispose();
+        _cluster = new SimulatedCluster(
+            ProtocolList.Find(protocol), new ClusterOptions { Seed = seed, ZoneSizes = [3], Settings = settings });
+        _cluster.Network.Loses = message =>
+            !hasNotices && message is IClientReply reply
+            && (reply is ClientInterrupted || DropNotice.Read(reply) is not null);
+        _cluster.Network.Moved += (kind, delivery) =>
+        {
+            if (kind == "send" && delivery.Message is ClientRequests requests)
+            {
+                _sent.Add((ReplicaId.Parse(delivery.Link.To.Name), requests));
+            }
+        };
+        _cluster.Start();
+        _cluster.World.Advance(TimeSpan.FromSeconds(2));
+        _leader = _cluster.Leader ?? _cluster.Replicas[0];
+    }
+
+    /// <summary>Adds a client that has written <c>k0</c>, and resets the counts.</summary>
+    /// <param name="stays">Whether it ignores leader hints, as the client behind an HTTP port does.</param>
+    private SimulatedClient Open(ReplicaId at, int bytes = 1, bool stays = false)
+    {
+        var client = _cluster.AddClient(
+            _cluster.Replicas.OrderBy(replica => replica != at), settings => settings with { Own = stays ? 1 : null });
+        Assert.Equal(Outcome.Done, client.Execute(new Set("k0", new byte[bytes])).Outcome);
+        _sent.Clear();
+        _latencies.Clear();
+        _commands = 0;
+        return client;
+    }
+
+    /// <returns>The seconds that the slowest write took. Ten begin at the fault, and 30 follow within 1.5 s.</returns>
+    private double FailOver(string fault, bool isAtLeader)
+    {
+        var client = Open(_leader);
+        Repeat(10, key => client.Execute(new Set($"k{key}", new byte[1])));
+        client = isAtLeader ? client : Open(_cluster.Replicas.First(replica => replica != _leader), stays: true);
+        switch (fault)
+        {
+            case "killed":
+                _cluster.Node(_leader).Crash();
+                break;
+            case "frozen":
+                _cluster.Node(_leader).Pause();
+                break;
+            default:
+                foreach (var peer in _cluster.Replicas.Remove(_leader))
+                {
+                    _cluster.Network.Link(_leader, peer).IsCut = _cluster.Network.Link(peer, _leader).IsCut = true;
+                }
+
+                break;
+        }
+
+        Repeat(40, write =>
+        {
+            Send(client, new Set($"k{write % 10}", new byte[1]));
+            _cluster.World.Advance(TimeSpan.FromMilliseconds(write < 10 ? 0 : 50));
+        });
+        Finish();
+        Assert.Equal(_commands, _latencies.Count);
+        return _latencies.Max().TotalSeconds;
+    }
+
+    private void Limit(int megabits)
+    {
+        _cluster.Network.LimitsReplies = true;
+        _cluster.Network.Options = _cluster.Network.Options with { Bandwidth = megabits * 1_000_000L };
+    }
+
+    private void DelayReplies(SimulatedClient client, TimeSpan delay)
+    {
+        foreach (var replica in _cluster.Replicas)
+        {
+            _cluster.Network.Link($"{replica}", client.Name).Delay = DelayDistribution.Constant(delay);
+        }
+    }
+
+    private void Send(SimulatedClient client, Command command)
+    {
+        var start = _cluster.World.Now;
+        _commands++;
+        client.Send(command, reply =>
+        {
+            if (reply.Outcome == Outcome.Done)
+            {
+                _latencies.Add(_cluster.World.Now - start);
+            }
+        });
+    }
+
+    private void Finish() => _cluster.World.Run(() => _latencies.Count == _commands, TimeSpan.FromSeconds(10));
+
+    private void AssertDone(double maxAttempts)
+    {
+        Finish();
+        output.WriteLine($"{_latencies.Count} of {_commands} done, with {AttemptsPerCommand:0.00} attempts each");
+        Assert.InRange(AttemptsPerCommand, 1, maxAttempts);
+        Assert.Equal(_commands, _latencies.Count);
+    }
+}
