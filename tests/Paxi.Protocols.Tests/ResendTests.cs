@@ -161,7 +161,7 @@ public sealed class ResendTests(ITestOutputHelper output) : IDisposable
                 return FailOver(one.fault, one.isAtLeader);
             }).ToList();
             output.WriteLine($"{one}: {seconds.Average():0.00} s, at most {seconds.Max():0.00} s");
-            Assert.InRange(seconds.Max(), 0, 3);
+            Assert.InRange(seconds.Max(), 0, 2);
         });
     }
 
@@ -173,8 +173,7 @@ public sealed class ResendTests(ITestOutputHelper output) : IDisposable
         _cluster = new SimulatedCluster(
             ProtocolList.Find(protocol), new ClusterOptions { Seed = seed, ZoneSizes = [3], Settings = settings });
         _cluster.Network.Loses = message =>
-            !hasNotices && message is IClientReply reply
-            && (reply is ClientInterrupted || DropNotice.Read(reply) is not null);
+            !hasNotices && message is IClientReply reply && DropNotice.Read(reply) is not null;
         _cluster.Network.Moved += (kind, delivery) =>
         {
             if (kind == "send" && delivery.Message is ClientRequests requests)

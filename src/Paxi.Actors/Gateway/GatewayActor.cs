@@ -168,7 +168,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
                 _replies.ReportDropped(dropped.Batch);
                 break;
             case ProposerLost lost:
-                _replies.Interrupt(lost.Peer);
+                _replies.ReportLost(lost.Peer);
                 break;
             case PassOn passed:
                 _router.PassOn(passed);

@@ -15,7 +15,7 @@ namespace Paxi.Actors.Gateway;
 /// A client resends a refused request within milliseconds, so immediate refusals would keep the replica busy with
 /// receiving. A request without room is therefore discarded, and only its numbers wait in a queue. Its client gets a
 /// <see cref="ProgressNotice"/> at each tick. When there is room, it gets the refusal, and the room is reserved for its
-/// retry. To a client, a request that is removed from the queue without a refusal is a lost message.
+/// retry. If a request cannot stay in the queue, its client gets a <see cref="DropNotice"/>.
 /// </remarks>
 /// <param name="send">Sends a notice or a refusal to a client.</param>
 internal sealed class LargeRequestBudget(long heapBytes, ITimeProvider clock, Action<IActorRef, IClientReply> send)
@@ -97,6 +97,10 @@ internal sealed class LargeRequestBudget(long heapBytes, ITimeProvider clock, Ac
         {
             _waiting.Add(entry);
         }
+        else
+        {
+            ReportDropped(entry);
+        }
 
         return false;
     }
@@ -143,13 +147,12 @@ internal sealed class LargeRequestBudget(long heapBytes, ITimeProvider clock, Ac
         _overdue.RemoveAll(entry => now - entry.Since >= MaxWait);
         foreach (var unused in _reserved.FindAll(entry => now - entry.Since >= RetryTimeout))
         {
-            // If its client still waits, it resends its other requests when the notices stop.
             _reserved.Remove(unused);
             _overdue.Add(unused);
-            _waiting.RemoveAll(entry => entry.Session == unused.Session);
+            DropWaiting(entry => entry.Session == unused.Session);
         }
 
-        _waiting.RemoveAll(entry => now - entry.Since >= MaxWait);
+        DropWaiting(entry => now - entry.Since >= MaxWait);
         while (HasWaiting && HasRoom(_admitted.Concat(_reserved)))
         {
             var next = _waiting[0];
@@ -158,6 +161,15 @@ internal sealed class LargeRequestBudget(long heapBytes, ITimeProvider clock, Ac
             send(next.Client, new ClientRefusal(next.Session, next.Request, RefusalReason.Overloaded, null));
         }
     }
+
+    private void DropWaiting(Predicate<Entry> match)
+    {
+        _waiting.FindAll(match).ForEach(ReportDropped);
+        _waiting.RemoveAll(match);
+    }
+
+    private void ReportDropped(Entry entry) =>
+        send(entry.Client, new DropNotice(entry.Session, NeedsPause: true, [.. entry.Sequences]).ToReplies());
 
     private sealed record Entry(
         IActorRef Client, ulong Session, long Request, long Lowest, long[] Sequences, long Bytes, TimeSpan Since)

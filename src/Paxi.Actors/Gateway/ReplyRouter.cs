@@ -167,14 +167,12 @@ internal sealed class ReplyRouter(
     }
 
     /// <summary>Notifies the clients whose requests went to a leader or owner that is lost.</summary>
-    public void Interrupt(ReplicaId proposer)
+    public void ReportLost(ReplicaId proposer)
     {
         foreach (var session in Waiting.Take(proposer))
         {
-            if (_origins.Find(session) is { Client: { } client } origin && !ReferenceEquals(client, _gateway))
-            {
-                Send(origin, new ClientInterrupted(session));
-            }
+            Large.Release(session, request: null);
+            Report(new DropNotice(session, NeedsPause: false, []) { FailedOverAt = context.Self }, mayForward: false);
         }
     }
 

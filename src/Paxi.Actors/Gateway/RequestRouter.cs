@@ -175,7 +175,7 @@ internal sealed class RequestRouter
         // A peer that leads with a new ballot may have restarted.
         if (_lastLeader is { } last && (last.Leader != next || (last.Ballot != ballot && next != _context.Self)))
         {
-            _replies.Interrupt(last.Leader);
+            _replies.ReportLost(last.Leader);
         }
 
         _lastLeader = (next, ballot);

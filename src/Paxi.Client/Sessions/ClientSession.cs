@@ -230,7 +230,11 @@ internal sealed class ClientSession
     public void OnDropped(DropNotice notice, long now)
     {
         var dropped = _window.FindAll(notice.Sequences);
-        if (notice.NeedsPause)
+        if (notice.FailedOverAt is { } replica)
+        {
+            OnFailedOver(_settings.Replicas.IndexOf(replica), now);
+        }
+        else if (notice.NeedsPause)
         {
             _sender.ResendLater(dropped, now);
         }
@@ -346,6 +350,25 @@ internal sealed class ClientSession
 
         _queue.EndAll(reason);
         _storeRetries.Expire(long.MaxValue, reason);
+    }
+
+    /// <param name="replica">The index of the replica, or -1 if the client knows it only by its address.</param>
+    private void OnFailedOver(int replica, long now)
+    {
+        if (replica < 0)
+        {
+            OnInterrupted(now);
+        }
+        else if (Outstanding > 0 && _timer.IsSilent(now))
+        {
+            // The session may have moved on to the very replica that has failed.
+            _sender.Replicas.SwitchTo(replica, now);
+            OnInterrupted(now);
+        }
+        else
+        {
+            _sender.ResendSoon(command => command.Target == replica, now);
+        }
     }
 
     private void SendOrDelay(long now)

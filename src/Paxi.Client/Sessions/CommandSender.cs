@@ -163,7 +163,7 @@ internal sealed class CommandSender(
     {
         if (overdue.TakeReleased(now) is [var first, ..] released)
         {
-            Resend(released, first.Target == Replicas.Target ? Replicas.RetryTarget : Replicas.Target, now);
+            Resend(released, Replicas.Replacement(first.Target), now);
             overdue.OnReleasedSent(released);
         }
     }

@@ -45,6 +45,9 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
     /// <summary>The <see cref="HomeZone.Current"/> that this session has seen last.</summary>
     private int? _joined;
 
+    /// <summary>The replica that the latest reply has named.</summary>
+    private ReplicaId? _hint;
+
     /// <summary>Until then, replies may still come from the previous target, and their hints would lead back.</summary>
     private long _settledAt = long.MinValue;
 
@@ -87,6 +90,7 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
         // A session for leader reads is never opened. The answer of an object's owner has the object's slot, but no
         // position in a common log.
         HasNoLeader |= mode == ReadMode.Leader && from is { Slot: > 0, Executed: 0 };
+        _hint = from.Leader;
         if (HasNoLeader && now < _settledAt)
         {
             return;
@@ -173,10 +177,21 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
     {
         if (Target == replica)
         {
-            MoveTo(After(replica), now);
-            RetryTarget = Target;
+            SwitchTo(After(replica), now);
         }
     }
+
+    public void SwitchTo(int replica, long now)
+    {
+        MoveTo(replica, now);
+        RetryTarget = Target;
+    }
+
+    /// <summary>
+    /// The replica for the commands that another has lost. That is the one of the answered trial, unless the answer has
+    /// named the target, because a target that was chosen in silence may be down too.
+    /// </summary>
+    public int Replacement(int lostAt) => lostAt != Target && _hint == settings.Replicas[Target] ? Target : RetryTarget;
 
     /// <summary>Moves retries to the next replica other than the target.</summary>
     public void RotateRetries()

@@ -61,8 +61,8 @@ public sealed record ClientReplies(
 public sealed record ClientRefusal(ulong Session, long Request, RefusalReason Reason, ReplicaId? Leader) : IClientReply;
 
 /// <summary>
-/// Unanswered commands of this session may be lost, because a new epoch starts or their leader or owner has failed. The
-/// client should resend them to the same replica, which holds them until they can be served.
+/// The roles that accepted requests of this session have stopped because a new epoch starts. Unanswered commands may be
+/// lost. The client should resend them to the same replica, which holds them until its roles have restarted.
 /// </summary>
 /// <param name="Session">The session that sent the requests.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]

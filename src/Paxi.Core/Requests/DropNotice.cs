@@ -19,6 +19,12 @@ internal sealed record DropNotice(ulong Session, bool NeedsPause, List<long> Seq
 {
     private const ulong NoSession = ulong.MaxValue;
 
+    /// <summary>
+    /// If set, the notice names no commands. This replica has lost the leader or owner of some, and can serve their
+    /// retries. It travels as the leader hint.
+    /// </summary>
+    public ReplicaId? FailedOverAt { get; init; }
+
     /// <summary>Returns null if the message is not a well-formed notice.</summary>
     public static DropNotice? Read(IClientReply reply)
     {
@@ -36,7 +42,7 @@ internal sealed record DropNotice(ulong Session, bool NeedsPause, List<long> Seq
                 notice.Sequences.Add(reader.VarInt());
             }
 
-            return notice;
+            return notice.Sequences.Count > 0 ? notice : notice with { FailedOverAt = replies.Leader };
         }
         catch (WireFormatException)
         {
@@ -50,6 +56,6 @@ internal sealed record DropNotice(ulong Session, bool NeedsPause, List<long> Seq
         writer.UInt64(Session);
         writer.Bool(NeedsPause);
         Sequences.ForEach(sequence => writer.VarInt(sequence));
-        return new ClientReplies(NoSession, default, 0, Ballot.Zero, 0, 0, writer.WrittenMemory);
+        return new ClientReplies(NoSession, FailedOverAt ?? default, 0, Ballot.Zero, 0, 0, writer.WrittenMemory);
     }
 }

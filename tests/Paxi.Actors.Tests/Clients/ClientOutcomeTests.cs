@@ -122,7 +122,7 @@ public sealed class ClientOutcomeTests : ClientSpec
         Answer(first);
         Ended();
         var again = Next();
-        Assert.Equal([4L, 5L], again.Sequences);
+        Assert.Equal([5L], again.Sequences);
         Client.Tell(Results(tooFar, (5, CommandStatus.Invalid, Bytes("too far"))));
         Assert.Equal(Outcome.Unknown, Ended().Outcome);
     }

@@ -149,6 +149,21 @@ public sealed class ClientRetryTests : ClientSpec
     }
 
     [Fact]
+    public void A_silent_session_returns_to_the_first_replica_that_reports_a_failover()
+    {
+        StartOpen();
+        Send(new Get("a"), new Get("b"));
+        var notice = new DropNotice(Next().Session, NeedsPause: false, []);
+        Assert.Equal(Second, Next(LongestInterval).To);
+
+        Client.Tell((notice with { FailedOverAt = First }).ToReplies());
+        var again = Next(TimeSpan.Zero);
+        Assert.Equal((First, 2), (again.To, again.Sequences.Length));
+        Client.Tell((notice with { FailedOverAt = Second }).ToReplies());
+        ExpectNothing(TimeSpan.FromMilliseconds(499), Wire);
+    }
+
+    [Fact]
     public void The_trials_of_a_command_back_off()
     {
         StartOpen();
@@ -204,9 +219,6 @@ public sealed class ClientRetryTests : ClientSpec
         Array.ForEach(pings, ping => Refuse(ping, RefusalReason.Unsupported));
         Send(new Get("probe"));
         var late = NextTo(First);
-
-        // The first answer was slow, so the probe has two retry intervals.
-        ExpectNothing(LongestInterval, Wire);
         Answer(NextTo(other));
         Ended();
         Answer(late);

@@ -90,6 +90,7 @@ public sealed class LargeRequestBudgetTests : ITimeProvider
     public void The_queue_is_bounded()
     {
         Fill(sessions: LargeRequestBudget.MaxWaiting + 10);
+        Assert.NotEqual(0, _sent.RemoveAll(static reply => DropNotice.Read(reply) is not null));
         _budget.OnTick();
         Assert.Equal(LargeRequestBudget.MaxWaiting, _sent.Count(static reply => reply.Session > 1));
     }

@@ -356,10 +356,12 @@ public sealed class AcceptLossTests
         zones.Put(1, "east/a", "next");
         zones.Advance(2);
 
+        // A watch orders only the changes of one key.
         var floor = zones.Generation.RevisionFloor;
         Assert.Equal(
-            [$"east/a {floor} old gap", "east/b 3  gap", $"east/c {floor + 1} new", $"east/a {floor + 1} next"],
-            watch.Heard.Skip(2).Where(static line => line != "gap"));
+            [$"east/a {floor} old gap", $"east/a {floor + 1} next", "east/b 3  gap", $"east/c {floor + 1} new"],
+            watch.Heard.Skip(2).Where(static line => line != "gap")
+                .OrderBy(static line => line.Split(' ')[0], StringComparer.Ordinal));
     }
 
     [Fact]
