@@ -61,16 +61,16 @@ internal sealed class ReplyRouter(
     {
         foreach (var block in executed.Blocks)
         {
-            var replies = new ClientReplies(
-                block.Session, context.Self, executed.Slot, executed.Ballot, executed.ExecutedTo, block.Count,
-                block.Results);
-            if (DropNotice.Read(replies) is { } omitted)
+            if (_origins.Find(block.Session) is { } origin)
+            {
+                Send(origin, new ClientReplies(
+                    block.Session, context.Self, executed.Slot, executed.Ballot, executed.ExecutedTo, block.Count,
+                    block.Results));
+            }
+
+            foreach (var omitted in block.Omitted ?? [])
             {
                 Report(omitted, mayForward: true);
-            }
-            else if (_origins.Find(block.Session) is { } origin)
-            {
-                Send(origin, replies);
             }
         }
     }

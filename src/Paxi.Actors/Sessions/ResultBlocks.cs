@@ -126,10 +126,7 @@ public sealed class ResultBlocks(int commands)
         _omitted![^1].Sequences.Add(sequence);
     }
 
-    /// <summary>
-    /// All pieces, in the order of the commands. If results were omitted, pieces without results follow, from which the
-    /// gateway notifies the clients.
-    /// </summary>
+    /// <summary>All pieces, in the order of the commands.</summary>
     public ResultBlock[] ToBlocks()
     {
         Cut();
@@ -137,16 +134,13 @@ public sealed class ResultBlocks(int commands)
         for (var index = 0; index < blocks.Length; index++)
         {
             var (session, count, writer, bytes) = _cuts[index];
-            blocks[index] = new ResultBlock(session, count, writer.WrittenMemory[bytes]);
+            blocks[index] = new ResultBlock(session, count, writer.WrittenMemory[bytes])
+            {
+                Omitted = index == blocks.Length - 1 ? _omitted : null,
+            };
         }
 
-        return _omitted is null ? blocks : [.. blocks, .. _omitted.Select(ToBlock)];
-    }
-
-    private static ResultBlock ToBlock(DropNotice notice)
-    {
-        var replies = notice.ToReplies();
-        return new ResultBlock(replies.Session, replies.Count, replies.Results);
+        return blocks;
     }
 
     private void Cut()

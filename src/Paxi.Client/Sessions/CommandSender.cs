@@ -164,7 +164,8 @@ internal sealed class CommandSender(
         if (overdue.TakeReleased(now) is [var first, ..] released)
         {
             Resend(released, Replicas.Replacement(first.Target), now);
-            overdue.OnReleasedSent(released);
+            overdue.OnReleasedSent(released, now);
+            WakeAt(overdue.NextTrialAt);
         }
     }
 

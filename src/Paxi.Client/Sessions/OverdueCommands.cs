@@ -40,17 +40,16 @@ internal sealed class OverdueCommands(CommandWindow window, ReplyTimer timer)
     /// <summary>Restarts the timeouts of the commands that wait behind others which are being answered.</summary>
     public void PostponeQueued(long now)
     {
-        var timeout = timer.Timeout(now);
         foreach (var command in window.InFlight.Where(static command => command.IsAwaited))
         {
-            var progressAt = _progress.LastResultUpTo(command.Request);
+            var (progressAt, timeout) = _progress.LastResultUpTo(command.Request);
             if (progressAt > command.SentAt)
             {
                 command.Postpone(progressAt + timer.Limit(timeout, command.Deadline, progressAt));
             }
         }
 
-        _progress.ForgetBefore(now - timeout);
+        _progress.ForgetBefore(now - timer.Timeout(now));
     }
 
     /// <summary>The overdue commands that answered copies have released. What is not used now is not saved.</summary>
@@ -61,11 +60,15 @@ internal sealed class OverdueCommands(CommandWindow window, ReplyTimer timer)
         return [.. Overdue(now).TakeLast(count)];
     }
 
-    /// <summary>No trial is needed while the released copies may still be answered.</summary>
-    public void OnReleasedSent(List<PendingCommand> released)
+    /// <summary>The copies get only one retry interval, because the earlier wait was a loss and not slowness.</summary>
+    public void OnReleasedSent(List<PendingCommand> released, long now)
     {
-        released.ForEach(static command => command.Attempt = AttemptState.Speculative);
-        NextTrialAt = released[0].RetryAt;
+        NextTrialAt = now + timer.Interval;
+        foreach (var command in released)
+        {
+            command.Attempt = AttemptState.Speculative;
+            command.RetryAt = NextTrialAt;
+        }
     }
 
     /// <summary>The command to repeat now, if a trial is due.</summary>
@@ -119,21 +122,22 @@ internal sealed class OverdueCommands(CommandWindow window, ReplyTimer timer)
 
         _largeTrials = 0;
         _recorded = (command.Request, now);
-        _progress.OnResult(command.Request, now);
+        _progress.OnResult(command.Request, timer.Timeout(now), now);
     }
 
     /// <summary>Handles the result of a command that has ended. Later requests were waiting behind it too.</summary>
     public void OnSurplusResult(long sequence, long now)
     {
-        _progress.OnResult(_answeredCopy.Request, now);
         if (sequence == _answeredCopy.Sequence)
         {
             timer.OnAnswered(_answeredCopy.Waited, mayIncludeLoss: false, now);
         }
+
+        _progress.OnResult(_answeredCopy.Request, timer.Timeout(now), now);
     }
 
     private long Waited(PendingCommand command, long now) =>
-        now - Math.Max(command.SentAt, _progress.LastResultUpTo(command.Request));
+        now - Math.Max(command.SentAt, _progress.LastResultUpTo(command.Request).At);
 
     private IEnumerable<PendingCommand> Overdue(long now) =>
         window.InFlight.Where(command => command.NeedsTrial && command.RetryAt <= now);

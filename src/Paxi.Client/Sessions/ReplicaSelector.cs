@@ -48,6 +48,9 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
     /// <summary>The replica that the latest reply has named.</summary>
     private ReplicaId? _hint;
 
+    /// <summary>The last replica that has served the only attempt of a command since the retries moved on.</summary>
+    private int _servedBy = None;
+
     /// <summary>Until then, replies may still come from the previous target, and their hints would lead back.</summary>
     private long _settledAt = long.MinValue;
 
@@ -188,14 +191,26 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
     }
 
     /// <summary>
-    /// The replica for the commands that another has lost. That is the one of the answered trial, unless the answer has
-    /// named the target, because a target that was chosen in silence may be down too.
+    /// The replica for the commands that an answered trial has shown to be lost. The answer may be that to the first
+    /// attempt, so the replica that got the trial is only the last choice.
     /// </summary>
-    public int Replacement(int lostAt) => lostAt != Target && _hint == settings.Replicas[Target] ? Target : RetryTarget;
+    public int Replacement(int lostAt)
+    {
+        // With one log, a replica that serves some commands serves all.
+        if (!HasNoLeader && _servedBy != None)
+        {
+            return _servedBy;
+        }
+
+        // Without a leader, a reply names its sender. A leader may be alive although this client cannot reach it.
+        var named = _hint is { } hint ? settings.Replicas.IndexOf(hint) : None;
+        return named != None && (HasNoLeader || named != lostAt) ? named : RetryTarget;
+    }
 
     /// <summary>Moves retries to the next replica other than the target.</summary>
     public void RotateRetries()
     {
+        _servedBy = None;
         RetryTarget = After(RetryTarget);
         if (RetryTarget == Target)
         {
@@ -260,6 +275,7 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
     /// </summary>
     public void OnServed(int replica, long sentAt)
     {
+        _servedBy = replica;
         if (MayBeCutOff && IsPreferred(replica) && sentAt >= _leftAt)
         {
             (Target, RetryTarget, _probeRequest) = (replica, replica, None);

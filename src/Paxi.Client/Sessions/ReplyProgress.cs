@@ -6,21 +6,22 @@ namespace Paxi.Client.Sessions;
 /// </summary>
 internal sealed class ReplyProgress
 {
-    /// <summary>Both fields ascend, because a result replaces the entries of its own and all later requests.</summary>
-    private readonly List<(long Request, long At)> _results = [];
+    /// <summary>Requests and times ascend, because a result replaces the entries from its request on.</summary>
+    private readonly List<(long Request, long At, long Timeout)> _results = [];
 
-    public void OnResult(long request, long now)
+    /// <param name="timeout">How long later requests may now wait for the next result.</param>
+    public void OnResult(long request, long timeout, long now)
     {
         var earlier = CountUpTo(request - 1);
         _results.RemoveRange(earlier, _results.Count - earlier);
-        _results.Add((request, now));
+        _results.Add((request, now, timeout));
     }
 
     /// <summary>When this request or an earlier one last got a result; the minimum if that is not known.</summary>
-    public long LastResultUpTo(long request)
+    public (long At, long Timeout) LastResultUpTo(long request)
     {
         var count = CountUpTo(request);
-        return count == 0 ? long.MinValue : _results[count - 1].At;
+        return count == 0 ? (long.MinValue, 0) : (_results[count - 1].At, _results[count - 1].Timeout);
     }
 
     /// <summary>Forgets the results before a time, except for the last of them.</summary>
@@ -29,5 +30,5 @@ internal sealed class ReplyProgress
 
     private int CountUpTo(long request) => _results.Count == 0 || _results[^1].Request <= request
         ? _results.Count
-        : ~_results.BinarySearch((request, long.MaxValue));
+        : ~_results.BinarySearch((request, long.MaxValue, 0));
 }
