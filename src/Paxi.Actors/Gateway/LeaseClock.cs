@@ -226,8 +226,22 @@ internal sealed class LeaseClock
         _wake(Max(BacklogInterval, due - _time.MonotonicClock));
     }
 
-    private TimeSpan Pause() =>
-        _isBehind ? BacklogInterval : _busySince is null ? Max(Interval, IdlePeriod - _roundTrip) : Interval;
+    private TimeSpan Pause()
+    {
+        if (_isBehind)
+        {
+            return BacklogInterval;
+        }
+
+        // The grace period and a long pause would together exceed the takeover delay of a replica that saw no outage.
+        // Over long links, its takeover would count as the next outage.
+        if (_gap > Outage)
+        {
+            return Interval;
+        }
+
+        return _busySince is null ? Max(Interval, IdlePeriod - _roundTrip) : Interval;
+    }
 
     private TimeSpan TakeoverTime()
     {
