@@ -168,7 +168,7 @@ public sealed partial class SocketTransport : Transport
             connection = await AuthenticateOutboundAsync(
                 socket, remoteAddress, route, null, handoffs, reservation, timeout.Token).ConfigureAwait(false);
             return IsChannel(remoteAddress)
-                ? new ChannelConnection(connection, localPort, System.EventStream)
+                ? new ChannelConnection(connection, localPort, System.EventStream, _routes)
                 : connection;
         }
         catch (Exception cause) when (cause is SocketException or OperationCanceledException or ObjectDisposedException)

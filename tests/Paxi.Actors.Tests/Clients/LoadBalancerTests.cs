@@ -15,6 +15,8 @@ namespace Paxi.Actors.Tests.Clients;
 [Trait("Category", "processes")]
 public sealed class LoadBalancerTests : IAsyncLifetime
 {
+    private const string DialsClients = "akka.remote.use-passive-connections = off";
+
     private readonly int[] _ports = [.. FreePorts.Take(3)];
     private SecureNode[] _nodes = [];
     private int _connections;
@@ -38,6 +40,30 @@ public sealed class LoadBalancerTests : IAsyncLifetime
     {
         Start(null, SecureNode.Akkas);
         return FailOverAsync("");
+    }
+
+    [Fact]
+    public Task Replicas_may_dial_their_clients()
+    {
+        Start(null, DialsClients);
+        return FailOverAsync("");
+    }
+
+    [ExtendedFact]
+    public Task Replicas_may_dial_their_clients_on_Akkas_own_transport()
+    {
+        Start(null, $"{SecureNode.Akkas}\n{DialsClients}");
+        return FailOverAsync("");
+    }
+
+    [ExtendedFact]
+    public async Task Replicas_may_dial_their_clients_with_TLS()
+    {
+        using var authority = new TestAuthority();
+        Start(authority.Issue("replica"), DialsClients);
+        var own = authority.Issue("any");
+
+        await FailOverAsync($"authority={own.Authority},certificate={own.Certificate},key={own.Key}");
     }
 
     [ExtendedFact]

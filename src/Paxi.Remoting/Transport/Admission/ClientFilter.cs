@@ -45,7 +45,6 @@ internal sealed partial class ClientFilter(
 
     // The IDs of Akka's built-in serializers.
     private const int ByteArrays = 4;
-    private const int Selections = 6;
     private const int Miscellaneous = 16;
     private const int Primitives = 17;
 
@@ -111,7 +110,7 @@ internal sealed partial class ClientFilter(
     private static (string Path, AkkaPayload Payload) Unwrap(AkkaMessage message)
     {
         var path = AkkaMessage.PathOf(message.Recipient);
-        if (message.Payload.Serializer != Selections)
+        if (message.Payload.Serializer != AkkaPayload.SelectionSerializer)
         {
             return (path, message.Payload);
         }

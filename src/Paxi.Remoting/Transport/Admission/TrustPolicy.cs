@@ -126,11 +126,7 @@ internal sealed class TrustPolicy
         // Callers cannot introduce addresses, so this one came from the configuration, the application or a replica.
         var isReplicas = MayHostReplica(address);
         var caller = Rules.Identify(null, certificate)!;
-        if (IsClient && certificate is not null)
-        {
-            _dialled[(address.Host, address.Port)] = Fingerprint(certificate);
-        }
-
+        NoteCertificate(address, certificate);
         if (_tokenFile is not null && AccessSection.FindToken(_tokenFile) is { } token)
         {
             _lastReadToken = token;
@@ -142,6 +138,15 @@ internal sealed class TrustPolicy
             : caller.Name == Caller.AnonymousName && !ReplicasUseCertificates()
                 ? (caller with { Rights = Rights.All }, Token)
             : (null, null);
+    }
+
+    /// <summary>Records the certificate of a dialled replica for <see cref="Takes"/>.</summary>
+    public void NoteCertificate(Address address, X509Certificate2? certificate)
+    {
+        if (IsClient && certificate is not null)
+        {
+            _dialled[(address.Host, address.Port)] = Fingerprint(certificate);
+        }
     }
 
     /// <summary>Whether the address is listed or learned, or has the name of a replica's actor system.</summary>

@@ -14,14 +14,23 @@ namespace Paxi.Remoting.Transport.Connections;
 /// <remarks>
 /// Two channels may reach the same replica, and Akka's own transport reads only a peer's latest connection. The client
 /// therefore announces the socket's local port as its own, which makes each connection another peer.
+/// <para>
+/// A replica with <c>use-passive-connections = off</c> dials the sender of a message instead, and nothing listens on
+/// that port. So an unanswered lookup is repeated with the client's real address as its sender. Once a replica has
+/// dialled that address, it is the sender on every connection that carries no replies.
+/// </para>
 /// </remarks>
 internal sealed class ChannelConnection : AssociationHandle, IHandleEventListener
 {
+    private static readonly TimeSpan LookupTimeout = TimeSpan.FromSeconds(1);
+
     private readonly AssociationHandle _connection;
     private readonly int _localPort;
     private readonly EventStream _events;
+    private readonly ContactRoutes _routes;
     private IHandleEventListener? _akka;
     private volatile bool _isEnded;
+    private volatile bool _carriesReplies;
 
     // The two handshakes set these addresses, before Akka sends any message.
     private volatile string? _own;
@@ -29,10 +38,10 @@ internal sealed class ChannelConnection : AssociationHandle, IHandleEventListene
     private volatile string? _replica;
 
     /// <param name="events">Gets <see cref="Opened"/> and <see cref="Closed"/>.</param>
-    public ChannelConnection(AssociationHandle connection, int localPort, EventStream events)
+    public ChannelConnection(AssociationHandle connection, int localPort, EventStream events, ContactRoutes routes)
         : base(connection.LocalAddress, connection.RemoteAddress)
     {
-        (_connection, _localPort, _events) = (connection, localPort, events);
+        (_connection, _localPort, _events, _routes) = (connection, localPort, events, routes);
         _ = ReadHandlerSource.Task.ContinueWith(
             task =>
             {
@@ -46,12 +55,12 @@ internal sealed class ChannelConnection : AssociationHandle, IHandleEventListene
     {
         if (AkkaMessage.Find(payload.Memory) is { } message)
         {
-            var sender = AkkaMessage.PathOf(message.Sender);
-            payload = (message with
+            var isDialledBack = !_carriesReplies && _routes.WasDialled;
+            payload = Readdress(message, isDialledBack ? _own : _ownAlias);
+            if (!_carriesReplies && !isDialledBack && message.Payload.Serializer == AkkaPayload.SelectionSerializer)
             {
-                Recipient = _replica + AkkaMessage.PathOf(message.Recipient),
-                Sender = sender.Length > 0 ? _ownAlias + sender : "",
-            }).ToFrame();
+                _ = SendUnlessAnsweredAsync(Readdress(message, _own));
+            }
         }
         else if (AkkaHandshake.Find(payload.Memory) is { } handshake)
         {
@@ -90,6 +99,25 @@ internal sealed class ChannelConnection : AssociationHandle, IHandleEventListene
         _akka!.Notify(ev);
     }
 
+    private ByteString Readdress(AkkaMessage message, string? from)
+    {
+        var sender = AkkaMessage.PathOf(message.Sender);
+        return (message with
+        {
+            Recipient = _replica + AkkaMessage.PathOf(message.Recipient),
+            Sender = sender.Length > 0 ? from + sender : "",
+        }).ToFrame();
+    }
+
+    private async Task SendUnlessAnsweredAsync(ByteString lookup)
+    {
+        await Task.Delay(LookupTimeout).ConfigureAwait(false);
+        if (!_carriesReplies)
+        {
+            _connection.Write(lookup);
+        }
+    }
+
     private ByteString Translate(ByteString frame)
     {
         if (_replica is null && AkkaHandshake.Find(frame.Memory) is { } handshake)
@@ -98,6 +126,7 @@ internal sealed class ChannelConnection : AssociationHandle, IHandleEventListene
             _events.Publish(new Opened(this, handshake.Origin));
         }
 
+        _carriesReplies |= AkkaMessage.IsOne(frame.Span);
         try
         {
             // The sender is left out, because a reply to it would be sent to the replica's unverified address.

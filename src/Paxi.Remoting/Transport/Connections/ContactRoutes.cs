@@ -17,6 +17,9 @@ internal sealed class ContactRoutes : IExtension
     /// <summary>The transport sets it when it is created.</summary>
     public HandshakeExchange ProbeAsync { get; set; } = null!;
 
+    /// <summary>Whether a peer has connected to this system, which shows that its address is reachable.</summary>
+    public bool WasDialled { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     public static ContactRoutes Of(ActorSystem system) => system.WithExtension<ContactRoutes, Provider>();
 
     /// <summary>Sets the addresses at which a replica may announce another address.</summary>

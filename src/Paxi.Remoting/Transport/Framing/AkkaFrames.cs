@@ -129,6 +129,9 @@ internal readonly record struct AkkaHandshake(Address Origin, ulong Uid, string 
 /// <summary>A serialized message.</summary>
 internal readonly record struct AkkaPayload(ReadOnlyMemory<byte> Bytes, int Serializer, string Manifest)
 {
+    /// <summary>Akka's serializer of actor selections, which Paxi's client uses only to look up actors.</summary>
+    public const int SelectionSerializer = 6;
+
     public static AkkaPayload Read(ReadOnlyMemory<byte> payload)
     {
         var read = new AkkaPayload(default, 0, "");
