@@ -37,8 +37,11 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
     /// <summary>Longer than the time for which Akka.Remote drops messages to a lost peer.</summary>
     private static readonly TimeSpan ReconnectDelay = TimeSpan.FromMilliseconds(400);
 
-    /// <summary>Shorter than a ping's timeout, so a channel that hangs is still busy and another is tried.</summary>
+    /// <summary>Applies while a failover may depend on a new channel.</summary>
     private static readonly TimeSpan MaxExplorationDelay = TimeSpan.FromSeconds(4);
+
+    /// <summary>Applies while the client has another replica to fail over to.</summary>
+    private static readonly TimeSpan MaxRelaxedExplorationDelay = TimeSpan.FromMinutes(1);
 
     private readonly ImmutableArray<Address> _contacts;
     private readonly MemberOptions _options;
@@ -68,6 +71,7 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
     private ImmutableArray<Member> _listed;
     private int _failures;
     private TimeSpan _explorationDelay = ReconnectDelay;
+    private byte _explorationTurn;
 
     /// <summary>
     /// Whether a replica has answered at its announced address. Behind a tunnel, those addresses are other machines.
@@ -171,7 +175,9 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
         CloseSurplusChannels();
         if (!Timers.IsTimerActive(nameof(ExplorationDue)) && _table.ContactsToExplore.Any())
         {
-            Timers.StartSingleTimer(nameof(ExplorationDue), new ExplorationDue(), _explorationDelay);
+            // Clients that stay in step would get the same replicas from a round-robin balancer each time.
+            var delay = _explorationDelay * (1 - (Random.Shared.NextDouble() / 4));
+            Timers.StartSingleTimer(nameof(ExplorationDue), new ExplorationDue(), delay);
         }
     }
 
@@ -183,8 +189,7 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
         if (_listed.IsEmpty ? isOverdue || !isSearching : !members.SequenceEqual(_listed))
         {
             _listed = members;
-            _explorationDelay = ReconnectDelay;
-            Timers.Cancel(nameof(ExplorationDue));
+            ExploreSoon();
             Context.Parent.Tell(new MemberList(members));
         }
     }
@@ -215,6 +220,12 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
 
     private void OnChannelOpened(ChannelConnection connection, Address origin)
     {
+        // A replica of another cluster may have the name of a voter. The transport closes its connection.
+        if (_probes.IsForeign(connection.RemoteAddress))
+        {
+            return;
+        }
+
         var contact = _contacts.FirstOrDefault(one => MemberTable.HaveSameEndpoint(one, connection.RemoteAddress));
         if (contact is not null && MemberProbes.NameIn(origin, contact) is { } name)
         {
@@ -247,14 +258,21 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
     /// <summary>It never gives up, because a balancer may offer another replica only after the first fails.</summary>
     private void Explore()
     {
-        _explorationDelay = 2 * _explorationDelay < MaxExplorationDelay ? 2 * _explorationDelay : MaxExplorationDelay;
-        _table.ContactsToExplore.SelectMany(one => _table.FreeChannels(one).Where(IsIdle).Take(1)).ToList()
+        var limit = _listed.Length > 1 && _failures == 0 ? MaxRelaxedExplorationDelay : MaxExplorationDelay;
+        _explorationDelay = 2 * _explorationDelay < limit ? 2 * _explorationDelay : limit;
+        var turn = unchecked(_explorationTurn++);
+        _table.ContactsToExplore.SelectMany(one => _table.FreeChannels(one, turn).Where(IsIdle).Take(1)).ToList()
             .ForEach(Verify);
     }
 
+    private void ExploreSoon()
+    {
+        _explorationDelay = ReconnectDelay;
+        Timers.Cancel(nameof(ExplorationDue));
+    }
+
     private void Resolve(Address contact) => Run(
-        Step.Resolve, contact, () => _probes.HandshakeAsync(contact, sendsToken: true),
-        answer => OnResolved(contact, answer));
+        Step.Resolve, contact, () => _probes.ResolveAsync(contact), answer => OnResolved(contact, answer));
 
     private void OnResolved(Address contact, HandshakeAnswer? answer)
     {
@@ -329,6 +347,11 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
 
     private void OnDescribed(ClusterInfo? info)
     {
+        if (info is null && _explorationDelay > MaxExplorationDelay)
+        {
+            ExploreSoon();
+        }
+
         // A removed replica no longer learns of changes, so the next one is asked too.
         var isCurrent = info is not null && _table.Learn(info) && info.HasVote(info.From);
         if (!isCurrent && _sources.Count > 0)

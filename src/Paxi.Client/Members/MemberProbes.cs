@@ -11,7 +11,10 @@ namespace Paxi.Client.Members;
 /// </summary>
 internal sealed class MemberProbes(ActorSystem system, ClusterPin pin)
 {
+    private const int MaxResolveAttempts = 3;
+
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ResolveInterval = TimeSpan.FromSeconds(1);
 
     private readonly ContactRoutes _routes = ContactRoutes.Of(system);
     private readonly ClusterIds _clusters = ClusterIds.Of(system);
@@ -25,6 +28,31 @@ internal sealed class MemberProbes(ActorSystem system, ClusterPin pin)
 
     /// <summary>From now on, every connection to the address is checked against the client's cluster ID.</summary>
     public void Expect(Address address) => _clusters.Expect(address, pin);
+
+    public bool IsForeign(Address address) => _clusters.IsForeign(address);
+
+    /// <summary>A load balancer may choose a frozen replica, so a late handshake is joined by another one.</summary>
+    public async Task<HandshakeAnswer?> ResolveAsync(Address contact)
+    {
+        using var timeout = new CancellationTokenSource(Timeout);
+        List<Task<HandshakeAnswer?>> attempts = [];
+        while (attempts.Count < MaxResolveAttempts && !attempts.Exists(static attempt => attempt.IsCompleted))
+        {
+            attempts.Add(_routes.ProbeAsync(contact, sendsToken: true, timeout.Token));
+            await Task.WhenAny(Task.WhenAny(attempts), Task.Delay(ResolveInterval)).ConfigureAwait(false);
+        }
+
+        await foreach (var attempt in Task.WhenEach(attempts).ConfigureAwait(false))
+        {
+            if (await attempt.ConfigureAwait(false) is { } answer)
+            {
+                await timeout.CancelAsync().ConfigureAwait(false);
+                return answer;
+            }
+        }
+
+        return null;
+    }
 
     public async Task<HandshakeAnswer?> HandshakeAsync(Address address, bool sendsToken)
     {

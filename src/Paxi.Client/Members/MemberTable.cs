@@ -46,7 +46,9 @@ internal sealed class MemberTable(ImmutableArray<Member> configured, MemberOptio
     /// <summary>The contact points at which a new channel may reach a voter that the client cannot reach yet.</summary>
     public IEnumerable<Address> ContactsToExplore => ReachesAllVoters
         ? []
-        : _names.Keys.Where(contact => ContactChannel.IsOne(AddressOf(contact)));
+        : _names.Keys.Where(contact => Info is null
+            ? ContactChannel.IsOne(AddressOf(contact))
+            : !HaveSameEndpoint(contact, NameAt(contact)));
 
     /// <summary>The voters that the client would use if it could reach them.</summary>
     public IEnumerable<Address> Unverified => Voters.Select(static voter => voter.Address)
@@ -77,15 +79,21 @@ internal sealed class MemberTable(ImmutableArray<Member> configured, MemberOptio
     public Address AddressOf(Address contact) => RoutesAt(contact)[0].Address;
 
     /// <summary>The channels of a contact point that are not open.</summary>
-    public IEnumerable<Address> FreeChannels(Address contact) => Enumerable.Range(0, MaxChannelsPerContact)
-        .Select(number => ContactChannel.At(contact, number, NameAt(contact).System))
+    /// <param name="turn">Rotates the order, because Akka does not dial a channel whose last attempt hangs.</param>
+    public IEnumerable<Address> FreeChannels(Address contact, int turn) => Enumerable.Range(turn, MaxChannelsPerContact)
+        .Select(number => ContactChannel.At(contact, number % MaxChannelsPerContact, NameAt(contact).System))
         .Except(_channels.Select(static channel => channel.Address));
 
     public void OnOpened(Address contact, Address channel, Address announced)
     {
         OnClosed(channel);
         _channels.Add(new Route(channel, announced));
-        SetName(contact, announced);
+
+        // A contact point's name is not among the unverified addresses, so renaming would keep the client on a channel.
+        if (!IsDirect(NameAt(contact)))
+        {
+            SetName(contact, announced);
+        }
     }
 
     public void OnClosed(Address channel) => _channels.RemoveAll(one => one.Address == channel);

@@ -62,6 +62,18 @@ public sealed class MemberFinderTests : IAsyncLifetime
         Assert.Equal(ContactChannel.At(Contact, 0, "Shop"), Route);
     }
 
+    [Fact]
+    public async Task A_handshake_that_hangs_does_not_hold_up_the_next_one()
+    {
+        var answer = new HandshakeAnswer(Announced, 7, default, IsDenied: false, TimeSpan.Zero);
+        ContactRoutes.Of(_system).ProbeAsync = (_, _, _) =>
+            _asked.TrySetResult() ? _direct.Task : Task.FromResult<HandshakeAnswer?>(answer);
+
+        var resolving = new MemberProbes(_system, _pin).ResolveAsync(Contact);
+
+        Assert.Same(answer, await resolving.WaitAsync(Polling.Default.Timeout));
+    }
+
     private IActorRef Start(TimeSpan startupLimit)
     {
         ContactRoutes.Of(_system).ProbeAsync = (address, _, _) =>

@@ -75,7 +75,8 @@ public sealed class MemberTableTests
         table.OnOpened(At("x"), Channel("x", 0), At("b"));
         table.OnOpened(At("x"), Channel("x", 1), At("b"));
         Assert.Equal([At("x")], table.ContactsToExplore);
-        Assert.Equal(Channel("x", 2), table.FreeChannels(At("x")).First());
+        Assert.Equal(Channel("x", 2), table.FreeChannels(At("x"), turn: 0).First());
+        Assert.Equal(Channel("x", 3), table.FreeChannels(At("x"), turn: 19).First());
 
         table.OnOpened(At("x"), Channel("x", 2), At("a"));
         Assert.Equal([new(new(1, 2), Channel("x", 0)), new(new(1, 1), Channel("x", 2))], table.List().ToList());
@@ -85,6 +86,20 @@ public sealed class MemberTableTests
         table.OnClosed(Channel("x", 2));
         Assert.Equal(Channel("x", 0), Assert.Single(table.List()).Address);
         Assert.Equal([At("x")], table.ContactsToExplore);
+    }
+
+    [Fact]
+    public void A_replica_that_is_reached_directly_does_not_end_the_search_for_the_others()
+    {
+        var table = Table("?=x", "1.1=a 1.2=b");
+        table.SetName(At("x"), At("a"));
+        table.SetVerified(At("a"), true);
+        Assert.Equal([At("x")], table.ContactsToExplore);
+
+        table.OnOpened(At("x"), Channel("x", 0), At("b"));
+        Assert.Equal(2, table.List().Length);
+        Assert.Empty(table.ContactsToExplore);
+        Assert.Equal([At("b")], table.Unverified);
     }
 
     private static Address Channel(string host, int number) => ContactChannel.At(At(host), number, "paxi");
