@@ -110,7 +110,9 @@ internal static class ConnectionStringParser
             ? zone
             : throw new FormatException("zone must be the number of a zone, such as 2")),
         "timeout" => options.Timeout = Duration(name, value),
-        "retry-interval" => options.RetryInterval = Duration(name, value),
+        "retry-interval" => options.RetryInterval = double.TryParse(value, CultureInfo.InvariantCulture, out _)
+            ? throw new FormatException("retry-interval needs a unit, as in 500ms or 2s")
+            : Duration(name, value),
         "read" => options.Read = value.ToLowerInvariant() is "log" or "leader" or "quorum" or "any"
             ? Enum.Parse<ReadMode>(value, ignoreCase: true)
             : throw new FormatException("read must be log, leader, quorum or any"),
