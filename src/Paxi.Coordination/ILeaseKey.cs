@@ -1,7 +1,7 @@
 namespace Paxi.Coordination;
 
 /// <summary>Renews a lease once. Returns false if it is no longer this owner's.</summary>
-internal delegate Task<bool> LeaseRenewal(CancellationToken cancellation);
+internal delegate Task<bool> LeaseRenewal(TimeSpan timeout, CancellationToken cancellation);
 
 /// <summary>How one Akka lease is kept in the store. Its methods are called one at a time.</summary>
 internal interface ILeaseKey

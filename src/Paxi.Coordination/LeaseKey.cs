@@ -46,7 +46,7 @@ internal sealed class LeaseKey(IPaxiClient client, string key, LeaseSettings set
             _hasAskedForKey = true;
             if (await ReplaceAsync(seen, new Put(key, _owner) { Lease = grant }, cancellation).ConfigureAwait(false))
             {
-                return token => RenewAsync(grant, token);
+                return (timeout, token) => RenewAsync(grant, timeout, token);
             }
         }
     }
@@ -96,10 +96,8 @@ internal sealed class LeaseKey(IPaxiClient client, string key, LeaseSettings set
     }
 
     /// <summary>Renews the grant. Returns whether it still exists and the key is attached to it.</summary>
-    private async Task<bool> RenewAsync(long grant, CancellationToken cancellation)
+    private async Task<bool> RenewAsync(long grant, TimeSpan timeout, CancellationToken cancellation)
     {
-        // A confirmation counts until the lease is lost, which cancels both commands.
-        var timeout = settings.TimeoutSettings.HeartbeatTimeout;
         var results = await Task.WhenAll(
             SendAsync(new RenewLeases([grant]) { Timeout = timeout }, cancellation),
             SendAsync(_read with { Timeout = timeout }, cancellation)).ConfigureAwait(false);

@@ -36,7 +36,7 @@ internal sealed class LeaseRecordKey(KeyLockClient locks, string name, LeaseSett
             _hasWritten |= _cleanup.Length > 0;
         }
 
-        return acquisition.Tenure is { } tenure ? token => RenewAsync(tenure, token) : null;
+        return acquisition.Tenure is { } tenure ? (timeout, token) => RenewAsync(tenure, timeout, token) : null;
     }
 
     public async Task RevokeAsync(CancellationToken cancellation)
@@ -82,10 +82,9 @@ internal sealed class LeaseRecordKey(KeyLockClient locks, string name, LeaseSett
         }
     }
 
-    private async Task<bool> RenewAsync(LockTenure tenure, CancellationToken cancellation)
+    private async Task<bool> RenewAsync(LockTenure tenure, TimeSpan timeout, CancellationToken cancellation)
     {
-        // A confirmation counts until the lease is lost, which cancels the command.
-        var renewal = tenure.Renewal() with { Timeout = settings.TimeoutSettings.HeartbeatTimeout, HasPriority = true };
+        var renewal = tenure.Renewal() with { Timeout = timeout, HasPriority = true };
         return tenure.IsRenewed(
             await locks.Store.DoAsync<ConditionalResult>(renewal, cancellation).ConfigureAwait(false));
     }

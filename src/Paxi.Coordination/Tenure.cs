@@ -13,6 +13,9 @@ internal sealed class Tenure(LeaseRenewal renew, LeaseSettings settings, long se
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);
 
+    /// <summary>A renewal times out this long before the lease is lost, so that its error explains the loss.</summary>
+    private static readonly TimeSpan TimeoutMargin = TimeSpan.FromMilliseconds(250);
+
     // The remaining 20% gives the holder time to stop after a loss, and allows for clock drift.
     private readonly TimeSpan _validity = settings.TimeoutSettings.HeartbeatTimeout * 0.8;
     private readonly CancellationTokenSource _ended = new();
@@ -83,7 +86,8 @@ internal sealed class Tenure(LeaseRenewal renew, LeaseSettings settings, long se
                 var pause = _cause is null ? interval - (_validity - Left) : retry;
                 await Task.Delay(pause > TimeSpan.Zero ? pause : TimeSpan.Zero, _ended.Token).ConfigureAwait(false);
                 var now = time.GetTimestamp();
-                if (!await renew(_ended.Token).ConfigureAwait(false))
+                var timeout = TimeSpan.FromTicks(Math.Max((Left - TimeoutMargin).Ticks, RetryInterval.Ticks));
+                if (!await renew(timeout, _ended.Token).ConfigureAwait(false))
                 {
                     Lose(new LeaseException(
                         $"lease {settings.LeaseName} is lost: its key has expired, or was deleted or overwritten"));

@@ -130,7 +130,7 @@ public sealed class LeaseTests(ReplicaFixture replica) : IClassFixture<ReplicaFi
     {
         var settings = Lease("ann", section: "heartbeat-timeout = 10h, heartbeat-interval = 1h").Settings;
         var time = new SuspendedTime();
-        using var tenure = new Tenure(_ => Task.FromResult(true), settings, time.GetTimestamp(), time);
+        using var tenure = new Tenure((_, _) => Task.FromResult(true), settings, time.GetTimestamp(), time);
         Assert.True(tenure.TrySetCallback(_lost.SetResult));
         var keeping = tenure.KeepAsync();
         Assert.True(tenure.IsValid);
@@ -167,7 +167,7 @@ public sealed class LeaseTests(ReplicaFixture replica) : IClassFixture<ReplicaFi
     [Theory]
     [InlineData("paxos")]
     [InlineData("wpaxos")]
-    public async Task ARenewalIsNotEndedByTheOperationTimeout(string protocol)
+    public async Task ARenewalTimesOutJustBeforeTheLeaseIsLost(string protocol)
     {
         await using var store = await InMemoryReplica.StartAsync(ProtocolList.Find(protocol));
         var line = new Line(store.Client);
@@ -184,7 +184,7 @@ public sealed class LeaseTests(ReplicaFixture replica) : IClassFixture<ReplicaFi
         };
 
         await Eventually.TrueAsync(() => timeouts.Count >= 2);
-        Assert.All(timeouts, static timeout => Assert.Equal(TimeSpan.FromHours(1), timeout));
+        Assert.All(timeouts, static timeout => Assert.InRange(timeout!.Value.TotalMinutes, 24, 47.999));
     }
 
     [Fact]
