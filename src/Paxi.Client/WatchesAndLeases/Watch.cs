@@ -471,6 +471,10 @@ internal sealed class Watch
         {
             await _store.PauseAsync(failures: 0, cancellation).ConfigureAwait(false);
         }
+        else if (reply.Store is KeyPage && _options.OnPageListed is { } onListed)
+        {
+            await onListed().ConfigureAwait(false);
+        }
     }
 
     /// <summary>Makes one attempt. Returns null if the command is to be sent again.</summary>

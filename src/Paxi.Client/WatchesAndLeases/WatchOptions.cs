@@ -28,6 +28,9 @@ public sealed record WatchOptions
     /// </summary>
     internal Func<WatchBatch, Task>? OnInitialState { get; init; }
 
+    /// <summary>Where each key has its own log, is called after each page of keys, while the listener waits.</summary>
+    internal Func<Task>? OnPageListed { get; init; }
+
     /// <summary>If set, the watch remembers few deleted keys, and fails if its keys exceed the budget.</summary>
     internal NameBudget? NameBudget { get; init; }
 }

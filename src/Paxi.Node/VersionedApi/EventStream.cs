@@ -14,7 +14,7 @@ namespace Paxi.Node.VersionedApi;
 
 /// <summary>
 /// Writes server-sent events. It waits for the reader after each <see cref="FlushBytes"/>, so a stalled reader stops
-/// its watch, whose own buffer is bounded. The response begins with the first event.
+/// its watch, whose own buffer is bounded. The response begins with the first event or comment.
 /// </summary>
 internal sealed class EventStream(HttpResponse response, Func<long> clock, CancellationToken cancellation)
 {
@@ -27,7 +27,10 @@ internal sealed class EventStream(HttpResponse response, Func<long> clock, Cance
 
     private const string MediaType = "text/event-stream";
 
+    public static readonly TimeSpan MaxSilence = TimeSpan.FromSeconds(2);
+
     private long _changedAt = clock();
+    private long _keptAliveAt = clock();
     private bool _isInEvent;
 
     /// <summary>Null if the events count against no budget.</summary>
@@ -53,6 +56,20 @@ internal sealed class EventStream(HttpResponse response, Func<long> clock, Cance
         else
         {
             Memory?.Release();
+        }
+    }
+
+    /// <summary>Sends a comment if one is due, so that a proxy or reader does not time out.</summary>
+    public async Task KeepAliveAsync()
+    {
+        if (clock() - _keptAliveAt >= MaxSilence.Ticks)
+        {
+            _keptAliveAt = clock();
+            await StartAsync();
+
+            // A blank line after it would clear the reader's position.
+            response.BodyWriter.Write(": listing\n"u8);
+            await FlushAsync(keepsMemory: true);
         }
     }
 
@@ -125,7 +142,7 @@ internal sealed class EventStream(HttpResponse response, Func<long> clock, Cance
         EndEvent();
     }
 
-    private async ValueTask BeginEventAsync(string name, string? id)
+    private async ValueTask StartAsync()
     {
         if (!response.HasStarted)
         {
@@ -137,7 +154,11 @@ internal sealed class EventStream(HttpResponse response, Func<long> clock, Cance
             // An error is sent after the watch has been cancelled.
             await response.StartAsync(CancellationToken.None);
         }
+    }
 
+    private async ValueTask BeginEventAsync(string name, string? id)
+    {
+        await StartAsync();
         (_isInEvent, LastId) = (true, id);
         Encoding.ASCII.GetBytes(
             id is null ? $"event: {name}\ndata: " : $"event: {name}\nid: {id}\ndata: ", response.BodyWriter);

@@ -16,7 +16,7 @@ internal sealed class StreamedWatch(
 {
     private const string NoPosition = "none";
 
-    private static readonly WatchOptions Options = new() { ProgressInterval = TimeSpan.FromSeconds(2) };
+    private static readonly WatchOptions Options = new() { ProgressInterval = EventStream.MaxSilence };
 
     private readonly string _idPrefix = DeploymentIdentity.Show(clusterId) + '-';
 
@@ -32,7 +32,7 @@ internal sealed class StreamedWatch(
         }
 
         var options = wantsState ? Options with { OnInitialState = SendStateAsync } : Options;
-        await using var batches = Begin(options, cancellation);
+        await using var batches = Begin(options with { OnPageListed = events.KeepAliveAsync }, cancellation);
         await batches.MoveNextAsync();
         if (wantsState && hasTotalOrder)
         {

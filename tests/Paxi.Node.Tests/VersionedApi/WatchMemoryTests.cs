@@ -111,4 +111,23 @@ public sealed class WatchMemoryTests(ApiReplicas replicas) : IClassFixture<ApiRe
 
         static bool IsSmall(object command) => command is Scan { Limit: 1 } or ScanKeys { Limit: 1 };
     }
+
+    [Fact]
+    public async Task A_slow_listing_sends_comments_that_end_no_event()
+    {
+        var (api, now) = (await replicas.OfAsync("wpaxos"), 0L);
+        using var seen = new InterceptedApi((command, cancellation) => api.Client.SendAsync(command, cancellation));
+        using var stop = new CancellationTokenSource(TimeSpan.FromSeconds(90));
+        var (pipe, response) = (new Pipe(), new DefaultHttpContext().Response);
+        response.Body = pipe.Writer.AsStream();
+        var events = new EventStream(response, () => now += EventStream.MaxSilence.Ticks, stop.Token);
+        var running = new StreamedWatch(seen.Store, KeyRange.Prefix("slow/"), events, false, 1, null)
+            .RunAsync(lastId: null, wantsState: false, stop.Token);
+
+        using var reader = new StreamReader(pipe.Reader.AsStream());
+        Assert.Equal(": listing", await reader.ReadLineAsync(stop.Token));
+        Assert.Matches("^(: listing|event: ready)$", await reader.ReadLineAsync(stop.Token));
+        await stop.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running);
+    }
 }
