@@ -17,10 +17,10 @@ public sealed class NginxFailoverTests : IAsyncLifetime
     [
         "PUT kv/k", "DELETE kv/k", "DELETE list/k", """POST txn {"then":[{"op":"put","key":"k","value":"v"}]}""",
         "POST renew/k", Acquisition, "PUT lock/held", "DELETE lock/held",
-        "PUT /k", "DELETE /k", """POST / {"Key":"k","Value":"dg=="}""",
+        "PUT /k", "DELETE /k", "POST /k?ttl=20", """POST / {"Key":"k","Value":"dg=="}""",
     ];
 
-    private static readonly string[] Reads = ["GET kv/kept/a", "GET list/kept/", "GET /kept/a"];
+    private static readonly string[] Reads = ["GET kv/kept/a", "GET list/kept/", "GET /kept/a", "GET /kept/a?_=1"];
 
     private int _failed;
     private string? _handle;
@@ -104,7 +104,7 @@ public sealed class NginxFailoverTests : IAsyncLifetime
     {
         await using var nginx = await StartAsync();
         await AssertUnknownAsync(nginx, write);
-        await AssertAvoidedAsync(nginx);
+        await AssertAvoidedAsync(nginx, "PUT kv/later");
     }
 
     private async Task CheckReadAsync(string read)
@@ -112,7 +112,7 @@ public sealed class NginxFailoverTests : IAsyncLifetime
         await using var nginx = await StartAsync();
         using var response = await SendAsync(nginx, read);
         Assert.Equal((read, 200, FailedAddress), (read, (int)response.StatusCode, Nginx.AttemptsOf(response)[0]));
-        await AssertAvoidedAsync(nginx);
+        await AssertAvoidedAsync(nginx, read);
     }
 
     private async Task CheckWatchAsync()
@@ -131,13 +131,13 @@ public sealed class NginxFailoverTests : IAsyncLifetime
             $"{write}: {await response.Content.ReadAsStringAsync()}");
     }
 
-    private async Task AssertAvoidedAsync(Nginx nginx)
+    private async Task AssertAvoidedAsync(Nginx nginx, string request)
     {
         for (var turn = 0; turn < 2 * Cluster.Count; turn++)
         {
-            using var response = await SendAsync(nginx, "PUT kv/later");
+            using var response = await SendAsync(nginx, request);
             Assert.DoesNotContain(FailedAddress, Nginx.AttemptsOf(response));
-            Assert.Equal(HttpStatusCode.NoContent, response.StatusCode);
+            response.EnsureSuccessStatusCode();
         }
     }
 
