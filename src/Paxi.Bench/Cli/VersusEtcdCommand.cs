@@ -35,7 +35,7 @@ internal static class VersusEtcdCommand
             "--value-bytes", "the size of each value in bytes, except in large, restart, ranges and outage",
             100, sizeof(long), 8192);
         var warmUp = BenchOptions.Real("--warm-up",
-            "writes, watches, stop, large, cold, outage: seconds of load that warm up each system; "
+            "writes, watches, stop, large, cold, ranges, outage: seconds of load that warm up each system; "
                 + "in light, only the client is warmed up", 25, 0, 3600);
         var turns = BenchOptions.Integer(
             "--turns", "the number of turns for each system, except in leases, memory and outage", 5, 1, 100);

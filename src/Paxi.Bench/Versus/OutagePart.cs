@@ -153,6 +153,6 @@ internal static class OutagePart
         string System, double SlowestSecondsBefore, double? RecoverySeconds, int Failed, double BytesPerPayloadByte)
         : IFinding
     {
-        public bool IsSound => Failed == 0;
+        public bool IsSound => Failed == 0 && RecoverySeconds is not null;
     }
 }

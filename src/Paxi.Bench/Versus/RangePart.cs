@@ -17,20 +17,23 @@ internal static class RangePart
         VersusSpec spec, List<Contender> systems, TextWriter output, CancellationToken cancellation)
     {
         output.WriteLine($"ranges: {Ranges} simultaneous ranges of {Keys} values of {ValueBytes:N0} bytes at a "
-            + $"follower; medians (minimum to maximum) of {spec.Turns} turns, and CPU microseconds per range");
+            + $"follower; medians (minimum to maximum) of {spec.Turns} turns, and CPU microseconds per range. "
+            + "A turn with a failed range has no duration or cost");
         output.WriteLine($"  system {"seconds",-24} failed {Cost.Heading}");
         await Task.WhenAll(systems.Select(system => FillAsync(system, cancellation)));
+        await Task.WhenAll(systems.Select(system => WarmUpAsync(spec, system, cancellation)));
         var all = await Turns.TakeAsync(systems, spec.Turns, system => TurnAsync(spec, system, cancellation));
         var findings = new List<IFinding>();
         foreach (var (system, turns) in systems.Zip(all))
         {
+            var complete = turns.FindAll(static turn => turn.Failed == 0);
             var found = new Finding(
                 system.Name,
-                Spread.Of(turns.Select(static turn => turn.Seconds)),
+                complete.Count > 0 ? Spread.Of(complete.Select(static turn => turn.Seconds)) : null,
                 turns.Sum(static turn => turn.Failed),
-                Cost.MedianOf([.. turns.Select(static turn => turn.Cost)]));
+                complete.Count > 0 ? Cost.MedianOf([.. complete.Select(static turn => turn.Cost)]) : null);
             findings.Add(found);
-            output.WriteLine($"  {found.System,-6} {found.Seconds.Show("0.00"),-24} {found.Failed,6} {found.Cost}");
+            output.WriteLine($"  {found.System,-6} {found.Seconds?.Show("0.00"),-24} {found.Failed,6} {found.Cost}");
         }
 
         return findings;
@@ -44,6 +47,15 @@ internal static class RangePart
         {
             _ = await session.PutAsync(0, Session.Key(Prefix, key), value).WaitAsync(cancellation)
                 ?? throw new BenchException($"{system.Name} did not store the keys to read");
+        }
+    }
+
+    private static async Task WarmUpAsync(VersusSpec spec, Contender system, CancellationToken cancellation)
+    {
+        var start = Stopwatch.GetTimestamp();
+        while (Stopwatch.GetElapsedTime(start).TotalSeconds < spec.WarmUp)
+        {
+            await TurnAsync(spec, system, cancellation);
         }
     }
 
@@ -64,7 +76,7 @@ internal static class RangePart
 
     private sealed record Turn(double Seconds, int Failed, Cost Cost);
 
-    private sealed record Finding(string System, Spread Seconds, int Failed, Cost Cost) : IFinding
+    private sealed record Finding(string System, Spread? Seconds, int Failed, Cost? Cost) : IFinding
     {
         public bool IsSound => Failed == 0;
     }
