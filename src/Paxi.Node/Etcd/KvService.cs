@@ -5,10 +5,11 @@ using Paxi.Node.Etcd.Messages;
 
 namespace Paxi.Node.Etcd;
 
-/// <summary>etcd's KV service. Each request is one store command, unless its result exceeds a page.</summary>
+/// <summary>etcd's KV service. Each request is one store command, unless its result is large.</summary>
 internal sealed class KvService(Backend backend) : KV.KVBase
 {
     private readonly RangeCompleter _ranges = new(backend);
+    private readonly LocalRanges _localRanges = new(backend);
 
     /// <summary>Whether the protocol is known to have no total order, so only single-key commands work.</summary>
     private volatile bool _hasNoOrder = backend.HasKeyLogs;
@@ -105,9 +106,14 @@ internal sealed class KvService(Backend backend) : KV.KVBase
             throw SingleKeys.NotOffered(backend.Protocol);
         }
 
-        var reply = SerializableReads.Serves(backend, operation) && plain is null
-            ? await SerializableReads.SendAsync(backend, operation, call)
-            : await backend.SendLastAsync(plain ?? (Command)operation, call);
+        var reply = await (operation switch
+        {
+            _ when plain is not null => backend.SendLastAsync(plain, call),
+            _ when SerializableReads.Serves(backend, operation) =>
+                SerializableReads.SendAsync(backend, operation, call),
+            Scan scan when _localRanges.Serves(scan) => _localRanges.SendAsync(scan, call),
+            _ => backend.SendLastAsync(operation, call),
+        });
         if (plain is null && reply.Store is StoreRefusal { Fault: StoreFault.NoOrder })
         {
             _hasNoOrder = true;

@@ -80,6 +80,30 @@ public sealed class HeaderTests : IDisposable
     }
 
     [Fact]
+    public async Task A_large_range_at_a_follower_has_the_latest_write_even_if_its_replica_lags()
+    {
+        await using var cluster = NewCluster("paxos");
+        var leader = await StartAsync(cluster);
+        var follower = Next(leader);
+        await WriteAndReadAsync();
+
+        await cluster.GetAsync(leader, $"drop?id=1.{follower}&t=0");
+        await cluster.GetAsync(Next(follower), $"drop?id=1.{follower}&t=0");
+        await WriteAndReadAsync();
+
+        async Task WriteAndReadAsync()
+        {
+            for (var round = 0; round < 3; round++)
+            {
+                var put = await CallAsync(leader, "kv/put", $"{{'key':'Yg==','value':'{new string('A', 100_000)}'}}");
+                var range = await CallAsync(follower, "kv/range", "{'key':'YQ==','range_end':'ZA=='}");
+                Assert.Equal(RevisionOf(put), RevisionOf(range));
+                Assert.Equal(RevisionOf(put), Number(range["kvs"]![0]!["mod_revision"]));
+            }
+        }
+    }
+
+    [Fact]
     public async Task Defragment_returns_when_the_journal_has_a_snapshot_of_the_present_state()
     {
         await using var cluster = NewCluster("paxos", nodes: 1);
