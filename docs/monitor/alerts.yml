@@ -96,11 +96,12 @@ groups:
           summary: "Replica {{ $labels.replica }} cannot vote, because a sync has been running for more than 10 s."
 
       - alert: PaxiDiskFull
-        expr: paxi_disk_free_bytes < 0.1 * paxi_disk_size_bytes
+        # The 64 MiB allow for the buffers and logs that RocksDB has yet to write.
+        expr: paxi_disk_free_bytes < 0.1 * paxi_disk_size_bytes or paxi_disk_free_bytes < 1.25 * paxi_disk_needed_bytes + 64 * 2 ^ 20
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "The disk of replica {{ $labels.replica }} is nine tenths full; on a full one it stops."
+          summary: "The disk of replica {{ $labels.replica }} is nine tenths full, or will soon be too full to compact the journal."
 
       - alert: PaxiCertificateExpiring
         expr: paxi_certificate_expiring == 1

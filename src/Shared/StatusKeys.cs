@@ -46,6 +46,7 @@ internal static class StatusKeys
     public const string QuotaVersion = "quota_version";
     public const string QuotaFull = "quota_full";
     public const string WritesRefusedBy = "writes_refused_by";
+    public const string DiskNeeded = "disk_needed";
 
     // The journal and a custom state machine.
     public const string SyncAge = "sync_age_ms";
@@ -84,6 +85,9 @@ internal static class StatusValues
 
     /// <summary>The value of <see cref="StatusKeys.WritesRefusedBy"/> if a higher quota would not help.</summary>
     public const string MaximumSize = "maximum size";
+
+    /// <summary>The value of <see cref="StatusKeys.WritesRefusedBy"/> if a quorum lacks disk space.</summary>
+    public const string Disk = "disk";
 
     public static string Of(bool flag) => flag ? Yes : No;
 }

@@ -8,10 +8,10 @@ namespace Paxi.Processes.Tests;
 public sealed class FullDiskTests
 {
     [SmallDiskFact]
-    public async Task A_replica_whose_disk_is_full_stops_answering_and_the_others_go_on()
+    public async Task A_replica_whose_disk_is_full_stops_answering_until_it_has_space_and_the_others_go_on()
     {
         await using var cluster = new ProcessCluster(3);
-        using var disk = SmallDisk.Mount(Path.Combine(cluster.Data, cluster.Id(2)), megabytes: 64);
+        using var disk = SmallDisk.Mount(Path.Combine(cluster.Data, cluster.Id(2)), megabytes: 256);
         await cluster.StartAllAsync();
         await using var clients = RecordedClients.Start(cluster);
         await clients.UntilAcknowledgedAsync(100);
@@ -27,11 +27,33 @@ public sealed class FullDiskTests
         Assert.NotEqual("", await cluster.StatusAsync(2, static status => status.GetProperty("reason").GetString()));
         Assert.Contains(cluster[2].Errors, static line => line.Contains("Replica 1.3 has stopped serving", StringComparison.Ordinal));
 
-        await cluster.KillAsync(2);
         disk.Empty();
-        cluster.Start(2);
         await cluster.UntilCaughtUpAsync(2, 0);
         await clients.FinishAsync(0, 1, 2);
+    }
+
+    [SmallDiskFact]
+    public async Task Writes_that_fill_the_disk_are_refused_and_the_replica_still_restarts()
+    {
+        await using var cluster = new ProcessCluster(1);
+        using var disk = SmallDisk.Mount(Path.Combine(cluster.Data, cluster.Id(0)), megabytes: 128);
+        await cluster.StartAllAsync();
+        await cluster.UntilPutAsync(0, "kept", "value");
+        var refusal = await Assert.ThrowsAnyAsync<Exception>(async () =>
+        {
+            for (var key = 0; key < 300; key++)
+            {
+                await cluster.PutAsync(0, $"k{key}", new string('x', 500_000));
+            }
+        });
+        Assert.Contains("the disk of replica 1.1 has no room", refusal.Message, StringComparison.Ordinal);
+
+        await cluster.KillAsync(0);
+        cluster.Start(0);
+        await cluster.UntilAsync("it serves reads", async () => await cluster.GetAsync(0, "kept") == "value");
+
+        disk.Resize(megabytes: 512);
+        await cluster.UntilPutAsync(0, "more", new string('x', 500_000));
     }
 }
 
@@ -131,6 +153,8 @@ internal sealed class SmallDisk : IDisposable
             // Full.
         }
     }
+
+    public void Resize(int megabytes) => Assert.True(Run("mount", "-o", $"remount,size={megabytes}m", _path));
 
     public void Empty() => File.Delete(Filler);
 

@@ -127,18 +127,17 @@ public sealed class ServiceTests
         Assert.False(Directory.Exists(cluster.Data));
     }
 
-    [SmallDiskFact]
+    [LinuxFact]
     public async Task It_ends_with_status_1_when_its_journal_fails()
     {
         await using var cluster = new ProcessCluster(1);
-        using var disk = SmallDisk.Mount(Path.Combine(cluster.Data, cluster.Id(0)), megabytes: 64);
         using var service = new Service(cluster, "server", "--id", "1.1");
         await service.UntilToldAsync("READY=1");
 
-        disk.Fill();
+        Directory.Move(Path.Combine(cluster.Data, cluster.Id(0), "db"), Path.Combine(cluster.Data, "moved"));
         await Assert.ThrowsAnyAsync<Exception>(async () =>
         {
-            // The journal has room that it took in advance.
+            // The journal fails when it has to create its next file.
             for (var write = 0; write < 200; write++)
             {
                 await cluster.PutAsync(0, "filler", new string('x', 500_000));

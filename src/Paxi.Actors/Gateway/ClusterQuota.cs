@@ -30,8 +30,6 @@ internal sealed class ClusterQuota
 
     private static readonly byte[] Key = "store-quota"u8.ToArray();
 
-    private static readonly KeyValuePair<string, string>[] NoFigures = [];
-
     private readonly ReplicaContext _context;
     private readonly IActorRef _gateway;
     private readonly long _defaultBytes;
@@ -56,7 +54,10 @@ internal sealed class ClusterQuota
         _change = Read(context.Store);
         _durableVersion = _change.Version;
         context.Usage.QuotaBytes = QuotaBytes;
+        Disks = new ClusterDisks(context);
     }
+
+    public ClusterDisks Disks { get; }
 
     /// <summary>The replica with the least room among those that take part in the protocol.</summary>
     public ReplicaFill Fullest => _reports.Fullest(Counted);
@@ -77,7 +78,6 @@ internal sealed class ClusterQuota
         Figure(StatusKeys.QuotaConfigured, StoreQuota.IsConfigured(_context.Settings) ? _defaultBytes : 0),
         Figure(StatusKeys.QuotaSet, _change.Bytes),
         Figure(StatusKeys.QuotaVersion, _durableVersion),
-        .. Fullest.IsFull ? [KeyValuePair.Create(StatusKeys.QuotaFull, Fullest.Replica.ToString())] : NoFigures,
     ];
 
     /// <summary>The quota of this replica.</summary>
@@ -143,6 +143,14 @@ internal sealed class ClusterQuota
         if (_isInvolved)
         {
             _reports.Add(Own);
+        }
+
+        if (Disks.Tick() is { } disk && HasClusterId)
+        {
+            foreach (var listener in _listeners)
+            {
+                _context.Links.Send(listener, disk);
+            }
         }
 
         _reports.Tick();

@@ -188,7 +188,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
             case WatchSignal signal:
                 _watches?.Take(signal);
                 break;
-            case IAdmissionMessage note and (QuotaNote or LockUsageNote or QuotaDue):
+            case IAdmissionMessage note and (QuotaNote or LockUsageNote or DiskNote or QuotaDue):
                 _quota?.Take(note);
                 _admission.FollowQuota(_quota?.Cluster.QuotaBytes ?? long.MaxValue);
                 break;

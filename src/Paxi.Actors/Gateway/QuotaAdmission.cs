@@ -1,8 +1,10 @@
+using System.Globalization;
 using System.Text;
 using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Journal;
 using Paxi.Actors.Quotas;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Roles;
@@ -16,7 +18,7 @@ namespace Paxi.Actors.Gateway;
 /// Refuses writes for which the fullest replica has no room. It runs before the log, so a command's effect never
 /// depends on the memory of a replica. Only the gateway that the client contacted decides, and only once for each
 /// attempt. A client that has made a single attempt therefore knows that a refused write had no effect. Locks
-/// continue from the <see cref="LockReserve"/>.
+/// continue from the <see cref="LockReserve"/>. The <see cref="ClusterDisks"/> limit writes in the same way.
 /// </summary>
 internal sealed class QuotaAdmission : AdmissionFilter
 {
@@ -59,12 +61,7 @@ internal sealed class QuotaAdmission : AdmissionFilter
 
     public ClusterQuota Cluster { get; }
 
-    public override IEnumerable<KeyValuePair<string, string>> Status =>
-        _lastRefused is var (cost, at) && Time.MonotonicClock - at < WarningInterval
-        && cost > Math.Min(Cluster.Fullest.FreeBytes, Cluster.RoomBelowLimit)
-            ? Cluster.Status.Append(
-                new(StatusKeys.WritesRefusedBy, cost > Cluster.RoomBelowLimit ? StatusValues.MaximumSize : "quota"))
-            : Cluster.Status;
+    public override IEnumerable<KeyValuePair<string, string>> Status => Cluster.Status.Concat(LimitStatus());
 
     public override void Start() =>
         _gateway.Timers.StartPeriodicTimer(QuotaDue.Instance, QuotaDue.Instance, TimeSpan.Zero, ClusterQuota.Interval);
@@ -78,6 +75,10 @@ internal sealed class QuotaAdmission : AdmissionFilter
         else if (message is LockUsageNote locks)
         {
             Cluster.OnNote(locks);
+        }
+        else if (message is DiskNote disk)
+        {
+            Cluster.Disks.Update(disk);
         }
         else
         {
@@ -100,7 +101,7 @@ internal sealed class QuotaAdmission : AdmissionFilter
 
         _inFlight.Expire();
         var fullest = Cluster.Fullest;
-        var room = Math.Min(fullest.FreeBytes, Cluster.RoomBelowLimit);
+        var room = Math.Min(RoomInMemory(fullest), Cluster.Disks.RoomBytes);
         var fits = CostOf(batch) <= room - _inFlight.Bytes;
         if ((fits ? batch : WithoutExcess(batch, fullest, room)) is { } admitted)
         {
@@ -120,6 +121,37 @@ internal sealed class QuotaAdmission : AdmissionFilter
     }
 
     private static long CostOf(Batch batch) => batch.Payload.Length + ((long)batch.Count * CommandOverheadBytes);
+
+    private long RoomInMemory(ReplicaFill fullest) => Math.Min(fullest.FreeBytes, Cluster.RoomBelowLimit);
+
+    private IEnumerable<KeyValuePair<string, string>> LimitStatus()
+    {
+        var fullest = Cluster.Fullest;
+        int? refused = _lastRefused is var (cost, at) && Time.MonotonicClock - at < WarningInterval ? cost : null;
+        if (Cluster.Disks.RoomBytes < (refused ?? CommandOverheadBytes))
+        {
+            yield return new(StatusKeys.QuotaFull, $"{Cluster.Disks.Limiting}");
+            yield return new(StatusKeys.WritesRefusedBy, StatusValues.Disk);
+        }
+        else
+        {
+            if (fullest.IsFull)
+            {
+                yield return new(StatusKeys.QuotaFull, $"{fullest.Replica}");
+            }
+
+            if (refused > RoomInMemory(fullest))
+            {
+                yield return new(
+                    StatusKeys.WritesRefusedBy, refused > Cluster.RoomBelowLimit ? StatusValues.MaximumSize : "quota");
+            }
+        }
+
+        if (_context.DiskBudget.Space?.NeededFor(_context.Usage.SavedBytes) is { } needed)
+        {
+            yield return new(StatusKeys.DiskNeeded, needed.ToString(CultureInfo.InvariantCulture));
+        }
+    }
 
     /// <summary>Answers the writes that do not fit, and returns the other commands; null if there are none.</summary>
     private IncomingBatch? WithoutExcess(IncomingBatch batch, ReplicaFill fullest, long room)
@@ -176,7 +208,10 @@ internal sealed class QuotaAdmission : AdmissionFilter
 
     private string Explain(ReplicaFill fullest, long pending, string detail = "")
     {
-        var line = Cluster.RoomBelowLimit < fullest.FreeBytes
+        var line = Cluster.Disks.RoomBytes < RoomInMemory(fullest)
+            ? $"{StoreQuota.Refusal}: the disk of replica {Cluster.Disks.Limiting} has no room for more writes, "
+                + $"and too few other voters have room{detail}; {DiskSpace.Advice}"
+            : Cluster.RoomBelowLimit < fullest.FreeBytes
             ? $"{StoreQuota.Refusal}: it has reached its maximum size, which no quota raises{detail}; delete keys"
             : $"{StoreQuota.Refusal}: replica {fullest.Replica} uses {StoreQuota.Format(fullest.UsedBytes)} "
                 + $"of its quota of {StoreQuota.Format(fullest.QuotaBytes)}"

@@ -5,7 +5,7 @@ namespace Paxi.Actors.Gateway;
 internal sealed class UsageReports(bool haveSameData)
 {
     /// <summary>A report counts for this many ticks, so a replica that is down does not block writes.</summary>
-    private const int Lifetime = 12;
+    public const int Lifetime = 12;
 
     private readonly Dictionary<ReplicaId, Report> _reports = [];
     private readonly Dictionary<ReplicaId, (long Bytes, long Tick)> _locks = [];

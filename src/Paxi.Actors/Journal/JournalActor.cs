@@ -25,6 +25,9 @@ public sealed class JournalActor : UntypedActor
     private readonly IJournalStore _store;
     private readonly IActorRef _replica;
     private readonly SyncTimer? _syncTimer;
+
+    /// <summary>Null outside of a replica, where nobody handles <see cref="JournalFull"/>.</summary>
+    private readonly IMeasuredStore? _disk;
     private readonly Queue<Request> _waiting = new();
     private readonly List<Request> _inFlight = [];
     private long _inFlightRecords;
@@ -40,6 +43,7 @@ public sealed class JournalActor : UntypedActor
         _store = store;
         _replica = replica;
         _syncTimer = timer;
+        _disk = timer is null ? null : store as IMeasuredStore;
     }
 
     /// <param name="store">The store. The caller disposes of it after the actor has stopped.</param>
@@ -80,6 +84,14 @@ public sealed class JournalActor : UntypedActor
         while (_inFlight.Count == 0 && _waiting.Count > 0 && _fault is null)
         {
             var writes = TakeBatch();
+            if (_disk?.Space is { } space && _inFlightBytes > space.RoomForVotes)
+            {
+                // After a failed write, RocksDB would take no other until the process restarts.
+                var reason = DiskSpace.Lacks(_inFlightBytes - space.RoomForWrites, "further votes");
+                Stop(new JournalException(reason), new JournalFull(reason));
+                return;
+            }
+
             var call = new CommitCall(Self, ++_commitNumber);
             _syncTimer?.Begin(hasWrites: writes.Count > 0);
             try
@@ -156,11 +168,16 @@ public sealed class JournalActor : UntypedActor
 
     private void Fail(JournalException fault)
     {
+        _log.Error("The journal has failed and accepts no more requests: {0}", fault.Message);
+        Stop(fault, new JournalFailed(fault));
+    }
+
+    private void Stop(JournalException fault, object notice)
+    {
         _fault = fault;
         _inFlight.Clear();
         _waiting.Clear();
-        _log.Error("The journal has failed and accepts no more requests: {0}", fault.Message);
-        _replica.Tell(new JournalFailed(fault), Self);
+        _replica.Tell(notice, Self);
     }
 
     private RoleStatus Status()

@@ -17,6 +17,9 @@ public sealed record Persisted(object Token) : INoSerializationVerificationNeede
 /// <summary>The journal tells the replica that it cannot write any more.</summary>
 public sealed record JournalFailed(JournalException Fault) : INoSerializationVerificationNeeded;
 
+/// <summary>The journal has stopped before a commit that would not fit. The store is intact and stays usable.</summary>
+internal sealed record JournalFull(string Reason) : INoSerializationVerificationNeeded;
+
 /// <summary>Encodes numbers as keys that sort in numeric order.</summary>
 public static class JournalKey
 {

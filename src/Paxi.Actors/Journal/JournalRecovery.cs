@@ -19,7 +19,8 @@ internal static class JournalRecovery
 
     /// <summary>Returns the database, with the total numbers of commits and records written to it.</summary>
     /// <exception cref="JournalException">It cannot be opened, or lost commits that were synced.</exception>
-    public static (RocksDb Database, ulong Commits, ulong Records) Open(JournalDirectory directory, SyncedMark mark)
+    public static (RocksDb Database, ulong Commits, ulong Records) Open(
+        JournalDirectory directory, SyncedMark mark, DbOptions options)
     {
         RocksDb? database = null;
         try
@@ -31,7 +32,7 @@ internal static class JournalRecovery
                 CheckManifest(directory, Read(found, directory, mark).Commits);
             }
 
-            database = RocksDb.Open(RocksDbTuning.Options().SetCreateIfMissing(mark.Commits == 0), directory.Database);
+            database = RocksDb.Open(options.SetCreateIfMissing(mark.Commits == 0), directory.Database);
             var (commits, records) = Read(database, directory, mark);
             // RocksDB syncs its own directory, but not the parent, which has the entries "db" and "replica".
             DirectorySync.One(directory.Path);
@@ -41,7 +42,8 @@ internal static class JournalRecovery
         {
             database?.Dispose();
             throw new JournalException(
-                $"{directory.Database}: the journal cannot be opened: {JournalDirectory.OneLine(cause.Message)}",
+                $"{directory.Database}: the journal cannot be opened: {JournalDirectory.OneLine(cause.Message)}"
+                + (DiskGauge.Query(directory.Path) is { RoomForWrites: < 0 } ? $"; {DiskSpace.Advice}" : ""),
                 cause);
         }
         catch (JournalException)

@@ -18,13 +18,15 @@ namespace Paxi.Actors.Journal;
 /// acknowledged.
 /// </para>
 /// </remarks>
-public sealed class RocksDbJournalStore : IJournalStore
+public sealed class RocksDbJournalStore : IJournalStore, IMeasuredStore
 {
     private readonly JournalDirectory _directory;
     private readonly SyncedMark _mark;
     private readonly RocksDb _database;
     private readonly WriteOptions _syncOnWrite;
     private readonly JournalWriter _writer;
+    private readonly CompactionLimit _limit;
+    private readonly DiskGauge _gauge;
     private readonly BlobCollection _blobs;
     private readonly ManualCompaction _compaction;
     private readonly List<Iterator> _readers = [];
@@ -52,21 +54,30 @@ public sealed class RocksDbJournalStore : IJournalStore
         _syncOnWrite = new WriteOptions().SetSync(true);
         _tag = new KeyValuePair<string, object?>("replica", identity.Replica.ToString());
         _directory = JournalDirectory.Open(directory, identity, joins);
+
+        // RocksDB begins to compact while it opens, before the gauge can tell what fits.
+        var isTight = DiskGauge.Query(_directory.Path)?.RoomForWrites < 2 * DiskBytes();
+        var options = RocksDbTuning.Options(collectsBlobs: !isTight);
+        _limit = new CompactionLimit();
+        _limit.Set(isTight ? 0 : null);
+        _limit.ApplyTo(options);
         try
         {
             _mark = SyncedMark.Open(_directory.Synced);
-            (_database, _commits, _records) = JournalRecovery.Open(_directory, _mark);
+            (_database, _commits, _records) = JournalRecovery.Open(_directory, _mark, options);
         }
         catch
         {
             _database?.Dispose();
+            _limit.Dispose();
             _mark?.Dispose();
             _directory.Dispose();
             throw;
         }
 
-        _blobs = new BlobCollection(_database);
-        _compaction = new ManualCompaction(_database);
+        _gauge = new DiskGauge(_directory.Database, _database, _limit);
+        _blobs = new BlobCollection(_database, isOn: !isTight);
+        _compaction = new ManualCompaction(_database, _gauge);
         _writer = new JournalWriter($"journal {identity.Replica}", WriteAndSync, SyncMark);
         try
         {
@@ -90,6 +101,8 @@ public sealed class RocksDbJournalStore : IJournalStore
     }
 
     public bool IsVolatile => false;
+
+    DiskSpace? IMeasuredStore.Space => _gauge.Space;
 
     /// <remarks>The enumeration sees all commits queued before it starts, and may wait for their sync.</remarks>
     public IEnumerable<KeyValuePair<byte[], byte[]>> Read(byte table, ReadOnlyMemory<byte> from = default)
@@ -134,12 +147,14 @@ public sealed class RocksDbJournalStore : IJournalStore
         _disposed = true;
         _writer.Dispose();
         _compaction.Dispose();
+        _gauge.Dispose();
         foreach (var reader in _readers)
         {
             reader.Dispose();
         }
 
         _database.Dispose();
+        _limit.Dispose();
         _mark.Dispose();
         _directory.Dispose();
     }
@@ -264,7 +279,8 @@ public sealed class RocksDbJournalStore : IJournalStore
             _commits++;
             _records += (ulong)records;
             _mark.Write(_commits, _records);
-            _blobs.Count(bytes);
+            _gauge.Count(bytes);
+            _blobs.Count(bytes, _gauge.Space?.RoomForWrites ?? long.MaxValue);
         }
         catch (Exception cause) when (cause is RocksDbSharpException or IOException)
         {

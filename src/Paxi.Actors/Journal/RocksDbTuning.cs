@@ -9,8 +9,9 @@ namespace Paxi.Actors.Journal;
 /// </summary>
 internal static class RocksDbTuning
 {
+    public const ulong WriteBufferSize = 16 * Mebibyte;
+
     private const ulong Mebibyte = 1024 * 1024;
-    private const ulong WriteBufferSize = 16 * Mebibyte;
     private const int WriteBuffers = 2;
     private const ulong RecycledLogs = 3;
     private const ulong BlockCacheSize = 8 * Mebibyte;
@@ -33,7 +34,7 @@ internal static class RocksDbTuning
     /// <summary>The fraction of garbage in those files that forces a compaction.</summary>
     private const double MaxBlobGarbage = 0.75;
 
-    public static DbOptions Options()
+    public static DbOptions Options(bool collectsBlobs = true)
     {
         var table = new BlockBasedTableOptions()
             .SetBlockCache(Cache.CreateLru(BlockCacheSize))
@@ -73,7 +74,7 @@ internal static class RocksDbTuning
 
         // A blob file is deleted only when all its values are. One live value among deleted votes would keep the whole
         // file, so the live values of the oldest files are relocated. BlobCollection decides when.
-        Native.Instance.rocksdb_options_set_enable_blob_gc(options.Handle, 1);
+        Native.Instance.rocksdb_options_set_enable_blob_gc(options.Handle, collectsBlobs ? (byte)1 : (byte)0);
         Native.Instance.rocksdb_options_set_blob_gc_age_cutoff(options.Handle, BlobAgeCutoff);
         Native.Instance.rocksdb_options_set_blob_gc_force_threshold(options.Handle, MaxBlobGarbage);
         return options;

@@ -107,10 +107,10 @@ public sealed class LabelledSnapshots : IDisposable
     public bool Count(Batch batch) =>
         _due.IsDue(new LogEntry(++_number, Ballot.Zero, batch), _store.LastSlot, _store.DurableLength);
 
-    /// <summary>Begins to write the present state, unless it <see cref="IsBusy"/>.</summary>
+    /// <summary>Begins to write the present state, unless it <see cref="IsBusy"/> or the disk is full.</summary>
     public void Write()
     {
-        if (!IsBusy)
+        if (!IsBusy && _store.HasRoomForNext(_log))
         {
             var label = _labels[++_number] = _learner.Label();
             _due.Begin();
@@ -216,6 +216,11 @@ public sealed class LabelledSnapshots : IDisposable
 
     private void OnChunk(SnapshotChunk chunk)
     {
+        if (!_store.HasRoomFor(chunk, _log))
+        {
+            return;
+        }
+
         var isNewer = _incoming?.Peer == chunk.From && chunk.Slot > _incoming.Arrival.Download.Slot;
         if (chunk is { Offset: 0, Bytes.IsEmpty: false } && (!IsBusy || isNewer))
         {

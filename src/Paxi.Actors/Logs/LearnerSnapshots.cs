@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
+using Paxi.Actors.Journal;
 using Paxi.Actors.OwnMachines.Refusals;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Roles;
@@ -16,7 +17,11 @@ internal sealed class LearnerSnapshots : IDisposable
     private readonly AppliedState _applied;
     private readonly IDivergenceRepair _repair;
     private readonly SnapshotSchedule _due;
+    private readonly DiskBudget _disk;
     private bool _reportedUnavailable;
+
+    /// <summary>The length of a snapshot that has not fitted for so long that the log runs out of slots.</summary>
+    private long _overdueBytes;
 
     /// <summary>The pending checkpoint request, with the slot to cover. A later request replaces it.</summary>
     private (IActorRef Sender, long Slot)? _request;
@@ -31,7 +36,10 @@ internal sealed class LearnerSnapshots : IDisposable
         {
             Log = applied.Log,
             MayCommit = repair.MayCommitSnapshot,
+            EstimateBytes = () => applied.EstimatedBytes,
         };
+        _disk = context.DiskBudget;
+        _disk.Reserve(() => Store.UnwrittenBytes + _overdueBytes);
     }
 
     public SnapshotStore Store { get; }
@@ -82,9 +90,20 @@ internal sealed class LearnerSnapshots : IDisposable
         Store.KeepPace(entry.Size);
         var isDue = _due.IsDue(entry, Store.LastSlot, Store.DurableLength, Store.NeededFrom < Store.DurableSlot,
             _applied.EstimatedBytes, _applied.LastWrites);
-        if (isDue && !Store.IsWriting && !_repair.IsDiverged)
+        _overdueBytes = 0;
+        if (!isDue || Store.IsWriting || _repair.IsDiverged)
+        {
+            return;
+        }
+
+        if (Store.HasRoomForNext(_host.Log))
         {
             Write(isInstall: false);
+        }
+        else if (entry.Slot - Store.DurableSlot > LogStore.LargestWindow / 2)
+        {
+            // The reservation stops new writes, which leaves the remaining slots to deletes and locks.
+            _overdueBytes = Store.NextLength;
         }
     }
 
@@ -100,6 +119,7 @@ internal sealed class LearnerSnapshots : IDisposable
     public void Write(bool isInstall)
     {
         _due.Begin();
+        _overdueBytes = 0;
         Store.Write(_applied.Slot, _applied.Ballot, _applied.State, isInstall, _host.Self);
         ReportAvailability();
     }
@@ -144,6 +164,10 @@ internal sealed class LearnerSnapshots : IDisposable
         if (Store.DurableSlot >= slot)
         {
             AnswerRequest(new CheckpointRequest());
+        }
+        else if (_disk.FindShortage(Store.NextLength) is { } shortage)
+        {
+            AnswerRequest(new CheckpointFailed(shortage));
         }
         else if (MayWrite && !HasLostState)
         {

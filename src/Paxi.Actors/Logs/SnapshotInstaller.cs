@@ -10,7 +10,7 @@ using Paxi.Shared;
 namespace Paxi.Actors.Logs;
 
 /// <summary>Receives the chunks of a peer's snapshot, and replaces the state when all have arrived.</summary>
-/// <param name="refused">Counts the snapshots that are invalid.</param>
+/// <param name="refused">Counts the snapshots that are invalid or do not fit on the disk.</param>
 internal sealed class SnapshotInstaller(
     ReplicaContext context, IRoleHost host, AppliedState applied, IDivergenceRepair repair, LearnerSnapshots snapshots,
     LogFetcher fetcher, LogExecutor executor, RoleCounter refused) : IDisposable
@@ -45,6 +45,10 @@ internal sealed class SnapshotInstaller(
                 EndDownload();
                 fetcher.RequestNext();
             }
+        }
+        else if (!_store.HasRoomFor(chunk, host.Log))
+        {
+            refused.Add();
         }
         else if (_session.TryRetrySender(chunk))
         {

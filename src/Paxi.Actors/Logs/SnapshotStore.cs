@@ -1,5 +1,6 @@
 using System.Buffers;
 using Akka.Actor;
+using Akka.Event;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Stamps;
@@ -13,12 +14,14 @@ namespace Paxi.Actors.Logs;
 /// reach the journal in between. Writing the header commits a snapshot. Older snapshots are retained while peers
 /// download them.
 /// </summary>
-/// <param name="failed">Receives the slot and the exception if the state machine fails to write a snapshot.</param>
+/// <param name="failed">Receives the slot and the exception if the state machine fails or the disk has no room.</param>
 internal sealed class SnapshotStore(
     ReplicaContext context, LogOptions options, Func<TimeSpan> now, Action<long, Exception> failed) : IDisposable
 {
     /// <summary>A new snapshot deletes the older ones that no peer has requested within this time.</summary>
     private static readonly TimeSpan RetentionTime = TimeSpan.FromSeconds(10);
+
+    private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(1);
 
     /// <summary>The maximum number of older snapshots.</summary>
     private const int MaxRetained = 4;
@@ -43,6 +46,7 @@ internal sealed class SnapshotStore(
     private readonly List<Stored> _stored = [];
 
     private Writing? _writing;
+    private TimeSpan _nextWarning;
 
     /// <summary>The slot of the last header that went to the journal; older snapshots may be deleted already.</summary>
     private long _committedSlot;
@@ -73,6 +77,17 @@ internal sealed class SnapshotStore(
     /// Whether a local snapshot of a slot may be committed. If not, it waits for <see cref="Resume"/>. Null allows all.
     /// </summary>
     public Func<long, bool>? MayCommit { get; set; }
+
+    /// <summary>Estimates the length of a snapshot of the present state; 0 if that is unknown.</summary>
+    public Func<long> EstimateBytes { get; init; } = static () => 0;
+
+    /// <summary>The expected length of a snapshot that begins now.</summary>
+    public long NextLength => EstimateBytes() is > 0 and var bytes ? bytes : DurableLength;
+
+    /// <summary>The bytes that the unfinished snapshot is expected to add to the journal.</summary>
+    public long UnwrittenBytes => _writing is { Parts: not null, Rows: { } rows } writing
+        ? Math.Max(writing.ExpectedLength - rows.Length, writing.ChunkBytes)
+        : 0;
 
     public bool IsWriting => _writing is not null;
 
@@ -145,6 +160,7 @@ internal sealed class SnapshotStore(
         {
             Rows = new SnapshotRows(slot, ballot),
             LogHash = Log?.Hash.At(slot),
+            ExpectedLength = NextLength,
         };
         if (TryReadState(slot, () => writing.Parts = beginSnapshot(), self))
         {
@@ -164,6 +180,17 @@ internal sealed class SnapshotStore(
             writing.BacklogBytes += 2 * bytes;
         }
     }
+
+    /// <summary>
+    /// Whether the rest of a peer's snapshot fits on the disk. If not, the caller drops the chunk, and it is requested
+    /// again like a lost one.
+    /// </summary>
+    public bool HasRoomFor(SnapshotChunk chunk, ILoggingAdapter log) =>
+        HasRoomFor(chunk.Length - chunk.Offset, log, "This replica cannot catch up, because {0}.");
+
+    /// <summary>Whether a snapshot of the present state fits on the disk.</summary>
+    public bool HasRoomForNext(ILoggingAdapter log) =>
+        HasRoomFor(NextLength, log, "The log is not truncated, because {0}.");
 
     /// <summary>Call this before the first chunk of a download is written. Chunks are stored by their slot.</summary>
     public void BeginDownload(long slot)
@@ -310,6 +337,17 @@ internal sealed class SnapshotStore(
         }
     }
 
+    private bool HasRoomFor(long bytes, ILoggingAdapter log, string warning)
+    {
+        if (now() >= _nextWarning && context.DiskBudget.FindShortage(bytes) is { } shortage)
+        {
+            _nextWarning = now() + WarningInterval;
+            log.Warning(warning, shortage);
+        }
+
+        return context.DiskBudget.Fits(bytes);
+    }
+
     private byte[]? ReadChunk(Stored stored, int number)
     {
         try
@@ -371,6 +409,13 @@ internal sealed class SnapshotStore(
             return;
         }
 
+        // An install is not optional, because nothing is executed until it is durable.
+        if (!writing.IsInstall && context.DiskBudget.FindShortage(UnwrittenBytes) is { } shortage)
+        {
+            Fail(writing.Slot, new JournalException(shortage), self);
+            return;
+        }
+
         var writes = new List<JournalWrite>();
         do
         {
@@ -409,15 +454,20 @@ internal sealed class SnapshotStore(
         }
         catch (Exception fault)
         {
-            Abandon();
-            if (slot != DurableSlot && slot != DownloadSlot)
-            {
-                context.Journal.Tell(new Persist([SnapshotJournal.Drop(slot)], slot), self);
-            }
-
-            failed(slot, fault);
+            Fail(slot, fault, self);
             return false;
         }
+    }
+
+    private void Fail(long slot, Exception fault, IActorRef self)
+    {
+        Abandon();
+        if (slot != DurableSlot && slot != DownloadSlot)
+        {
+            context.Journal.Tell(new Persist([SnapshotJournal.Drop(slot)], slot), self);
+        }
+
+        failed(slot, fault);
     }
 
     private void Complete(Writing writing, SnapshotHeader header, IActorRef self)
@@ -467,6 +517,8 @@ internal sealed class SnapshotStore(
         public SnapshotRows? Rows { get; init; }
 
         public LogHash? LogHash { get; init; }
+
+        public long ExpectedLength { get; init; }
 
         public bool IsInstall { get; } = isInstall;
 

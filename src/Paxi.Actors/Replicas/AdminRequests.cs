@@ -153,7 +153,7 @@ internal sealed class AdminRequests(
                 journal.Forward(new Persist([], request));
                 break;
             default:
-                actor.Sender.Tell(new JournalCompacted(NotRunning));
+                actor.Sender.Tell(new CheckpointFailed(NotRunning));
                 break;
         }
     }

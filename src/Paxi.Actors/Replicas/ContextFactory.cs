@@ -106,6 +106,7 @@ internal sealed class ContextFactory(
             Journal = journal,
             SyncTimer = disk.Timer,
             Disk = disk,
+            DiskBudget = new DiskBudget(tracked),
             Settings = start.Settings,
             StateMachine = () => start.Usage.Attach(start.StateMachine()),
             Usage = start.Usage,

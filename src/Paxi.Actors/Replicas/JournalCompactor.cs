@@ -13,8 +13,9 @@ internal sealed record JournalCompacted(string? Error) : INoSerializationVerific
 
 /// <summary>
 /// Shrinks the journal, and so the memory that a restart needs, after the store has shrunk. Snapshots and RocksDB's own
-/// compactions are paced by writes, so an idle replica would keep deleted data forever. A run begins on request, or
-/// when the store has lost half of its size, and so never writes more than it frees.
+/// compactions are paced by writes, so an idle replica would keep deleted data forever. A run begins on request, when
+/// the store has lost half of its size, and under <see cref="DiskPressure"/>. If the state cannot be saved, the run
+/// fails, but still removes the records that were deleted earlier.
 /// <code>
 /// Step         Waits until
 /// Saving       the roles have stored their present state, as a snapshot or as checkpoints
@@ -45,6 +46,7 @@ internal sealed class JournalCompactor(RocksDbJournalStore store, StoreUsage usa
     private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(10);
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
+    private readonly DiskPressure _pressure = new();
 
     /// <summary>The requests for the next run. The current one may have saved an earlier state.</summary>
     private List<IActorRef> _waiting = [];
@@ -61,6 +63,9 @@ internal sealed class JournalCompactor(RocksDbJournalStore store, StoreUsage usa
     private long _earlierPeak;
     private long? _lastSize;
 
+    /// <summary>Why the current run has not saved the state; null if it has, or still may.</summary>
+    private string? _saveError;
+
     private enum Step
     {
         Idle,
@@ -73,6 +78,8 @@ internal sealed class JournalCompactor(RocksDbJournalStore store, StoreUsage usa
     public ITimerScheduler Timers { get; set; } = null!;
 
     private static TimeSpan Now => Context.System.Scheduler.MonotonicClock;
+
+    private DiskSpace? Space => ((IMeasuredStore)store).Space;
 
     public static Props Props(RocksDbJournalStore store, StoreUsage usage) =>
         Akka.Actor.Props.Create(() => new JournalCompactor(store, usage));
@@ -106,15 +113,16 @@ internal sealed class JournalCompactor(RocksDbJournalStore store, StoreUsage usa
                 Context.Parent.Tell(new Sync());
                 break;
             case Persisted when _step is Step.Syncing:
-                _step = Step.Compacting;
-                var self = Self;
-                store.Compact(error => self.Tell(new JournalCompacted(error), ActorRefs.NoSender));
+                Compact(saveError: null);
                 break;
-            case CheckpointFailed failed when _step is Step.Saving:
-                End(new JournalCompacted(failed.Reason));
+            case CheckpointFailed failed when _step is Step.Saving or Step.Syncing:
+                Compact(failed.Reason);
                 break;
-            case JournalCompacted result when _step is not Step.Idle:
-                End(result);
+            case RolesStopped when _step is Step.Saving or Step.Deleting or Step.Syncing:
+                Compact("the replica has stopped; see its log");
+                break;
+            case JournalCompacted result when _step is Step.Compacting:
+                End(new JournalCompacted(_saveError ?? result.Error));
                 break;
         }
     }
@@ -126,6 +134,12 @@ internal sealed class JournalCompactor(RocksDbJournalStore store, StoreUsage usa
         if (_step is not (Step.Idle or Step.Compacting) && Now - _beganAt > s_timeout)
         {
             End(new JournalCompacted($"the replica has not saved its state within {s_timeout.TotalMinutes} minutes"));
+        }
+
+        // A checkpoint waits for room, which only the compaction can make.
+        if (_step is Step.Saving && Space is { RoomForSnapshots: < 0 } full)
+        {
+            Compact(DiskSpace.Lacks(-full.RoomForWrites, "a checkpoint"));
         }
 
         if (!usage.HasStore)
@@ -140,6 +154,10 @@ internal sealed class JournalCompactor(RocksDbJournalStore store, StoreUsage usa
         if (_step is Step.Idle && isSteady && Now >= _notBefore && _peak - size >= Math.Max(size, MinFreedBytes))
         {
             _notBefore = Now + s_pause;
+            Begin();
+        }
+        else if (_step is Step.Idle && Space is { } space && _pressure.IsDue(space, usage.SavedBytes, Now))
+        {
             Begin();
         }
     }
@@ -164,6 +182,13 @@ internal sealed class JournalCompactor(RocksDbJournalStore store, StoreUsage usa
         Context.Parent.Tell(new RolesRequest(new SaveState()));
     }
 
+    private void Compact(string? saveError)
+    {
+        (_step, _saveError) = (Step.Compacting, saveError);
+        var self = Self;
+        store.Compact(error => self.Tell(new JournalCompacted(error), ActorRefs.NoSender));
+    }
+
     private void End(JournalCompacted result)
     {
         if (result.Error is null)
@@ -176,6 +201,11 @@ internal sealed class JournalCompactor(RocksDbJournalStore store, StoreUsage usa
             _peak = Math.Max(_peak, _earlierPeak);
         }
 
+        if (Space is { } space)
+        {
+            _pressure.OnRunEnded(space, usage.SavedBytes, Now);
+        }
+
         _step = Step.Idle;
         _served.ForEach(asker => asker.Tell(result));
         BeginIfRequested();
@@ -186,6 +216,9 @@ internal sealed class JournalCompactor(RocksDbJournalStore store, StoreUsage usa
 
     /// <summary>Asks the replica to sync its journal, which answers with <see cref="Persisted"/>.</summary>
     internal sealed record Sync : INoSerializationVerificationNeeded;
+
+    /// <summary>The roles and the journal actor have stopped, so no answer of theirs will come.</summary>
+    internal sealed record RolesStopped : INoSerializationVerificationNeeded;
 
     private sealed record CheckDue : INoSerializationVerificationNeeded;
 }

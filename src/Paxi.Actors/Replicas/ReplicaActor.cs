@@ -38,6 +38,7 @@ namespace Paxi.Actors.Replicas;
 /// Event, in any phase                                        Next phase
 /// a role fails                                               Stopping, with a restart after 500 ms
 /// roles fail more than 8 times within 10 minutes             Failed, with a retry after 30 s
+/// the disk has no room for a commit                          Failed, with a retry when it has room
 /// the journal fails, or the state machine is outdated        Failed, without a retry
 /// a role violates an invariant, or the replica has diverged  Stopping, without a restart
 /// a crash is injected                                        Stopping, with a restart after the crash's duration
@@ -59,6 +60,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
     private static readonly TimeSpan s_retryInterval = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan s_moveReportDelay = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan s_moveReportInterval = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan s_diskInterval = TimeSpan.FromSeconds(1);
 
     private readonly ReplicaStart _start;
     private readonly TrackedJournal _tracked;
@@ -175,6 +177,13 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
             case JournalFailed failed:
                 Fail(failed.Fault.Message);
                 break;
+            case JournalFull full when _phase is WithJournal:
+                _log.Error("Replica {0} has stopped serving until it has space: {1}", _start.Self, full.Reason);
+                Stop(new DiskFull(full.Reason));
+                break;
+            case JournalFull:
+            case RestartDue when _phase is DiskFull && _tracked.Space is { RoomForWrites: < 0 }:
+                break;
             case InjectFault { Fault: CrashFault crash }:
                 Stop(new Stopping(ReasonMarkers.Crashed, crash.For > TimeSpan.Zero ? crash.For : null));
                 Sender.Tell(new FaultInjected(crash));
@@ -226,6 +235,9 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
                 break;
             case AwaitingLeases waiting:
                 Timers.StartSingleTimer(RestartDue.Instance, RestartDue.Instance, waiting.Remaining);
+                break;
+            case DiskFull:
+                Timers.StartPeriodicTimer(RestartDue.Instance, RestartDue.Instance, s_diskInterval);
                 break;
             case Failed { Retries: true }:
                 // Periodic, because a retry is skipped while a child has not stopped.

@@ -51,5 +51,8 @@ internal abstract record ReplicaPhase(ReplicaState State, string Reason)
     public sealed record Stopped(string Reason, TimeSpan? RestartAfter) : ReplicaPhase(ReplicaState.Stopped, Reason);
 
     /// <summary>The children may still be stopping.</summary>
-    public sealed record Failed(string Reason, bool Retries) : ReplicaPhase(ReplicaState.Failed, Reason);
+    public record Failed(string Reason, bool Retries) : ReplicaPhase(ReplicaState.Failed, Reason);
+
+    /// <summary>The journal is intact, and the replica starts again when its disk has room.</summary>
+    public sealed record DiskFull(string Reason) : Failed(Reason, Retries: true);
 }

@@ -32,6 +32,7 @@ public sealed partial class WireRegistry
             LevelSupported.Register(registry, RangeWire.FreeTag(registry));
         }
 
+        DiskNote.Register(registry);
         return registry;
     }
 }

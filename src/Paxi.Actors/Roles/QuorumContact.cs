@@ -6,7 +6,7 @@ namespace Paxi.Actors.Roles;
 /// <summary>
 /// Says whether keys can change without this replica hearing of it, so that watches and local reads are marked as
 /// stale. Every decision has a vote in every phase-1 quorum, so a replica that reaches one misses no decision for long.
-/// The links update it, and any thread may read it. It never decides whether a request is served.
+/// The links update it, and any thread may read it.
 /// </summary>
 internal sealed class QuorumContact
 {
@@ -15,13 +15,20 @@ internal sealed class QuorumContact
     /// <summary>Null while the replica reaches a quorum for every key.</summary>
     private volatile Outage? _outage;
 
+    /// <summary>The voters of the last <see cref="Update"/>.</summary>
+    public IReadOnlyList<ReplicaId> Reached { get; private set; } = [];
+
     public void OnEpoch(KeyQuorums quorums) => _quorums = quorums;
 
     /// <param name="reached">This replica, and the connected voters that it has caught up with.</param>
-    public void Update(IReadOnlyList<ReplicaId> reached) => _outage = _quorums is { } keys
-        && !keys.Groups.All(group => group.Quorums.IsPhase1Quorum(group.Quorums.SetOf(reached)))
-            ? new Outage(keys, reached)
-            : null;
+    public void Update(IReadOnlyList<ReplicaId> reached)
+    {
+        Reached = reached;
+        _outage = _quorums is { } keys
+            && !keys.Groups.All(group => group.Quorums.IsPhase1Quorum(group.Quorums.SetOf(reached)))
+                ? new Outage(keys, reached)
+                : null;
+    }
 
     /// <summary>Whether the replica reaches no quorum for some key of the range.</summary>
     public bool IsCutOff(KeyRange range) => _outage is var (keys, reached) && keys.Covering(range) is var quorums

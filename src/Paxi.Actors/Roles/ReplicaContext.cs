@@ -87,6 +87,10 @@ public sealed record ReplicaContext
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool IsDiskStalled => Disk?.CheckForStall() is not null;
 
+    /// <summary>Says whether a role's snapshot or checkpoint fits on the disk.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public DiskBudget DiskBudget { get; internal init; } = new(store: null);
+
     /// <summary>
     /// The durable state, for recovery before the first message. After that, roles write only through
     /// <see cref="Journal"/>.

@@ -33,6 +33,9 @@ internal sealed class StoreUsage
 
     internal long HeldBytes => _stores.Sum(static store => store.HeldBytes);
 
+    /// <summary>The approximate size of the state in a compacted journal, including its history.</summary>
+    internal long SavedBytes => Math.Max(Bytes, _stores.Sum(static store => store.EstimatedSnapshotBytes));
+
     internal long LockBytes => _stores.Sum(static store => store.LockBytes);
 
     /// <summary>

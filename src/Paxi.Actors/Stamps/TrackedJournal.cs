@@ -15,7 +15,7 @@ namespace Paxi.Actors.Stamps;
 /// "stopped"   text                          why the replica must not run on this journal
 /// </code>
 /// </summary>
-internal sealed class TrackedJournal(IJournalStore store) : IJournalStore
+internal sealed class TrackedJournal(IJournalStore store) : IJournalStore, IMeasuredStore
 {
     private const byte Table = 0;
 
@@ -35,6 +35,8 @@ internal sealed class TrackedJournal(IJournalStore store) : IJournalStore
     private bool _hasLineageChanged;
 
     public bool IsVolatile => store.IsVolatile;
+
+    public DiskSpace? Space => (store as IMeasuredStore)?.Space;
 
     /// <summary>Why the replica must not run on this journal; null if it may.</summary>
     public string? StopReason { get; private set; }

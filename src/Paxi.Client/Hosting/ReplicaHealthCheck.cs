@@ -38,6 +38,10 @@ internal static class ReplicaHealthCheck
         {
             yield return "the store is full and has its maximum size (delete data)";
         }
+        else if (status.Quota.RefusedBy == WriteLimit.Disk)
+        {
+            yield return $"the store is full (give {status.Quota.FullReplica} more disk space)";
+        }
         else if (status.Quota.RefusesWrites)
         {
             yield return "the store is full (delete data, or raise the quota)";

@@ -90,8 +90,10 @@ internal static class StatusParser
         {
             null => null,
             StatusValues.MaximumSize => WriteLimit.MaximumSize,
+            StatusValues.Disk => WriteLimit.Disk,
             _ => WriteLimit.Quota,
-        });
+        },
+        DiskNeeded: gateway.Get<long>(StatusKeys.DiskNeeded));
 
     private static MachineStatus ParseMachine(Role machine) => new(
         Mismatch: machine.Text(StatusKeys.Differs, unless: StatusValues.None),

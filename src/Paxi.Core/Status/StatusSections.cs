@@ -42,11 +42,12 @@ internal sealed record GatewayStatus(
 /// <param name="IsConfigured">Whether the default is from the configuration.</param>
 /// <param name="Set">The quota that an operator has set; 0 for none.</param>
 /// <param name="Version">The version of the newest change of the quota that the replica has on disk.</param>
-/// <param name="FullReplica">A replica of the cluster that has reached its quota.</param>
+/// <param name="FullReplica">A replica of the cluster that has reached its quota, or whose disk stops writes.</param>
 /// <param name="RefusedBy">The limit that a recently refused write would still exceed.</param>
+/// <param name="DiskNeeded">The free disk space that the replica needs to compact its journal.</param>
 internal sealed record QuotaStatus(
     long? Limit, long? Used, long Default, bool IsConfigured, long Set, long Version, ReplicaId? FullReplica,
-    WriteLimit? RefusedBy)
+    WriteLimit? RefusedBy, long? DiskNeeded)
 {
     public bool RefusesWrites => FullReplica is not null || RefusedBy is not null;
 }
@@ -55,6 +56,7 @@ internal enum WriteLimit
 {
     Quota,
     MaximumSize,
+    Disk,
 }
 
 /// <summary>The result of comparing a custom state machine with those of the peers.</summary>

@@ -133,6 +133,13 @@ internal sealed record ClusterVerdict(Severity Severity, string Title, string Ca
 
     private static ClusterVerdict? OfFullStore(ClusterStatus status)
     {
+        if (status.Replicas.FirstOrDefault(static line => line.Parsed.Quota.RefusedBy == WriteLimit.Disk) is { } first)
+        {
+            return new(Severity.Critical, "Disk full",
+                $"writes fail because the disk of {first.Parsed.Quota.FullReplica} has no room",
+                "Free some space on it or enlarge it, and check the disks of the other voters.");
+        }
+
         if (status.Replicas.Any(static line => line.Parsed.Quota.RefusedBy == WriteLimit.MaximumSize))
         {
             return new(Severity.Critical, "Store full",

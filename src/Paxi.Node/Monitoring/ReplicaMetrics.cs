@@ -98,6 +98,8 @@ internal sealed class ReplicaMetrics(ReplicaAccess access, ProtocolPromises prom
             promises.Order == CommandOrder.None ? null : status.Gateway.StoreBytes);
         page.Gauge("paxi_quota_bytes", "The usage at which writes are refused", status.Quota.Limit);
         page.Gauge("paxi_quota_used_bytes", "Bytes that count towards the quota", status.Quota.Used);
+        page.Gauge("paxi_disk_needed_bytes", "Free bytes that a compaction of the journal needs",
+            status.Quota.DiskNeeded);
         page.Gauge("paxi_revision", "The revision of the store; 0 until revisions are enabled",
             promises.OneLog ? status.Gateway.Revision ?? 0 : null);
     }

@@ -68,6 +68,9 @@ public sealed class SimulatedDisk
     /// <summary>Whether any record has been corrupted individually since the last wipe.</summary>
     internal bool WasCorrupted => _corrupted.Count > 0;
 
+    /// <summary>The space that the disk reports, whatever is written to it; null for unknown.</summary>
+    internal DiskSpace? Space { get; set; }
+
     /// <summary>The total length of the values that reads have returned.</summary>
     internal long BytesRead { get; private set; }
 
@@ -325,7 +328,7 @@ public sealed class SimulatedDisk
 }
 
 /// <summary>The journal store on a simulated disk, from one start of a replica until it stops.</summary>
-internal sealed class SimulatedStore(SimulatedDisk disk, SimulatedSystem host) : IJournalStore
+internal sealed class SimulatedStore(SimulatedDisk disk, SimulatedSystem host) : IJournalStore, IMeasuredStore
 {
     private bool _isClosed;
 
@@ -334,6 +337,8 @@ internal sealed class SimulatedStore(SimulatedDisk disk, SimulatedSystem host) :
     public JournalException? Fault { get; set; }
 
     public bool IsVolatile => false;
+
+    public DiskSpace? Space => disk.Space;
 
     public IEnumerable<KeyValuePair<byte[], byte[]>> Read(byte table, ReadOnlyMemory<byte> from = default)
     {

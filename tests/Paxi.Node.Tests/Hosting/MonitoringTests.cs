@@ -20,6 +20,7 @@ public sealed partial class MonitoringTests
     [
         "paxi_ready", "paxi_leader_known", "paxi_leading", "paxi_epoch", "paxi_voters", "paxi_voters_reachable", "paxi_executed_slot",
         "paxi_catching_up", "paxi_keys", "paxi_store_bytes", "paxi_revision", "paxi_journal_disk_bytes", "paxi_disk_free_bytes",
+        "paxi_disk_needed_bytes",
         "paxi_disk_size_bytes", "paxi_request_duration_seconds", "paxi_commands_taken_total", "paxi_requests_refused_total",
         "paxi_journal_sync_duration_seconds", "process_working_set_bytes", "process_cpu_seconds_total",
         "paxi_journal_damaged_total", "paxi_journal_repairs_total", "paxi_quota_bytes", "paxi_quota_used_bytes",

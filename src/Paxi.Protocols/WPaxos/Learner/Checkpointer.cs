@@ -13,10 +13,12 @@ namespace Paxi.Protocols.WPaxos.Learner;
 /// <list type="bullet">
 /// <item>after the configured number of slots or bytes;</item>
 /// <item>after a delay, when many objects are dirty or results have expired;</item>
+/// <item>earlier on a disk with little room;</item>
 /// <item>when the acceptor asks, so that it can delete votes;</item>
 /// <item>while the sync role waits for slots to become durable;</item>
 /// <item>on a <see cref="CheckpointRequest"/>, and when the epoch ends.</item>
 /// </list>
+/// It pauses while the disk has no room. The votes that it would replace stay in the journal meanwhile.
 /// </summary>
 /// <param name="self">The learner, which passes the journal's answers to <see cref="OnPersisted"/>.</param>
 internal sealed class Checkpointer(
@@ -37,6 +39,12 @@ internal sealed class Checkpointer(
     private const int ManyObjects = 2048;
 
     private const int MaxRequesters = 16;
+
+    /// <summary>
+    /// The votes that no checkpoint covers may take the room on the disk divided by this number. After a restart of all
+    /// replicas, each of them is written again, once for each replica that settles it.
+    /// </summary>
+    private const int DiskShare = 8;
 
     private static readonly TimeSpan s_maxDelay = TimeSpan.FromSeconds(2);
 
@@ -62,11 +70,15 @@ internal sealed class Checkpointer(
 
     public int DirtyCount => _dirty.Count;
 
+    /// <summary>Estimates the size of the dirty states from the commands that have changed them.</summary>
+    public long DirtyBytes { get; private set; }
+
     public void OnExecuted(Place place, long bytes, TimeSpan now)
     {
         MarkDirty(place);
         _slotsSince++;
         _bytesSince += bytes;
+        DirtyBytes += bytes;
 
         // Only changes since the last checkpoint began count, and not the objects that it has yet to write.
         var isDueSooner = _rewriteAt is { } due && due <= now + s_maxDelay;
@@ -141,10 +153,15 @@ internal sealed class Checkpointer(
     public void WriteIfDue()
     {
         var isDue = _slotsSince >= options.SnapshotEverySlots || _bytesSince >= options.SnapshotEveryBytes
-            || ((_isWanted || _awaitedSlots.Count > 0) && _dirty.Count > 0);
+            || ((_isWanted || _awaitedSlots.Count > 0) && _dirty.Count > 0)
+            || (DirtyBytes >= MaxSliceBytes && !context.DiskBudget.Fits(DiskShare * DirtyBytes));
         if (_writing is null && isDue)
         {
             (_slotsSince, _bytesSince, _leftToWrite, _isWanted, _rewriteAt) = (0, 0, _dirty.Count, false, null);
+            WriteSlice();
+        }
+        else if (_writing is null && _leftToWrite > 0)
+        {
             WriteSlice();
         }
     }
@@ -202,6 +219,13 @@ internal sealed class Checkpointer(
 
     private void WriteSlice()
     {
+        // A slice is small beside the reserve, so it is enough that any room is left.
+        if (_leftToWrite > 0 && !context.DiskBudget.Fits(0))
+        {
+            _writing = null;
+            return;
+        }
+
         var (places, writes) = TakeDirty(Math.Min(_leftToWrite, MaxPerSlice));
         _leftToWrite -= places.Count;
         _writing = places.Count == 0 ? null : new Slice(places, writes.Sum(static write => write.Value.Length));
@@ -230,6 +254,9 @@ internal sealed class Checkpointer(
             writes.Add(write);
         }
 
+        // Overwrites make the states smaller than the commands, so the estimate falls at least in proportion.
+        var share = DirtyBytes * _dirty.Count / Math.Max(1, _dirty.Count + places.Count);
+        DirtyBytes = Math.Clamp(DirtyBytes - bytes, 0, share);
         return (places, writes);
     }
 

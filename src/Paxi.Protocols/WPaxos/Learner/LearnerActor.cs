@@ -98,6 +98,7 @@ internal sealed class LearnerActor : RoleActor
                 && (_changes.HasCaughtUp || TableKnown.HadCaughtUp(context)),
         };
         context.CountTowardsQuota(() => (long)_table.Objects * ObjectRows.Bytes);
+        context.DiskBudget.Reserve(() => Math.Min(_checkpointer.DirtyBytes, context.QuotaUsage.Used));
     }
 
     protected override void PreStart()

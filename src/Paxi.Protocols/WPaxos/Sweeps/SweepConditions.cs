@@ -39,7 +39,7 @@ internal sealed class SweepConditions(
     /// <summary>Null if the voter may join a sweep.</summary>
     public SweepObjection? ObjectionAt(TimeSpan now) =>
         Obstacle is not null || AwaitedCopies(now).Any() || IsHistoryFull ? SweepObjection.Veto
-        : Dead.IsCatchingUp || now < CopiesUntil ? SweepObjection.CatchingUp
+        : Dead.IsCatchingUp || now < CopiesUntil || IsDiskFull ? SweepObjection.CatchingUp
         : null;
 
     public bool MayDrive(TimeSpan now) => ObjectionAt(now) is null && SweepQuorums.MaySweep(context, Reached);
@@ -54,15 +54,19 @@ internal sealed class SweepConditions(
             $"more of them: they take {Dead.Bytes} bytes, and a sweep begins at {Trigger.Threshold}")
         : IsHistoryFull ? $"the return or removal of {Show(history.Awaited)}, or a larger store.reclaim-history"
         : Names(AwaitedCopies(now)) is { } joining ? $"{joining} to copy the keys and get a vote"
+        : IsDiskFull ? $"space on the disk of {context.Self}"
         : ObjectionAt(now) is not null ? $"{context.Self} to catch up"
         : !MayDrive(now) ? $"{Show(Suspected)} (down or unreachable)"
         : !Blocking.IsEmpty ? $"{Show(Blocking)} (down, unreachable, catching up, "
             + $"waiting for the copy of {Names(copies.Copying(now)) ?? "a new replica"}, "
-            + "at its store.reclaim-history, or with store.reclaim = off)"
+            + "out of disk space, at its store.reclaim-history, or with store.reclaim = off)"
         : Suspected.IsEmpty ? "the next sweep, which is due"
         : $"the next sweep, which omits the keys whose quorums need {Show(Suspected)}");
 
     private bool IsHistoryFull => history.Bytes >= options.ReclaimHistoryBytes;
+
+    /// <summary>A sweep ends the epoch, and the learner then writes all changed states at once.</summary>
+    private bool IsDiskFull => !context.DiskBudget.Fits(context.DiskBudget.ReservedBytes);
 
     private static string? Names(IEnumerable<ReplicaId> replicas) =>
         string.Join(", ", replicas) is { Length: > 0 } names ? names : null;
