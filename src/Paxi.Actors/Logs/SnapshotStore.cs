@@ -39,6 +39,9 @@ internal sealed class SnapshotStore(
     /// <summary>Pacing begins at this size. A smaller snapshot finishes quickly under any load.</summary>
     private const long MinPacedBytes = 64 << 20;
 
+    /// <summary>The log can grow this much during a smaller snapshot, so a disk with less room paces all.</summary>
+    private const long MaxUnpacedLogBytes = 16 * MinPacedBytes;
+
     /// <summary>Limits the chunks in one commit, and so the delay of the votes that wait for it.</summary>
     private const int MaxBytesPerCommit = 4 << 20;
 
@@ -175,7 +178,8 @@ internal sealed class SnapshotStore(
     /// </summary>
     public void KeepPace(long bytes)
     {
-        if (_writing is { Rows.Length: >= MinPacedBytes } writing)
+        if (_writing is { Rows: { } rows } writing
+            && (rows.Length >= MinPacedBytes || !context.DiskBudget.Fits(MaxUnpacedLogBytes)))
         {
             writing.BacklogBytes += 2 * bytes;
         }
