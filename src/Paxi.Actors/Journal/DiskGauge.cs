@@ -8,6 +8,7 @@ namespace Paxi.Actors.Journal;
 /// </summary>
 internal sealed class DiskGauge : IDisposable
 {
+    private const string VersionProperty = "rocksdb.current-super-version-number";
     private const long BytesPerMeasurement = 512 << 10;
 
     /// <summary>With this much free space, the write-ahead logs are not worth a listing of the directory.</summary>
@@ -76,7 +77,10 @@ internal sealed class DiskGauge : IDisposable
         {
             if (!_isClosed)
             {
-                _space = Read();
+                // The figures do not fit together if a flush or a compaction began or ended between them.
+                var version = _database.Number(VersionProperty);
+                var space = Read();
+                _space = _database.Number(VersionProperty) == version ? space : _space ?? space;
                 _limit.Set(_space?.RoomForCompactions);
                 _timer.Change(s_interval, Timeout.InfiniteTimeSpan);
             }

@@ -182,7 +182,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
                 Stop(new DiskFull(full.Reason));
                 break;
             case JournalFull:
-            case RestartDue when _phase is DiskFull && _tracked.Space is { RoomForWrites: < 0 }:
+            case RestartDue when _phase is DiskFull && _tracked.Space is { RoomForSnapshots: < 0 }:
                 break;
             case InjectFault { Fault: CrashFault crash }:
                 Stop(new Stopping(ReasonMarkers.Crashed, crash.For > TimeSpan.Zero ? crash.For : null));
