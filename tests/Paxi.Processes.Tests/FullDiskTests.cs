@@ -21,7 +21,7 @@ public sealed class FullDiskTests
         {
             // The journal has room that it took in advance; large values use that up.
             await cluster.PutAsync(0, "filler", new string('x', 500_000));
-            return await cluster.StatusAsync(2, static status => status.GetProperty("state").GetString()) == "failed";
+            return await cluster.StatusAsync(2, static status => status.GetProperty("state").GetString()) == "stopped";
         });
         await clients.UntilAcknowledgedAsync(100);
         Assert.NotEqual("", await cluster.StatusAsync(2, static status => status.GetProperty("reason").GetString()));

@@ -68,7 +68,7 @@ public sealed class DiskSpaceTests
         SetSpace(cluster, s_full, s_three);
         Write(cluster, s_one);
         Settle(cluster);
-        Assert.Equal(ReplicaState.Failed, cluster.StatusOf(s_three)!.State);
+        Assert.Equal(ReplicaState.Stopped, cluster.StatusOf(s_three)!.State);
 
         SetSpace(cluster, s_onlyForVotes, s_two);
         AssertRefused(cluster, s_one);
@@ -107,9 +107,84 @@ public sealed class DiskSpaceTests
         Assert.Empty(node.Disk.Records(table));
 
         SetSpace(cluster, s_sufficient, s_three);
-        Write(cluster, s_one);
         Settle(cluster);
         Assert.NotEmpty(node.Disk.Records(table));
+    }
+
+    [Theory]
+    [InlineData("paxos")]
+    [InlineData("raft")]
+    [InlineData("epaxos")]
+    public void Writes_leave_room_for_a_snapshot_so_that_deleting_keys_helps(string name)
+    {
+        using var cluster = Start(name);
+        SetSpace(cluster, WithRoomForWrites(50_000), s_one, s_two, s_three);
+        var client = cluster.AddClient([s_one]);
+        var written = 0;
+        while (written < 10 && client.Execute(new Set($"k{written}", new byte[10_000])).Error is null)
+        {
+            written++;
+            cluster.World.Advance(TimeSpan.FromSeconds(1));
+        }
+
+        Assert.Equal(4, written);
+        client.Execute(new Delete("k0"));
+        Settle(cluster);
+        Assert.Null(client.Execute(new Set("more", new byte[10_000])).Error);
+    }
+
+    [Fact]
+    public void Space_that_something_else_takes_from_a_snapshot_stops_writes_only_gradually()
+    {
+        using var cluster = Start("paxos");
+        SetSpace(cluster, s_sufficient, s_one, s_two, s_three);
+        Write(cluster, s_one, count: 10, bytes: 10_000);
+        SetSpace(cluster, WithRoomForWrites(50_000), s_one, s_two, s_three);
+        Write(cluster, s_one, count: 4, bytes: 10_000);
+        Settle(cluster);
+        AssertRefused(cluster, s_one);
+    }
+
+    [Theory]
+    [InlineData("paxos")]
+    [InlineData("epaxos")]
+    public void An_emptied_store_is_saved_where_its_last_snapshot_would_not_fit(string name)
+    {
+        using var cluster = Start(name);
+        Write(cluster, s_one, count: 70, bytes: 200);
+        SetSpace(cluster, s_sufficient with { FreeBytes = (s_sufficient.ReserveBytes / 2) + 5000 }, s_one);
+        Assert.InRange(SnapshotBytes(), 10_000, 30_000);
+        var client = cluster.AddClient([s_one]);
+        for (var key = 0; key < 300; key++)
+        {
+            client.Execute(new Delete($"k{key}"));
+        }
+
+        Assert.InRange(SnapshotBytes(), 1, 9000);
+
+        long SnapshotBytes() => SnapshotJournal.ReadHeader(cluster.Node(s_one).Store)?.Length ?? 0;
+    }
+
+    [Fact]
+    public void A_requested_checkpoint_that_does_not_fit_fails_and_names_the_disk()
+    {
+        using var cluster = Start("wpaxos");
+        SetSpace(cluster, s_onlyForVotes, s_one);
+        Write(cluster, s_one);
+        object? answer = null;
+        cluster.Tell(s_one, new CheckpointRequest(), reply => answer = reply);
+        Settle(cluster);
+        Assert.Contains(DiskSpace.Advice, Assert.IsType<CheckpointFailed>(answer).Reason, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void An_idle_cluster_reports_full_disks_only_if_they_stay_full()
+    {
+        using var cluster = Start("paxos");
+        SetSpace(cluster, s_onlyForVotes, s_one, s_two, s_three);
+        Assert.False(StatusParser.Parse(cluster.StatusOf(s_one)!).Quota.RefusesWrites);
+        cluster.World.Advance(TimeSpan.FromSeconds(30));
+        Assert.Equal(WriteLimit.Disk, StatusParser.Parse(cluster.StatusOf(s_one)!).Quota.RefusedBy);
     }
 
     [Fact]
@@ -138,7 +213,7 @@ public sealed class DiskSpaceTests
     {
         var options = new ClusterOptions
         {
-            Settings = "store.quota = 1g, snapshot { every-slots = 60, retain-slots = 0 }",
+            Settings = "store.quota = 1g, snapshot { every-slots = 60, retain-slots = 0, chunk-bytes = 1k }",
         };
         var cluster = new SimulatedCluster(ProtocolList.Find(name), options)
         {
@@ -150,6 +225,9 @@ public sealed class DiskSpaceTests
         return cluster;
     }
 
+    private static DiskSpace WithRoomForWrites(long bytes) =>
+        s_sufficient with { FreeBytes = s_sufficient.ReserveBytes + bytes };
+
     private static void Settle(SimulatedCluster cluster) => cluster.World.Advance(TimeSpan.FromSeconds(5));
 
     private static void SetSpace(SimulatedCluster cluster, DiskSpace space, params ReplicaId[] replicas)
@@ -158,12 +236,12 @@ public sealed class DiskSpaceTests
         Settle(cluster);
     }
 
-    private static void Write(SimulatedCluster cluster, ReplicaId at, int count = 1)
+    private static void Write(SimulatedCluster cluster, ReplicaId at, int count = 1, int bytes = 100)
     {
         var client = cluster.AddClient([at]);
         for (var key = 0; key < count; key++)
         {
-            Assert.Null(client.Execute(new Set($"k{key}", new byte[100])).Error);
+            Assert.Null(client.Execute(new Set($"k{key}", new byte[bytes])).Error);
         }
     }
 

@@ -19,7 +19,7 @@ internal static class RolesRequests
         {
             // The continuation may take long, and must not run on the thread of the roles.
             if (await replica.Ask<object>(new RolesRequest(request()), TimeSpan.FromMilliseconds(left), cancellation)
-                .ConfigureAwait(ConfigureAwaitOptions.ForceYielding) is T answer)
+                .ConfigureAwait(ConfigureAwaitOptions.ForceYielding) is not RolesRestarted and T answer)
             {
                 return answer;
             }

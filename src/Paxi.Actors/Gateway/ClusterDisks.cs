@@ -1,7 +1,9 @@
+using System.Globalization;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Roles;
 using Paxi.Actors.Wire;
+using Paxi.Shared;
 
 namespace Paxi.Actors.Gateway;
 
@@ -26,11 +28,18 @@ internal sealed class ClusterDisks
     /// <summary>Clients cannot write this much between two notes, so more room is not reported.</summary>
     private const long AmpleBytes = 512 << 20;
 
+    /// <summary>With less room than this, hardly any write fits.</summary>
+    private const long MinRoomBytes = 4 << 10;
+
+    /// <summary>A compaction usually returns the room that it has taken within this time.</summary>
+    private static readonly TimeSpan s_compactionTime = TimeSpan.FromSeconds(30);
+
     private readonly ReplicaContext _context;
     private readonly Dictionary<ReplicaId, Report> _reports;
 
     /// <summary>The report of the fullest disk that a quorum needs; null if those all have ample room.</summary>
     private Report? _limiting;
+    private TimeSpan _fullFor;
 
     public ClusterDisks(ReplicaContext context)
     {
@@ -46,7 +55,19 @@ internal sealed class ClusterDisks
     /// <summary>The bytes that may still be written.</summary>
     public long RoomBytes => _limiting is { } report ? RoomOf(report) : long.MaxValue;
 
+    /// <summary>Whether there has been no room for longer than a compaction explains.</summary>
+    public bool StaysFull => _fullFor > s_compactionTime;
+
     private long WrittenBytes => _context.DiskBudget.Space?.WrittenBytes ?? 0;
+
+    /// <summary>Describes the local disk, also for a custom state machine, whose writes are not limited.</summary>
+    public static IEnumerable<KeyValuePair<string, string>> StatusOf(ReplicaContext context)
+    {
+        if (context.DiskBudget.Space?.NeededFor(context.Usage.SavedBytes) is { } needed)
+        {
+            yield return new(StatusKeys.DiskNeeded, needed.ToString(CultureInfo.InvariantCulture));
+        }
+    }
 
     public void Update(DiskNote note)
     {
@@ -76,6 +97,7 @@ internal sealed class ClusterDisks
         var wasReported = _reports.ContainsKey(_context.Self);
         var own = Measure();
         Update(own);
+        _fullFor = RoomBytes < MinRoomBytes ? _fullFor + ClusterQuota.Interval : TimeSpan.Zero;
         return wasReported || _reports.ContainsKey(_context.Self) ? own : null;
     }
 

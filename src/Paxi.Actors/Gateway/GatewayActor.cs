@@ -424,6 +424,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
         .. _admission.Status,
         .. _watches?.Status ?? [],
         .. _quota?.Status ?? [],
+        .. ClusterDisks.StatusOf(_context),
     ]);
 
     /// <summary>

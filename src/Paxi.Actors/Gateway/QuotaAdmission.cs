@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 using Akka.Actor;
 using Akka.Event;
@@ -128,7 +127,7 @@ internal sealed class QuotaAdmission : AdmissionFilter
     {
         var fullest = Cluster.Fullest;
         int? refused = _lastRefused is var (cost, at) && Time.MonotonicClock - at < WarningInterval ? cost : null;
-        if (Cluster.Disks.RoomBytes < (refused ?? CommandOverheadBytes))
+        if (Cluster.Disks.RoomBytes < refused || Cluster.Disks.StaysFull)
         {
             yield return new(StatusKeys.QuotaFull, $"{Cluster.Disks.Limiting}");
             yield return new(StatusKeys.WritesRefusedBy, StatusValues.Disk);
@@ -145,11 +144,6 @@ internal sealed class QuotaAdmission : AdmissionFilter
                 yield return new(
                     StatusKeys.WritesRefusedBy, refused > Cluster.RoomBelowLimit ? StatusValues.MaximumSize : "quota");
             }
-        }
-
-        if (_context.DiskBudget.Space?.NeededFor(_context.Usage.SavedBytes) is { } needed)
-        {
-            yield return new(StatusKeys.DiskNeeded, needed.ToString(CultureInfo.InvariantCulture));
         }
     }
 
@@ -210,7 +204,7 @@ internal sealed class QuotaAdmission : AdmissionFilter
     {
         var line = Cluster.Disks.RoomBytes < RoomInMemory(fullest)
             ? $"{StoreQuota.Refusal}: the disk of replica {Cluster.Disks.Limiting} has no room for more writes, "
-                + $"and too few other voters have room{detail}; {DiskSpace.Advice}"
+                + $"and too few other voters have room{detail}; delete keys, {DiskSpace.Advice}"
             : Cluster.RoomBelowLimit < fullest.FreeBytes
             ? $"{StoreQuota.Refusal}: it has reached its maximum size, which no quota raises{detail}; delete keys"
             : $"{StoreQuota.Refusal}: replica {fullest.Replica} uses {StoreQuota.Format(fullest.UsedBytes)} "

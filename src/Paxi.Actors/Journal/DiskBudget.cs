@@ -40,7 +40,7 @@ public sealed class DiskBudget
     public void Reserve(Func<long> bytes) => ImmutableInterlocked.Update(ref _reservations, all => all.Add(bytes));
 
     /// <summary>Explains why a snapshot of this size does not fit; null if it does.</summary>
-    internal string? FindShortage(long bytes) => Space is { } space && bytes > space.RoomForSnapshots
+    public string? FindShortage(long bytes) => Space is { } space && bytes > space.RoomForSnapshots
         ? DiskSpace.Lacks(bytes - space.RoomForSnapshots, "a snapshot")
         : null;
 }

@@ -3,6 +3,7 @@ using Akka.Event;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Sessions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 
@@ -48,7 +49,11 @@ public sealed class LabelledSnapshots : IDisposable
         (_context, _options, _state, _learner) = (context, options, state, learner);
         (_self, _clock, _log) = (actor.Self, actor.System.Scheduler, actor.GetLogger());
         SnapshotJournal.Reserve(context.Journal);
-        _store = new SnapshotStore(context, options, () => _clock.MonotonicClock, OnFailed);
+        _store = new SnapshotStore(context, options, () => _clock.MonotonicClock, OnFailed)
+        {
+            EstimateBytes = () => IWrappedMachine.StoreWithin(state.Machine)?.EstimatedSnapshotBytes ?? 0,
+        };
+        context.DiskBudget.Reserve(() => _store.ReservedBytes);
         _repair = new JournalRepair(context, options, _store, actor, Repair);
         _due = new SnapshotSchedule(
             options, context.Quorums.IndexOf(context.Self), context.Members.Length, isOnDisk: false);
@@ -104,8 +109,12 @@ public sealed class LabelledSnapshots : IDisposable
     }
 
     /// <summary>Counts an executed batch as one slot, and returns whether a snapshot is due.</summary>
-    public bool Count(Batch batch) =>
-        _due.IsDue(new LogEntry(++_number, Ballot.Zero, batch), _store.LastSlot, _store.DurableLength);
+    public bool Count(Batch batch)
+    {
+        var entry = new LogEntry(++_number, Ballot.Zero, batch);
+        _store.KeepPace(entry.Size);
+        return _due.IsDue(entry, _store.LastSlot, _store.DurableLength);
+    }
 
     /// <summary>Begins to write the present state, unless it <see cref="IsBusy"/> or the disk is full.</summary>
     public void Write()

@@ -12,6 +12,11 @@ namespace Paxi.Actors.Logs;
 /// </summary>
 internal sealed class LearnerSnapshots : IDisposable
 {
+    private static readonly TimeSpan s_diskInterval = TimeSpan.FromSeconds(1);
+
+    /// <summary>A failed attempt may cost as much as a snapshot.</summary>
+    private static readonly TimeSpan s_retryInterval = TimeSpan.FromSeconds(30);
+
     private readonly LogRoles _roles;
     private readonly IRoleHost _host;
     private readonly AppliedState _applied;
@@ -19,9 +24,6 @@ internal sealed class LearnerSnapshots : IDisposable
     private readonly SnapshotSchedule _due;
     private readonly DiskBudget _disk;
     private bool _reportedUnavailable;
-
-    /// <summary>The length of a snapshot that has not fitted for so long that the log runs out of slots.</summary>
-    private long _overdueBytes;
 
     /// <summary>The pending checkpoint request, with the slot to cover. A later request replaces it.</summary>
     private (IActorRef Sender, long Slot)? _request;
@@ -39,7 +41,7 @@ internal sealed class LearnerSnapshots : IDisposable
             EstimateBytes = () => applied.EstimatedBytes,
         };
         _disk = context.DiskBudget;
-        _disk.Reserve(() => Store.UnwrittenBytes + _overdueBytes);
+        _disk.Reserve(() => Store.ReservedBytes);
     }
 
     public SnapshotStore Store { get; }
@@ -90,20 +92,27 @@ internal sealed class LearnerSnapshots : IDisposable
         Store.KeepPace(entry.Size);
         var isDue = _due.IsDue(entry, Store.LastSlot, Store.DurableLength, Store.NeededFrom < Store.DurableSlot,
             _applied.EstimatedBytes, _applied.LastWrites);
-        _overdueBytes = 0;
-        if (!isDue || Store.IsWriting || _repair.IsDiverged)
+        if (isDue && !Store.IsWriting && !_repair.IsDiverged)
         {
-            return;
+            WriteWhenItFits();
         }
+    }
 
-        if (Store.HasRoomForNext(_host.Log))
+    /// <summary>A full log executes no entry that would make a snapshot due, so a timer does that.</summary>
+    public void RetryIfLogIsLong()
+    {
+        if (_applied.Slot - Store.DurableSlot > LogStore.LargestWindow / 2)
         {
-            Write(isInstall: false);
+            _host.StartTimer(new RetryDue(Store.DurableSlot), s_retryInterval);
         }
-        else if (entry.Slot - Store.DurableSlot > LogStore.LargestWindow / 2)
+    }
+
+    public void OnRetry(RetryDue retry)
+    {
+        if (retry.DurableSlot == Store.DurableSlot && _applied.Slot > Store.DurableSlot && !Store.IsWriting
+            && MayWrite && !HasLostState)
         {
-            // The reservation stops new writes, which leaves the remaining slots to deletes and locks.
-            _overdueBytes = Store.NextLength;
+            WriteWhenItFits();
         }
     }
 
@@ -119,7 +128,6 @@ internal sealed class LearnerSnapshots : IDisposable
     public void Write(bool isInstall)
     {
         _due.Begin();
-        _overdueBytes = 0;
         Store.Write(_applied.Slot, _applied.Ballot, _applied.State, isInstall, _host.Self);
         ReportAvailability();
     }
@@ -154,6 +162,18 @@ internal sealed class LearnerSnapshots : IDisposable
 
     public void Dispose() => Store.Dispose();
 
+    private void WriteWhenItFits()
+    {
+        if (Store.HasRoomForNext(_host.Log))
+        {
+            Write(isInstall: false);
+        }
+        else if (!_host.IsTimerActive(typeof(RetryDue)))
+        {
+            _host.StartTimer(new RetryDue(Store.DurableSlot), s_diskInterval);
+        }
+    }
+
     private void ServeRequest()
     {
         if (_request is not var (_, slot) || Store.IsWriting)
@@ -165,7 +185,7 @@ internal sealed class LearnerSnapshots : IDisposable
         {
             AnswerRequest(new CheckpointRequest());
         }
-        else if (_disk.FindShortage(Store.NextLength) is { } shortage)
+        else if (_disk.FindShortage(_applied.EstimatedBytes) is { } shortage)
         {
             AnswerRequest(new CheckpointFailed(shortage));
         }
@@ -189,10 +209,14 @@ internal sealed class LearnerSnapshots : IDisposable
     {
         AnswerRequest(new CheckpointFailed("the snapshot has failed; see the log of the replica"));
         _due.Fail(slot);
+        RetryIfLogIsLong();
         _repair.OnSnapshotFailed();
         _host.Log.Error(
             "The snapshot of slot {0} failed. Until one succeeds, the log grows, "
             + "and it accepts no commands beyond {1} slots: {2}: {3}",
             slot, LogStore.LargestWindow, fault.GetType().Name, fault.Message.ReplaceLineEndings(" "));
     }
+
+    /// <summary>A snapshot is due, unless one after this slot has become durable meanwhile.</summary>
+    internal sealed record RetryDue(long DurableSlot) : INoSerializationVerificationNeeded;
 }

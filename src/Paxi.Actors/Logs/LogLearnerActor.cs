@@ -91,6 +91,9 @@ public sealed class LogLearnerActor : UntypedActor, IWithTimers, IDisposable
             case CheckpointRequest:
                 _parts.Snapshots.OnRequest(Sender);
                 break;
+            case LearnerSnapshots.RetryDue retry:
+                _parts.Snapshots.OnRetry(retry);
+                break;
             case CatchUpEntries entries when IsVoter(entries.From):
                 _parts.Executor.OnFetched(entries);
                 break;
@@ -135,6 +138,7 @@ public sealed class LogLearnerActor : UntypedActor, IWithTimers, IDisposable
                     StateHasher.Start(_context, _parts.Applied.State, Context, Timers, _parts.Executed);
                 _parts.Repair.Start(_parts.Applied.Hasher);
                 _journalRepair.Start();
+                _parts.Snapshots.RetryIfLogIsLong();
                 break;
             default:
                 var isHandled = _parts.Applied.Hasher?.Handle(message) == true || _parts.Repair.Handle(message)

@@ -48,6 +48,7 @@ internal sealed class SnapshotStore(
     /// <summary>The durable snapshots, from the oldest to the newest.</summary>
     private readonly List<Stored> _stored = [];
 
+    private readonly SnapshotRoom _room = new(context.DiskBudget);
     private Writing? _writing;
     private TimeSpan _nextWarning;
 
@@ -81,16 +82,14 @@ internal sealed class SnapshotStore(
     /// </summary>
     public Func<long, bool>? MayCommit { get; set; }
 
-    /// <summary>Estimates the length of a snapshot of the present state; 0 if that is unknown.</summary>
+    /// <summary>
+    /// Estimates the length of a snapshot of the present state; 0 if that is unknown. A snapshot is then attempted,
+    /// because the state may have shrunk, and fails at the first chunk that does not fit.
+    /// </summary>
     public Func<long> EstimateBytes { get; init; } = static () => 0;
 
-    /// <summary>The expected length of a snapshot that begins now.</summary>
-    public long NextLength => EstimateBytes() is > 0 and var bytes ? bytes : DurableLength;
-
-    /// <summary>The bytes that the unfinished snapshot is expected to add to the journal.</summary>
-    public long UnwrittenBytes => _writing is { Parts: not null, Rows: { } rows } writing
-        ? Math.Max(writing.ExpectedLength - rows.Length, writing.ChunkBytes)
-        : 0;
+    /// <summary>The disk space that writes must leave for the unfinished snapshot, or for the next one.</summary>
+    public long ReservedBytes => Math.Max(UnwrittenBytes, _room.ReservedFor(EstimateBytes()));
 
     public bool IsWriting => _writing is not null;
 
@@ -115,12 +114,18 @@ internal sealed class SnapshotStore(
     /// <summary>The ballot of the entry in <see cref="NeededFrom"/>.</summary>
     public Ballot NeededFromBallot => _stored is [var oldest, ..] ? oldest.Header.Ballot : Ballot.Zero;
 
+    /// <summary>The bytes that the unfinished snapshot is expected to add to the journal.</summary>
+    private long UnwrittenBytes => _writing is { Parts: not null, Rows: { } rows } writing
+        ? Math.Max(writing.ExpectedLength - rows.Length, writing.ChunkBytes)
+        : 0;
+
     /// <summary>Registers a durable snapshot, which peers can then download.</summary>
     /// <param name="chunkBytes">The size of every chunk except the last.</param>
     public void Keep(SnapshotHeader header, int chunkBytes)
     {
         _stored.Add(new Stored(header, chunkBytes));
         _committedSlot = header.Slot;
+        context.Usage.LastSnapshotBytes = header.Length;
     }
 
     /// <summary>Registers a committed snapshot that could not be read at startup.</summary>
@@ -163,7 +168,7 @@ internal sealed class SnapshotStore(
         {
             Rows = new SnapshotRows(slot, ballot),
             LogHash = Log?.Hash.At(slot),
-            ExpectedLength = NextLength,
+            ExpectedLength = EstimateBytes(),
         };
         if (TryReadState(slot, () => writing.Parts = beginSnapshot(), self))
         {
@@ -178,6 +183,7 @@ internal sealed class SnapshotStore(
     /// </summary>
     public void KeepPace(long bytes)
     {
+        _room.OnExecuted(bytes, EstimateBytes());
         if (_writing is { Rows: { } rows } writing
             && (rows.Length >= MinPacedBytes || !context.DiskBudget.Fits(MaxUnpacedLogBytes)))
         {
@@ -194,7 +200,7 @@ internal sealed class SnapshotStore(
 
     /// <summary>Whether a snapshot of the present state fits on the disk.</summary>
     public bool HasRoomForNext(ILoggingAdapter log) =>
-        HasRoomFor(NextLength, log, "The log is not truncated, because {0}.");
+        HasRoomFor(EstimateBytes(), log, "The log is not truncated, because {0}.");
 
     /// <summary>Call this before the first chunk of a download is written. Chunks are stored by their slot.</summary>
     public void BeginDownload(long slot)
@@ -261,6 +267,7 @@ internal sealed class SnapshotStore(
         _stored.AddRange(last._stored);
         (_committedSlot, _isCommittedDamaged) = (last._committedSlot, last._isCommittedDamaged);
         LostSlot = last.LostSlot;
+        _room.Follow(last._room);
     }
 
     /// <summary>Checks <see cref="MayCommit"/> again for a snapshot that waits for it.</summary>

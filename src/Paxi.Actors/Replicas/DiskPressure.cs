@@ -40,6 +40,7 @@ internal sealed class DiskPressure
         (_leftBytes, _notBefore) = (left, now + _pause);
     }
 
-    /// <summary>A run writes at most four times what it frees.</summary>
-    private static long MinGain(DiskSpace space, long stateBytes) => Math.Max(space.ReserveBytes, stateBytes) / 4;
+    /// <summary>A run writes at most four times what it frees, unless the reserve is in use.</summary>
+    private static long MinGain(DiskSpace space, long stateBytes) =>
+        Math.Max(space.ReserveBytes, space.RoomForWrites < 0 ? 0 : stateBytes) / 4;
 }

@@ -136,21 +136,10 @@ internal sealed class JournalCompactor(RocksDbJournalStore store, StoreUsage usa
             End(new JournalCompacted($"the replica has not saved its state within {s_timeout.TotalMinutes} minutes"));
         }
 
-        // A checkpoint waits for room, which only the compaction can make.
-        if (_step is Step.Saving && Space is { RoomForSnapshots: < 0 } full)
-        {
-            Compact(DiskSpace.Lacks(-full.RoomForWrites, "a checkpoint"));
-        }
-
-        if (!usage.HasStore)
-        {
-            return;
-        }
-
         // The size still changes quickly while keys are being deleted, or while the replica loads them.
         var size = usage.Bytes;
         var isSteady = _lastSize is { } last && Math.Abs(size - last) <= _peak / 64;
-        (_lastSize, _peak) = (size, Math.Max(_peak, size));
+        (_lastSize, _peak) = (usage.HasStore ? size : null, Math.Max(_peak, size));
         if (_step is Step.Idle && isSteady && Now >= _notBefore && _peak - size >= Math.Max(size, MinFreedBytes))
         {
             _notBefore = Now + s_pause;

@@ -38,7 +38,7 @@ namespace Paxi.Actors.Replicas;
 /// Event, in any phase                                        Next phase
 /// a role fails                                               Stopping, with a restart after 500 ms
 /// roles fail more than 8 times within 10 minutes             Failed, with a retry after 30 s
-/// the disk has no room for a commit                          Failed, with a retry when it has room
+/// the disk has no room for a commit                          DiskFull, with a retry when it has room
 /// the journal fails, or the state machine is outdated        Failed, without a retry
 /// a role violates an invariant, or the replica has diverged  Stopping, without a restart
 /// a crash is injected                                        Stopping, with a restart after the crash's duration

@@ -51,8 +51,12 @@ internal abstract record ReplicaPhase(ReplicaState State, string Reason)
     public sealed record Stopped(string Reason, TimeSpan? RestartAfter) : ReplicaPhase(ReplicaState.Stopped, Reason);
 
     /// <summary>The children may still be stopping.</summary>
-    public record Failed(string Reason, bool Retries) : ReplicaPhase(ReplicaState.Failed, Reason);
+    public record Failed(string Reason, bool Retries, ReplicaState State = ReplicaState.Failed)
+        : ReplicaPhase(State, Reason);
 
-    /// <summary>The journal is intact, and the replica starts again when its disk has room.</summary>
-    public sealed record DiskFull(string Reason) : Failed(Reason, Retries: true);
+    /// <summary>
+    /// The journal is intact, and the replica starts again when its disk has room. It reports no failure, because a
+    /// service manager would then end the process, which may be unable to open the journal again.
+    /// </summary>
+    public sealed record DiskFull(string Reason) : Failed(Reason, Retries: true, ReplicaState.Stopped);
 }

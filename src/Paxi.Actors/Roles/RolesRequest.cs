@@ -14,6 +14,3 @@ internal sealed record RolesRestarted : INoSerializationVerificationNeeded, IDea
 {
     public static readonly RolesRestarted Instance = new();
 }
-
-/// <summary>The answer to a checkpoint request if the present state cannot be stored now.</summary>
-internal sealed record CheckpointFailed(string Reason) : INoSerializationVerificationNeeded, IDeadLetterSuppression;

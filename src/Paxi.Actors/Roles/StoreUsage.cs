@@ -34,7 +34,11 @@ internal sealed class StoreUsage
     internal long HeldBytes => _stores.Sum(static store => store.HeldBytes);
 
     /// <summary>The approximate size of the state in a compacted journal, including its history.</summary>
-    internal long SavedBytes => Math.Max(Bytes, _stores.Sum(static store => store.EstimatedSnapshotBytes));
+    internal long SavedBytes =>
+        Math.Max(Bytes, HasStore ? _stores.Sum(static store => store.EstimatedSnapshotBytes) : LastSnapshotBytes);
+
+    /// <summary>The only measure of the size of a custom state machine.</summary>
+    internal long LastSnapshotBytes { get; set; }
 
     internal long LockBytes => _stores.Sum(static store => store.LockBytes);
 

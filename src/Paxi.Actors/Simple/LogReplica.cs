@@ -92,7 +92,7 @@ public abstract class LogReplica<TState> : SimpleReplica, ILogReplica
     /// <summary>
     /// The kernel requires this replica to become a follower: stop leading, abandon any election, and raise
     /// <see cref="Term"/> to the given one. This happens when a catch-up has changed the log, when the replica cannot
-    /// execute commands, and when a membership change finds a higher term.
+    /// execute commands or its log is full, and when a membership change finds a higher term.
     /// </summary>
     /// <param name="term">Not below <see cref="Term"/>.</param>
     protected abstract void OnStepDown(long term);
@@ -166,6 +166,8 @@ public abstract class LogReplica<TState> : SimpleReplica, ILogReplica
 
     private protected sealed override void AfterHandler()
     {
+        // A log stays full while no snapshot fits on this replica's disk, and another replica may have room.
+        StepDownIf(IsLeader && Log.Last == Log.Committed && !Log.HasRoom, Term);
         Kernel.ReportTerm((uint)Term);
         var leader = LeaderBallot;
         if (leader != _queues.Leader)

@@ -72,8 +72,13 @@ internal sealed class JournalEndpoint(
     {
         try
         {
-            await replica.AskRolesAsync(
+            var answer = await replica.AskRolesAsync<object>(
                 static () => new CheckpointRequest(), KeysEndpoint.RequestTimeout, context.RequestAborted);
+            if (answer is CheckpointFailed failed)
+            {
+                return $"the replica cannot store its latest state, because {failed.Reason}";
+            }
+
             while (true)
             {
                 var page = await AskAsync<JournalReaderActor.Page>(reader, new JournalReaderActor.NextPage(), context);

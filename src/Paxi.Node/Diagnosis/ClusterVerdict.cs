@@ -137,7 +137,7 @@ internal sealed record ClusterVerdict(Severity Severity, string Title, string Ca
         {
             return new(Severity.Critical, "Disk full",
                 $"writes fail because the disk of {first.Parsed.Quota.FullReplica} has no room",
-                "Free some space on it or enlarge it, and check the disks of the other voters.");
+                "Delete keys, free some space on that disk or enlarge it, and check the disks of the other voters.");
         }
 
         if (status.Replicas.Any(static line => line.Parsed.Quota.RefusedBy == WriteLimit.MaximumSize))

@@ -18,7 +18,7 @@ namespace Paxi.Protocols.WPaxos.Learner;
 /// <item>while the sync role waits for slots to become durable;</item>
 /// <item>on a <see cref="CheckpointRequest"/>, and when the epoch ends.</item>
 /// </list>
-/// It pauses while the disk has no room. The votes that it would replace stay in the journal meanwhile.
+/// It pauses while the disk has no room, and requests then fail. The votes that it would replace stay in the journal.
 /// </summary>
 /// <param name="self">The learner, which passes the journal's answers to <see cref="OnPersisted"/>.</param>
 internal sealed class Checkpointer(
@@ -220,9 +220,14 @@ internal sealed class Checkpointer(
     private void WriteSlice()
     {
         // A slice is small beside the reserve, so it is enough that any room is left.
-        if (_leftToWrite > 0 && !context.DiskBudget.Fits(0))
+        if (_leftToWrite > 0 && context.DiskBudget.FindShortage(0) is { } shortage)
         {
             _writing = null;
+            while (_requesters.TryDequeue(out var refused))
+            {
+                refused.Tell(new CheckpointFailed(shortage), self);
+            }
+
             return;
         }
 
