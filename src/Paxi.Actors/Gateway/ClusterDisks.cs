@@ -109,8 +109,9 @@ internal sealed class ClusterDisks
             || quorums.IsPhase2Quorum(before) != quorums.IsPhase2Quorum(after);
     }
 
+    /// <summary>Deleting keys frees nothing unless the tables can be rewritten, so writes leave that room.</summary>
     private DiskNote Measure() => new(_context.Self, _context.DiskBudget.Space is { } space
-        ? Math.Clamp(space.RoomForWrites - _context.DiskBudget.ReservedBytes, 0, AmpleBytes)
+        ? Math.Clamp(space.RoomForWrites - space.TableBytes - _context.DiskBudget.ReservedBytes, 0, AmpleBytes)
         : AmpleBytes);
 
     /// <summary>Since its note, a peer has written about as much as this replica, through any gateway.</summary>

@@ -205,6 +205,7 @@ internal sealed class QuotaAdmission : AdmissionFilter
         var line = Cluster.Disks.RoomBytes < RoomInMemory(fullest)
             ? $"{StoreQuota.Refusal}: the disk of replica {Cluster.Disks.Limiting} has no room for more writes, "
                 + $"and too few other voters have room{detail}; delete keys, {DiskSpace.Advice}"
+                + (_hasTotalOrder ? "; deleted values take space up to the limit `paxi retention --history`" : "")
             : Cluster.RoomBelowLimit < fullest.FreeBytes
             ? $"{StoreQuota.Refusal}: it has reached its maximum size, which no quota raises{detail}; delete keys"
             : $"{StoreQuota.Refusal}: replica {fullest.Replica} uses {StoreQuota.Format(fullest.UsedBytes)} "

@@ -41,8 +41,14 @@ internal sealed class StoreFeatures(ReplicaContext context, IProtocol protocol, 
         }
     }
 
+    /// <summary>
+    /// The log and two snapshots each hold the history, so a larger one would fill the disk even without any keys.
+    /// </summary>
+    private long MaxHistoryBytes =>
+        Math.Max(StoreLimits.DefaultHistoryBytes, (context.DiskBudget.Space?.SizeBytes ?? long.MaxValue) / 4);
+
     public byte[] MarkedBegin() => StoreBodies.MarkedBegin(
-        context.Settings.GetSize("store.history-bytes") ?? StoreLimits.DefaultHistoryBytes,
+        Math.Min(context.Settings.GetSize("store.history-bytes") ?? StoreLimits.DefaultHistoryBytes, MaxHistoryBytes),
         unchecked((long)(context.Epoch.Identity?.Id ?? 0)));
 
     public byte[] OnSingleKeys(ReadOnlyMemory<byte> command) =>

@@ -15,7 +15,7 @@ internal interface IMeasuredStore
 /// Work                                      Leaves
 /// new values, and moved blobs               the whole reserve
 /// snapshots and checkpoints                 a half
-/// compactions of tables, which free space   a quarter
+/// compactions of tables and one blob file   a quarter
 /// votes, as for deletes and locks           an eighth
 /// </code>
 /// </summary>

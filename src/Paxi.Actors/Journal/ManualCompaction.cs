@@ -13,6 +13,12 @@ internal sealed class ManualCompaction(RocksDb database, DiskGauge gauge) : IDis
 
     private const long MinFreeBytes = 2 << 20;
 
+    /// <summary>The last value of a file can exceed the configured size.</summary>
+    private const long MaxBlobFileBytes = (long)RocksDbTuning.BlobFileSize + (1 << 20);
+
+    /// <summary>Each pass rewrites all tables. The next run continues with the remaining files.</summary>
+    private const int MaxBlobPasses = 16;
+
     private readonly Lock _running = new();
     private volatile bool _isClosed;
 
@@ -64,28 +70,44 @@ internal sealed class ManualCompaction(RocksDb database, DiskGauge gauge) : IDis
 
         // After this pass, most blob files hold only garbage, and are deleted without copying live values.
         Compact(LeavesBlobs);
-        var (all, garbage) = database.BlobBytes();
-        if (4 * garbage <= all)
+        for (var pass = 0; pass < MaxBlobPasses && !_isClosed; pass++)
         {
-            return 0;
+            var (all, garbage) = database.BlobBytes();
+            if (4 * garbage <= all)
+            {
+                break;
+            }
+
+            if (gauge.Measure() is not { } space || all - garbage + space.TableBytes <= space.RoomForWrites)
+            {
+                gauge.RunWith(all - garbage, () => Compact(MovesBlobs));
+                break;
+            }
+
+            // Moving the oldest files makes room for the next ones. A single file may use a part of the reserve.
+            var files = Math.Max(1, (space.RoomForWrites - space.TableBytes) / MaxBlobFileBytes);
+            var bytes = Math.Min(files * MaxBlobFileBytes, all - garbage);
+            if (bytes + space.TableBytes - space.RoomForCompactions is > 0 and var lacking)
+            {
+                return lacking;
+            }
+
+            // RocksDB rounds the number of files down.
+            var share = Math.Min(1, (files + 0.01) / database.Number("rocksdb.num-blob-files"));
+            gauge.RunWith(bytes, () => Compact(MovesBlobs, share));
         }
 
-        var lacking = gauge.Measure() is { } space ? all - garbage + space.TableBytes - space.RoomForWrites : 0;
-        if (lacking <= 0)
-        {
-            gauge.RunWith(all - garbage, () => Compact(MovesBlobs));
-        }
-
-        return Math.Max(0, lacking);
+        return 0;
     }
 
-    private void Compact(int blobPolicy)
+    /// <param name="share">The oldest fraction of the blob files, to which the policy applies.</param>
+    private void Compact(int blobPolicy, double share = 1)
     {
         var native = Native.Instance;
         var options = native.rocksdb_compactoptions_create();
         native.rocksdb_compactoptions_set_bottommost_level_compaction(options, RewritesLastLevel);
         native.rocksdb_compactoptions_set_blob_garbage_collection_policy(options, blobPolicy);
-        native.rocksdb_compactoptions_set_blob_garbage_collection_age_cutoff(options, 1);
+        native.rocksdb_compactoptions_set_blob_garbage_collection_age_cutoff(options, share);
         native.rocksdb_compact_range_opt(database.Handle, options, nint.Zero, nuint.Zero, nint.Zero, nuint.Zero);
         native.rocksdb_compactoptions_destroy(options);
     }

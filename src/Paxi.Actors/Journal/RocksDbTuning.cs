@@ -10,6 +10,7 @@ namespace Paxi.Actors.Journal;
 internal static class RocksDbTuning
 {
     public const ulong WriteBufferSize = 16 * Mebibyte;
+    public const ulong BlobFileSize = 16 * Mebibyte;
 
     private const ulong Mebibyte = 1024 * 1024;
     private const int WriteBuffers = 2;
@@ -17,7 +18,6 @@ internal static class RocksDbTuning
     private const ulong BlockCacheSize = 8 * Mebibyte;
     private const int OpenFiles = 64;
     private const ulong MinBlobBytes = 4 * 1024;
-    private const ulong BlobFileSize = 16 * Mebibyte;
 
     /// <summary>Table and blob files are synced in steps of this size, so that they do not delay votes.</summary>
     private const ulong BytesPerSync = Mebibyte / 2;
