@@ -8,6 +8,7 @@ using Paxi.Actors.Stamps;
 using Paxi.Actors.Wire;
 using Paxi.Remoting.Transport.Admission;
 using Paxi.Remoting.Transport.Connections;
+using Paxi.Remoting.Transport.Framing;
 
 namespace Paxi.Actors.Links;
 
@@ -78,7 +79,8 @@ internal sealed class PeerLocator
         foreach (var (id, address) in duplicates.Except(_loggedDuplicates))
         {
             _log.Warning(
-                "{0} ignores a second process with the ID {1} at {2}. Stop it, and disable its service.",
+                "{0} ignores a second process with the ID {1} at {2}. Stop it, and disable its service. "
+                + "If it is the successor, stop the old process instead, and check DNS.",
                 _self, id, address?.ToString() ?? "an unknown address");
         }
 
@@ -101,6 +103,11 @@ internal sealed class PeerLocator
         if (_guard is null || id == _self || mayBeForeign)
         {
             return true;
+        }
+
+        if (sender is not null && stamp is not null && Addresses.JournalOf(id, stamp, envelope.Epoch, Now) is { } shown)
+        {
+            ClusterIds.Find(_context.System)?.Processes.OnEnvelope(PeerInfo.NameOf(sender), shown);
         }
 
         var origin = Addresses.Check(id, sender, stamp, envelope.Epoch, Now);

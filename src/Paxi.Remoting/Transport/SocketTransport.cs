@@ -88,7 +88,7 @@ public sealed partial class SocketTransport : Transport
         _access.Control = _trust.Access;
         _warnings = new PeerWarnings(_log);
         _trustedClients = new TrustedClients(_log);
-        _secondProcesses = new SecondProcessCheck(system, _settings, HandshakeAsync, _warnings, _shutdown.Token);
+        _secondProcesses = new SecondProcessCheck(system, _settings, IdentifyAsync, _warnings, _shutdown.Token);
         _handoffs = new ReadHandoffs(system);
         _clusters = ClusterIds.Of(system);
         _routes = ContactRoutes.Of(system);

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Links;
 using Paxi.Actors.Stamps;
+using Paxi.Remoting.Transport.Connections;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Links;
@@ -115,12 +116,13 @@ public sealed class PeerAddressesTests
     [Fact]
     public void A_copy_that_has_run_beside_the_original_is_refused_until_it_restarts()
     {
-        var copy = Add(_voter.Lineage);
+        var (copy, another) = (Add(_voter.Lineage), Add(_voter.Lineage));
         for (var second = 0; second < 2 * TimeoutSeconds; second++)
         {
             _now += TimeSpan.FromSeconds(1);
             Hear(_voter);
             Assert.Equal(SenderProcess.Other, Hear(copy));
+            Assert.Equal(SenderProcess.Other, Hear(another));
         }
 
         Assert.Equal([(s_peer, copy.Address)], _addresses.Duplicates(_now));
@@ -129,6 +131,19 @@ public sealed class PeerAddressesTests
 
         copy.Lineage = copy.Lineage.Start(++_nonce);
         Assert.Equal(SenderProcess.Peer, Hear(copy));
+    }
+
+    [Fact]
+    public void A_journal_counts_as_voting_only_while_the_epoch_lists_it()
+    {
+        var stamp = new EnvelopeStamp(Cluster, StampFlags.None, _voter.Lineage, null, []);
+        Assert.Equal(PeerJournal.Voting, _addresses.JournalOf(s_peer, stamp, epoch: 0, _now));
+
+        List(null);
+        Assert.Equal(PeerJournal.Unknown, _addresses.JournalOf(s_peer, stamp, epoch: 0, _now));
+
+        List(Add(new JournalLineage(2, 0, [], 0)));
+        Assert.Equal(PeerJournal.Wrong, _addresses.JournalOf(s_peer, stamp, epoch: 0, _now));
     }
 
     [Fact]

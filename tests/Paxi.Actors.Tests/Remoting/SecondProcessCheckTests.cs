@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Event;
+using Akka.Remote.Transport;
 using Paxi.Actors.Security;
 using Paxi.Remoting.Transport.Admission;
 using Paxi.Remoting.Transport.Connections;
@@ -24,6 +25,7 @@ public sealed class SecondProcessCheckTests : Akka.TestKit.Xunit2.TestKit
     private readonly SecondProcessCheck _check;
     private readonly Address _address;
     private HandshakeAnswer? _answer;
+    private HandshakeAnswer? _answerAtIp;
 
     public SecondProcessCheckTests()
     {
@@ -33,7 +35,7 @@ public sealed class SecondProcessCheckTests : Akka.TestKit.Xunit2.TestKit
         var transport = Akka.Configuration.ConfigurationFactory.ParseString(
             "hostname = 127.0.0.1, port = 0, maximum-frame-size = 1m, connection-timeout = 15s");
         _check = new SecondProcessCheck(
-            Sys, new SocketSettings(transport), (_, _, _) => Task.FromResult(_answer),
+            Sys, new SocketSettings(transport), (_, at, _) => Task.FromResult(at is null ? _answer : _answerAtIp),
             new PeerWarnings(NoLogger.Instance), CancellationToken.None);
     }
 
@@ -49,6 +51,54 @@ public sealed class SecondProcessCheckTests : Akka.TestKit.Xunit2.TestKit
 
         _answer = AnswerOf(Second);
         Assert.Equal(AddressClaim.Accepted, await _check.CheckAsync(Peer(Second)));
+    }
+
+    [Fact]
+    public async Task A_clone_that_takes_the_name_is_refused_while_the_connected_voter_answers()
+    {
+        Connect(Original, PeerJournal.Voting);
+        (_answer, _answerAtIp) = (AnswerOf(Second), AnswerOf(Original));
+        Assert.Equal(AddressClaim.Refuted, await _check.CheckAsync(Peer(Second)));
+
+        _answerAtIp = null;
+        Assert.Equal(AddressClaim.Accepted, await _check.CheckAsync(Peer(Second)));
+    }
+
+    [Fact]
+    public async Task A_restarted_voter_is_accepted_while_its_previous_connection_is_open()
+    {
+        Connect(Original, PeerJournal.Voting);
+        _answer = _answerAtIp = AnswerOf(Second);
+
+        Assert.Equal(AddressClaim.Accepted, await _check.CheckAsync(Peer(Second)));
+    }
+
+    [Fact]
+    public async Task A_stale_record_of_a_replaced_machine_does_not_displace_the_connected_successor()
+    {
+        Connect(Second, PeerJournal.Voting);
+        (_answer, _answerAtIp) = (AnswerOf(Original), AnswerOf(Second));
+
+        Assert.Equal(AddressClaim.Unconfirmed, await _check.CheckAsync(Peer(Second)));
+        Assert.Equal(AddressClaim.Refuted, await _check.CheckAsync(Peer(Original)));
+    }
+
+    [Fact]
+    public async Task A_successor_is_admitted_beside_a_connected_machine_that_is_known_to_be_replaced()
+    {
+        _answer = _answerAtIp = AnswerOf(Original);
+        Assert.Equal(AddressClaim.Refuted, await _check.CheckAsync(Peer(Second)));
+
+        Connect(Original, PeerJournal.Wrong);
+        Assert.Equal(AddressClaim.Unconfirmed, await _check.CheckAsync(Peer(Second)));
+        _answer = null;
+        Assert.Equal(AddressClaim.Unconfirmed, await _check.CheckAsync(Peer(Second)));
+        _answer = AnswerOf(Second);
+        Assert.Equal(AddressClaim.Accepted, await _check.CheckAsync(Peer(Second)));
+
+        // The successor's journal is empty at first.
+        Connect(Second, PeerJournal.Wrong);
+        Assert.Equal(AddressClaim.Refuted, await _check.CheckAsync(Peer(Original)));
     }
 
     [Fact]
@@ -125,6 +175,20 @@ public sealed class SecondProcessCheckTests : Akka.TestKit.Xunit2.TestKit
     {
         _listener.Dispose();
         base.Dispose(disposing);
+    }
+
+    private void Connect(ulong uid, PeerJournal journal)
+    {
+        var warnings = new PeerWarnings(NoLogger.Instance);
+        var gate = new ClusterGate(Sys, _address, isDialled: false, probe: null!, warnings)
+        {
+            IsTrusted = true,
+            PeerIp = IPAddress.Loopback,
+            AccessCheck = new(RemoteAccess.Of(Sys).Control, _address, hasCredentials: false, warnings, probe: null!),
+        };
+        gate.Before(new ActorHandleEventListener(TestActor)).Notify(new InboundPayload(Peer(uid).Frame));
+        ClusterIds.Of(Sys).Add(gate);
+        ClusterIds.Of(Sys).Processes.OnEnvelope(PeerInfo.NameOf(_address), journal);
     }
 
     private HandshakeAnswer AnswerOf(ulong uid) =>

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Net;
 using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Remote.Transport;
@@ -18,6 +19,12 @@ namespace Paxi.Remoting.Transport.Admission;
 //   another process answers                           is refused, until it answers there itself
 //   nothing answers, or an unrelated process          is admitted, and checked again while it stays connected
 //
+// DNS may lead to the wrong process, so what the links know of the journals (PeerProcesses.cs) comes first:
+//
+// - A connected process with the voting journal keeps the address while it answers at the IP address of its connection.
+//   A replaced machine has no such protection, so it cannot keep its successor out.
+// - A process with a wrong journal refutes only a peer whose journal is known to be wrong too.
+//
 // An unexpected source address only causes the question. It is no reason to refuse a peer, because NAT, a proxy and
 // stale DNS have the same effect.
 
@@ -30,9 +37,11 @@ internal enum AddressClaim
 }
 
 /// <summary>Refuses a peer that announces the address of another running process. Thread-safe.</summary>
+/// <param name="exchange">Exchanges a handshake at the endpoint, or else wherever the name leads.</param>
 /// <param name="shutdown">Ends all waiting.</param>
 internal sealed class SecondProcessCheck(
-    ActorSystem system, SocketSettings settings, HandshakeExchange exchange, PeerWarnings warnings,
+    ActorSystem system, SocketSettings settings,
+    Func<Address, IPEndPoint?, CancellationToken, Task<HandshakeAnswer?>> exchange, PeerWarnings warnings,
     CancellationToken shutdown)
 {
     private const int MaxRemembered = 1024;
@@ -51,8 +60,8 @@ internal sealed class SecondProcessCheck(
     private readonly ClusterIds _clusters = ClusterIds.Of(system);
     private readonly SocketDialer _dialer = new(settings);
 
-    /// <summary>These processes stay refused while their original restarts.</summary>
-    private readonly ConcurrentDictionary<(string Name, int Uid), byte> _refuted = new();
+    /// <summary>These processes stay refused while their original restarts. The value is its UID.</summary>
+    private readonly ConcurrentDictionary<(string Name, int Uid), int> _refuted = new();
 
     public async Task<AddressClaim> CheckAsync(AdmittedPeer peer)
     {
@@ -69,24 +78,27 @@ internal sealed class SecondProcessCheck(
         }
 
         var process = (Name: PeerInfo.NameOf(peer.Handshake.Origin), Uid: (int)peer.Handshake.Uid);
-        var wasRefuted = _refuted.ContainsKey(process);
-        var isContested = wasRefuted || _clusters.HasOtherProcess(process.Name, process.Uid);
-        var claim = await AskAsync(peer, isContested).ConfigureAwait(false);
-        if (claim == AddressClaim.Accepted)
+        int? earlierRival = _refuted.TryGetValue(process, out var uid) ? uid : null;
+        var hasOther = _clusters.HasOtherProcess(process.Name, process.Uid);
+
+        // Both questions run at once, because their timeouts together exceed that of the peer's Akka.
+        var atName = AskAtNameAsync(peer, isContested: hasOther || earlierRival is not null);
+        if (hasOther && _clusters.Processes.FindVoter(process.Name) is { } voter && voter.Uid != process.Uid
+            && await AskAtIpAsync(peer.Handshake.Origin, voter.Ip).ConfigureAwait(false) == voter.Uid)
+        {
+            return Refute(process, voter.Uid);
+        }
+
+        var owner = await atName.ConfigureAwait(false);
+        if (owner == process.Uid)
         {
             _refuted.TryRemove(process, out _);
-        }
-        else if (claim == AddressClaim.Refuted)
-        {
-            if (_refuted.Count >= MaxRemembered)
-            {
-                _refuted.Clear();
-            }
-
-            _refuted.TryAdd(process, 0);
+            return AddressClaim.Accepted;
         }
 
-        return claim == AddressClaim.Unconfirmed && wasRefuted ? AddressClaim.Refuted : claim;
+        return (owner ?? earlierRival) is { } rival && !HasBetterJournal(process.Name, process.Uid, rival)
+            ? Refute(process, rival)
+            : AddressClaim.Unconfirmed;
     }
 
     /// <summary>
@@ -109,12 +121,12 @@ internal sealed class SecondProcessCheck(
             var source = SocketSettings.Bracketed(peer.From.Address.ToString());
             warnings.Warn($"refusing a second process at {source}, which announces the address "
                 + $"{Refused.Line(ConnectionRejection.PeerAt(origin))} of another process. If it is a copy or an old "
-                + "machine, stop it. If it is the successor, make that address lead to it");
+                + "machine, stop it. If it is the successor, stop the other, and make that address lead to it");
             system.EventStream.Publish(new SecondProcessRefused(PeerInfo.NameOf(origin), source));
         }
     }
 
-    /// <summary>Closes the connection of an unconfirmed peer if another process begins to answer.</summary>
+    /// <summary>Closes the connection of an unconfirmed peer if another process refutes it later.</summary>
     public async Task RecheckAsync(SocketConnection connection, AdmittedPeer peer)
     {
         var claim = AddressClaim.Unconfirmed;
@@ -135,50 +147,84 @@ internal sealed class SecondProcessCheck(
         }
     }
 
-    /// <param name="isContested">Whether another process has this address too, perhaps behind the same NAT.</param>
-    private async Task<AddressClaim> AskAsync(AdmittedPeer peer, bool isContested)
+    private bool HasBetterJournal(string name, int uid, int rival)
     {
-        var origin = peer.Handshake.Origin;
+        var known = _clusters.Processes;
+        return known.FindVoter(name)?.Uid == uid
+            || (known.HasWrongJournal(name, rival) && !known.HasWrongJournal(name, uid));
+    }
+
+    private AddressClaim Refute((string Name, int Uid) process, int rival)
+    {
+        if (_refuted.Count >= MaxRemembered)
+        {
+            _refuted.Clear();
+        }
+
+        _refuted[process] = rival;
+        return AddressClaim.Refuted;
+    }
+
+    /// <summary>The UID of the process to which the peer's name leads; null for none, or an unrelated one.</summary>
+    /// <param name="isContested">Whether another process has this address too, perhaps behind the same NAT.</param>
+    private async Task<int?> AskAtNameAsync(AdmittedPeer peer, bool isContested)
+    {
+        var (origin, uid, source) = (peer.Handshake.Origin, (int)peer.Handshake.Uid, peer.From.Address);
+        IPEndPoint endpoint;
+        IPEndPoint? other;
+        try
+        {
+            (endpoint, other) = await settings.ResolveAsync(origin.Host, origin.Port ?? 0)
+                .WaitAsync(ConnectTimeout, shutdown).ConfigureAwait(false);
+        }
+        catch (Exception fault)
+            when (fault is SocketException or OperationCanceledException or TimeoutException or ArgumentException)
+        {
+            return null;
+        }
+
+        if (!isContested && (source.Equals(endpoint.Address) || source.Equals(other?.Address)))
+        {
+            return uid;
+        }
+
+        var answer = await AskAsync(endpoint, other, timeout => exchange(origin, null, timeout)).ConfigureAwait(false);
+
+        // A stale record may lead to a process with another name.
+        if (answer is null || !answer.IsFrom(origin))
+        {
+            return null;
+        }
+
+        // It may also lead to another cluster that uses the same names.
+        var isForeign = _clusters.Own != 0 && answer.Ids.Cluster > 0 && answer.Ids.Cluster != _clusters.Own;
+        return (int)answer.Uid != uid && (isForeign || answer.IsDenied) ? null : (int)answer.Uid;
+    }
+
+    private async Task<int?> AskAtIpAsync(Address origin, IPAddress ip)
+    {
+        var endpoint = new IPEndPoint(ip, origin.Port ?? 0);
+        var answer = await AskAsync(endpoint, other: null, timeout => exchange(origin, endpoint, timeout))
+            .ConfigureAwait(false);
+        return (int?)answer?.Uid;
+    }
+
+    private async Task<HandshakeAnswer?> AskAsync(
+        IPEndPoint endpoint, IPEndPoint? other, Func<CancellationToken, Task<HandshakeAnswer?>> ask)
+    {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(shutdown);
         try
         {
-            timeout.CancelAfter(ConnectTimeout);
-            var (endpoint, other) = await settings.ResolveAsync(origin.Host, origin.Port ?? 0)
-                .WaitAsync(timeout.Token).ConfigureAwait(false);
-            var source = peer.From.Address;
-            if (!isContested && (source.Equals(endpoint.Address) || source.Equals(other?.Address)))
-            {
-                return AddressClaim.Accepted;
-            }
-
             timeout.CancelAfter(ConnectTimeout);
             (await _dialer.ConnectAsync(endpoint, other, timeout.Token).ConfigureAwait(false)).Dispose();
         }
         catch (Exception fault) when (fault is SocketException or OperationCanceledException or ArgumentException)
         {
-            return AddressClaim.Unconfirmed;
+            return null;
         }
 
         timeout.CancelAfter(AnswerTimeout);
-        return Compare(peer.Handshake, await exchange(origin, sendsToken: true, timeout.Token).ConfigureAwait(false));
-    }
-
-    private AddressClaim Compare(AkkaHandshake claim, HandshakeAnswer? answer)
-    {
-        // A stale record may lead to a process with another name.
-        if (answer is null || !answer.IsFrom(claim.Origin))
-        {
-            return AddressClaim.Unconfirmed;
-        }
-
-        if ((int)answer.Uid == (int)claim.Uid)
-        {
-            return AddressClaim.Accepted;
-        }
-
-        // It may also lead to another cluster that uses the same names.
-        var isForeign = _clusters.Own != 0 && answer.Ids.Cluster > 0 && answer.Ids.Cluster != _clusters.Own;
-        return isForeign || answer.IsDenied ? AddressClaim.Unconfirmed : AddressClaim.Refuted;
+        return await ask(timeout.Token).ConfigureAwait(false);
     }
 }
 

@@ -1,3 +1,4 @@
+using System.Net;
 using Akka.Actor;
 using Akka.Remote.Transport;
 using Google.Protobuf;
@@ -73,6 +74,8 @@ internal sealed class ClusterGate(
     public bool AcceptsAnyName { get; init; }
 
     public required PeerAccessCheck AccessCheck { get; init; }
+
+    public required IPAddress PeerIp { get; init; }
 
     /// <summary>The hash is 0 unless the peer is a replica of this cluster with users.</summary>
     public (Address Address, ulong Hash) PeerAccess => (remote, _state.PeerAccessHash);
@@ -295,6 +298,12 @@ internal sealed class ClusterGate(
                 _received = info is null ? _received : info with { AccessAge = null };
                 (_uid, _hasHandshake) = (handshake?.Uid ?? _uid, true);
                 AccessCheck.Hear(handshake, info);
+            }
+
+            if (IsTrusted && info is { IsClient: false } && handshake is { } peer
+                && PeerInfo.NameOf(peer.Origin) == PeerInfo.NameOf(remote))
+            {
+                _ids.Processes.OnConnected(PeerInfo.NameOf(remote), (int)peer.Uid, PeerIp);
             }
 
             Refresh();

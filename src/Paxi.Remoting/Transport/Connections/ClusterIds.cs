@@ -42,6 +42,8 @@ internal sealed class ClusterIds : IExtension
     /// <summary>What the system says about itself where it is not a client.</summary>
     public PeerInfo OwnInfo => new(Own, Volatile.Read(ref _ownAddresses), IsClient: false);
 
+    public PeerProcesses Processes { get; } = new();
+
     public static ClusterIds Of(ActorSystem system) => system.WithExtension<ClusterIds, Provider>();
 
     /// <summary>Returns null in a system with another transport.</summary>
