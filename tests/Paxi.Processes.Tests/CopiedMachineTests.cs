@@ -31,7 +31,7 @@ public sealed class CopiedMachineTests
     }
 
     [ExtendedFact]
-    public async Task A_move_is_not_announced_while_the_original_runs()
+    public async Task A_copy_that_joins_from_another_address_exits_while_the_original_runs()
     {
         await using var cluster = new ProcessCluster(3);
         await cluster.StartAllAsync();
@@ -40,10 +40,8 @@ public sealed class CopiedMachineTests
         await using var copy = StartSecond(
             cluster, await SnapshotAsync(cluster, 1), NewAddress(), "--join", cluster.Rest[0].Authority);
 
-        // Any commit of the original makes the copy an old one, which stops instead of waiting.
-        await cluster.UntilAsync("the copy waits or stops", () => Task.FromResult(
-            HasLogged(copy, "Make sure that the original is stopped") || HasLogged(copy, "It stays stopped")));
-        Assert.False(HasLogged(copy, "is announcing"));
+        Assert.Equal(2, await copy.ExitStatusAsync(s_timeout));
+        Assert.Contains("--id 1.2 is taken", Assert.Single(copy.Errors), StringComparison.Ordinal);
         await cluster.KillAsync(2);
         await cluster.UntilPutAsync(1, "k", "after");
     }

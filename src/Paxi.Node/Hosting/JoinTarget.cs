@@ -4,6 +4,8 @@ using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Hosting;
+using Paxi.Actors.Journal;
+using Paxi.Actors.Stamps;
 using Paxi.Node.Configuration;
 using Paxi.Node.Discovery;
 using Paxi.Node.HttpCommon;
@@ -34,7 +36,7 @@ internal sealed class JoinTarget
         + "stop this replica and move its data directory aside.";
 
     /// <exception cref="ConfigurationException">The address is wrong, or an empty replica gets no answer.</exception>
-    /// <exception cref="Actors.Journal.JournalException">The journal cannot be opened.</exception>
+    /// <exception cref="JournalException">The journal cannot be opened.</exception>
     public async Task<JoinPlan> ArriveAsync(
         Deployment deployment, ReplicaAddress self, NodeConsole output, CancellationToken cancellation)
     {
@@ -44,9 +46,11 @@ internal sealed class JoinTarget
             CheckProtocol(_address, self);
         }
 
-        if (NodeStores.FindEpoch(deployment, self, joins: true) is not { } stored)
+        var own = MachineSettings.Of(settings);
+        var (stored, original) = NodeStores.Read(
+            deployment, self, joins: true, store => (Epoch.StoredIn(store), FindOriginal(store, self)));
+        if (stored is null)
         {
-            var own = MachineSettings.Of(settings);
             var info = _address is null ? (await JoiningNode.AskAsync(_contacts, own, cancellation)).ClusterInfo : null;
             var seed = _address ?? AddressOf(info!);
             CheckProtocol(seed, self);
@@ -60,11 +64,26 @@ internal sealed class JoinTarget
             return new JoinPlan(discovered, [seed], Newcomers(settings, self, discovered)) { Cluster = cluster };
         }
 
+        await new TakenIdCheck(self, own, "--id", JoiningNode.RestartTimeout)
+            .RunAsync(original, stored.Identity?.Id ?? 0, refusesUnknown: false, cancellation);
+
         // A joint epoch may be rolled back, so a new voter plans from the old voters and asks for its vote again.
         var epoch = stored.IsJoint ? new Epoch(stored.Number - 1, stored.Before) : stored;
         var hint = _address ?? await TryAskAsync(settings, stored, output, cancellation);
         ImmutableArray<Address> seeds = hint?.Protocol == self.Remote.Protocol ? [hint] : [];
         return new JoinPlan(epoch, seeds, Newcomers(settings, self, epoch)) { IsHint = true };
+    }
+
+    /// <summary>The address from which the journal was moved or copied; null if it has not changed.</summary>
+    private static ReplicaAddress? FindOriginal(IJournalStore store, ReplicaAddress self)
+    {
+        // Nothing is committed, so this start leaves no trace in the journal.
+        using var journal = new TrackedJournal(store);
+        journal.Start(nonce: 0, self.Remote.HostPort(), mayHaveMoved: true);
+        return journal.MovedFrom is { } before && Address.TryParse($"{self.Remote.Protocol}://{before}", out var remote)
+            && remote.Port is not null
+                ? self with { Remote = remote }
+                : null;
     }
 
     private static void CheckProtocol(Address join, ReplicaAddress self)

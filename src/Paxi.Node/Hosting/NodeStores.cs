@@ -62,16 +62,21 @@ internal static class NodeStores
     /// <summary>The newest epoch in a replica's journal; null if it has none. Creates no directory.</summary>
     /// <param name="joins">Whether a journal without a vote and without data accepts other fixed settings.</param>
     /// <inheritdoc cref="Open" path="/exception"/>
-    public static Epoch? FindEpoch(Deployment deployment, ReplicaAddress replica, bool joins = false)
+    public static Epoch? FindEpoch(Deployment deployment, ReplicaAddress replica, bool joins = false) =>
+        Read(deployment, replica, joins, Epoch.StoredIn);
+
+    /// <summary>Reads from a replica's journal; the default value if it has none. Creates no directory.</summary>
+    /// <inheritdoc cref="Open" path="/exception"/>
+    public static T? Read<T>(Deployment deployment, ReplicaAddress replica, bool joins, Func<IJournalStore, T> read)
     {
         var directory = DirectoryOf(deployment.Settings, replica);
         if (deployment.Settings.Journal == JournalKind.Memory || !Directory.Exists(directory))
         {
-            return null;
+            return default;
         }
 
         using var store = Open(deployment, [replica], joins)[0];
-        return Epoch.StoredIn(store);
+        return read(store);
     }
 
     public static string DirectoryOf(PaxiSettings settings, ReplicaAddress replica) => Path.Combine(settings.DataDirectory, replica.Id.ToString());
