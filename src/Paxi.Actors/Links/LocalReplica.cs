@@ -34,6 +34,8 @@ internal sealed class LocalReplica(
 
     public ImmutableArray<ReplicaId> Voters => _start.Voters;
 
+    public long VotersEpoch => _start.VotersEpoch;
+
     public DivergenceGuard? Guard => _start.Guard;
 
     public PeerContacts? Contacts => _start.Contacts;

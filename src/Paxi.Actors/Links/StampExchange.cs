@@ -52,8 +52,8 @@ internal sealed class StampExchange(
             FollowVoters(envelope, local.Guard);
         }
 
-        var (accepts, needsAnswer) =
-            local.Guard.Check(link.Peer, stamp, now, hasNewerEpoch: envelope.Epoch > local.Stored?.Number);
+        var hasNewerEpoch = envelope.Epoch > local.Stored?.Number && envelope.Epoch >= local.VotersEpoch;
+        var (accepts, needsAnswer) = local.Guard.Check(link.Peer, stamp, now, hasNewerEpoch);
         if ((accepts && RecordContact(envelope, stamp, now)) || needsAnswer)
         {
             if (stamp.IsOfMove && local.Stored is { } stored)

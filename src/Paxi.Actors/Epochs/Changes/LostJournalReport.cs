@@ -43,7 +43,8 @@ internal sealed class LostJournalReport(
                 + "To vote again, stop it, move its data directory aside, "
                 + "and start it with --join ADDRESS of another replica"
             : state.FirstStart!.Asks ? "it is asking the other voters to let it vote with its empty journal. "
-                + $"Most of them must be running, and must no longer reach another process with the ID {state.Self}"
+                + $"Most of {string.Join(", ", left)} must answer it, and must no longer reach another process with "
+                + $"the ID {state.Self}. If they serve and this lasts, run `paxi remove {state.Self}`"
             : "to let it vote with an empty journal, start it with --join ADDRESS of another replica";
     }
 }

@@ -22,7 +22,9 @@ internal sealed class Move(string id, TimeSpan? abandonAfter) : ClusterEvent($"m
 
         await round.Sandbox.PollAsync(
             TimeSpan.FromSeconds(15), () => Task.FromResult(replica.HasLogged("has moved from") ? null : "starting"));
-        await Task.Delay(time);
+
+        // A move is announced only when the original has been silent for 3 s, so the delays must span that moment.
+        await Task.Delay(2 * time);
         await replica.KillAsync();
 
         // If too few voters ran to record the move, the original is still valid. Otherwise only the copy surely is.
