@@ -186,20 +186,6 @@ public sealed class DiskSpaceTests
         AssertRefused(cluster, s_one);
     }
 
-    [Theory]
-    [InlineData(128, 64)]
-    [InlineData(1024, 256)]
-    [InlineData(8192, 512)]
-    public void A_new_history_is_limited_to_what_the_disk_can_hold(long diskMebibytes, long historyMebibytes)
-    {
-        using var cluster = Start("paxos");
-        SetSpace(cluster, new DiskSpace(diskMebibytes << 20, diskMebibytes << 20), s_one, s_two, s_three);
-        var client = cluster.AddClient([s_one]);
-        client.Execute(new Scan(KeyRange.Of("k")));
-        var retention = Assert.IsType<RetentionResult>(client.Execute(new GetRetention()).Store);
-        Assert.Equal(historyMebibytes << 20, retention.HistoryBytes);
-    }
-
     [Fact]
     public void An_idle_cluster_reports_full_disks_only_if_they_stay_full()
     {
@@ -236,8 +222,7 @@ public sealed class DiskSpaceTests
     {
         var options = new ClusterOptions
         {
-            Settings = "store.quota = 1g, store.history-bytes = 512m, "
-                + "snapshot { every-slots = 60, retain-slots = 0, chunk-bytes = 1k }",
+            Settings = "store.quota = 1g, snapshot { every-slots = 60, retain-slots = 0, chunk-bytes = 1k }",
         };
         var cluster = new SimulatedCluster(ProtocolList.Find(name), options)
         {

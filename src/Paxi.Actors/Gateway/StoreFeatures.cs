@@ -41,14 +41,8 @@ internal sealed class StoreFeatures(ReplicaContext context, IProtocol protocol, 
         }
     }
 
-    /// <summary>
-    /// The log and two snapshots each hold the history, so a larger one would fill the disk even without any keys.
-    /// </summary>
-    private long MaxHistoryBytes =>
-        Math.Max(StoreLimits.DefaultHistoryBytes, (context.DiskBudget.Space?.SizeBytes ?? long.MaxValue) / 4);
-
     public byte[] MarkedBegin() => StoreBodies.MarkedBegin(
-        Math.Min(context.Settings.GetSize("store.history-bytes") ?? StoreLimits.DefaultHistoryBytes, MaxHistoryBytes),
+        context.Settings.GetSize("store.history-bytes") ?? StoreLimits.DefaultHistoryBytes,
         unchecked((long)(context.Epoch.Identity?.Id ?? 0)));
 
     public byte[] OnSingleKeys(ReadOnlyMemory<byte> command) =>

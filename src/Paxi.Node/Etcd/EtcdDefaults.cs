@@ -15,9 +15,12 @@ internal static class EtcdDefaults
     /// </summary>
     /// <param name="section">The section <c>paxi</c> that the replica would use otherwise.</param>
     /// <param name="memoryBytes">The heap that the replica may use.</param>
-    public static Config WithHistory(Config section, PaxiSettings settings, long memoryBytes)
+    /// <param name="diskBytes">The size of the journal's disk; null if it is unknown.</param>
+    public static Config WithHistory(Config section, PaxiSettings settings, long memoryBytes, long? diskBytes)
     {
-        var mebibytes = Math.Clamp(memoryBytes / 8, StoreLimits.DefaultHistoryBytes, MaxHistoryBytes) >> 20;
+        // The log and two snapshots each hold the history, so a larger one would fill the disk even without any keys.
+        var bytes = Math.Min(memoryBytes / 8, (diskBytes ?? long.MaxValue) / 4);
+        var mebibytes = Math.Clamp(bytes, StoreLimits.DefaultHistoryBytes, MaxHistoryBytes) >> 20;
         return settings.SetsHistoryBytes
             ? section
             : ConfigurationFactory.ParseString($"store.history-bytes = {mebibytes}m").WithFallback(section);

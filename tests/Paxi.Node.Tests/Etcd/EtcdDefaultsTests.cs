@@ -11,12 +11,16 @@ public sealed class EtcdDefaultsTests
     [InlineData("", 4096, 512)]
     [InlineData("", 65_536, 1024)]
     [InlineData("paxi.store.history-bytes = 64m", 4096, 64)]
-    public void The_history_gets_an_eighth_of_the_memory_unless_it_is_set(string line, long memory, long mebibytes)
+    [InlineData("", 4096, 256, 1024L)]
+    [InlineData("", 4096, 64, 128L)]
+    [InlineData("paxi.store.history-bytes = 512m", 4096, 512, 1024L)]
+    public void The_history_fits_the_memory_and_the_disk_unless_it_is_set(
+        string line, long memory, long mebibytes, long? disk = null)
     {
         var settings = PaxiSettings.Parse(
             "test", $"paxi.address.\"1.1\" = \"akka.tcp://paxi@127.0.0.1:1735\"\n{line}", SettingsOverrides.None);
 
-        var section = EtcdDefaults.WithHistory(settings.Section, settings, memory << 20);
+        var section = EtcdDefaults.WithHistory(settings.Section, settings, memory << 20, disk << 20);
 
         Assert.Equal(mebibytes << 20, section.GetByteSize("store.history-bytes"));
     }
