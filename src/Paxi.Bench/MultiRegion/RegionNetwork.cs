@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net.Sockets;
 using Paxi.Bench.Processes;
+using Paxi.Bench.Versus;
 using Paxi.Node.Configuration;
 using Paxi.TestKit;
 

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Paxi.Bench.Loads;
-using Paxi.Bench.MultiRegion;
 using Paxi.TestKit;
 
 namespace Paxi.Bench.Versus;

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using Paxi.Bench.MultiRegion;
+using Paxi.Bench.Versus;
 using Paxi.Node.Configuration;
 using Paxi.TestKit;
 using Paxi.Tests;

@@ -3,7 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using Paxi.Bench.Loads;
 
-namespace Paxi.Bench.MultiRegion;
+namespace Paxi.Bench.Versus;
 
 /// <summary>
 /// A TCP proxy on loopback that delays the bytes of both directions. It has threads of its own and blocking sockets,
