@@ -1,6 +1,7 @@
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Store;
 using Paxi.Core.Requests;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
@@ -16,6 +17,7 @@ public sealed class ResendTests(ITestOutputHelper output) : IDisposable
 {
     private static readonly string[] s_protocols = ["paxos", "raft", "wpaxos"];
     private static readonly string[] s_faults = ["killed", "frozen", "cut off"];
+    private static readonly RenewLeases s_renewal = new([1]);
 
     private readonly List<(ReplicaId To, ClientRequests Requests)> _sent = [];
     private readonly List<TimeSpan> _latencies = [];
@@ -71,7 +73,7 @@ public sealed class ResendTests(ITestOutputHelper output) : IDisposable
         var client = Open(_leader);
         DelayReplies(client, TimeSpan.FromSeconds(3));
         Repeat(60, _ => Send(client, new Set("k0", new byte[20_000])));
-        AssertDone(maxAttempts: 1.05);
+        AssertDone(maxAttempts: 64.0 / 60);
     }
 
     [Theory]
@@ -142,6 +144,133 @@ public sealed class ResendTests(ITestOutputHelper output) : IDisposable
         Start(protocol, hasNotices: false);
         Assert.InRange(FailOver(fault, isAtLeader: true), 0, 2.5);
     });
+
+    [Fact]
+    public void Results_of_ended_commands_do_not_delay_an_earlier_lost_one()
+    {
+        Start("paxos");
+        var client = Open(_leader);
+        DelayReplies(client, TimeSpan.FromMilliseconds(100));
+        SendAndLose(client, new Get("k0"));
+        var impatient = new Get("k0") { Timeout = TimeSpan.FromMilliseconds(20) };
+        ForTenSeconds(() => client.Send(impatient, static _ => { }));
+        Assert.InRange(Assert.Single(_latencies).TotalSeconds, 0, 1);
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(20_000)]
+    public void A_write_of_any_size_tries_one_replica_per_retry_interval(int bytes)
+    {
+        Start("paxos");
+        var client = Open(_leader);
+        _cluster.Network.Loses = message => message is ClientRequests && _sent.Count <= 3;
+        Send(client, new Set("k0", new byte[bytes]));
+        AssertDone(maxAttempts: 4);
+        Assert.InRange(_latencies.Max().TotalSeconds, 1.5, 2);
+    }
+
+    [Theory]
+    [MemberData(nameof(Protocols))]
+    public void A_stall_that_has_ended_does_not_delay_a_failover(string protocol)
+    {
+        Start(protocol);
+        var client = Open(_leader);
+        DelayReplies(client, TimeSpan.FromSeconds(3));
+        Repeat(10, _ => Send(client, new Get("k0")));
+        _cluster.World.Advance(TimeSpan.FromSeconds(6));
+        DelayReplies(client, TimeSpan.FromMilliseconds(1));
+        Repeat(2, _ => client.Execute(new Get("k0")));
+        _cluster.Node(_sent[^1].To).Pause();
+        Send(client, new Set("k0", new byte[1]));
+        AssertDone(maxAttempts: 2);
+        Assert.InRange(_latencies[^1].TotalSeconds, 0, 2.1);
+    }
+
+    [Fact]
+    public void A_lost_renewal_does_not_take_turns_with_other_overdue_commands()
+    {
+        Start("paxos");
+        var client = Open(_leader);
+        client.Execute(s_renewal);
+        _cluster.Network.Loses = static message => message is ClientRequests { SizeHint: > 1000, Block.Count: 1 };
+        Repeat(20, _ => client.Send(new Set("stuck", new byte[1000]), static _ => { }));
+        SendAndLose(client, s_renewal);
+        ForTenSeconds(() => client.Send(new Get("k0"), static _ => { }));
+        Assert.InRange(Assert.Single(_latencies).TotalSeconds, 0, 0.7);
+    }
+
+    [Fact]
+    public void Commands_that_get_no_answer_do_not_keep_a_lost_one_waiting()
+    {
+        Start("wpaxos");
+        var client = Open(_leader);
+
+        // Each of these writes is larger than a block, so it is lost alone.
+        _cluster.Network.Loses = static message => message is ClientRequests { SizeHint: > 500_000 };
+        Repeat(14, _ => client.Send(new Set("stuck", new byte[530_000]), static _ => { }));
+        _cluster.World.Advance(TimeSpan.FromMilliseconds(50));
+        SendAndLose(client, new Get("k0"));
+        ForTenSeconds(() => client.Send(new Get("k0"), static _ => { }));
+        Assert.InRange(Assert.Single(_latencies).TotalSeconds, 0, 2.5);
+    }
+
+    [Fact]
+    public void A_renewal_does_not_wait_for_the_results_of_earlier_reads()
+    {
+        Start("paxos");
+        var client = Open(_leader);
+        client.Execute(s_renewal);
+        Repeat(40, read =>
+        {
+            _cluster.Network.Link($"{_leader}", client.Name).Delay =
+                DelayDistribution.Constant(TimeSpan.FromMilliseconds(200 * read));
+            client.Send(new Get("k0"), static _ => { });
+            _cluster.World.Advance(TimeSpan.FromMilliseconds(20));
+        });
+        Send(client, s_renewal);
+        Finish();
+        Assert.InRange(Assert.Single(_latencies).TotalSeconds, 0, 1.1);
+    }
+
+    [Fact]
+    public void A_renewal_and_the_opening_of_its_session_bypass_a_connection_that_is_full_of_writes()
+    {
+        Start("paxos");
+        var client = Open(_leader);
+        client.Execute(s_renewal);
+        _cluster.Network.Link(client.Name, $"{_leader}").Clog(TimeSpan.FromSeconds(8));
+        client.Send(new Set("k0", new byte[600_000]), static _ => { });
+        Send(client, s_renewal);
+        Finish();
+        Assert.InRange(Assert.Single(_latencies).TotalSeconds, 0, 2);
+    }
+
+    [Fact]
+    public void A_small_answer_does_not_release_all_large_writes()
+    {
+        Start("paxos");
+        var client = Open(_leader);
+        _cluster.Network.Loses = static message => message is ClientRequests { SizeHint: > 100_000 };
+        Repeat(20, _ => Send(client, new Set("k0", new byte[100_000])));
+        SendAndLose(client, new Get("k0"));
+        _cluster.World.Advance(TimeSpan.FromSeconds(0.9));
+        Assert.Single(_latencies);
+        Assert.InRange(AttemptsPerCommand, 1, 1.2);
+    }
+
+    [Fact]
+    public void A_command_that_is_always_dropped_backs_off()
+    {
+        Start("paxos");
+        var client = Open(_leader);
+        _cluster.Network.Loses = static message => message is ClientRequests;
+        Send(client, new Get("k0"));
+        _cluster.World.Advance(TimeSpan.FromMilliseconds(20));
+        var notice = new DropNotice(_sent[0].Requests.Session, NeedsPause: true, [3]);
+        ForTenSeconds(() => client.Actor.Tell(notice.ToReplies(), null));
+        Assert.InRange(AttemptsPerCommand, 5, 12);
+    }
 
     /// <summary>Prints the mean and the maximum, over ten seeds, of the slowest write.</summary>
     [ExtendedFact]
@@ -258,6 +387,21 @@ public sealed class ResendTests(ITestOutputHelper output) : IDisposable
             }
         });
     }
+
+    private void SendAndLose(SimulatedClient client, Command command)
+    {
+        var usual = _cluster.Network.Loses;
+        _cluster.Network.Loses = static message => message is ClientRequests;
+        Send(client, command);
+        _cluster.World.Advance(TimeSpan.FromMilliseconds(20));
+        _cluster.Network.Loses = usual;
+    }
+
+    private void ForTenSeconds(Action action) => Repeat(100, _ =>
+    {
+        action();
+        _cluster.World.Advance(TimeSpan.FromMilliseconds(100));
+    });
 
     private void Finish() => _cluster.World.Run(() => _latencies.Count == _commands, TimeSpan.FromSeconds(10));
 

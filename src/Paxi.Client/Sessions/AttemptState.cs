@@ -6,9 +6,6 @@ internal enum AttemptState : byte
     /// <summary>Nothing suggests that it is lost.</summary>
     Awaited,
 
-    /// <summary>It is awaited, and was sent only because the previous attempt was overdue.</summary>
-    Speculative,
-
     /// <summary>A replica cannot serve it now. The next replica gets it after the retry interval.</summary>
     Dropped,
 

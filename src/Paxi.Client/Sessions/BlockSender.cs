@@ -40,6 +40,8 @@ internal sealed class BlockSender(ReadMode mode, ClientSettings settings, IReque
 
     public bool HasWrite => _commands.Exists(static command => command is { IsRead: false, IsOpening: false });
 
+    public bool HasUrgent => _commands.Exists(static command => command.IsUrgent);
+
     private bool HasHeldRead => _commands.Exists(static command => command.IsHeld);
 
     public bool HasRoomFor(PendingCommand command) =>
@@ -74,6 +76,7 @@ internal sealed class BlockSender(ReadMode mode, ClientSettings settings, IReque
             if (command.SentAttempts++ == 0)
             {
                 (command.FirstLowest, command.AttemptsDiffer, command.SentAt) = (lowest, false, now);
+                command.IsSpeculative = false;
             }
             else
             {

@@ -30,6 +30,8 @@ internal sealed class CommandSender(
     /// <summary>The earliest time at which the session has a retry, a deadline or a delayed batch to handle.</summary>
     public long Due { get; set; } = long.MaxValue;
 
+    private bool IsAssigned => session.Id >= SessionIds.AssignedIdBit;
+
     public void WakeAt(long time) => Due = Math.Min(Due, time);
 
     /// <summary>Numbers and sends as many queued commands as the window allows.</summary>
@@ -55,6 +57,12 @@ internal sealed class CommandSender(
         overdue.PostponeQueued(now);
         Resend(Unanswered(now).Where(command => Replicas.IsProbe(command.Request)), Replicas.Target, now);
         ResendReleased(now);
+        if (Replicas.HasNoLeader)
+        {
+            // With one log, a trial cannot stay unanswered while other commands are served.
+            ResendToReplacement(overdue.FindOvertaken(now), now);
+        }
+
         ResendToNextReplica(now);
         var refusedOrLost = window.InFlight.Where(command => command.IsRefusedOrLost && command.RetryAt <= now);
         Resend(refusedOrLost, Replicas.Target, now);
@@ -123,13 +131,13 @@ internal sealed class CommandSender(
         }
     }
 
-    /// <summary>Resends dropped commands within a retry interval. An immediate retry could spin.</summary>
+    /// <summary>Resends dropped commands after a growing pause. An immediate retry could spin.</summary>
     public void ResendLater(IEnumerable<PendingCommand> dropped, long now)
     {
         foreach (var command in dropped.Where(static command => command is { IsAwaited: true, MayBeResent: true }))
         {
             command.Attempt = AttemptState.Dropped;
-            command.RetryAt = Math.Min(command.RetryAt, now + timer.Interval);
+            command.RetryAt = Math.Min(command.RetryAt, NextAttemptAt(command, now));
             WakeAt(command.RetryAt);
         }
     }
@@ -161,15 +169,23 @@ internal sealed class CommandSender(
 
     private void ResendReleased(long now)
     {
-        if (overdue.TakeReleased(now) is [var first, ..] released)
+        if (overdue.TakeReleased(now) is [_, ..] released)
         {
-            Resend(released, Replicas.Replacement(first.Target), now);
+            ResendToReplacement(released, now);
             overdue.OnReleasedSent(released, now);
             WakeAt(overdue.NextTrialAt);
         }
     }
 
-    /// <summary>Resends dropped commands, unanswered held reads, and the trial if one is due.</summary>
+    private void ResendToReplacement(List<PendingCommand> lost, long now)
+    {
+        if (lost is [var first, ..])
+        {
+            Resend(lost, Replicas.Replacement(first.Target), now);
+        }
+    }
+
+    /// <summary>Resends dropped commands, late ones that are urgent or held, and the trial if one is due.</summary>
     private void ResendToNextReplica(long now)
     {
         if (overdue.FindTrial(now) is null && Unanswered(now).All(static command => command.NeedsTrial))
@@ -183,7 +199,16 @@ internal sealed class CommandSender(
         }
 
         var trial = overdue.FindTrial(now);
-        Resend(Unanswered(now).Where(command => !command.NeedsTrial || command == trial), Replicas.RetryTarget, now);
+        var due = Unanswered(now).Where(command => !command.NeedsTrial || command == trial).ToList();
+        Resend(due, Replicas.RetryTarget, now);
+
+        // An opening has no deadline, and its pause would delay commands that have only just arrived.
+        foreach (var command in due.Where(static command => !command.IsOpening))
+        {
+            command.Trials++;
+            command.Postpone(NextAttemptAt(command, now));
+        }
+
         if (trial is not null)
         {
             overdue.OnTrialSent(trial, ReplicaCount, now);
@@ -201,7 +226,8 @@ internal sealed class CommandSender(
 
         // If the silent replica has lost the overdue commands, it has lost its latest ones too.
         Replicas.AbandonTarget(now);
-        foreach (var command in Unanswered(PendingCommand.NeverAgain - 1))
+        foreach (var command in Unanswered(PendingCommand.NeverAgain - 1)
+            .Where(command => command.NeedsTrial ? command.IsRead || !IsAssigned : command.IsHeld))
         {
             command.RetryAt = now;
         }
@@ -227,13 +253,20 @@ internal sealed class CommandSender(
 
     private void SendBlock(int target, long timeout, long now)
     {
-        if (session.Id >= SessionIds.AssignedIdBit && block.HasWrite)
+        if (IsAssigned && block.HasWrite)
         {
             timeout = Math.Max(timeout, AssignedWriteIntervals * timer.Interval);
+        }
+        else if (timeout > timer.ShortTimeout && block.HasUrgent && !Replicas.IsProbe(block.NextRequest))
+        {
+            timeout = timer.ShortTimeout;
         }
 
         WakeAt(block.Send(session.Id, window.Lowest, target, timer.Limit(timeout, block.Deadline, now), now));
     }
+
+    private long NextAttemptAt(PendingCommand command, long now) =>
+        now + timer.WaitAfter(command.Trials, ReplicaCount, command.Deadline, now);
 
     private IEnumerable<PendingCommand> Unanswered(long due) =>
         window.InFlight.Where(command => !command.IsRefusedOrLost && command.RetryAt <= due);

@@ -9,25 +9,31 @@ namespace Paxi.Client.Sessions;
 internal sealed class OverdueCommands(CommandWindow window, ReplyTimer timer)
 {
     /// <summary>From this size, the bytes of a command and its result cost more than their messages do.</summary>
-    private const int LargeBytes = 16 << 10;
+    public const int LargeBytes = 16 << 10;
 
     private const int ReleasedBySmall = 64;
     private const int ReleasedByLarge = 2;
 
-    /// <summary>This many retry intervals cover an election, whose end a replica may not report.</summary>
-    private const int MinTrialsPerDoubling = 4;
-
-    private const int MaxDoublings = 2;
+    private const int MaxOvertakenDoublings = 4;
 
     private readonly ReplyProgress _progress = new();
 
+    /// <summary>The results of ended commands, by sequence number, because their requests are not known.</summary>
+    private readonly ReplyProgress _surplus = new();
+
     /// <summary>The last answered copy. A second result for it proves that the first attempt was only slow.</summary>
-    private (long Sequence, long Request, long Waited) _answeredCopy;
+    private (long Sequence, long Waited) _answeredCopy;
+
+    /// <summary>The highest sequence number of an answered copy.</summary>
+    private long _highestCopy;
 
     /// <summary>The request of the previous result, and its time. The results of a block are recorded once.</summary>
     private (long Request, long At) _recorded;
 
-    private int _released;
+    /// <summary>The newest request in which the only attempt of a command was answered.</summary>
+    private long _newestServed;
+
+    private (int Commands, long Bytes) _released;
 
     /// <summary>The trials of large commands since the last result.</summary>
     private int _largeTrials;
@@ -35,14 +41,14 @@ internal sealed class OverdueCommands(CommandWindow window, ReplyTimer timer)
     /// <summary>The earliest time of the next trial.</summary>
     public long NextTrialAt { get; private set; } = long.MinValue;
 
-    public bool HasReleased => _released > 0;
+    public bool HasReleased => _released.Commands > 0;
 
     /// <summary>Restarts the timeouts of the commands that wait behind others which are being answered.</summary>
     public void PostponeQueued(long now)
     {
-        foreach (var command in window.InFlight.Where(static command => command.IsAwaited))
+        foreach (var command in window.InFlight.Where(static command => command.IsAwaited && !command.IsUrgent))
         {
-            var (progressAt, timeout) = _progress.LastResultUpTo(command.Request);
+            var (progressAt, timeout) = LastResultBefore(command);
             if (progressAt > command.SentAt)
             {
                 command.Postpone(progressAt + timer.Limit(timeout, command.Deadline, progressAt));
@@ -50,15 +56,32 @@ internal sealed class OverdueCommands(CommandWindow window, ReplyTimer timer)
         }
 
         _progress.ForgetBefore(now - timer.Timeout(now));
+        _surplus.ForgetBefore(now - timer.Timeout(now));
     }
 
     /// <summary>The overdue commands that answered copies have released. What is not used now is not saved.</summary>
     public List<PendingCommand> TakeReleased(long now)
     {
-        var count = _released;
-        _released = 0;
-        return [.. Overdue(now).TakeLast(count)];
+        var released = Overdue(now).TakeLast(_released.Commands).ToList();
+        var first = released.Count;
+        for (var bytes = 0L; first > 0 && bytes < _released.Bytes; first--)
+        {
+            bytes += released[first - 1].Body.Length;
+        }
+
+        _released = default;
+        return released[first..];
     }
+
+    /// <summary>
+    /// The commands that have been overdue for long although a later request was served. They need no trial, because
+    /// commands for unavailable keys could use up all of those. The wait doubles with each attempt.
+    /// </summary>
+    public List<PendingCommand> FindOvertaken(long now) =>
+    [
+        .. Overdue(now).Where(command => command.Request < _newestServed
+            && now - command.RetryAt >= timer.ShortTimeout << Math.Min(command.SentAttempts, MaxOvertakenDoublings)),
+    ];
 
     /// <summary>The copies get only one retry interval, because the earlier wait was a loss and not slowness.</summary>
     public void OnReleasedSent(List<PendingCommand> released, long now)
@@ -66,7 +89,7 @@ internal sealed class OverdueCommands(CommandWindow window, ReplyTimer timer)
         NextTrialAt = now + timer.Interval;
         foreach (var command in released)
         {
-            command.Attempt = AttemptState.Speculative;
+            command.IsSpeculative = true;
             command.RetryAt = NextTrialAt;
         }
     }
@@ -86,26 +109,24 @@ internal sealed class OverdueCommands(CommandWindow window, ReplyTimer timer)
             : Overdue(now).MinBy(static command => command.Request);
     }
 
-    /// <summary>Backs off after a trial: at once if it is large, or else when all replicas have had it.</summary>
+    /// <summary>Schedules the next trial. Only large trials make the whole session back off.</summary>
     public void OnTrialSent(PendingCommand trial, int replicas, long now)
     {
-        trial.Attempt = AttemptState.Speculative;
-        var timeout = timer.Limit(timer.Timeout(now), trial.Deadline, now);
+        trial.IsSpeculative = true;
         _largeTrials += trial.Body.Length >= LargeBytes ? 1 : 0;
-        NextTrialAt = now + (timeout << Math.Min(_largeTrials, MaxDoublings));
-
-        // An opening has no deadline, and its pause would delay commands that have only just arrived.
-        trial.Trials += trial.IsOpening ? 0 : 1;
-        var doublings = Math.Min(trial.Trials / Math.Max(replicas, MinTrialsPerDoubling), MaxDoublings);
-        trial.Postpone(now + (timeout << doublings));
+        NextTrialAt = now + timer.WaitAfter(_largeTrials, replicas, trial.Deadline, now);
     }
 
     public void OnResult(PendingCommand command, int resultBytes, long now)
     {
-        if (command.Attempt == AttemptState.Speculative)
+        // The numbers restart with each opening.
+        _highestCopy = command.IsOpening ? 0 : _highestCopy;
+        if (command.IsSpeculative)
         {
-            _released += command.Body.Length + resultBytes >= LargeBytes ? ReleasedByLarge : ReleasedBySmall;
-            _answeredCopy = (command.Sequence, command.Request, Waited(command, now));
+            _released.Commands += command.Body.Length + resultBytes >= LargeBytes ? ReleasedByLarge : ReleasedBySmall;
+            _released.Bytes += ReleasedByLarge * Math.Max(command.Body.Length, 2L * LargeBytes);
+            _answeredCopy = (command.Sequence, Waited(command, now));
+            _highestCopy = Math.Max(_highestCopy, command.Sequence);
             NextTrialAt = long.MinValue;
         }
 
@@ -120,12 +141,13 @@ internal sealed class OverdueCommands(CommandWindow window, ReplyTimer timer)
             timer.OnAnswered(Waited(command, now), mayIncludeLoss: command.SentAttempts > 1, now);
         }
 
+        _newestServed = Math.Max(_newestServed, command.SentAttempts == 1 ? command.Request : 0);
         _largeTrials = 0;
         _recorded = (command.Request, now);
         _progress.OnResult(command.Request, timer.Timeout(now), now);
     }
 
-    /// <summary>Handles the result of a command that has ended. Later requests were waiting behind it too.</summary>
+    /// <summary>Handles the result of a command that has ended. Later commands were waiting behind it too.</summary>
     public void OnSurplusResult(long sequence, long now)
     {
         if (sequence == _answeredCopy.Sequence)
@@ -133,11 +155,18 @@ internal sealed class OverdueCommands(CommandWindow window, ReplyTimer timer)
             timer.OnAnswered(_answeredCopy.Waited, mayIncludeLoss: false, now);
         }
 
-        _progress.OnResult(_answeredCopy.Request, timer.Timeout(now), now);
+        // A copy may have been sent at any time, so any command may have waited behind its second result.
+        _surplus.OnResult(sequence <= _highestCopy ? 0 : sequence, timer.Timeout(now), now);
     }
 
     private long Waited(PendingCommand command, long now) =>
-        now - Math.Max(command.SentAt, _progress.LastResultUpTo(command.Request).At);
+        now - Math.Max(command.SentAt, LastResultBefore(command).At);
+
+    private (long At, long Timeout) LastResultBefore(PendingCommand command)
+    {
+        var (awaited, surplus) = (_progress.LastResultUpTo(command.Request), _surplus.LastResultUpTo(command.Sequence));
+        return surplus.At > awaited.At ? surplus : awaited;
+    }
 
     private IEnumerable<PendingCommand> Overdue(long now) =>
         window.InFlight.Where(command => command.NeedsTrial && command.RetryAt <= now);

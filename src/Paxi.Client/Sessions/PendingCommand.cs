@@ -107,7 +107,17 @@ internal sealed class PendingCommand
 
     public AttemptState Attempt { get; set; }
 
-    public bool IsAwaited => Attempt is AttemptState.Awaited or AttemptState.Speculative;
+    public bool IsAwaited => Attempt == AttemptState.Awaited;
+
+    /// <summary>Whether it was repeated to find a loss, so that its result releases other overdue commands.</summary>
+    public bool IsSpeculative { get; set; }
+
+    /// <summary>
+    /// Whether a lease or a lock may depend on it. Such a command is resent whenever it is late, because the connection
+    /// to another replica may have no queue. The scan of a range is excluded, because its result may be large.
+    /// </summary>
+    public bool IsUrgent => Lane is ClientLane.Renewals or ClientLane.Priority
+        && Command is not (ScanKeys or Scan { Range.IsSingle: false }) && Body.Length < OverdueCommands.LargeBytes;
 
     public bool IsRefusedOrLost => Attempt == AttemptState.RefusedOrLost;
 
@@ -115,9 +125,9 @@ internal sealed class PendingCommand
     /// Whether only <see cref="OverdueCommands"/> may repeat it. A held read is exempt, because its trial would be held
     /// too. The hold already limits its copies.
     /// </summary>
-    public bool NeedsTrial => IsAwaited && !IsHeld;
+    public bool NeedsTrial => IsAwaited && !IsHeld && !IsUrgent;
 
-    /// <summary>How often it was the trial of <see cref="OverdueCommands"/>.</summary>
+    /// <summary>How often it was resent to the next replica.</summary>
     public int Trials { get; set; }
 
     /// <summary>The lowest outstanding number with which it was first sent.</summary>

@@ -50,7 +50,7 @@ internal sealed class RefusalHandler(
             // A replica refuses a whole block if it cannot serve the keys of one read.
             foreach (var command in refused)
             {
-                command.WasSentAlone = true;
+                (command.WasSentAlone, command.Attempt) = (true, AttemptState.RefusedOrLost);
                 sender.SendAlone(command, command.Target, now);
             }
         }

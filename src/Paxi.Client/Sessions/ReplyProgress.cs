@@ -2,7 +2,8 @@ namespace Paxi.Client.Sessions;
 
 /// <summary>
 /// Records when the requests of a session got results. A request is waiting in a queue, and not overdue, for as long as
-/// results arrive for it or for earlier ones. Times are ticks of the monotonic clock.
+/// results arrive for it or for earlier ones. Sequence numbers can stand in for the requests. Times are ticks of the
+/// monotonic clock.
 /// </summary>
 internal sealed class ReplyProgress
 {

@@ -6,8 +6,13 @@ namespace Paxi.Client.Sessions;
 /// </summary>
 internal sealed class ReplyTimer
 {
-    /// <summary>A long timeout is kept for this multiple of itself, even if other replies are fast.</summary>
+    /// <summary>The longest recent wait is remembered for this multiple of its timeout.</summary>
     private const int KeptTimeouts = 4;
+
+    /// <summary>This many retry intervals cover an election, whose end a replica may not report.</summary>
+    private const int MinTrialsPerDoubling = 4;
+
+    private const int MaxDoublings = 2;
 
     private readonly long _retryInterval;
     private readonly Random _random;
@@ -39,13 +44,21 @@ internal sealed class ReplyTimer
     /// </summary>
     public long ProbeTimeout => Math.Max(Interval, Math.Min(Math.Max(3 * Latency, _needed.Ticks), UsualLimit));
 
+    /// <summary>The timeout that applies however slow the cluster is.</summary>
+    public long ShortTimeout => Math.Max(Interval, SilenceTimeout);
+
     /// <summary>Only recent proof that the cluster is slow raises a timeout above this.</summary>
     private long UsualLimit => 2 * _retryInterval;
 
     private long SilenceTimeout => Math.Clamp(_needed.Ticks, _retryInterval, UsualLimit);
 
-    /// <summary>After this time without progress, a command is overdue.</summary>
-    public long Timeout(long now) => Math.Max(Interval, now < _needed.Until ? _needed.Ticks : SilenceTimeout);
+    /// <summary>After this time without progress, a command is overdue. A prompt result ends a long timeout.</summary>
+    public long Timeout(long now) =>
+        Math.Max(ShortTimeout, now < _needed.Until ? Math.Min(_needed.Ticks, 2 * Latency) : 0);
+
+    /// <summary>The wait after a number of trials. It doubles only when all replicas have had one.</summary>
+    public long WaitAfter(int trials, int replicas, long deadline, long now) =>
+        Limit(ShortTimeout << Math.Min(trials / Math.Max(replicas, MinTrialsPerDoubling), MaxDoublings), deadline, now);
 
     /// <summary>Shortens a wait, so that another replica can still be tried before the deadline.</summary>
     public long Limit(long wait, long deadline, long now) => Math.Min(wait, Math.Max(Interval, (deadline - now) / 2));

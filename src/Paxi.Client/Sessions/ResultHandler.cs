@@ -126,7 +126,8 @@ internal sealed class ResultHandler(
 
     /// <summary>
     /// Handles an attempt that lacked a permission. Each replica has its own access rules, so a write has failed only
-    /// when all its attempts were denied. Until then it waits for the other answers, and no timeout resends it.
+    /// when all its attempts were denied. Until then it waits for the other answers, and no timeout resends it. An
+    /// urgent command is still resent, because its other attempt may be lost and another replica may permit it.
     /// </summary>
     private void OnDenied(PendingCommand command, string error)
     {
@@ -134,7 +135,7 @@ internal sealed class ResultHandler(
         if (!command.IsOpening && !command.IsRead && (command.IsContinued || --command.SentAttempts > 0))
         {
             command.LastError = new Cause(FailureKind.PermissionDenied, $"one attempt was {error}");
-            command.RetryAt = PendingCommand.NeverAgain;
+            command.RetryAt = command.IsUrgent ? command.RetryAt : PendingCommand.NeverAgain;
             return;
         }
 
@@ -160,7 +161,7 @@ internal sealed class ResultHandler(
         {
             if (command.SentAttempts == 0 || command.IsRead)
             {
-                (command.Sequence, command.Request) = (0, 0);
+                (command.Sequence, command.Request, command.Attempt) = (0, 0, AttemptState.RefusedOrLost);
                 retried.Add(command);
             }
             else

@@ -1,4 +1,5 @@
 using Paxi.Actors.Clients;
+using Paxi.Actors.Store;
 using Paxi.Core.Requests;
 using Xunit;
 
@@ -35,6 +36,16 @@ public sealed class ClientDenialTests : ClientSpec
         Deny(SendTwice().Second);
         var reply = Ended(TimeSpan.FromSeconds(11));
         Assert.Equal((Outcome.Unknown, $"timed out before it was answered; one attempt was denied: {Reason}"), (reply.Outcome, reply.Error));
+    }
+
+    [Fact]
+    public void A_renewal_is_resent_if_one_attempt_is_denied_and_the_other_is_unanswered()
+    {
+        StartOpen();
+        Send(new RenewLeases([1]));
+        var first = Next();
+        Deny(Next(TimeSpan.FromSeconds(2)));
+        Assert.Equal(first.Sequences, Next(TimeSpan.FromSeconds(2)).Sequences);
     }
 
     /// <summary>A client of 0.1.0 knows no denials, and goes by the status alone, as this one does where a replica is named.</summary>
