@@ -38,7 +38,8 @@ internal sealed record ClusterVerdict(Severity Severity, string Title, string Ca
         var cause = $"second process with the ID {string.Join(", and one with the ID ", duplicates)}";
         return duplicates.Count == 0 ? verdict
             : verdict.Severity == Severity.Healthy
-                ? new(Severity.Warning, "Duplicate replica", $"a {cause}", "Stop it, and disable its service.")
+                ? new(Severity.Warning, "Duplicate replica", $"a {cause}",
+                    "Stop it, and disable its service. If its /health passes, check DNS first: it may be the voter.")
             : verdict with { Cause = $"{verdict.Cause}. A {cause}" };
     }
 
@@ -137,7 +138,8 @@ internal sealed record ClusterVerdict(Severity Severity, string Title, string Ca
         {
             return new(Severity.Critical, "Disk full",
                 $"writes fail because the disk of {first.Parsed.Quota.FullReplica} has no room",
-                "Delete keys, free some space on that disk or enlarge it, and check the disks of the other voters.");
+                "Delete keys, free some space on that disk or enlarge it, and check the disks of the other voters. "
+                + "If the history keeps the deleted values, lower `paxi retention --history`.");
         }
 
         if (status.Replicas.Any(static line => line.Parsed.Quota.RefusedBy == WriteLimit.MaximumSize))

@@ -94,7 +94,7 @@ public sealed class DownedNodeTests
             var status = await JoinedVoters.IncludeAsync(listed, access.Rest, default);
             return ClusterVerdict.Of(status, QuorumCheck.Of(status, cluster.Settings.Section)).Line
                 == $"Duplicate replica: a second process with the ID 1.3 runs at {old}. "
-                    + "Stop it, and disable its service.";
+                    + "Stop it, and disable its service. If its /health passes, check DNS first: it may be the voter.";
         });
         await access.FollowVotersAsync(default);
         Assert.Equal(replacement.Self, access.Settings.Find(TestCluster.Id(3)));
