@@ -32,21 +32,29 @@ public sealed class ResendTests(ITestOutputHelper output) : IDisposable
     public void Dispose() => _cluster?.Dispose();
 
     [Theory]
-    [MemberData(nameof(Protocols))]
-    public void The_backlog_of_an_outage_drains_under_normal_load(string protocol)
+    [InlineData("paxos", false)]
+    [InlineData("raft", false)]
+    [InlineData("wpaxos", false)]
+    [InlineData("paxos", true)]
+    [InlineData("raft", true)]
+    [InlineData("wpaxos", true)]
+    public void The_backlog_of_an_outage_drains_under_normal_load(string protocol, bool writes)
     {
         Start(protocol);
         var clients = Enumerable.Range(0, 4).Select(_ => Open(_leader, bytes: 20_000)).ToList();
-        Limit(megabits: 10);
+
+        // A write goes to two peers.
+        Limit(megabits: writes ? 20 : 10);
         foreach (var replica in _cluster.Replicas)
         {
             clients.ForEach(client => _cluster.Network.Link(client.Name, $"{replica}").Clog(TimeSpan.FromSeconds(3)));
         }
 
-        // These reads need 56 % of the bandwidth, and last until 10 s after the outage.
-        for (var read = 0; read < 13 * 35; read++)
+        // These commands need 56 % of the bandwidth, and continue after the outage.
+        var secondsToRecover = writes ? 15 : 10;
+        for (var sent = 0; sent < (3 + secondsToRecover) * 35; sent++)
         {
-            Send(clients[read % clients.Count], new Get("k0"));
+            Send(clients[sent % clients.Count], writes ? new Set("k0", new byte[20_000]) : new Get("k0"));
             _cluster.World.Advance(TimeSpan.FromSeconds(1.0 / 35));
         }
 
@@ -257,6 +265,32 @@ public sealed class ResendTests(ITestOutputHelper output) : IDisposable
         _cluster.World.Advance(TimeSpan.FromSeconds(0.9));
         Assert.Single(_latencies);
         Assert.InRange(AttemptsPerCommand, 1, 1.2);
+    }
+
+    [Theory]
+    [MemberData(nameof(Protocols))]
+    public void Lost_writes_of_medium_size_follow_their_trial_in_one_round_trip(string protocol)
+    {
+        Start(protocol);
+        var client = Open(_leader);
+        DelayReplies(client, TimeSpan.FromMilliseconds(200));
+        _cluster.Network.Link(client.Name, $"{_leader}").IsCut = true;
+        Repeat(20, _ => Send(client, new Set("k0", new byte[50_000])));
+        AssertDone(maxAttempts: 2);
+        Assert.InRange((_latencies.Max() - _latencies.Min()).TotalSeconds, 0, 0.3);
+    }
+
+    [Fact]
+    public void A_client_with_two_replicas_does_not_send_every_trial_to_the_silent_one()
+    {
+        Start("paxos");
+        var other = _cluster.Replicas.First(replica => replica != _leader);
+        var client = _cluster.AddClient([_leader, other]);
+        client.Execute(new Set("k0", new byte[1]));
+        _cluster.Network.Link(client.Name, $"{other}").IsCut = true;
+        SendAndLose(client, new Get("k0"));
+        ForTenSeconds(() => client.Send(new Get("k0"), static _ => { }));
+        Assert.InRange(Assert.Single(_latencies).TotalSeconds, 0, 2);
     }
 
     [Fact]

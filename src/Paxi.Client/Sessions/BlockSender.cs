@@ -78,7 +78,7 @@ internal sealed class BlockSender(ReadMode mode, ClientSettings settings, IReque
                 (command.FirstLowest, command.AttemptsDiffer, command.SentAt) = (lowest, false, now);
                 command.IsSpeculative = false;
             }
-            else
+            else if (!command.IsOpening)
             {
                 ClientTelemetry.CountResent(isOverdue: command.IsAwaited);
             }

@@ -200,7 +200,10 @@ internal sealed class CommandSender(
 
         var trial = overdue.FindTrial(now);
         var due = Unanswered(now).Where(command => !command.NeedsTrial || command == trial).ToList();
-        Resend(due, Replicas.RetryTarget, now);
+        foreach (var group in due.ToLookup(NextReplicaOf))
+        {
+            Resend(group, group.Key, now);
+        }
 
         // An opening has no deadline, and its pause would delay commands that have only just arrived.
         foreach (var command in due.Where(static command => !command.IsOpening))
@@ -214,6 +217,10 @@ internal sealed class CommandSender(
             overdue.OnTrialSent(trial, ReplicaCount, now);
         }
     }
+
+    /// <summary>Retries skip the target, so with two replicas they would all go to one that may be down.</summary>
+    private int NextReplicaOf(PendingCommand command) =>
+        ReplicaCount == 2 && command.Target == Replicas.RetryTarget ? Replicas.Target : Replicas.RetryTarget;
 
     private void Rotate(long now)
     {

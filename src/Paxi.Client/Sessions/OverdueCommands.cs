@@ -11,8 +11,11 @@ internal sealed class OverdueCommands(CommandWindow window, ReplyTimer timer)
     /// <summary>From this size, the bytes of a command and its result cost more than their messages do.</summary>
     public const int LargeBytes = 16 << 10;
 
-    private const int ReleasedBySmall = 64;
-    private const int ReleasedByLarge = 2;
+    /// <summary>An answered copy releases as many commands of its size as fit into this.</summary>
+    private const int ReleasedBytes = 1 << 20;
+
+    private const int MinReleased = 2;
+    private const int MaxReleased = 64;
 
     private const int MaxOvertakenDoublings = 4;
 
@@ -123,8 +126,12 @@ internal sealed class OverdueCommands(CommandWindow window, ReplyTimer timer)
         _highestCopy = command.IsOpening ? 0 : _highestCopy;
         if (command.IsSpeculative)
         {
-            _released.Commands += command.Body.Length + resultBytes >= LargeBytes ? ReleasedByLarge : ReleasedBySmall;
-            _released.Bytes += ReleasedByLarge * Math.Max(command.Body.Length, 2L * LargeBytes);
+            // A large result may be that of the first attempt, and the others may still be queued on its link.
+            var count = resultBytes >= LargeBytes
+                ? MinReleased
+                : Math.Clamp(ReleasedBytes / Math.Max(command.Body.Length, 1), MinReleased, MaxReleased);
+            _released.Commands += count;
+            _released.Bytes += Math.Max((long)count * command.Body.Length, 4 * LargeBytes);
             _answeredCopy = (command.Sequence, Waited(command, now));
             _highestCopy = Math.Max(_highestCopy, command.Sequence);
             NextTrialAt = long.MinValue;
