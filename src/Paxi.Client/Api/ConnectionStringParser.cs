@@ -139,7 +139,7 @@ internal static class ConnectionStringParser
         Milliseconds(value) is { } milliseconds and >= 1 and < TimeSpan.MillisecondsPerDay
             ? TimeSpan.FromMilliseconds(milliseconds)
             : throw new FormatException(
-                $"{name} must be a duration of less than a day, such as 500ms, 5s, 2m or 00:00:05");
+                $"{name} must be a duration of at least 1 ms and less than a day, such as 500ms, 5s, 2m or 00:00:05");
 
     /// <summary>A bare number is in seconds, as on the command line.</summary>
     private static double? Milliseconds(string value)
