@@ -50,8 +50,9 @@ public sealed class ResendTests(ITestOutputHelper output) : IDisposable
             clients.ForEach(client => _cluster.Network.Link(client.Name, $"{replica}").Clog(TimeSpan.FromSeconds(3)));
         }
 
-        // These commands need 56 % of the bandwidth, and continue after the outage.
-        var secondsToRecover = writes ? 15 : 10;
+        // These commands need 56 % of the bandwidth, and continue after the outage. Writes drain more slowly, even with
+        // a retry interval that is longer than their latency.
+        var secondsToRecover = writes ? 25 : 10;
         for (var sent = 0; sent < (3 + secondsToRecover) * 35; sent++)
         {
             Send(clients[sent % clients.Count], writes ? new Set("k0", new byte[20_000]) : new Get("k0"));
