@@ -43,4 +43,7 @@ public sealed class DiskBudget
     public string? FindShortage(long bytes) => Space is { } space && bytes > space.RoomForSnapshots
         ? DiskSpace.Lacks(bytes - space.RoomForSnapshots, "a snapshot")
         : null;
+
+    /// <summary>Reservations refer to their roles, which retained state would keep in memory after an epoch.</summary>
+    internal void ReleaseAll() => _reservations = [];
 }

@@ -320,6 +320,7 @@ public sealed record ReplicaContext
     internal ReplicaContext WithRetainedState(ReplicaContext next)
     {
         FromLastEpoch?.Clear();
+        DiskBudget.ReleaseAll();
         if (ForNextEpoch.TryRemove(nameof(KeepStateMachineIf), out var condition)
             && ((Func<Epoch, bool>)condition)(next.Epoch))
         {
