@@ -299,7 +299,7 @@ public sealed class QuotaTests
     public void Runs_with_faults_at_the_quota_pass_every_check(string name)
     {
         var refused = 0;
-        foreach (var seed in ExtendedRun.Seeds(1, 3, () => refused > 0))
+        foreach (var seed in ExtendedRun.Seeds(1, 8, () => refused > 0))
         {
             var report = SimulationRun.Run(ProtocolList.Find(name), new RunOptions
             {

@@ -449,10 +449,13 @@ public sealed class SimulatedCluster : IDisposable
     }
 
     /// <summary>Sends a local message to a running replica while the world runs.</summary>
-    internal void Tell(ReplicaId at, object message, Action<object> reply)
+    /// <returns>The sender. Keep it until the reply if the replica holds only a weak reference to it.</returns>
+    internal IActorRef Tell(ReplicaId at, object message, Action<object> reply)
     {
         var system = Node(at).System;
-        system.ActorSystem.ActorSelection("/user/replica").Tell(message, new ReplyPort(system, reply));
+        var sender = new ReplyPort(system, reply);
+        system.ActorSystem.ActorSelection("/user/replica").Tell(message, sender);
+        return sender;
     }
 
     /// <exception cref="ArgumentException">There is no such replica.</exception>

@@ -18,17 +18,20 @@ public sealed class SweepContinuityTests : SweepScenario
         Start();
         Bury("gone");
         var (before, requests) = (Cluster.Epochs.Newest, new List<List<object>>());
+        var senders = new List<object>();
         var hasBegun = false;
         IsLost = (_, _, message) => (hasBegun |= message is SweepAnswer) && false;
         Cluster.World.Run(() => hasBegun, TimeSpan.FromSeconds(30));
         for (var step = 0; step < 1000 && !requests.Exists(static answers => answers is [RolesRestarted]); step++)
         {
             requests.Add([]);
-            Cluster.Tell(Cluster.Replicas[1], new RolesRequest(new KeysQuery(wantsKeys: true)), requests[^1].Add);
+            var request = new RolesRequest(new KeysQuery(wantsKeys: true));
+            senders.Add(Cluster.Tell(Cluster.Replicas[1], request, requests[^1].Add));
             Pass(0.0002);
         }
 
         Pass(1);
+        GC.KeepAlive(senders);
         Assert.Equal((1, before.QuorumsNumber), (Sweeps, Cluster.Epochs.Newest.QuorumsNumber));
         Assert.All(
             requests, static answers => Assert.True(answers[0] is RolesRestarted or KeysQuery { Refusal: null }));
