@@ -42,7 +42,7 @@ internal sealed class ReplyTimer
     /// How long to wait for a probe of the client's zone. Its replica may have to steal the key first, which takes
     /// at least twice as long as the replies from the other zone do.
     /// </summary>
-    public long ProbeTimeout => Math.Max(Interval, Math.Min(Math.Max(3 * Latency, _needed.Ticks), UsualLimit));
+    public long ProbeTimeout => Math.Max(Interval, Math.Min(3 * Latency, UsualLimit));
 
     /// <summary>The timeout that applies however slow the cluster is.</summary>
     public long ShortTimeout => Math.Max(Interval, SilenceTimeout);
