@@ -18,6 +18,7 @@ public static class RunShrinker
     {
         ArgumentNullException.ThrowIfNull(failed);
         var search = new Attempts(protocol, failed, limit);
+        search.CutAllEvents();
         search.CutOperations();
         search.CutEvents();
         search.CalmLinks();
@@ -44,6 +45,12 @@ public static class RunShrinker
         public RunReport Best { get; private set; }
 
         private bool IsOver => Stopwatch.GetElapsedTime(_started) > _limit;
+
+        /// <summary>
+        /// Tries all operations without faults. Once the operations are cut, a run may need a fault only for its effect
+        /// on timing.
+        /// </summary>
+        public void CutAllEvents() => Try(Best.Plan with { Events = [] }, _options.Operations);
 
         /// <summary>
         /// Finds the fewest operations that still fail, by trying to cut half of them, then a quarter, and so on.
