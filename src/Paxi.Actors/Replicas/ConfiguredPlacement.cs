@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Akka.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Remoting.Configuration;
+using Paxi.Shared;
 
 namespace Paxi.Actors.Replicas;
 
@@ -17,6 +18,12 @@ internal static class ConfiguredPlacement
         {
             throw new ArgumentException(
                 $"paxi.placement: {protocol.Name} has no placement rules; remove them, or set algorithm = wpaxos");
+        }
+
+        if (HomeZones.Read(settings).Zones.Count > 0 && !protocol.Promises.PlacementRules)
+        {
+            throw new ArgumentException(
+                $"paxi.{HomeZones.Key}: {protocol.Name} has no home zones; remove them, or set algorithm = wpaxos");
         }
     }
 

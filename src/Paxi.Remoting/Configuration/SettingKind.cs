@@ -3,6 +3,7 @@ using System.Text.RegularExpressions;
 using Akka.Configuration.Hocon;
 using Paxi.Actors.Quorums;
 using Paxi.Core.Commands;
+using Paxi.Shared;
 
 namespace Paxi.Remoting.Configuration;
 
@@ -39,9 +40,10 @@ internal sealed partial class SettingKind
     /// </summary>
     public string Shortest(string text) => _shortest?.Invoke(text) ?? text;
 
-    /// <summary>The value of a setting as text. Null for a section, or a list where none is allowed.</summary>
+    /// <summary>The value of a setting as text. Null for a section or a list where none is allowed.</summary>
     public static string? TextOf(string path, HoconValue value) => value.IsString() ? value.GetString() ?? Null
         : path is PreferredZonesSetting.Key or IdSettings.JoinWithKey ? PreferredZonesSetting.TextOfList(value)
+        : path == HomeZones.Key ? HomeZones.Parse(value).ToString()
         : null;
 
     /// <summary>Reads a size from 1 byte to 1 PiB.</summary>

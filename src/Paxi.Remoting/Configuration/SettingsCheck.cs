@@ -1,6 +1,7 @@
 using Akka.Configuration.Hocon;
 using Paxi.Actors.Configuration;
 using Paxi.Remoting.Text;
+using Paxi.Shared;
 
 namespace Paxi.Remoting.Configuration;
 
@@ -127,9 +128,27 @@ internal static class SettingsCheck
 
     private static SettingFault? FindFault(string path, string key, HoconValue value, string standard)
     {
+        if (path == HomeZones.Key)
+        {
+            return FindHomesFault(key, value);
+        }
+
         var kind = SettingKind.Of(path, key, standard);
         var text = SettingKind.TextOf(path, value);
         return text is null || !kind.Accepts(text) ? Wrong($"paxi.{path}", key, text, kind) : null;
+    }
+
+    private static SettingFault? FindHomesFault(string key, HoconValue value)
+    {
+        try
+        {
+            _ = HomeZones.Parse(value);
+            return null;
+        }
+        catch (ArgumentException fault)
+        {
+            return new SettingFault(key, fault.Message);
+        }
     }
 
     /// <param name="text">Null if the value is a section or a list.</param>

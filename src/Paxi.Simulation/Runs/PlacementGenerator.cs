@@ -3,6 +3,7 @@ using Akka.Configuration;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
+using Paxi.Shared;
 using Paxi.Simulation.FaultPlans;
 using Paxi.TestKit.Simulation;
 
@@ -13,7 +14,7 @@ namespace Paxi.Simulation.Runs;
 /// <param name="sizes">The replicas of each zone.</param>
 internal sealed class PlacementGenerator(SeededRandom random, ImmutableArray<int> sizes)
 {
-    /// <summary>One in this many runs of the default swarm has placement rules.</summary>
+    /// <summary>One in this many runs of the default swarm has placement rules, and likewise home zones.</summary>
     private const int OneIn = 4;
 
     /// <summary>The rules change within this first fraction of the time in which faults occur.</summary>
@@ -52,6 +53,23 @@ internal sealed class PlacementGenerator(SeededRandom random, ImmutableArray<int
             For: TimeSpan.FromSeconds(2),
             new Placement(random.Next(sizes.Length), nodeFaults < 0 ? null : nodeFaults, SampleRules())));
         return FaultPlanGenerator.With(plan with { Settings = settings }, [.. changes]);
+    }
+
+    /// <summary>Gives some runs home zones. A home may be a zone that joins later, or that a rule excludes.</summary>
+    public FaultPlan AddHomes(FaultPlan plan, IProtocol protocol, RunOptions options)
+    {
+        // A run that stresses leases needs steals, which homes prevent.
+        var isEligible = options.Faults.IsSwarm && !plan.StressesLeases
+            && protocol.Promises is { PlacementRules: true, OwnerLeases: true };
+        var isConfigured = ConfigurationFactory.ParseString(options.Settings).HasPath("steal");
+        if (!isEligible || isConfigured || random.Next(OneIn) != 0)
+        {
+            return plan;
+        }
+
+        var homes = string.Join(", ", s_prefixes.Where((_, index) => index == 0 || random.Next(2) == 0)
+            .Select(prefix => FormattableString.Invariant($"{prefix} = {1 + random.Next(sizes.Length + 1)}")));
+        return plan with { Settings = FaultPlanGenerator.With(plan.Settings, HomeZones.Key, $"{{ {homes} }}") };
     }
 
     private static string Show(PlacementRule rule) => $"{{ prefix = \"{rule.Prefix}\", "

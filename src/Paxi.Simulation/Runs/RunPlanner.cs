@@ -89,6 +89,7 @@ internal static class RunPlanner
         plan = degradations.Extend(plan, replicas);
         plan = leases.Extend(plan, timeout);
         plan = new PlacementGenerator(random.Fork("placement"), sizes).Extend(plan, protocol, options);
+        plan = new PlacementGenerator(random.Fork("homes"), sizes).AddHomes(plan, protocol, options);
         plan = new KeyFeatureGenerator(random.Fork("key features"), options, protocol).Extend(plan, sizes);
         plan = options.Faults.IsSwarm ? WithSweeps(plan, protocol, random.Fork("sweeps")) : plan;
         return options.Faults.IsSwarm ? LimitBandwidth(plan, replicas.Length, random.Fork("bandwidth")) : plan;

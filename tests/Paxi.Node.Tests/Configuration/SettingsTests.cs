@@ -177,12 +177,36 @@ public sealed class SettingsTests : ConfigurationFiles
     [InlineData("batch.pipeline = -1", "paxi.batch.pipeline = -1: it must be a whole number of at least 1 (test.hocon:7)")]
     [InlineData("batch.pipeline = 3000000000", "paxi.batch.pipeline = 3000000000: it must be a whole number of at least 1 (test.hocon:7)")]
     [InlineData("quorum.q1 = 65", "paxi.quorum.q1 = 65: it must be a whole number from 0 to 64 (test.hocon:7)")]
+    [InlineData("steal.homes { \"eu/\" = west }", "paxi.steal.homes: \"eu/\" needs one zone number")]
+    [InlineData("steal.homes { \"eu/\" = [1, 2] }", "paxi.steal.homes: \"eu/\" needs one zone number")]
+    [InlineData("steal.homes { a.b = 1 }", "paxi.steal.homes: \"a\" needs one zone number; quote each prefix")]
+    [InlineData("steal.homes { \"a\\n\" = 1 }", "paxi.steal.homes: a prefix must be printable text")]
+    [InlineData("steal.homes = [{ prefix = a, zone = 1 }]", "paxi.steal.homes: it must be none, or a section")]
+    [InlineData("steal.homes = 2", "paxi.steal.homes: it must be none, or a section")]
     [InlineData("batch = 5", "paxi.batch is a section: write batch { … } (test.hocon:7)")]
     [InlineData("algorithm { a = 1 }", "paxi.algorithm is a section or list: it must be a string (test.hocon:7)")]
     [InlineData("admin = [on]", "paxi.admin is a section or list: it must be on or off (test.hocon:7)")]
     public void A_wrong_key_or_value_is_named_with_what_it_may_be(string line, string message)
     {
         Assert.StartsWith(message, RefusedPaxi(line), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_joining_node_inherits_any_home_zones()
+    {
+        var random = new Random(1);
+        for (var count = 0; count < 30; count++)
+        {
+            var homes = Enumerable.Range(0, count).Select(_ => random.GetString("a/.,=% #é\"{", random.Next(5)))
+                .Distinct().ToDictionary(static prefix => prefix, _ => (ushort)random.Next(9));
+            var entries = homes.Select(static home => $"{Remoting.Text.HoconValues.Quote(home.Key)} = {home.Value}");
+            var seed = LoadPaxi($"steal.homes {{ {string.Join(", ", entries)} }}");
+            var shared = SharedSettings.Of(seed, "wpaxos");
+            var joiner = SharedSettings.Create("seed", seed.Replicas, shared);
+
+            Assert.Equal(homes, Paxi.Shared.HomeZones.Read(joiner.Section).Zones.ToDictionary());
+            Assert.Equal(count > 0, shared.ContainsKey("steal.homes"));
+        }
     }
 
     [Theory]

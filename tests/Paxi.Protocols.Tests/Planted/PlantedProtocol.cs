@@ -30,7 +30,7 @@ internal sealed class PlantedProtocol : IProtocol
 
     public string Name => _right.Name;
 
-    /// <summary>Only the bugs that need a degraded cluster or owner leases pay for them.</summary>
+    /// <summary>Only the bugs that need a degraded cluster or owner leases pay for them. None gets homes.</summary>
     public ProtocolPromises Promises => _right.Promises with
     {
         ReadModes = _bug.ReadsByLease

@@ -55,7 +55,8 @@ internal sealed class LeaseCluster : IDisposable
         for (var read = 0; read < 3; read++)
         {
             Advance(50);
-            Assert.Equal("old", HistoryCommands.Text(ClientOf(Owner).Execute(new Get("k")).Value));
+            var get = new Get("k") { Mode = Actors.Commands.ReadMode.Leader };
+            Assert.Equal("old", HistoryCommands.Text(ClientOf(Owner).Execute(get).Value));
         }
     }
 

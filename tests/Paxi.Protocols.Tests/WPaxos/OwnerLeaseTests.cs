@@ -187,9 +187,10 @@ public sealed class OwnerLeaseTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Leases_are_renewed_only_while_leader_reads_arrive()
+    public void With_another_default_mode_leases_are_renewed_only_while_leader_reads_arrive()
     {
-        using var cluster = new LeaseCluster(settings: "heartbeat-interval = 500ms");
+        using var cluster = new LeaseCluster(
+            settings: "read = log, placement = [{ prefix = other }], heartbeat-interval = 500ms");
         cluster.Write(LeaseCluster.Owner, "old");
         cluster.ClientOf(LeaseCluster.Owner).Execute(s_read with { Mode = ReadMode.Log });
         Assert.False(Renews());

@@ -56,11 +56,11 @@ public sealed class RoutingTests() : OwnersSpec("steal.policy = consecutive, ste
     [Fact]
     public void The_objects_of_a_suspected_owner_are_taken_over_with_the_next_request()
     {
-        Tell(new BallotSeen(Key("x"), Ballot(3, "3.2")));
+        Tell(new BallotSeen(Key("x"), Ballot(3, "1.2")));
         Propose("x=1");
         Assert.Single(Told<PassOn>());
-        Tell(new PeerSuspected(Replica("3.2"), IsSuspected: true));
-        Known = (Ballot(3, "3.2"), 7);
+        Tell(new PeerSuspected(Replica("1.2"), IsSuspected: true));
+        Known = (Ballot(3, "1.2"), 7);
         Propose("x=1");
         Assert.Equal(Ballot(4, "1.1"), Sent<Prepare>()[0].Message.Ballot);
     }

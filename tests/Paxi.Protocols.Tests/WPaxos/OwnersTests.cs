@@ -279,10 +279,10 @@ public sealed class OwnersTests() : OwnersSpec("retransmit-interval = 50ms, hear
     [Fact]
     public void A_replica_that_loses_to_a_dead_replica_tries_again_after_a_pause()
     {
-        Tell(new PeerSuspected(Replica("2.2"), IsSuspected: true));
+        Tell(new PeerSuspected(Replica("1.2"), IsSuspected: true));
         Propose("x=1");
         Sent<Prepare>();
-        Tell(new Reject(Replica("3.1"), Key("x"), Ballot(1, "1.1"), Ballot(1, "2.2")));
+        Tell(new Reject(Replica("3.1"), Key("x"), Ballot(1, "1.1"), Ballot(1, "1.2")));
         Assert.Empty(Sent<Prepare>());
         Advance(20);
         Assert.Equal(Ballot(2, "1.1"), Sent<Prepare>().Select(static sent => sent.Message.Ballot).Distinct().Single());
@@ -294,10 +294,10 @@ public sealed class OwnersTests() : OwnersSpec("retransmit-interval = 50ms, hear
     [InlineData(Paxi.Actors.Ballot.LargestCounter - 1, 0u)]
     public void A_ballot_is_outbid_up_to_the_largest_counter(uint promised, uint next)
     {
-        Tell(new PeerSuspected(Replica("2.2"), IsSuspected: true));
+        Tell(new PeerSuspected(Replica("1.2"), IsSuspected: true));
         Propose("x=1");
         Sent<Prepare>();
-        Tell(new Reject(Replica("3.1"), Key("x"), Ballot(1, "1.1"), Ballot(promised, "2.2")));
+        Tell(new Reject(Replica("3.1"), Key("x"), Ballot(1, "1.1"), Ballot(promised, "1.2")));
         Advance(20);
         Assert.Equal(next, Sent<Prepare>().Select(static sent => sent.Message.Ballot.Counter).Distinct().SingleOrDefault());
         Assert.Equal("0", Status("refused"));

@@ -39,6 +39,8 @@ internal sealed class ThreeRegionCluster : IDisposable
 
     public static Set Write(string key, byte value = 1) => new(key, new[] { value });
 
+    public static Transact Transfer(string from, string to) => new([Write(from), Write(to)]);
+
     public void Dispose()
     {
         using var cluster = Simulated;
@@ -54,6 +56,17 @@ internal sealed class ThreeRegionCluster : IDisposable
         var reply = ClientIn(zone).Execute(command);
         Assert.Equal(Outcome.Done, reply.Outcome);
         return reply;
+    }
+
+    /// <summary>Writes numbered keys all at once, as an import does.</summary>
+    public string[] Create(int zone, string prefix, int count)
+    {
+        string[] keys = [.. Enumerable.Range(0, count).Select(number => $"{prefix}{number}")];
+        var replies = new List<Reply>();
+        Array.ForEach(keys, key => ClientIn(zone).Send(Write(key), replies.Add));
+        Simulated.World.Run(() => replies.Count == count, TimeSpan.FromSeconds(30));
+        Assert.Equal(count, replies.Count(static reply => reply.Outcome == Outcome.Done));
+        return keys;
     }
 
     /// <summary>The virtual milliseconds that the command takes.</summary>

@@ -156,9 +156,6 @@ internal sealed class AcceptorActor : RoleActor
                 keys.Needs(_context.KeyQuorums.Covering(KeyRange.All));
                 keys.PassOn(Sender);
                 break;
-            case OrphansQuery query:
-                Sender.Tell(_reader.FindOrphans(query.Index));
-                break;
             case HoldingsRequest { Index: >= 0, After: >= 0 } request:
                 NonVoterCopies.Report(_context, request.From);
                 _context.Links.Send(request.From, _reader.ReadHoldings(request, ObjectVoter.ChunkBytes));

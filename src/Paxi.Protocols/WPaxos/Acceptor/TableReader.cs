@@ -1,5 +1,4 @@
 using Paxi.Actors.Replicas;
-using Paxi.Actors.StateMachines;
 using Paxi.Protocols.WPaxos.Messages;
 
 namespace Paxi.Protocols.WPaxos.Acceptor;
@@ -7,27 +6,8 @@ namespace Paxi.Protocols.WPaxos.Acceptor;
 /// <summary>Reads the acceptor's table in bounded parts when the voters change.</summary>
 internal sealed class TableReader(ReplicaContext context, AcceptorTable table)
 {
-    private const int MaxOrphans = 1024;
-
     /// <summary>The acceptor's incarnation ID. The indexes of the rows change with each restart.</summary>
     private readonly ulong _start = unchecked((ulong)context.Random($"{WPaxosRoles.Acceptor}-start").NextInt64());
-
-    /// <summary>The objects from this index on whose owner is no longer a voter.</summary>
-    public OrphansKnown FindOrphans(int index)
-    {
-        const int MaxRows = 8 * MaxOrphans;
-        var objects = new List<ObjectKey>();
-        var end = Math.Min(table.Objects, index + MaxRows);
-        for (; index < end && objects.Count < MaxOrphans; index++)
-        {
-            if (table.RowAt(index).Ballot is { IsZero: false } ballot && context.Quorums.IndexOf(ballot.Owner) < 0)
-            {
-                objects.Add(table.KeyAt(index));
-            }
-        }
-
-        return new OrphansKnown(objects, index < table.Objects ? index : null);
-    }
 
     /// <summary>The next promises and votes for a joining voter, about as many as fit into the bytes.</summary>
     public Holdings ReadHoldings(HoldingsRequest request, int bytes)

@@ -146,13 +146,6 @@ internal sealed record Unsettled(IReadOnlyList<(ObjectKey Object, Ballot Ballot)
     public bool AreRecovered { get; init; }
 }
 
-/// <summary>Router → acceptor: list the objects, from this row on, whose owner is no longer a voter.</summary>
-internal sealed record OrphansQuery(int Index) : INoSerializationVerificationNeeded;
-
-/// <summary>The answer to an <see cref="OrphansQuery"/>.</summary>
-/// <param name="Next">The index at which to continue; null at the end of the table.</param>
-internal sealed record OrphansKnown(IReadOnlyList<ObjectKey> Objects, int? Next) : INoSerializationVerificationNeeded;
-
 /// <summary>
 /// Acceptor → learner: continue this scan. A vote is deleted only after its slot is executed, so asking the roles in
 /// this order misses no write.

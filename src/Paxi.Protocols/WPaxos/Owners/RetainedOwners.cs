@@ -2,7 +2,6 @@ using Paxi.Actors.StateMachines;
 using Paxi.Protocols.WPaxos.Owners.Proposer;
 using Paxi.Protocols.WPaxos.Owners.Reads;
 using Paxi.Protocols.WPaxos.Owners.RouterState;
-using Paxi.Protocols.WPaxos.Owners.Takeovers;
 using Paxi.Protocols.WPaxos.Owners.Topology;
 
 namespace Paxi.Protocols.WPaxos.Owners;
@@ -15,8 +14,8 @@ namespace Paxi.Protocols.WPaxos.Owners;
 internal sealed record RetainedOwners(
     OwnerTable Table, Neighbours Neighbours, OwnerLeases Leases, long LastRound, Proposal[] Unexecuted)
 {
-    /// <summary>The last value of <see cref="Inheritance.IsComplete"/>.</summary>
-    public bool HasInherited { get; init; }
+    /// <summary>The objects that still have to return to their home zones.</summary>
+    public ObjectKey[] AwayFromHome { get; init; } = [];
 
     /// <summary>
     /// Prepares the owned objects to continue from the learner's executed slots. An owner must never propose two values

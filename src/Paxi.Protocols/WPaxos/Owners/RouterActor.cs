@@ -38,6 +38,7 @@ internal sealed class RouterActor : RoleActor
     private readonly ObjectSplitter _splitter;
     private readonly OwnerPool _owners;
     private readonly ObjectMoves _moves;
+    private readonly HomeReturns _returns;
     private readonly Routes _routes;
     private readonly QuorumFilter _quorumFilter;
     private readonly Announcer _announcer;
@@ -47,9 +48,6 @@ internal sealed class RouterActor : RoleActor
     private readonly Coordinator _coordinator;
     private readonly OrderlyStop _stop;
     private readonly OwnershipChanges _changes;
-
-    /// <summary>Takes over the objects of replicas that have left; null where the owners are fixed.</summary>
-    private readonly Inheritance? _orphans;
     private long _commands;
 
     /// <param name="map">The fixed owners; null if objects are stolen.</param>
@@ -68,18 +66,20 @@ internal sealed class RouterActor : RoleActor
         _leases = new OwnerLeases(_shared, _owners);
         _votes = new VoteRounds(_shared, _owners, _announcer, _leases.OnVoted);
         _reads = new ReadRounds(_shared, _owners, _leases, Reroute);
+        var reservations = new Reservations();
         _moves = new ObjectMoves(_shared, _owners.Table, hasFixedOwners, _splitter.StaysWithHolder);
-        _routes = new Routes(_shared, _owners, _reads, _moves, map);
-        _coordinator = new Coordinator(_shared, _owners, _routes, _moves);
+        _returns = new HomeReturns(_shared, _owners.Table, _moves, key => reservations.HolderOf(key) is not null);
+        _routes = new Routes(_shared, _owners, _reads, _moves, _returns, map);
+        var transactionMoves = new TransactionMoves(_owners.Table, reservations, _moves, _returns);
+        _coordinator = new Coordinator(_shared, _owners, _routes, reservations, transactionMoves);
         _stop = new OrderlyStop(_shared, _owners, _coordinator, _votes, _announcer, hasFixedOwners);
-        _orphans = map is null ? new Inheritance(_shared, _owners) : null;
-        _changes = new OwnershipChanges(_shared, _owners, _routes, _coordinator, _stop, _orphans);
+        _changes = new OwnershipChanges(_shared, _owners, _routes, _coordinator, _stop);
         if (retained is not null)
         {
             _shared.LastRound = retained.LastRound;
             _neighbours.Resume(retained.Neighbours);
             _leases.Resume(retained.Leases);
-            _orphans?.IsComplete = retained.HasInherited;
+            Array.ForEach(retained.AwayFromHome, _returns.Postpone);
         }
     }
 
@@ -158,7 +158,7 @@ internal sealed class RouterActor : RoleActor
                 OnReadByQuorum(read);
                 break;
 
-            // Moves of objects: on a peer's request, by the zones' demand, for stalled slots, or after an owner left.
+            // Moves of objects: on a peer's request, by the zones' demand, or for stalled slots.
             case Handover handover:
                 _changes.OnHandover(handover);
                 break;
@@ -167,9 +167,6 @@ internal sealed class RouterActor : RoleActor
                 break;
             case Unsettled unsettled:
                 _changes.OnUnsettled(unsettled);
-                break;
-            case OrphansKnown known:
-                _orphans?.OnOrphans(known);
                 break;
 
             // Sweeps, which erase deleted keys, the end of the sync role's copy, and queries.
@@ -216,7 +213,6 @@ internal sealed class RouterActor : RoleActor
                 break;
             case RolesStarted:
                 Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, _options.HeartbeatInterval);
-                _orphans?.Begin();
                 _owners.ResumeInterrupted();
                 _leases.OnTick();
                 break;
@@ -239,7 +235,7 @@ internal sealed class RouterActor : RoleActor
         _shared.Counts.ShowOwned(0);
         var retained =
             new RetainedOwners(_owners.Table, _neighbours, _leases, _shared.LastRound, _announcer.Unexecuted());
-        RetainedTables.Keep(_context, retained with { HasInherited = _orphans is { IsComplete: true } });
+        RetainedTables.Keep(_context, retained with { AwayFromHome = _returns.ToArray() });
     }
 
     private void OnPropose(Propose propose)
@@ -299,6 +295,7 @@ internal sealed class RouterActor : RoleActor
             if (_owners.Table[key].Ballot == ballot)
             {
                 _moves.Count(key, ballot, read.Reader);
+                _returns.OnUsed(key);
             }
         }
     }
@@ -364,7 +361,7 @@ internal sealed class RouterActor : RoleActor
         _coordinator.OnTick();
         _owners.PassivateIdle();
         _moves.EndIdlePeriods();
-        _orphans?.Inherit();
+        _returns.OnTick();
         _shared.Counts.ShowOwned(_owners.Table.Owned);
     }
 
@@ -388,6 +385,7 @@ internal sealed class RouterActor : RoleActor
         ("losses", _shared.Counts.Losses),
         ("handovers", _shared.Counts.Handovers),
         ("inherited", _shared.Counts.Inherited),
+        ("away-from-home", _returns.Count),
         ("transactions", _coordinator.Count),
         ("committed", _coordinator.Committed),
         ("settled", _coordinator.Settled),

@@ -1,6 +1,7 @@
 using Akka.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Protocols.Common;
+using Paxi.Shared;
 using static Paxi.Actors.Configuration.OptionReader;
 
 namespace Paxi.Protocols.WPaxos;
@@ -20,6 +21,8 @@ public sealed record WPaxosOptions : ProtocolOptions
         Partition = paxi.GetString("partition") ?? "";
         Policy = Policies.StealPolicies.ReadName(paxi, "steal.");
         Threshold = Number(paxi, "steal.threshold", 0, 1e6);
+        Homes = HomeZones.Read(paxi);
+        ReadsUnderLeases = paxi.GetString("read") == "leader";
         OwnerIdle = Span(paxi, "owners.idle", 1, 86_400_000);
         AnnounceDelay = Span(paxi, "owners.announce-delay", 1, 10_000);
         MaxOwners = Whole(paxi, "owners.max-active", 16, 1 << 22);
@@ -33,6 +36,12 @@ public sealed record WPaxosOptions : ProtocolOptions
 
     /// <summary>The result of a write is kept for one to two times this long.</summary>
     internal TimeSpan ResultRetention { get; init; }
+
+    /// <summary>The zones that should own the keys with certain prefixes.</summary>
+    internal HomeZones Homes { get; }
+
+    /// <summary>Whether the default read mode is <c>leader</c>.</summary>
+    internal bool ReadsUnderLeases { get; }
 
     /// <summary>Whether a round goes only to a quorum at first, instead of whole zones.</summary>
     internal bool IsThrifty { get; }

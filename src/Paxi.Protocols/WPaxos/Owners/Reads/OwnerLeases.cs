@@ -16,13 +16,15 @@ namespace Paxi.Protocols.WPaxos.Owners.Reads;
 /// Renewing       → Idle       none has arrived for the idle timeout
 /// Idle, Renewing → Off        the replica is about to stop; it starts here if the cluster has no leases
 /// </code>
+/// If "leader" is the default mode, a member starts in Renewing and is never Idle. Each write then confirms its object,
+/// even long before the first read.
 /// </summary>
 internal sealed class OwnerLeases(RouterContext router, OwnerPool owners)
 {
     public static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(5);
 
     private readonly Lease?[] _leases = new Lease?[router.Replica.Members.Length];
-    private State _state = router.Options.HasLeasesIn(router.Replica.Epoch) ? new Idle() : new Off();
+    private State _state = InitialState(router);
 
     /// <summary>The number of requests that were answered under a lease.</summary>
     public long Reads { get; private set; }
@@ -107,7 +109,12 @@ internal sealed class OwnerLeases(RouterContext router, OwnerPool owners)
             return;
         }
 
-        if (router.Now - renewing.ReadAt < IdleTimeout)
+        if (router.Options.ReadsUnderLeases)
+        {
+            // A replica without objects needs no lease. It only opens the streams, which must precede its first write.
+            Renew(onlyMissing: owners.Table is { Owned: 0, Active: 0 });
+        }
+        else if (router.Now - renewing.ReadAt < IdleTimeout)
         {
             Renew();
         }
@@ -160,6 +167,18 @@ internal sealed class OwnerLeases(RouterContext router, OwnerPool owners)
         _state = new Off();
     }
 
+    private static State InitialState(RouterContext router)
+    {
+        if (!router.Options.HasLeasesIn(router.Replica.Epoch))
+        {
+            return new Off();
+        }
+
+        return router.Options.ReadsUnderLeases && router.Quorums.IndexOf(router.Self) >= 0
+            ? new Renewing()
+            : new Idle();
+    }
+
     private bool Covers(Place place, Confirmation confirmation, TimeSpan now)
     {
         if (confirmation.Ballot != place.Ballot || owners.Table[place.Object] is not { IsOwned: true } row
@@ -185,7 +204,7 @@ internal sealed class OwnerLeases(RouterContext router, OwnerPool owners)
     /// All members are asked, because the quorums differ between objects. A replica that does not hear its peers, or
     /// whose disk has stalled, cannot promise. It lets its leases expire, or each takeover would wait for them.
     /// </summary>
-    private void Renew()
+    private void Renew(bool onlyMissing = false)
     {
         if (router.Replica.IsDiskStalled)
         {
@@ -195,6 +214,11 @@ internal sealed class OwnerLeases(RouterContext router, OwnerPool owners)
         foreach (var member in router.Neighbours.All.Except(router.Neighbours.Suspected))
         {
             var lease = _leases[member];
+            if (onlyMissing && lease is not null)
+            {
+                continue;
+            }
+
             router.Replica.Links.Send(
                 router.Replica.Members[member],
                 new Renew(router.Self, router.Start, router.Now, lease?.Stream ?? 0, lease?.Cursor ?? 0));

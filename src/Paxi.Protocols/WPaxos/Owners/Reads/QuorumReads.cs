@@ -55,7 +55,7 @@ internal sealed class QuorumReads(RouterContext router, OwnerPool owners, Action
     public long Confirmed { get; private set; }
 
     /// <summary>Returns false if the read should go to the owner.</summary>
-    /// <param name="owner">Another replica, which is believed to be alive.</param>
+    /// <param name="owner">Another member, which may be down.</param>
     public bool TryAdd(ObjectKey key, OwnedRequest request, ReplicaId owner)
     {
         var voters = router.VotersOf(key);

@@ -70,6 +70,10 @@ internal sealed class RouterContext
 
     public KeyVoters VotersOf(ObjectKey key) => Neighbours.Groups[_keys.Of(key).Index];
 
+    /// <summary>A replica of the object's home zone that can own it; null if there is none, or no home zone.</summary>
+    public ReplicaId? LiveHomeOf(ObjectKey key) =>
+        Options.Homes.ZoneOf(key.Span) is { } zone ? VotersOf(key).FirstLiveIn(zone) : null;
+
     public void Tell(string role, object message) => Replica.Role(role).Tell(message, Actor);
 
     /// <summary>Gives up on a request, and has its client told to send it again.</summary>

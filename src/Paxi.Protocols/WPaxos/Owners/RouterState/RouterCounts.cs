@@ -25,10 +25,10 @@ internal sealed class RouterCounts(ReplicaId self)
         "Ballots of the replica for an object that another replica preempted");
 
     public RoleCounter Handovers { get; } = Counter(self, "paxi.objects.handovers", "{object}",
-        "Objects that the replica handed over, because of the steal policy or an orderly stop");
+        "Objects that the replica handed over, because of the steal policy, a home zone or an orderly stop");
 
     public RoleCounter Inherited { get; } = Counter(self, "paxi.objects.inherited", "{object}",
-        "Objects that the replica took over without a request, because their owner is no longer a voter");
+        "Objects that the replica took over from an owner that is no longer a voter");
 
     public RoleCounter PassedOn { get; } = Counter(self, "paxi.commands.passed.on", "{command}",
         "Commands that the replica forwarded to the object's owner");

@@ -14,6 +14,7 @@ namespace Paxi.Protocols.WPaxos.Owners.Routing;
 /// Within a zone, the object follows a <see cref="ReplicaStreak"/>. That is slow, because phase 1 costs more than the
 /// hop that it saves.
 /// </item>
+/// <item>While an object's home zone is up, <see cref="HomeReturns"/> decides between zones instead.</item>
 /// </list>
 /// </summary>
 /// <param name="hasFixedOwners">Whether the owners are fixed by a <see cref="PartitionMap"/>.</param>
@@ -44,9 +45,19 @@ internal sealed class ObjectMoves(
     /// <param name="asked">The replica that the client asked.</param>
     public void Count(ObjectKey key, Ballot ballot, ReplicaId asked)
     {
+        if (Record(key, ballot, asked, isTransaction: false))
+        {
+            HandOver(key, asked);
+        }
+    }
+
+    /// <summary>Counts a request, and returns whether the object should move to the replica that was asked.</summary>
+    /// <param name="isTransaction">A transaction that includes a lock normally comes from the lock's holder.</param>
+    public bool Record(ObjectKey key, Ballot ballot, ReplicaId asked, bool isTransaction)
+    {
         if (_createPolicy is null)
         {
-            return;
+            return false;
         }
 
         ref var streak = ref table.UsageOf(key).Streak;
@@ -54,7 +65,7 @@ internal sealed class ObjectMoves(
         var node = Find(key, ballot);
         if (node is null && asked == router.Self)
         {
-            return;
+            return false;
         }
 
         var (now, isForeign) = (router.Now, asked.Zone != router.Self.Zone);
@@ -68,34 +79,51 @@ internal sealed class ObjectMoves(
         }
 
         var isWanted = false;
-        if (isForeign && period.Policy is null)
+        if (isForeign && !period.IsInStreak && (isTransaction || (period.Policy is null && !hasHolder(key))))
         {
-            period.Policy = _createPolicy();
-            isWanted = !hasHolder(key) && streak.Extend(asked.Zone);
+            period.IsInStreak = true;
+            isWanted = streak.Extend(asked.Zone);
         }
 
+        period.Policy ??= isForeign ? _createPolicy() : null;
         isWanted |= period.Policy is MajorityPolicy weighted
             ? weighted.Hit(asked, now, router.Demand?.WeightOf(asked.Zone) ?? 1)
             : period.Policy?.Hit(asked, now) == true;
         var isStreak = period.Replicas.Hit(asked, now, ReplicaStreakLength * router.Options.ElectionTimeout);
-        if (isForeign ? isWanted : isStreak && asked != router.Self)
-        {
-            HandOver(period, asked);
-        }
+        return isForeign ? isWanted && router.LiveHomeOf(key) is null : isStreak && asked != router.Self;
     }
 
-    /// <summary>A transaction can end a streak, but extends none, because a move would interrupt it.</summary>
-    public void CountTransaction(ObjectKey key, ReplicaId asked)
+    /// <summary>Asks that replica to take the object, unless it cannot, or a handover is in progress.</summary>
+    /// <param name="key">An object whose highest known ballot is this replica's.</param>
+    public void HandOver(ObjectKey key, ReplicaId to)
     {
-        if (table[key].IsOwned)
+        var voters = router.VotersOf(key);
+        if (voters.IsGone(to) || !voters.CanPrepare)
         {
-            table.UsageOf(key).Streak.OnRequest(asked.Zone);
+            return;
+        }
+
+        if (router.LiveHomeOf(key) is { } home && home.Zone != to.Zone)
+        {
+            return;
+        }
+
+        var ballot = table[key].Ballot;
+        var period = (Find(key, ballot) ?? Begin(key, ballot)).Value;
+        if (!(router.Now < period.Move?.Until))
+        {
+            router.Counts.Handovers.Add();
+            period.Move = (to, router.Now + (MoveTimeout * router.Options.RetransmitInterval));
+            router.Replica.Links.Send(to, new Handover(router.Self, key, ballot));
         }
     }
 
-    /// <summary>The replica that is taking the object over from this ballot; null if none is.</summary>
-    public ReplicaId? TargetOf(ObjectKey key, Ballot ballot) =>
-        Find(key, ballot)?.Value.Move is var (to, until) && router.Now < until ? to : null;
+    /// <summary>The live replica that is taking the object over from this one; null if none is.</summary>
+    public ReplicaId? TargetOf(ObjectKey key) =>
+        _periods.Count > 0 && _periods.TryGetValue(key, out var node) && node.Value.Move is var (to, until)
+        && router.Now < until && node.Value.Ballot == table[key].Ballot && !router.VotersOf(key).IsGone(to)
+            ? to
+            : null;
 
     public void EndIdlePeriods()
     {
@@ -116,24 +144,13 @@ internal sealed class ObjectMoves(
             End(replaced);
         }
 
-        return _periods[key] = _byAge.AddLast(new Period(key, ballot));
+        return _periods[key] = _byAge.AddLast(new Period(key, ballot) { RequestedAt = router.Now });
     }
 
     private void End(LinkedListNode<Period> node)
     {
         _periods.Remove(node.Value.Key);
         _byAge.Remove(node);
-    }
-
-    private void HandOver(Period period, ReplicaId to)
-    {
-        var voters = router.VotersOf(period.Key);
-        if (!(router.Now < period.Move?.Until) && !voters.IsGone(to) && voters.CanPrepare)
-        {
-            router.Counts.Handovers.Add();
-            period.Move = (to, router.Now + (MoveTimeout * router.Options.RetransmitInterval));
-            router.Replica.Links.Send(to, new Handover(router.Self, period.Key, period.Ballot));
-        }
     }
 
     /// <summary>A period in which other replicas keep requesting an object that this one owns in one ballot.</summary>
@@ -147,6 +164,9 @@ internal sealed class ObjectMoves(
 
         /// <summary>When the last request from another replica came.</summary>
         public TimeSpan RequestedAt { get; set; }
+
+        /// <summary>Whether this period has been counted as a use in the <see cref="ZoneStreak"/>.</summary>
+        public bool IsInStreak { get; set; }
 
         /// <summary>Null until a request comes from another zone.</summary>
         public IStealPolicy? Policy { get; set; }

@@ -22,14 +22,15 @@ namespace Paxi.Protocols.WPaxos.Owners.Routing;
 /// owned here, but one of several rules has no quorum  drop
 /// owned here                                          serve
 /// another owner is preferred, or cannot be replaced   forward to it, unless phase 1 has begun here
-/// a lock's or expiring key's owner has failed         forward a read or an expiry to a substitute
+/// no live owner, and it belongs in another zone       forward to a replica there, but only as the first hop
 /// at the hop limit, and the owner cannot be replaced  drop
 /// otherwise                                           run phase 1
 /// </code>
 /// </summary>
 /// <param name="map">The fixed owners; null if objects are stolen.</param>
 internal sealed class Routes(
-    RouterContext router, OwnerPool owners, ReadRounds reads, ObjectMoves moves, PartitionMap? map)
+    RouterContext router, OwnerPool owners, ReadRounds reads, ObjectMoves moves, HomeReturns returns,
+    PartitionMap? map)
 {
     /// <summary>
     /// The round trips that a new owner is allowed until its first reply. It needs at least three if phase 1 finds
@@ -89,7 +90,7 @@ internal sealed class Routes(
         var row = owners.Table[key];
         var active = row.IsOwned ? null : owners.Table.Find(key);
         hasLost |= active is not null && router.Now < active.BackOffUntil;
-        if (mayForward && moves.TargetOf(key, row.Ballot) is { } to && !voters.IsGone(to))
+        if (mayForward && moves.TargetOf(key) is { } to)
         {
             // A handover to that replica is in progress.
             Forward(to, request);
@@ -104,17 +105,15 @@ internal sealed class Routes(
             ServeOwned(key, row, request);
         }
         else if (active is not { IsPreparing: true } && mayForward
-            && MayServe(voters, row.Ballot, hasLost || router.Options.IsAdaptive || request.KeepsOwner || IsNew(row)))
+            && MayServe(voters, row.Ballot, hasLost || StaysInZone(key, request) || IsNew(row)))
         {
-            // The owner is irreplaceable or preferred. It is preferred if it has just won, if owners decide the moves
-            // (the adaptive policy), or if the request must not move the object.
+            // The owner is irreplaceable or preferred. It is preferred if it has just won, or if the request must not
+            // move the object.
             Forward(row.Ballot.Owner, request);
             CorrectRoute(key, row.Ballot.Owner, request);
         }
-        else if (active is not { IsPreparing: true } && request is { KeepsOwner: true, Hops: 0 }
-            && voters.RemoteSubstitute(row.Ballot) is { } substitute)
+        else if (active is not { IsPreparing: true } && AppointSubstitute(key, request) is { } substitute)
         {
-            // The owner has failed, but the client that holds the lock or expiring key is probably still in its zone.
             Forward(substitute, request);
         }
         else if (!mayForward && HasIrreplaceableOwner(voters, row.Ballot))
@@ -126,20 +125,73 @@ internal sealed class Routes(
         {
             // Unless the request must steal, the local acceptor is asked first, because it may know an owner. Without
             // quorums, only an existing owner can serve the request.
-            var asksFirst = row.Ballot.IsZero && mayForward
-                && (router.Options.IsAdaptive || request.KeepsOwner || !voters.HasQuorums);
+            var asksFirst = row.Ballot.IsZero && mayForward && (StaysInZone(key, request) || !voters.HasQuorums);
             owners.Give(key, request, asksFirst ? ServeMode.IfUnknown : ServeMode.Steal);
+            returns.OnUsed(key);
         }
+    }
+
+    /// <summary>Whether the owner decides when the object moves, so that this request must not steal it.</summary>
+    public bool StaysInZone(ObjectKey key, OwnedRequest request) =>
+        router.Options.IsAdaptive || request.KeepsOwner || router.LiveHomeOf(key) is not null;
+
+    /// <summary>Returns the <see cref="RemoteSubstitute"/>, to which the caller must forward the request.</summary>
+    public ReplicaId? AppointSubstitute(ObjectKey key, OwnedRequest request)
+    {
+        if (RemoteSubstitute(key, request) is not { } substitute)
+        {
+            return null;
+        }
+
+        // If only one link is cut, the substitute would pass the request to the owner, whose reply cannot arrive here.
+        var ballot = owners.Table[key].Ballot;
+        if (!ballot.IsZero && router.Quorums.IndexOf(ballot.Owner) >= 0)
+        {
+            router.Replica.Links.Send(substitute, new Handover(router.Self, key, ballot));
+        }
+
+        return substitute;
+    }
+
+    /// <summary>
+    /// The replica of another zone that should take an object without a live owner. That zone is the object's home, or
+    /// else that of its last owner, where its clients probably still are. Null if this replica should take it.
+    /// </summary>
+    private ReplicaId? RemoteSubstitute(ObjectKey key, OwnedRequest request)
+    {
+        // Replicas may disagree about homes and failures, so only the first one chooses a zone. That prevents loops.
+        if (request.Hops > 0 || !StaysInZone(key, request))
+        {
+            return null;
+        }
+
+        // Any other replica would send the request back to this one.
+        var ballot = owners.Table[key].Ballot;
+        if (!ballot.IsZero && ballot.Owner == router.Self)
+        {
+            return null;
+        }
+
+        var substitute = router.LiveHomeOf(key)
+            ?? (ballot.IsZero ? null : router.VotersOf(key).FirstLiveIn(ballot.Owner.Zone));
+        return substitute?.Zone == router.Self.Zone ? null : substitute;
     }
 
     private bool TryReadWithoutOwner(ObjectKey key, OwnedRequest request, KeyVoters voters)
     {
         var ballot = owners.Table[key].Ballot;
-        return ballot.IsZero
-            ? reads.Absence.TryAdd(key, request)
-            : map is null && router.Options.IsAdaptive && !router.Neighbours.IsStopping
-                && MayServe(voters, ballot, isPreferred: true) && owners.Table.Find(key) is not { IsPreparing: true }
-                && reads.Quorum.TryAdd(key, request, ballot.Owner);
+        if (ballot.IsZero)
+        {
+            return reads.Absence.TryAdd(key, request);
+        }
+
+        // A quorum can also answer while the owner is down. After its removal, the object needs a new owner to count
+        // the reads, or it would never move to its readers.
+        var isServedElsewhere = MayServe(voters, ballot, isPreferred: true)
+            || (router.Quorums.IndexOf(ballot.Owner) >= 0 && RemoteSubstitute(key, request) is not null);
+        return map is null && router.Options.IsAdaptive && !router.Neighbours.IsStopping
+            && isServedElsewhere && owners.Table.Find(key) is not { IsPreparing: true }
+            && reads.Quorum.TryAdd(key, request, ballot.Owner);
     }
 
     private void ServeOwned(ObjectKey key, OwnerRow row, OwnedRequest request)
@@ -153,6 +205,8 @@ internal sealed class Routes(
         {
             moves.Count(key, row.Ballot, request.Asked);
         }
+
+        returns.OnUsed(key);
     }
 
     /// <summary>
@@ -197,9 +251,8 @@ internal sealed class Routes(
     /// <summary>
     /// The replica to which a leaving replica forwards a request; null at a replica that stays. A leaving replica takes
     /// no more objects. It hands over each of its own by forwarding the first request to a remaining replica, which
-    /// takes the object because its owner is leaving. Objects without requests follow after it has left
-    /// (<see cref="Inheritance"/>). A replica outside the zones of the key's placement rule does the same. So does a
-    /// stopping replica, but it forwards to <see cref="KeyVoters.Successor"/>.
+    /// takes the object because its owner is leaving. A replica outside the zones of the key's placement rule does the
+    /// same. So does a stopping replica, but it forwards to <see cref="KeyVoters.Successor"/>.
     /// </summary>
     public ReplicaId? Successor(ObjectKey key)
     {
@@ -219,8 +272,11 @@ internal sealed class Routes(
             return owner;
         }
 
-        return router.Neighbours.IsStopping ? voters.Successor : voters.FallbackOwner(key);
+        return router.Neighbours.IsStopping ? voters.Successor : FallbackOwner(key, owners.Table[key].Ballot);
     }
+
+    private ReplicaId? FallbackOwner(ObjectKey key, Ballot last) => router.VotersOf(key)
+        .FallbackOwner(key, router.LiveHomeOf(key)?.Zone ?? (last.IsZero ? router.Self : last.Owner).Zone);
 
     /// <summary>The owner that the <see cref="PartitionMap"/> assigns; null if owners are not fixed.</summary>
     public ReplicaId? FixedOwnerOf(ObjectKey key) => map?.Home(key, router.VotersOf(key).IsGone);
@@ -237,7 +293,7 @@ internal sealed class Routes(
     public ReplicaId Resolver(ObjectKey key, Ballot ballot) =>
         FixedOwnerOf(key)
         ?? (ballot.IsZero || router.VotersOf(key).IsGone(ballot.Owner)
-            ? router.VotersOf(key).FallbackOwner(key) ?? router.Self
+            ? FallbackOwner(key, ballot) ?? router.Self
             : ballot.Owner);
 
     /// <summary>Forwards a request at the next flush, together with others for the same replica and gateway.</summary>

@@ -11,10 +11,8 @@ namespace Paxi.Protocols.WPaxos.Owners.Takeovers;
 /// The router's part when an object changes its owner. It relays the phase 1 messages of the owner actors, records the
 /// winner, routes the requests of an actor that has lost, and takes the objects that other replicas hand over.
 /// </summary>
-/// <param name="inheritance">Null where the owners are fixed.</param>
 internal sealed class OwnershipChanges(
-    RouterContext router, OwnerPool owners, Routes routes, Coordinator coordinator, OrderlyStop stop,
-    Inheritance? inheritance)
+    RouterContext router, OwnerPool owners, Routes routes, Coordinator coordinator, OrderlyStop stop)
 {
     /// <summary>
     /// With a probability of one in this many, a replica takes an unsettled object that another one should settle, in
@@ -94,6 +92,11 @@ internal sealed class OwnershipChanges(
 
         WindowOf(owner).End(owner, isWon: true);
         router.Counts.CountWon(won.Before, router.Now);
+        if (!won.Before.IsZero && router.Quorums.IndexOf(won.Before.Owner) < 0)
+        {
+            router.Counts.Inherited.Add();
+        }
+
         (owner.IsPreparing, owner.PreparedAt) = (false, null);
         if (owners.Table[won.Object].Ballot <= won.Ballot)
         {
@@ -117,8 +120,6 @@ internal sealed class OwnershipChanges(
             router.Tell(WPaxosRoles.Learner,
                 new Missing(peer, [new Place(won.Object, won.Ballot, won.Decided)], IsWaitedFor: true));
         }
-
-        inheritance?.End(won.Object, isOurs: true);
     }
 
     public void OnLost(Lost lost)
@@ -154,7 +155,6 @@ internal sealed class OwnershipChanges(
         }
 
         coordinator.OnLost(lost.Object);
-        inheritance?.End(lost.Object, isOurs: false);
     }
 
     /// <summary>
@@ -178,7 +178,6 @@ internal sealed class OwnershipChanges(
         if (owners.FindSender(retire.Object) is { } owner)
         {
             owners.Passivate(owner, retire);
-            inheritance?.End(retire.Object, isOurs: false);
         }
     }
 

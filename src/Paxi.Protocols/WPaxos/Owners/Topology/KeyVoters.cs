@@ -90,17 +90,28 @@ internal sealed class KeyVoters(ReplicaId self, KeyGroup group, Neighbours neigh
     /// The remaining replica that takes the object over. All replicas with the same suspicions choose the same one.
     /// Null if all are gone.
     /// </summary>
-    public ReplicaId? FallbackOwner(ObjectKey key)
+    /// <param name="zone">The zone that keeps the object, unless all its replicas are gone.</param>
+    public ReplicaId? FallbackOwner(ObjectKey key, ushort zone)
     {
         ReplicaId[] remaining = [.. Quorums.Members.Where(member => !IsGone(member))];
+        var inZone = Array.FindAll(remaining, member => member.Zone == zone);
+        remaining = inZone.Length > 0 ? inZone : remaining;
         return remaining.Length == 0 ? null : remaining[StableHash.Of(key) % (ulong)remaining.Length];
     }
 
-    /// <summary>A live replica in the zone of the ballot's owner; null if that is this replica's zone.</summary>
-    public ReplicaId? RemoteSubstitute(Ballot ballot) => ballot.IsZero || ballot.Owner.Zone == self.Zone
-        ? null
-        : Quorums.Members.Where(member => member.Zone == ballot.Owner.Zone && !IsGone(member))
-            .Select(static member => (ReplicaId?)member).FirstOrDefault();
+    /// <summary>The first replica of the zone that is not gone; null if there is none.</summary>
+    public ReplicaId? FirstLiveIn(ushort zone)
+    {
+        foreach (var member in Quorums.Members)
+        {
+            if (member.Zone == zone && !IsGone(member))
+            {
+                return member;
+            }
+        }
+
+        return null;
+    }
 
     /// <summary>
     /// Whether the <see cref="ReadTargets"/> answer sooner than that owner. Without a lease, the owner needs a round of

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Compatibility;
 using Paxi.Actors.Replicas;
@@ -25,7 +26,8 @@ namespace Paxi.Protocols.WPaxos.Owners.Transactions;
 /// An attempt fails in any step if it loses an object or makes no progress. After a backoff, a client's transaction is
 /// routed again, and a settlement begins again if <see cref="Rechecking"/> shows that it is still needed.
 /// </summary>
-internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes routes, ObjectMoves moves)
+internal sealed class Coordinator(
+    RouterContext router, OwnerPool owners, Routes routes, Reservations reservations, TransactionMoves moves)
 {
     /// <summary>The limit for the transactions that wait for objects or are in progress.</summary>
     private const int MaxTransactions = 1024;
@@ -45,8 +47,6 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
 
     /// <summary>The failed attempts that wait for a retry, with at most one settlement for each tied object.</summary>
     private readonly List<Transaction> _backingOff = [];
-
-    private readonly Reservations _reservations = new();
 
     /// <summary>
     /// The commands of the client transactions that run or back off. A client's retry in the meantime would only add
@@ -133,12 +133,9 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
     /// <summary>A transaction is served by the current or future owner of its first object.</summary>
     private void Route(ObjectKey[] objects, OwnedRequest request, string? refusal, int failures, TimeSpan since)
     {
-        // A new owner may be working on another attempt. Each retry that a client sends to a further replica would
-        // otherwise undo the previous one.
-        var (row, voters) = (owners.Table[objects[0]], router.VotersOf(objects[0]));
-        var isPreferred = router.Options.IsAdaptive || routes.IsNew(row, objects.Length);
-        var owner = routes.Successor(objects[0]) ?? routes.FixedOwnerOf(objects[0])
-            ?? (routes.MayServe(voters, row.Ballot, isPreferred) ? row.Ballot.Owner : router.Self);
+        var voters = router.VotersOf(objects[0]);
+        var owner = routes.Successor(objects[0]) ?? routes.FixedOwnerOf(objects[0]) ?? moves.TargetOf(objects[0])
+            ?? OwnerFor(objects, request);
         if (owner != router.Self && request.Hops < GatewayActor.MaxHops
             && (!voters.IsGone(owner) || !voters.CanPrepare))
         {
@@ -154,11 +151,24 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
             owners.Waiting += request.Batch.Count;
             _commands.Add(CommandOf(request));
             Begin(new ClientTransaction(++_lastNumber, objects, request, failures, since) { Refusal = refusal });
-            if (failures == 0)
-            {
-                Array.ForEach(objects, key => moves.CountTransaction(key, request.Asked));
-            }
         }
+    }
+
+    private ReplicaId OwnerFor(ObjectKey[] objects, OwnedRequest request)
+    {
+        // The last owner may have handed the object over, and would send the request back.
+        var (row, voters) = (owners.Table[objects[0]], router.VotersOf(objects[0]));
+        var staysInZone = routes.StaysInZone(objects[0], request);
+        if (staysInZone && voters.CanPrepare && owners.Table.Find(objects[0]) is { IsPreparing: true })
+        {
+            return router.Self;
+        }
+
+        // A new owner may be working on another attempt. Each retry that a client sends to a further replica would
+        // otherwise undo the previous one.
+        return routes.MayServe(voters, row.Ballot, staysInZone || routes.IsNew(row, objects.Length))
+            ? row.Ballot.Owner
+            : routes.AppointSubstitute(objects[0], request) ?? router.Self;
     }
 
     private static (ulong Session, long Sequence) CommandOf(OwnedRequest request)
@@ -214,7 +224,7 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
     {
         ExtendDeadline(transaction);
         var key = transaction.Objects[transaction.Reserved.Count];
-        if (_reservations.TryAcquire(key, transaction))
+        if (reservations.TryAcquire(key, transaction))
         {
             owners.Claim(key)
                 .Tell(new Reserve(transaction.Number, IsFirst: transaction.Reserved.Count == 0), router.Actor);
@@ -332,7 +342,7 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
     /// <summary>The commit is executed here first, so that the home comes first in every observed order.</summary>
     private void ReleaseIfExecuted(TieKnown known)
     {
-        if (_reservations.HolderOf(known.Object) is { Step: Executing executing } transaction
+        if (reservations.HolderOf(known.Object) is { Step: Executing executing } transaction
             && known.Executed >= executing.Home.Slot)
         {
             Release(transaction, isCommitted: true);
@@ -554,20 +564,39 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
 
     private void Unreserve(Transaction transaction, ObjectKey key, bool isStale = false)
     {
-        if (!_reservations.Release(key, transaction))
+        if (!reservations.Release(key, transaction))
         {
             return;
         }
 
         owners.Tell(key, new Unreserve(transaction.Number, isStale));
-        while (_reservations.DequeueWaiting(key) is { } number)
+        if (transaction is ClientTransaction { IsComplete: true } completed && key == completed.Objects[0])
         {
-            if (_running.TryGetValue(number, out var next))
+            moves.OnCompleted(completed);
+        }
+
+        while (reservations.DequeueWaiting(key) is { } number)
+        {
+            if (_running.TryGetValue(number, out var next) && !TryFollowHandover(next))
             {
                 ReserveNext(next);
                 break;
             }
         }
+    }
+
+    /// <summary>Forwards a waiting transaction whose first object is moving, and would be lost halfway.</summary>
+    private bool TryFollowHandover(Transaction transaction)
+    {
+        if (transaction is not ClientTransaction { Reserved: [], Request.Hops: < GatewayActor.MaxHops } client
+            || moves.TargetOf(client.Objects[0]) is not { } target)
+        {
+            return false;
+        }
+
+        End(client);
+        routes.Forward(target, client.Request);
+        return true;
     }
 
     private void End(Transaction transaction)
@@ -592,7 +621,7 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
     /// <summary>Fails the attempt that has reserved the lost object.</summary>
     public void OnLost(ObjectKey key)
     {
-        if (_reservations.HolderOf(key) is { } transaction)
+        if (reservations.HolderOf(key) is { } transaction)
         {
             Fail(transaction);
         }

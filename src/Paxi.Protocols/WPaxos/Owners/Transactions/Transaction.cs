@@ -61,6 +61,9 @@ internal sealed class ClientTransaction(
     /// The reason to refuse it regardless of any state, or null. With a reason, only the home is used.
     /// </summary>
     public string? Refusal { get; init; }
+
+    /// <summary>Whether its last slot is decided.</summary>
+    public bool IsComplete => Step is TransactionStep.Closing && Undecided.Count == 0;
 }
 
 /// <summary>The completion of a transaction that an earlier attempt or another replica left unfinished.</summary>

@@ -1,0 +1,101 @@
+using Paxi.Actors.StateMachines;
+using Paxi.Protocols.WPaxos.Owners.RouterState;
+
+namespace Paxi.Protocols.WPaxos.Owners.Routing;
+
+/// <summary>
+/// Hands objects back to their home zones after an outage or a transaction has brought them here. The home does not
+/// steal them, because only the owner knows whether that would interrupt a transaction.
+/// <para>
+/// Only a request puts an object on the list, and each entry has a limited number of attempts. So replicas that
+/// disagree about a home do not keep passing an unused object back and forth.
+/// </para>
+/// </summary>
+/// <param name="isReserved">Whether a transaction is using an object.</param>
+internal sealed class HomeReturns(
+    RouterContext router, OwnerTable table, ObjectMoves moves, Func<ObjectKey, bool> isReserved)
+{
+    /// <summary>The objects examined in one tick. Each handover costs the home a phase 1 while it catches up.</summary>
+    private const int ObjectsPerTick = 32;
+
+    /// <summary>A handover can be lost, and a home that has just started ignores it until it has a quorum.</summary>
+    private const int MaxAttempts = 8;
+
+    /// <summary>There are no more entries than known objects.</summary>
+    private readonly Dictionary<ObjectKey, LinkedListNode<Return>> _entries = [];
+    private readonly LinkedList<Return> _queue = new();
+
+    public int Count => _entries.Count;
+
+    /// <summary>The least time that an object stays, which lets it serve the requests that brought it here.</summary>
+    private TimeSpan Stay => router.Options.ElectionTimeout + (4 * router.Neighbours.EstimatedRoundTrip);
+
+    public ObjectKey[] ToArray() =>
+        [.. _queue.Select(static entry => entry.Key).Where(key => table[key].IsOwned)];
+
+    /// <summary>Call this for each request that is served here. A used object does not wait for its turn.</summary>
+    public void OnUsed(ObjectKey key)
+    {
+        if (_entries.Count > 0 && _entries.TryGetValue(key, out var entry))
+        {
+            ReturnIfDue(entry);
+        }
+        else
+        {
+            Postpone(key);
+        }
+    }
+
+    /// <summary>Schedules the return of an object whose home is another zone, or delays it.</summary>
+    public void Postpone(ObjectKey key)
+    {
+        if (router.Options.Homes.ZoneOf(key.Span) is not { } zone || zone == router.Self.Zone)
+        {
+            return;
+        }
+
+        if (_entries.TryGetValue(key, out var entry))
+        {
+            entry.Value = new Return(key, router.Now + Stay, Attempts: 0);
+        }
+        else if (_entries.Count < table.Objects + table.Active)
+        {
+            _entries.Add(key, _queue.AddLast(new Return(key, router.Now + Stay, Attempts: 0)));
+        }
+    }
+
+    public void OnTick()
+    {
+        for (var left = Math.Min(Count, ObjectsPerTick); left > 0; left--)
+        {
+            var entry = _queue.First!;
+            _queue.Remove(entry);
+            _queue.AddLast(entry);
+            ReturnIfDue(entry);
+        }
+    }
+
+    private void ReturnIfDue(LinkedListNode<Return> entry)
+    {
+        var (key, due, attempts) = entry.Value;
+        if (isReserved(key) || table.Find(key) is { IsPreparing: true })
+        {
+            return;
+        }
+
+        var ballot = table[key].Ballot;
+        if (ballot.IsZero || ballot.Owner != router.Self || attempts == MaxAttempts)
+        {
+            _entries.Remove(key);
+            _queue.Remove(entry);
+        }
+        else if (router.Now >= due && router.LiveHomeOf(key) is { } home && router.VotersOf(key).CanPrepare)
+        {
+            moves.HandOver(key, home);
+            entry.Value = new Return(key, router.Now + ((attempts + 1) * Stay), attempts + 1);
+        }
+    }
+
+    /// <param name="Due">The earliest time of the next attempt.</param>
+    private readonly record struct Return(ObjectKey Key, TimeSpan Due, int Attempts);
+}

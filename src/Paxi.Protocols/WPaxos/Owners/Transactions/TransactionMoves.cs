@@ -1,0 +1,43 @@
+using Paxi.Actors;
+using Paxi.Actors.StateMachines;
+using Paxi.Protocols.WPaxos.Owners.RouterState;
+using Paxi.Protocols.WPaxos.Owners.Routing;
+
+namespace Paxi.Protocols.WPaxos.Owners.Transactions;
+
+/// <summary>
+/// Counts a transaction as a request for each of its objects. It runs at the owner of its first object, so the others
+/// move only together with that one. The next such transaction would otherwise take them back.
+/// </summary>
+internal sealed class TransactionMoves(
+    OwnerTable table, Reservations reservations, ObjectMoves moves, HomeReturns returns)
+{
+    /// <inheritdoc cref="ObjectMoves.TargetOf"/>
+    public ReplicaId? TargetOf(ObjectKey key) => moves.TargetOf(key);
+
+    /// <summary>Call this when the first object is free, and before the next transaction reserves it.</summary>
+    public void OnCompleted(ClientTransaction transaction)
+    {
+        var (first, asked) = (transaction.Objects[0], transaction.Request.Asked);
+        if (table[first] is { IsOwned: true } row)
+        {
+            if (moves.Record(first, row.Ballot, asked, isTransaction: true))
+            {
+                moves.HandOver(first, asked);
+            }
+
+            returns.OnUsed(first);
+        }
+
+        var target = moves.TargetOf(first);
+        foreach (var key in transaction.Objects.Skip(1).Where(key => table[key].IsOwned))
+        {
+            _ = moves.Record(key, table[key].Ballot, asked, isTransaction: true);
+            returns.Postpone(key);
+            if (target is { } to && reservations.HolderOf(key) is null)
+            {
+                moves.HandOver(key, to);
+            }
+        }
+    }
+}
