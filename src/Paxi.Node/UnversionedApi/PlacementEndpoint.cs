@@ -8,6 +8,7 @@ using Paxi.Actors.Epochs.Messages;
 using Paxi.Node.Common;
 using Paxi.Node.HttpCommon;
 using Paxi.Remoting.Configuration;
+using Paxi.Shared;
 
 namespace Paxi.Node.UnversionedApi;
 
@@ -82,7 +83,10 @@ internal sealed class PlacementEndpoint(ReplicaAccess access, Config settings)
             epoch.Number, epoch.Identity?.ToString(),
             epoch.IsJoint ? PlacedVoters.Of(epoch.Before, epoch.PlacementBefore ?? grid) : newest,
             epoch.IsJoint ? newest : null,
-            epoch.HasPlacement, epoch.HasPlacement && settings.GetTimeSpan("lease.duration") > TimeSpan.Zero);
+            epoch.HasPlacement, epoch.HasPlacement && settings.GetTimeSpan("lease.duration") > TimeSpan.Zero)
+        {
+            Homes = HomeZones.Read(settings).Zones,
+        };
     }
 
     /// <returns>Null if the change is complete.</returns>

@@ -33,6 +33,38 @@ public sealed class PlacementVerbTests : CommandLineSpec
     public async Task The_table_separates_serving_from_keeping_data(string row) =>
         Assert.Contains(row, Regex.Replace((await RunAsync("placement")).Out, "  +", "|").Split('\n'));
 
+    [Theory]
+    [InlineData("eu/", 2, "^$")]
+    [InlineData("eu/", 9, "zone 9 has no voters for these keys")]
+    [InlineData("ca/x", 2, "zone 2 has no voters for these keys")]
+    public async Task Homes_are_shown_with_a_warning_if_they_have_no_effect(string prefix, ushort zone, string warning)
+    {
+        _status = _status with { Homes = new Dictionary<string, ushort> { [prefix] = zone } };
+        var ran = await RunAsync("placement");
+
+        Assert.Matches($"{prefix} +{zone} +1.1, 1.2", ran.Out);
+        Assert.Matches(warning, ran.Error);
+    }
+
+    [Fact]
+    public async Task Replicas_that_disagree_about_a_home_cause_a_warning()
+    {
+        var withHome = _status with { Homes = new Dictionary<string, ushort> { ["eu/"] = 2 } };
+        var answers = 0;
+        Cluster.Replica = (_, _) => (HttpStatusCode.OK, JsonSerializer.Serialize(
+            Interlocked.Increment(ref answers) == 1 ? withHome : _status, PlacementDocument.Json));
+        var ran = await RunAsync("placement", "--json");
+
+        Assert.Equal((0, 2), (ran.Status, ran.Json.GetProperty("homes").GetArrayLength()));
+        Assert.Contains("the replicas disagree about the home of \"eu/\"", ran.Error, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("steal.homes { a = 1 }")]
+    [InlineData("grid.fz = 1, steal.homes { a = 1 }")]
+    public async Task Apply_says_that_it_does_not_change_homes(string text) => Assert.Contains(
+        "does not change steal.homes", (await ApplyAsync(text, "--dry-run")).Error, StringComparison.Ordinal);
+
     [Fact]
     public void The_guarantees_are_exactly_those_of_the_quorums()
     {

@@ -170,7 +170,7 @@ internal static class BackupSubcommands
         var preparation = new RestorePreparation(context, cluster, summary, source.Needs);
         return async call => await RestoreAsync(
             context, call, source, summary, await preparation.BeforeRestoreAsync(call, placement, cancellation),
-            cancellation);
+            ExportSubcommands.KeysAtOnce(cluster, WritesAtOnce), cancellation);
     }
 
     private static UsageException Refusal(string path, Exception problem) => ExportSubcommands.Refusal(
@@ -327,7 +327,7 @@ internal static class BackupSubcommands
     /// <summary>Uses basic writes, which every protocol supports.</summary>
     private static async Task<int> RestoreAsync(
         CliContext context, StoreCall call, ExportSource source, ExportSummary summary, LockFloor? lockFloor,
-        CancellationToken cancellation)
+        int writesAtOnce, CancellationToken cancellation)
     {
         var (written, locks) = (0L, new LockImport(SendAsync, lockFloor));
         var markers = new JournalMarkers(context, call, cancellation);
@@ -339,7 +339,7 @@ internal static class BackupSubcommands
         try
         {
             var entries = source.Entries().Where(static entry => !entry.IsLeased);
-            foreach (var batch in ExportSubcommands.Batches(entries, WritesAtOnce, BytesAtOnce))
+            foreach (var batch in ExportSubcommands.Batches(entries, writesAtOnce, BytesAtOnce))
             {
                 var skipped = locks.Skipped;
                 var replies = await Task.WhenAll(batch.Select(entry =>

@@ -79,7 +79,9 @@ internal static class ImportSubcommand
             // Without a total order, a transaction takes four rounds, and cannot span placement rules.
             var keysInCommand = hasNoOrder ? 1 : ExportSubcommands.KeysOfBatch;
             bool IsOffset(ExportedKey entry) => !hasNoOrder && OffsetImport.Takes(entry) && !LockImport.Takes(entry);
-            foreach (var batch in ExportSubcommands.Batches(source.Entries().Where(static entry => !entry.IsLeased)))
+            var entries = source.Entries().Where(static entry => !entry.IsLeased);
+            var keysAtOnce = ExportSubcommands.KeysAtOnce(cluster, ExportSubcommands.KeysOfBatch);
+            foreach (var batch in ExportSubcommands.Batches(entries, keysAtOnce))
             {
                 var skipped = locks.Skipped;
                 Task[] writes =

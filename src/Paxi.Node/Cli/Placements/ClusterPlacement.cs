@@ -13,6 +13,8 @@ namespace Paxi.Node.Cli.Placements;
 /// <param name="Outdated">The voters that run a release without placement rules.</param>
 internal sealed record ClusterPlacement(PlacementStatus Status, ReplicaId[] Drivers, ReplicaId[] Outdated)
 {
+    public required ClusterHomes Homes { get; init; }
+
     /// <exception cref="NoAnswerException">No replica reports a placement. The message says why.</exception>
     public static async Task<ClusterPlacement> ReadAsync(IClusterAccess cluster, CancellationToken cancellation)
     {
@@ -44,7 +46,10 @@ internal sealed record ClusterPlacement(PlacementStatus Status, ReplicaId[] Driv
         var voters = newest.Current.Read().Voters;
         var drivers = voters.Where(voter => reports.GetValueOrDefault(voter)?.Digest() == newest.Digest())
             .OrderByDescending(voter => reports[voter].Epoch);
-        return new ClusterPlacement(newest, [.. drivers], [.. outdated.Intersect(voters)]);
+        return new ClusterPlacement(newest, [.. drivers], [.. outdated.Intersect(voters)])
+        {
+            Homes = new ClusterHomes(newest.Current, reports),
+        };
     }
 
     /// <summary>Why no change can begin now; null if one can be requested.</summary>

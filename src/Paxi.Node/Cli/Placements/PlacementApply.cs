@@ -30,6 +30,11 @@ internal sealed class PlacementApply(CliContext context, IClusterAccess cluster,
             return Fail(ExitStatus.Failed, obstacle);
         }
 
+        if (file.Homes is { } homes && !found.Homes.Match(homes.Zones))
+        {
+            context.Error.WriteLine($"warning: {PlacementFile.HomesNotApplied}");
+        }
+
         var changes = rollsBack
             ? ["the change in progress is rolled back"]
             : Describe(current, wanted, found.Status.Stored);

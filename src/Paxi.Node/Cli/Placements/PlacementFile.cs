@@ -5,6 +5,7 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Remoting.Configuration;
 using Paxi.Remoting.Text;
+using Paxi.Shared;
 using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
 namespace Paxi.Node.Cli.Placements;
@@ -12,12 +13,18 @@ namespace Paxi.Node.Cli.Placements;
 /// <summary>The file of <c>paxi placement apply</c>: a cluster file, or settings of its section <c>paxi</c>.</summary>
 internal sealed class PlacementFile
 {
+    public const string HomesNotApplied =
+        "apply does not change steal.homes; set it in each replica's file, and restart the replicas one at a time";
+
     private const string RulesKey = "placement";
 
     private readonly HoconFile _file;
     private readonly Config _section;
 
     private PlacementFile(HoconFile file, Config section) => (_file, _section) = (file, section);
+
+    /// <summary>Null if the file does not mention them.</summary>
+    public HomeZones? Homes => _section.HasPath(HomeZones.Key) ? HomeZones.Read(_section) : null;
 
     private HoconValue? Rules => _section.Root.GetObject().GetKey(RulesKey);
 
@@ -41,7 +48,8 @@ internal sealed class PlacementFile
         // A cluster file with read = leader is applied to enable owner leases.
         return !section.IsEmpty && section.Root.GetObject().Items.Keys.Intersect([RulesKey, "grid", "read"]).Any()
             ? new PlacementFile(file, section)
-            : throw new ConfigurationException($"{path} sets neither placement nor grid.fz; add one of them");
+            : throw new ConfigurationException($"{path} sets neither placement nor grid.fz; "
+                + (section.HasPath(HomeZones.Key) ? HomesNotApplied : "add one of them"));
     }
 
     /// <summary>A setting that the file omits keeps the cluster's value, and does not return to its default.</summary>

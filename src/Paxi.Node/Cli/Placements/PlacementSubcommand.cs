@@ -13,7 +13,7 @@ internal static class PlacementSubcommand
     private static readonly string[] s_notes =
     [
         "Placement rules need the protocol wpaxos. For each prefix, the command shows what a write and the creation "
-        + "of a key wait for, and which zones may be down or lost.",
+        + "of a key wait for, and which zones may be down or lost. It also shows the home zones (steal.homes).",
         "apply changes the rules, grid.fz and grid.fn while clients keep running. A setting that the file omits keeps "
         + "its value. A list such as placement = [{ prefix = \"ca/\", zones = [1], fz = 0 }] replaces all rules.",
         "Run apply on a voter's machine, unless the cluster sets paxi.epochs.changes = on or paxi.admin = on.",
@@ -64,14 +64,24 @@ internal static class PlacementSubcommand
     private static async Task<int> ShowAsync(
         CliContext context, IClusterAccess cluster, bool isJson, CancellationToken cancellation)
     {
-        var status = (await ClusterPlacement.ReadAsync(cluster, cancellation)).Status;
+        var found = await ClusterPlacement.ReadAsync(cluster, cancellation);
         if (isJson)
         {
-            JsonLine.Print(context.Out, json => PlacementScreen.WriteJson(json, status));
+            JsonLine.Print(context.Out, json =>
+            {
+                PlacementScreen.WriteJson(json, found.Status);
+                found.Homes.WriteJson(json);
+            });
         }
         else
         {
-            PlacementScreen.Print(context, status);
+            PlacementScreen.Print(context, found.Status);
+            found.Homes.Print(context);
+        }
+
+        foreach (var warning in found.Homes.Warnings())
+        {
+            context.Error.WriteLine($"warning: {warning}");
         }
 
         return ExitStatus.Good;
