@@ -17,6 +17,7 @@ internal static class VersusEtcdCommand
     private static readonly string[] DefaultParts = ["writes", "watches", "leases", "memory"];
     private static readonly string[] Parts =
         [.. DefaultParts, "stop", "large", "restart", "cold", "light", "ranges", "outage"];
+    private static readonly string[] PartsWithoutOrder = ["writes", "cold", "light"];
     private static readonly JsonSerializerOptions Json = new()
     {
         PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
@@ -76,7 +77,7 @@ internal static class VersusEtcdCommand
             "--program", "FILE", "the etcd executable, which Debian has in the package etcd-server (default: etcd)");
         var data = BenchOptions.Text("--data", "DIR",
             "the parent directory for the members' temporary data (default: the system's temporary directory)");
-        var set = BenchOptions.Text("--set", "HOCON", "settings for the Paxi replicas");
+        var set = BenchOptions.Text("--set", "HOCON", "settings for the Paxi replicas, such as algorithm=wpaxos");
         var json = BenchOptions.Json();
         var command = new Command(
             "versus-etcd", "Compare Paxi with etcd through the same gRPC client: writes, watches, memory and more")
@@ -88,6 +89,7 @@ internal static class VersusEtcdCommand
         command.SetAction((parsed, cancellation) =>
         {
             var builds = paxi.ReadSeveral(parsed);
+            var deployment = Contender.DeploymentOf(parsed.GetValue(set));
             var spec = new VersusSpec
             {
                 Systems = Systems(builds.Length, parsed.GetValue(without)),
@@ -96,6 +98,8 @@ internal static class VersusEtcdCommand
                 Program = parsed.GetValue(program) ?? "etcd",
                 Data = parsed.GetValue(data),
                 Settings = parsed.GetValue(set),
+                Algorithm = deployment.Settings.Algorithm,
+                HasTotalOrder = deployment.Protocol.Promises.OneLog,
                 Connections = (int)parsed.GetValue(connections),
                 ValueBytes = (int)parsed.GetValue(valueBytes),
                 WarmUp = parsed.GetValue(warmUp),
@@ -144,13 +148,20 @@ internal static class VersusEtcdCommand
 
     private static async Task<int> RunAsync(VersusSpec spec, string[] parts, TextWriter? json, TextWriter output, CancellationToken cancellation)
     {
+        if (!spec.HasTotalOrder && parts.Except(PartsWithoutOrder).FirstOrDefault() is { } unsupported)
+        {
+            throw new UsageException($"the part {unsupported} does not support {spec.Algorithm}, which has no total "
+                + $"order; use --only with any of {string.Join(',', PartsWithoutOrder)}");
+        }
+
+        var target = spec.HasTotalOrder ? "the leader" : "etcd's leader and Paxi's first replica";
         var version = spec.Systems.Contains(Contender.Etcd)
             ? await EtcdCluster.VersionAsync(spec.Program, "use --without etcd", cancellation)
             : null;
         var names = spec.Systems.Select(system => system == Contender.Etcd ? $"etcd {version}"
-            : $"{system} (paxos, {spec.Servers[system].Label})");
+            : $"{system} ({spec.Algorithm}, {spec.Servers[system].Label})");
         output.WriteLine($"{string.Join(" and ", names)}: three members with disks, "
-            + $"{EtcdConnection.Library} to the leader on up to {spec.Connections} connections, "
+            + $"{EtcdConnection.Library} to {target} on up to {spec.Connections} connections, "
             + $"{Environment.ProcessorCount} cores shared by all processes");
         var report = new Dictionary<string, object?>
         {

@@ -102,6 +102,13 @@ internal sealed class PaxiRegionStore : IRegionStore
     private string SettingsOf(RegionSpec spec, RegionSystem system)
     {
         var grid = system.Fz is { } fz ? FormattableString.Invariant($"paxi.grid.fz = {fz}\n") : "";
+        if (system == RegionSystem.Homes)
+        {
+            var homes = spec.Zones.Select(
+                zone => FormattableString.Invariant($"\"{system.PrefixOf(RegionOf(zone))}\" = {zone}"));
+            return $"{grid}paxi.read = leader\npaxi.steal.homes {{ {string.Join(", ", homes)} }}\n{spec.Settings}";
+        }
+
         var rules = spec.Zones.Select(zone => FormattableString.Invariant(
             $"{{ prefix = \"{RegionSystem.ZoneLocal.PrefixOf(RegionOf(zone))}\", zones = [{zone}], fz = 0 }}"));
         return system == RegionSystem.Leases

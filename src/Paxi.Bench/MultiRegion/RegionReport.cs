@@ -282,7 +282,7 @@ internal sealed class RegionReport(RegionSpec spec, string? etcdVersion, IReadOn
                 : "an operation was never measured in some region; raise --seconds or --rate");
         }
 
-        if (spec.Systems.Contains(RegionSystem.Leases))
+        if (spec.Systems.Contains(RegionSystem.Leases) || spec.Systems.Contains(RegionSystem.Homes))
         {
             yield return LeaseTradeoff;
         }

@@ -21,13 +21,17 @@ internal sealed record RegionSystem(string Name, string? Algorithm, int? Fz, str
     public static readonly RegionSystem ZoneLocal =
         new("wpaxos-local", "wpaxos", 0, $"wpaxos, zone-local prefix: {DoesNotSurvive}");
 
-    public static IReadOnlyList<RegionSystem> All { get; } = [Etcd, Leases, ZoneLocal, Paxos, Fz1, Fz0];
+    public static readonly RegionSystem Homes =
+        new("wpaxos-homes", "wpaxos", 1, $"wpaxos, fz = 1, read = leader, homes: {Survives}");
+
+    public static IReadOnlyList<RegionSystem> All { get; } = [Etcd, Leases, ZoneLocal, Paxos, Fz1, Fz0, Homes];
 
     public static IReadOnlyList<RegionSystem> Default { get; } = [Etcd, Leases, ZoneLocal];
 
     /// <summary>The system on whose cluster this one is measured.</summary>
     public RegionSystem Cluster => this == ZoneLocal ? Leases : this;
 
-    /// <summary>The start of the names of a region's keys and locks, which selects their placement rule.</summary>
-    public string PrefixOf(int region) => this == ZoneLocal ? FormattableString.Invariant($"region-{region}/") : "";
+    /// <summary>The start of the names of a region's keys and locks, which selects their rule or home.</summary>
+    public string PrefixOf(int region) =>
+        this == ZoneLocal || this == Homes ? FormattableString.Invariant($"region-{region}/") : "";
 }

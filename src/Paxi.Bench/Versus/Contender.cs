@@ -6,6 +6,7 @@ using Paxi.Actors.Configuration;
 using Paxi.Bench.Comparisons;
 using Paxi.Bench.Measurement;
 using Paxi.Bench.Processes;
+using Paxi.Node.Configuration;
 using Paxi.Node.Etcd.Messages;
 
 namespace Paxi.Bench.Versus;
@@ -23,7 +24,12 @@ internal sealed class Contender(string name, IReadOnlyList<Uri> members, Process
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ReadPoll = TimeSpan.FromMilliseconds(50);
 
+    private long _writes;
+
     public string Name => name;
+
+    /// <summary>If false, the first member takes the leader's place.</summary>
+    public bool HasLeader { get; init; } = true;
 
     /// <summary>The members' processes, in the order that <see cref="Session.Leader"/> indexes.</summary>
     public IReadOnlyList<(string Name, int Id)> Processes => group.Processes;
@@ -64,6 +70,9 @@ internal sealed class Contender(string name, IReadOnlyList<Uri> members, Process
         }
     }
 
+    /// <summary>The key of the next write. Each turn continues after the last one, so that all keys are used.</summary>
+    public ByteString NextKey(int keys) => Session.Key('k', (Interlocked.Increment(ref _writes) - 1) % keys);
+
     /// <summary>New connections to the member that leads now.</summary>
     public async Task<Session> ConnectAsync(int connections, CancellationToken cancellation) =>
         await ConnectToAsync(await FindLeaderAsync(cancellation), connections, cancellation);
@@ -90,12 +99,12 @@ internal sealed class Contender(string name, IReadOnlyList<Uri> members, Process
         {
             try
             {
-                var leader = -1;
+                var leader = HasLeader ? -1 : 0;
                 for (var index = 0; index < members.Count; index++)
                 {
                     using var session = await Session.OpenAsync(members[index], index, 1, cancellation);
                     await session.MarkAsync(cancellation);
-                    leader = await session.IsLeaderAsync(cancellation) ? index : leader;
+                    leader = HasLeader && await session.IsLeaderAsync(cancellation) ? index : leader;
                 }
 
                 return leader >= 0 ? leader : throw new BenchException("no member reports that it is the leader");
@@ -111,6 +120,15 @@ internal sealed class Contender(string name, IReadOnlyList<Uri> members, Process
         }
     }
 
+    /// <summary>The configuration that replicas get with these settings.</summary>
+    /// <inheritdoc cref="ClusterFile.Load" path="/exception"/>
+    public static Deployment DeploymentOf(string? settings)
+    {
+        using var directory = new TemporaryDirectory(null);
+        var path = ClusterFile.Write(directory.Path, 1, Members, servesRest: true, $"algorithm = paxos\n{settings}");
+        return Deployment.Of(ClusterFile.Load(path, SettingsOverrides.None));
+    }
+
     public static LocalCluster StartReplicas(VersusSpec spec, string name, string algorithm, string directory)
     {
         var own = Directory.CreateDirectory(Path.Combine(directory, name)).FullName;
@@ -122,8 +140,11 @@ internal sealed class Contender(string name, IReadOnlyList<Uri> members, Process
 
     private static Contender StartPaxi(VersusSpec spec, string name, string directory)
     {
-        var cluster = StartReplicas(spec, name, "paxos", directory);
-        return new Contender(name, [.. cluster.Settings.Replicas.Select(static one => one.Etcd!)], cluster.Group);
+        var cluster = StartReplicas(spec, name, spec.Algorithm, directory);
+        return new Contender(name, [.. cluster.Settings.Replicas.Select(static one => one.Etcd!)], cluster.Group)
+        {
+            HasLeader = spec.HasTotalOrder,
+        };
     }
 
     private static Contender StartEtcd(VersusSpec spec, string directory)

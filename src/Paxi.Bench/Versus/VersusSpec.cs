@@ -27,6 +27,13 @@ internal sealed record VersusSpec
     /// <summary>HOCON for the replicas of Paxi; null for none.</summary>
     public string? Settings { get; init; }
 
+    /// <summary>The protocol of the replicas of Paxi.</summary>
+    public string Algorithm { get; init; } = "paxos";
+
+    /// <summary>Whether that protocol has one log. Without it, there is no leader, and only part of the API.</summary>
+    [JsonIgnore]
+    public bool HasTotalOrder { get; init; } = true;
+
     public int Connections { get; init; }
 
     public int ValueBytes { get; init; }

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Google.Protobuf;
 using HdrHistogram;
 using Paxi.Bench.Measurement;
+using Paxi.Bench.Processes;
 
 namespace Paxi.Bench.Versus;
 
@@ -14,6 +15,7 @@ internal static class WritePart
             + $"medians (minimum to maximum) of {spec.Turns} turns of {spec.Seconds} s");
         output.WriteLine($"  clients system {"writes/s",-28} {"p50 ms",7} {"p99 ms",7} failed  µs / write: "
             + $"{Cost.Heading}  times etcd");
+        await Turns.TakeAsync(systems, 1, system => CreateKeysAsync(spec, system, cancellation));
         await WarmUpAsync(spec, systems, spec.Clients.Max(), cancellation);
         var findings = new List<IFinding>();
         foreach (var clients in spec.Clients)
@@ -63,7 +65,7 @@ internal static class WritePart
         await Session.LoopAsync(clients, async (client, step) =>
         {
             var sent = Stopwatch.GetTimestamp();
-            if (await session.PutAsync(client, Session.Key('k', step % spec.Keys), value(step)) is null)
+            if (await session.PutAsync(client, system.NextKey(spec.Keys), value(step)) is null)
             {
                 Interlocked.Increment(ref failed);
             }
@@ -84,6 +86,17 @@ internal static class WritePart
         var cost = Turns.CostSince(before, system, session.Leader, done);
         var (p50, p99, _) = Turns.Percentiles(latencies);
         return new Turn(rate, p50, p99, failed, cost, cpu);
+    }
+
+    /// <summary>Writes every key once, so that a slow system does not create keys in its measured turns.</summary>
+    private static async Task<Turn> CreateKeysAsync(VersusSpec spec, Contender system, CancellationToken cancellation)
+    {
+        const int Clients = 256;
+        var value = ByteString.CopyFrom(Session.Value(spec.ValueBytes));
+        var turn = await TurnAsync(spec, system, Clients, _ => value, (step, _) => step < spec.Keys, cancellation);
+        return turn.Failed == 0
+            ? turn
+            : throw new BenchException($"{system.Name} failed {turn.Failed} writes while the keys were created");
     }
 
     internal sealed record Turn(double Rate, double P50, double P99, long Failed, Cost Cost, CpuUse? Cpu);

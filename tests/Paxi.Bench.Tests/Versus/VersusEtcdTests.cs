@@ -24,6 +24,16 @@ public sealed class VersusEtcdTests
 
     [ExtendedFact]
     [Trait("Category", "processes")]
+    public async Task The_algorithm_in_the_settings_is_measured_and_reported()
+    {
+        var report = await MeasureAsync(
+            "--only writes --set algorithm=wpaxos --K 300 --warm-up 0 --turns 1 --seconds 0.2 --clients 4");
+        Assert.Equal("wpaxos", report.GetProperty("sizes").GetProperty("algorithm").GetString());
+        Assert.Equal(0, Finding(report, "writes").GetProperty("failed").GetInt64());
+    }
+
+    [ExtendedFact]
+    [Trait("Category", "processes")]
     public async Task Writes_and_transactions_with_the_largest_values_succeed()
     {
         var report = await MeasureAsync("--only writes,memory --value-bytes 8192 --warm-up 0 --turns 1 --seconds 0.2 "
