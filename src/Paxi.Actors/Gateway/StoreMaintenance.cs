@@ -26,6 +26,7 @@ internal sealed class StoreMaintenance(
     private KeyExpirer[]? _expirers;
     private long _quotaBytes = long.MaxValue;
     private ReplicaId? _leader;
+    private TimeSpan _nextAsk;
 
     public bool IsTicking => _clock is { IsTicking: true };
 
@@ -123,6 +124,21 @@ internal sealed class StoreMaintenance(
         if (context.StoreMonitor is { OldVersionBytes: > 0 } or { IsTrimming: true })
         {
             Trimmer?.Check(_quotaBytes);
+        }
+
+        if (context.StoreMonitor is { NeedsWriteLimits: true, AllowsWriteLimits: false })
+        {
+            AskForWriteLimits();
+        }
+    }
+
+    private void AskForWriteLimits()
+    {
+        if (time.MonotonicClock >= _nextAsk && protocol.Promises.HasKeyLogs && features.Agrees
+            && !FirstRelease.MayVoteIn(context.Epoch))
+        {
+            _nextAsk = time.MonotonicClock + BeginInterval;
+            Consent.Ask(FeatureLevel.WriteLimits);
         }
     }
 

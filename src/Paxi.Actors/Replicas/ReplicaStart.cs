@@ -106,7 +106,9 @@ public sealed record ReplicaStart
     /// <inheritdoc cref="ReplicaContext.Supported"/>
     internal BootstrapFeatures Supported => OwnMachine switch
     {
-        null when Settings.GetString("store.revisions") != "off" => new(FeatureLevel.Supported, 0),
+        // The other protocols have no use for the highest level, which would only exclude earlier releases.
+        null when Settings.GetString("store.revisions") != "off" =>
+            new(Protocol.Promises.HasKeyLogs ? FeatureLevel.WriteLimits : FeatureLevel.Extended, 0),
         IVersionedStateMachine machine => new(FeatureLevel.Plain, byte.CreateSaturating(machine.Version)),
         _ => default,
     };

@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using Paxi.Actors.Roles;
 using Paxi.Actors.Sessions;
 using Paxi.Actors.StateMachines;
 using Paxi.Core.Commands;
@@ -18,6 +19,9 @@ namespace Paxi.Actors.Replicas;
 /// The revision floor applies to every key. It is the highest of the setting <c>store.revision-floor</c>, the floor
 /// that the command already has, and the part of the epoch's floor that was taken from the clock, as after a lost zone.
 /// </para>
+/// <para>
+/// A write also carries this replica's <see cref="WriteLimits"/>, once the voters have agreed on their feature level.
+/// </para>
 /// </summary>
 /// <param name="context">The context of the replica.</param>
 /// <param name="machine">The state machine that holds the objects.</param>
@@ -25,6 +29,7 @@ namespace Paxi.Actors.Replicas;
 public sealed class KeyFloors(ReplicaContext context, IStateMachine machine)
 {
     private readonly IStateMachine _machine = machine;
+    private readonly StoreMonitor? _monitor = context.StoreMonitor;
     private readonly long _settingFloor = context.Settings.GetLong(StoreBodies.RevisionFloorSetting);
     private readonly long _clockFloor = ClockFloor.OfExistingKeys(context.Epoch.Generation.RevisionFloor);
     private readonly bool _hasRevisions = context.Settings.GetString("store.revisions") != "off";
@@ -38,7 +43,10 @@ public sealed class KeyFloors(ReplicaContext context, IStateMachine machine)
     /// <param name="command">A well-formed command that a gateway has admitted.</param>
     public byte[]? Stamp(ReadOnlySpan<byte> command)
     {
-        if (_creationFloors == default || IsStamped(command) || _machine.IsReadOnly(command))
+        var carried = StoreBodies.LimitsOf(command);
+        var limits = _monitor is { AllowsWriteLimits: true } ? OwnLimits(_monitor) : carried;
+        var hasFloors = _creationFloors == default || IsStamped(command);
+        if ((hasFloors && limits == carried) || _machine.IsReadOnly(command))
         {
             return null;
         }
@@ -50,8 +58,10 @@ public sealed class KeyFloors(ReplicaContext context, IStateMachine machine)
         }
 
         var revisionFloor = Math.Max(Math.Max(_settingFloor, _clockFloor), StoreBodies.RevisionFloorOf(command));
-        return StoreBodies.Keyed(StoreBodies.Unwrapped(command), revisionFloor, _creationFloors);
+        return StoreBodies.Keyed(StoreBodies.Unwrapped(command), revisionFloor, _creationFloors, limits);
     }
+
+    private static WriteLimits OwnLimits(StoreMonitor monitor) => new(monitor.VersionLimit, SessionFloor: 0);
 
     /// <summary>A replica of release 0.5.0 forwards commands without the floor of existing keys.</summary>
     private bool IsStamped(ReadOnlySpan<byte> command) =>

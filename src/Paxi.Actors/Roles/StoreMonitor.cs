@@ -60,6 +60,15 @@ internal sealed class StoreMonitor
     /// <summary>The highest feature level that the voters are known to have agreed on.</summary>
     public FeatureLevel Level => _level == FeatureLevel.Plain && HasRevisions ? FeatureLevel.Revisions : _level;
 
+    /// <summary>Whether a proposer may put <see cref="WriteLimits"/> into a write.</summary>
+    public bool AllowsWriteLimits => _level >= FeatureLevel.WriteLimits && IsStore == true;
+
+    /// <summary>Set by any role to make the gateway ask the voters for that level. It ends the rollback.</summary>
+    public bool NeedsWriteLimits { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
+    /// <summary>The gateway's choice of <see cref="WriteLimits.MaxVersions"/> for this replica's proposals.</summary>
+    public int VersionLimit { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     public long OldVersionBytes => Volatile.Read(ref _oldVersionBytes);
 
     /// <summary>The store's size limit, which is independent of the quota.</summary>

@@ -6,7 +6,7 @@ namespace Paxi.Core.Commands;
 /// The highest revision and fencing token that a key may have had before the cluster erased or lost it. Replicas
 /// execute one slot in different epochs, so each write carries the floors of the epoch in which it was proposed.
 /// <code>
-/// floors := 32, revision i64, fence i64      at the end of the wrapper of StoreBodies.Keyed
+/// floors := 32, revision i64, fence i64      after the revision floor in the wrapper of StoreBodies.Keyed
 /// </code>
 /// </summary>
 internal readonly record struct CreationFloors(long Revision, long Fence)

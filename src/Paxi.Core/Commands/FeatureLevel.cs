@@ -36,6 +36,9 @@ internal enum FeatureLevel : byte
     /// <summary>Commands with a <c>LeaseScope</c>, for users who are limited to some keys.</summary>
     LeaseScopes = Extended,
 
+    /// <summary>Writes with <c>WriteLimits</c>. Only protocols with a log for each key reach this level.</summary>
+    WriteLimits = 5,
+
     /// <summary>The highest level that this version executes.</summary>
-    Supported = Extended,
+    Supported = WriteLimits,
 }

@@ -57,6 +57,12 @@ internal enum StoreCode : byte
     /// </summary>
     Extended = 33,
 
+    /// <summary>Not a command. It introduces <see cref="WriteLimits.MaxVersions"/>.</summary>
+    VersionLimit = 34,
+
+    /// <summary>Not a command. It introduces <see cref="WriteLimits.SessionFloor"/>.</summary>
+    SessionFloor = 35,
+
     /// <summary>A gateway answers it, so it is in no log.</summary>
     ScanKeys = 40,
 }
@@ -194,15 +200,17 @@ internal static class StoreBodies
     /// </summary>
     /// <param name="floor">The revisions that the command makes are above this; 0 for no floor.</param>
     /// <param name="creation">The floors for keys of which the store has no record.</param>
-    public static byte[] Keyed(ReadOnlySpan<byte> body, long floor = 0, CreationFloors creation = default)
+    public static byte[] Keyed(
+        ReadOnlySpan<byte> body, long floor = 0, CreationFloors creation = default, WriteLimits limits = default)
     {
         Span<byte> option = stackalloc byte[FloorBytes];
         option[0] = (byte)StoreCode.RevisionFloor;
         BinaryPrimitives.WriteInt64LittleEndian(option[1..], floor);
-        Span<byte> floors = stackalloc byte[creation.Bytes];
-        creation.Write(floors);
+        Span<byte> stamps = stackalloc byte[creation.Bytes + limits.Bytes];
+        creation.Write(stamps[..creation.Bytes]);
+        limits.Write(stamps[creation.Bytes..]);
         byte[] wrapped =
-            [(byte)StoreCode.Keyed, .. Signature, .. option[..(floor > 0 ? FloorBytes : 0)], .. floors, .. body];
+            [(byte)StoreCode.Keyed, .. Signature, .. option[..(floor > 0 ? FloorBytes : 0)], .. stamps, .. body];
         if (CodeOf(body) == StoreCode.Conditional)
         {
             wrapped[^body.Length] = (byte)StoreCode.MarkedConditional;
@@ -213,9 +221,11 @@ internal static class StoreBodies
 
     /// <summary>The command inside <see cref="Keyed"/>, or the body itself if it has no such wrapper.</summary>
     public static ReadOnlySpan<byte> Unwrapped(ReadOnlySpan<byte> body) =>
-        IsKeyed(body) && body[KeyedBytes(RevisionFloorOf(body))..] is var rest
-            ? rest[CreationFloors.Read(rest).Bytes..]
-            : body;
+        IsKeyed(body) && AfterFloors(body) is var rest ? rest[WriteLimits.Read(rest).Bytes..] : body;
+
+    /// <summary>The limits that <see cref="Keyed"/> was given; both 0 for any other body.</summary>
+    public static WriteLimits LimitsOf(ReadOnlySpan<byte> body) =>
+        IsKeyed(body) ? WriteLimits.Read(AfterFloors(body)) : default;
 
     /// <summary>The floors for new keys that <see cref="Keyed"/> was given; both 0 for any other body.</summary>
     public static CreationFloors CreationFloorsOf(ReadOnlySpan<byte> body) =>
@@ -252,6 +262,12 @@ internal static class StoreBodies
 
     private static bool IsKeyed(ReadOnlySpan<byte> body) =>
         body is [(byte)StoreCode.Keyed, ..] && body[1..].StartsWith(Signature);
+
+    private static ReadOnlySpan<byte> AfterFloors(ReadOnlySpan<byte> keyed)
+    {
+        var rest = keyed[KeyedBytes(RevisionFloorOf(keyed))..];
+        return rest[CreationFloors.Read(rest).Bytes..];
+    }
 
     private static bool OnlyReads(Conditional conditional, int depth) => depth <= StoreLimits.Depth
         && conditional.Then.Concat(conditional.Else).All(part =>
