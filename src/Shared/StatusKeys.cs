@@ -40,6 +40,8 @@ internal static class StatusKeys
     public const string WatchRevision = "watch_revision";
     public const string Quota = "quota";
     public const string QuotaUsed = "quota_used";
+    public const string LiveBytes = "live_bytes";
+    public const string OldVersionBytes = "old_version_bytes";
     public const string QuotaDefault = "quota_default";
     public const string QuotaConfigured = "quota_configured";
     public const string QuotaSet = "quota_set";

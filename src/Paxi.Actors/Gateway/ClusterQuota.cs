@@ -73,6 +73,8 @@ internal sealed class ClusterQuota
         Figure(StatusKeys.Keys, _context.Usage.Keys),
         Figure(StatusKeys.StoreBytes, _context.Usage.HeldBytes),
         Figure(StatusKeys.QuotaUsed, Own.UsedBytes),
+        Figure(StatusKeys.LiveBytes, _context.Usage.LiveBytes),
+        Figure(StatusKeys.OldVersionBytes, _context.Usage.OldVersionBytes),
         Figure(StatusKeys.Quota, Own.QuotaBytes),
         Figure(StatusKeys.QuotaDefault, _defaultBytes),
         Figure(StatusKeys.QuotaConfigured, StoreQuota.IsConfigured(_context.Settings) ? _defaultBytes : 0),
@@ -154,6 +156,10 @@ internal sealed class ClusterQuota
         }
 
         _reports.Tick();
+
+        // A peer with a smaller quota stores the versions of this replica's keys too.
+        _context.StoreMonitor?.QuotaShare = VersionBudget.ShareOf(
+            Math.Min(QuotaBytes, Fullest.QuotaBytes), Own.UsedBytes - _context.Usage.OldVersionBytes);
         var isHalfFull = Counted.IsHalfFull || _reports.NeedsAll;
         if (isHalfFull || _wasHalfFull || (_change.Version > 0 && _tick % RepeatEvery == 1))
         {

@@ -20,7 +20,7 @@ internal sealed class GatewaySession(IActorRef gateway, ITimeProvider clock, Ran
     /// <summary>Evictions may raise the lowest allowed session ID again before a new session is open.</summary>
     private const int MaxRetries = 3;
 
-    private byte[] _command = [];
+    private byte[][] _commands = [];
     private int _retries;
     private ulong? _id;
     private ulong _floor;
@@ -30,12 +30,12 @@ internal sealed class GatewaySession(IActorRef gateway, ITimeProvider clock, Ran
     /// <summary>Called with the sequence number and the result of each completed command.</summary>
     public Action<long, ReadOnlyMemory<byte>>? Done { get; set; }
 
-    /// <summary>Proposes a command. Earlier commands may no longer take effect.</summary>
-    /// <returns>The command's number.</returns>
-    public long Propose(byte[] command)
+    /// <summary>Proposes commands in one block. Earlier commands may no longer take effect.</summary>
+    /// <returns>The last command's number.</returns>
+    public long Propose(params byte[][] commands)
     {
-        (_command, _retries) = (command, 0);
-        _sequence += _isOpen ? 1 : 2;
+        (_commands, _retries) = (commands, 0);
+        _sequence += commands.Length + (_isOpen ? 0 : 1);
         Send();
         return _sequence;
     }
@@ -75,7 +75,7 @@ internal sealed class GatewaySession(IActorRef gateway, ITimeProvider clock, Ran
         }
     }
 
-    /// <summary>Sends the last command. The preceding sequence number opens the session.</summary>
+    /// <summary>Sends the last commands. The preceding sequence number opens the session.</summary>
     private void Send()
     {
         try
@@ -88,9 +88,10 @@ internal sealed class GatewaySession(IActorRef gateway, ITimeProvider clock, Ran
             return;
         }
 
-        var lowest = _isOpen ? _sequence : _sequence - 1;
+        byte[][] bodies = _isOpen ? _commands : [[], .. _commands];
+        var lowest = _sequence - bodies.Length + 1;
         var block = BatchWriter.Block(
-            _id.Value, lowest, _isOpen ? [(lowest, _command)] : [(lowest, default), (_sequence, _command)]);
+            _id.Value, lowest, [.. bodies.Select((body, index) => (lowest + index, (ReadOnlyMemory<byte>)body))]);
         pass(new IncomingBatch(block, _id.Value, _sequence, ReadMode.Log, Origin.Of(gateway), 0));
     }
 }

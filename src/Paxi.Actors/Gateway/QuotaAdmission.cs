@@ -40,6 +40,7 @@ internal sealed class QuotaAdmission : AdmissionFilter
     /// </summary>
     private readonly bool _refusesOnlyContinued;
     private readonly bool _hasTotalOrder;
+    private readonly bool _limitsVersions;
     private TimeSpan _nextWarning;
     private bool _isRefusing;
     private (int Cost, TimeSpan At)? _lastRefused;
@@ -55,6 +56,7 @@ internal sealed class QuotaAdmission : AdmissionFilter
         _locksInFlight = new WritesInFlight(Time);
         _refusesOnlyContinued = protocol.Promises is { Order: CommandOrder.None, TakesCopies: true };
         _hasTotalOrder = protocol.Promises.OneLog;
+        _limitsVersions = protocol.Promises.LimitsVersions;
         Cluster = new ClusterQuota(context, protocol.Promises, actor.Self, defaultBytes);
     }
 
@@ -200,6 +202,26 @@ internal sealed class QuotaAdmission : AdmissionFilter
         return true;
     }
 
+    private string DescribeUsage()
+    {
+        // The data of a replica that takes no part in the protocol may be old or missing.
+        if (!_context.Epoch.Involves(_context.Self))
+        {
+            return "";
+        }
+
+        var usage = _context.Usage;
+        var parts = StoreQuota.DescribeUsage(_context.Self, usage.Bytes, usage.LiveBytes, usage.OldVersionBytes);
+        if (!_limitsVersions || _context.StoreMonitor is not { VersionBudget.IsExceeded: true } monitor)
+        {
+            return $"; {parts}";
+        }
+
+        return monitor.AllowsWriteLimits
+            ? $"; {parts}; the owners of the keys are dropping old versions"
+            : $"; {parts}; old versions are dropped once every voter is upgraded, is running and allows revisions";
+    }
+
     private string Explain(ReplicaFill fullest, long pending, string detail = "")
     {
         var line = Cluster.Disks.RoomBytes < RoomInMemory(fullest)
@@ -211,7 +233,7 @@ internal sealed class QuotaAdmission : AdmissionFilter
             : $"{StoreQuota.Refusal}: replica {fullest.Replica} uses {StoreQuota.Format(fullest.UsedBytes)} "
                 + $"of its quota of {StoreQuota.Format(fullest.QuotaBytes)}"
                 + (pending > 0 ? $", and {StoreQuota.Format(pending)} are being written" : "")
-                + $"{detail}; delete keys, or raise the quota with `paxi quota SIZE`"
+                + $"{detail}{DescribeUsage()}; delete keys, or raise the quota with `paxi quota SIZE`"
                 + (_context.Usage.ReclaimingWaitsFor is { } wait ? $"; reclaiming deleted keys waits for {wait}" : "");
         if (Time.MonotonicClock >= _nextWarning)
         {

@@ -99,6 +99,10 @@ internal sealed class StoreAdmission(
                 Maintenance.ResumeTrimming();
             }
         }
+        else if (message is TrimsWanted trims)
+        {
+            Maintenance.Take(trims);
+        }
         else if (message is StoreSignal signal && signal != StoreSignal.AskDue)
         {
             Maintenance.Take(signal);
@@ -129,6 +133,9 @@ internal sealed class StoreAdmission(
 
     private bool IsGated(ReadOnlySpan<byte> body) =>
         StoreRequest.IsOne(body) || (StoreBodies.CodeOf(body) != StoreCode.None && _features.IsStore);
+
+    private bool IsKeyRetention(StoreCode code) =>
+        protocol.Promises.LimitsVersions && code is StoreCode.GetRetention or StoreCode.SetRetention;
 
     private void Ask()
     {
@@ -205,7 +212,8 @@ internal sealed class StoreAdmission(
             return new(Route.Scan, body[^command.Length..]);
         }
 
-        var level = StoreBodies.HasScope(command) ? FeatureLevel.LeaseScopes
+        var level = IsKeyRetention(code) ? FeatureLevel.WriteLimits
+            : StoreBodies.HasScope(command) ? FeatureLevel.LeaseScopes
             : _hasKeyLogs && !StoreBodies.IsOnSingleKeys(command) ? FeatureLevel.PerKey
             : StoreBodies.LevelOf(code);
         if (Consent.IsGiven(level))
@@ -268,6 +276,14 @@ internal sealed class StoreAdmission(
             return null;
         }
 
+        if (IsKeyRetention(StoreBodies.CodeOf(command)))
+        {
+            // A change that is certain to fail must not raise the feature level.
+            return StoreBodies.SetsHistory(command)
+                ? StoreRefusals.Body(StoreFault.NoOrder, SingleKeys.NoHistory)
+                : null;
+        }
+
         if (_hasKeyLogs && StoreBodies.CodeOf(command) == StoreCode.BumpRevision)
         {
             return StoreRefusals.Body(StoreFault.NoOrder, $"{protocol.Name} has a revision for each key; set "
@@ -307,6 +323,7 @@ internal sealed class StoreAdmission(
         var command = StoreRequest.CommandOf(body);
         return StoreBodies.CodeOf(command.Span) == StoreCode.Begin ? _features.MarkedBegin()
             : _hasTotalOrder ? command
+            : IsKeyRetention(StoreBodies.CodeOf(command.Span)) ? StoreBodies.Keyed(command.Span)
             : _features.OnSingleKeys(command);
     }
 }

@@ -3,6 +3,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Compatibility;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Roles;
+using Paxi.Actors.Wire;
 using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Gateway;
@@ -100,6 +101,13 @@ internal sealed class StoreMaintenance(
         }
     }
 
+    public void Take(TrimsWanted wanted) => Session.Propose([.. wanted.Trims.Select(trim =>
+    {
+        var command = new WireWriter();
+        StoreCommandWriter.Write(trim, command);
+        return StoreBodies.Keyed(command.WrittenSpan);
+    })]);
+
     public void Follow(ReplicaId? leader)
     {
         if (leader == context.Self && _leader != leader)
@@ -126,7 +134,8 @@ internal sealed class StoreMaintenance(
             Trimmer?.Check(_quotaBytes);
         }
 
-        if (context.StoreMonitor is { NeedsWriteLimits: true, AllowsWriteLimits: false })
+        if (protocol.Promises.LimitsVersions && context.StoreMonitor is { AllowsWriteLimits: false } monitor
+            && (monitor.NeedsWriteLimits || monitor.VersionBudget.ExcessBytes > 0))
         {
             AskForWriteLimits();
         }
@@ -134,8 +143,7 @@ internal sealed class StoreMaintenance(
 
     private void AskForWriteLimits()
     {
-        if (time.MonotonicClock >= _nextAsk && protocol.Promises.HasKeyLogs && features.Agrees
-            && !FirstRelease.MayVoteIn(context.Epoch))
+        if (time.MonotonicClock >= _nextAsk && features.Agrees && !FirstRelease.MayVoteIn(context.Epoch))
         {
             _nextAsk = time.MonotonicClock + BeginInterval;
             Consent.Ask(FeatureLevel.WriteLimits);

@@ -16,9 +16,6 @@ namespace Paxi.Actors.Gateway;
 internal sealed class VersionTrimmer(
     StoreMonitor monitor, FeatureNegotiation consent, ITimerScheduler timers, Func<GatewaySession> open)
 {
-    /// <summary>Old versions may use at most 1/Share of the quota.</summary>
-    private const int Share = 4;
-
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);
 
     private GatewaySession? _session;
@@ -30,7 +27,8 @@ internal sealed class VersionTrimmer(
     /// <param name="quotaBytes">This replica's quota. The store's own size limit applies as well.</param>
     public void Check(long quotaBytes)
     {
-        var budget = Math.Min(Math.Min(quotaBytes, monitor.MaxContentBytes) / Share, StoreLimits.MaxOldVersionBytes);
+        var budget = Math.Min(
+            Math.Min(quotaBytes, monitor.MaxContentBytes) / VersionBudget.Share, StoreLimits.MaxOldVersionBytes);
         var isOver = monitor.OldVersionBytes > budget;
         if (_isPausing || !(isOver || monitor.IsTrimming))
         {

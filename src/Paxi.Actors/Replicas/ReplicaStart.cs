@@ -108,7 +108,7 @@ public sealed record ReplicaStart
     {
         // The other protocols have no use for the highest level, which would only exclude earlier releases.
         null when Settings.GetString("store.revisions") != "off" =>
-            new(Protocol.Promises.HasKeyLogs ? FeatureLevel.WriteLimits : FeatureLevel.Extended, 0),
+            new(Protocol.Promises.LimitsVersions ? FeatureLevel.WriteLimits : FeatureLevel.Extended, 0),
         IVersionedStateMachine machine => new(FeatureLevel.Plain, byte.CreateSaturating(machine.Version)),
         _ => default,
     };

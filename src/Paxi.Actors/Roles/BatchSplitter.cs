@@ -51,10 +51,10 @@ public abstract class BatchSplitter(ReplicaContext context, IObjectStateMachine 
     }
 
     /// <summary>
-    /// Whether the command expires a key or a lock. A replica sends it, not a client, so it must not move the key.
+    /// Whether the command expires a key, a lock or old versions. A replica sends it, so it must not move the key.
     /// </summary>
     protected static bool IsExpiry(ReadOnlySpan<byte> body) =>
-        StoreBodies.CodeOf(StoreBodies.Unwrapped(body)) == StoreCode.ExpireKey
+        StoreBodies.CodeOf(StoreBodies.Unwrapped(body)) is StoreCode.ExpireKey or StoreCode.TrimVersions
         || LockExpiry.IsOne(StoreBodies.Unwrapped(body));
 
     /// <summary>

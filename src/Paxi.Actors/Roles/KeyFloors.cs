@@ -20,7 +20,7 @@ namespace Paxi.Actors.Replicas;
 /// that the command already has, and the part of the epoch's floor that was taken from the clock, as after a lost zone.
 /// </para>
 /// <para>
-/// A write also carries this replica's <see cref="WriteLimits"/>, once the voters have agreed on their feature level.
+/// A write also carries this replica's limit on the versions of its keys, unless the configured number applies.
 /// </para>
 /// </summary>
 /// <param name="context">The context of the replica.</param>
@@ -43,10 +43,10 @@ public sealed class KeyFloors(ReplicaContext context, IStateMachine machine)
     /// <param name="command">A well-formed command that a gateway has admitted.</param>
     public byte[]? Stamp(ReadOnlySpan<byte> command)
     {
-        var carried = StoreBodies.LimitsOf(command);
-        var limits = _monitor is { AllowsWriteLimits: true } ? OwnLimits(_monitor) : carried;
+        var carried = StoreBodies.VersionLimitOf(command);
+        var limit = _monitor is { AllowsWriteLimits: true } ? _monitor.VersionBudget.ForNextWrite : carried;
         var hasFloors = _creationFloors == default || IsStamped(command);
-        if ((hasFloors && limits == carried) || _machine.IsReadOnly(command))
+        if ((hasFloors && limit == carried) || _machine.IsReadOnly(command))
         {
             return null;
         }
@@ -58,10 +58,8 @@ public sealed class KeyFloors(ReplicaContext context, IStateMachine machine)
         }
 
         var revisionFloor = Math.Max(Math.Max(_settingFloor, _clockFloor), StoreBodies.RevisionFloorOf(command));
-        return StoreBodies.Keyed(StoreBodies.Unwrapped(command), revisionFloor, _creationFloors, limits);
+        return StoreBodies.Keyed(StoreBodies.Unwrapped(command), revisionFloor, _creationFloors, limit);
     }
-
-    private static WriteLimits OwnLimits(StoreMonitor monitor) => new(monitor.VersionLimit, SessionFloor: 0);
 
     /// <summary>A replica of release 0.5.0 forwards commands without the floor of existing keys.</summary>
     private bool IsStamped(ReadOnlySpan<byte> command) =>

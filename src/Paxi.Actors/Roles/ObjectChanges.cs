@@ -26,6 +26,9 @@ public sealed class ObjectChanges(ReplicaContext context, IStateMachine machine)
     /// <summary>For a key without a revision, the value is kept too, because nothing else reveals a change.</summary>
     private readonly Dictionary<ObjectKey, (KeyMetadata Facts, byte[]? Uncounted)> _before = [];
 
+    /// <summary>The object of the last call of <see cref="Before"/>.</summary>
+    private ObjectKey _changing;
+
     /// <summary>Whether the replica has watchers now.</summary>
     public bool IsWatched => _feed is { IsOpen: true } && _store is not null;
 
@@ -38,6 +41,16 @@ public sealed class ObjectChanges(ReplicaContext context, IStateMachine machine)
         get => _feed is { Progress: FeedProgress.CaughtUp };
         set => _feed?.Progress = value ? FeedProgress.CaughtUp : FeedProgress.Behind;
     }
+
+    /// <summary>
+    /// Reports the writes that the slot has made so far. They are read from the key's versions, so this must precede a
+    /// command that drops those.
+    /// </summary>
+    private Action ReportSoFar => field ??= () =>
+    {
+        After(_changing);
+        Before(_changing);
+    };
 
     /// <summary>Makes watches report a gap and rescan. Call it when many objects change, as by a snapshot.</summary>
     public void ReportGap()
@@ -56,6 +69,8 @@ public sealed class ObjectChanges(ReplicaContext context, IStateMachine machine)
             var metadata = _store!.RevisionOf(key);
             _before[key] =
                 (metadata, metadata is { Mod: 0, Version: > 0 } ? _store.VersionsOf(key).Newest.ToArray() : null);
+            _changing = key;
+            _store.DroppingVersions = ReportSoFar;
         }
         else if (_before.Count > 0)
         {
@@ -66,6 +81,7 @@ public sealed class ObjectChanges(ReplicaContext context, IStateMachine machine)
     /// <summary>Reports how the object has changed since <see cref="Before"/>.</summary>
     public void After(ObjectKey key)
     {
+        _store?.DroppingVersions = null;
         if (_before.Count == 0 || !_before.Remove(key, out var known))
         {
             return;

@@ -60,6 +60,13 @@ public sealed record ProtocolPromises(
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool OwnerLeases { get; init; }
 
+    /// <summary>
+    /// Whether a protocol with a log for each key limits old versions: its proposers use <see cref="KeyFloors"/>, and
+    /// every replica stores every key and runs a <see cref="KeyTrimmer"/>.
+    /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool LimitsVersions { get; init; }
+
     /// <summary>Whether each key has its own order, and so its own revisions.</summary>
     public bool HasKeyLogs => Owners && Transactions && !OneLog;
 

@@ -43,6 +43,7 @@ internal sealed class StoreMonitor
     private long _maxContentBytes = long.MaxValue;
     private volatile bool _isTrimming;
     private volatile FeatureLevel _level;
+    private volatile KeyRetentionLimits _keyLimits = KeyRetentionLimits.None;
 
     /// <summary>Whether the state machine is the key-value store; null until one is created.</summary>
     public bool? IsStore { get; private set; }
@@ -60,14 +61,20 @@ internal sealed class StoreMonitor
     /// <summary>The highest feature level that the voters are known to have agreed on.</summary>
     public FeatureLevel Level => _level == FeatureLevel.Plain && HasRevisions ? FeatureLevel.Revisions : _level;
 
-    /// <summary>Whether a proposer may put <see cref="WriteLimits"/> into a write.</summary>
+    /// <summary>Whether the voters have agreed on <see cref="FeatureLevel.WriteLimits"/>.</summary>
     public bool AllowsWriteLimits => _level >= FeatureLevel.WriteLimits && IsStore == true;
 
     /// <summary>Set by any role to make the gateway ask the voters for that level. It ends the rollback.</summary>
     public bool NeedsWriteLimits { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
-    /// <summary>The gateway's choice of <see cref="WriteLimits.MaxVersions"/> for this replica's proposals.</summary>
-    public int VersionLimit { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+    /// <summary>The bytes of the quota that old versions may use. The gateway sets it.</summary>
+    public long QuotaShare { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); } =
+        long.MaxValue;
+
+    public VersionBudget VersionBudget => new(OldVersionBytes, QuotaShare, _keyLimits);
+
+    /// <summary>Only the executing role uses it.</summary>
+    public TrimPass? TrimPass { get; set; }
 
     public long OldVersionBytes => Volatile.Read(ref _oldVersionBytes);
 
@@ -158,6 +165,7 @@ internal sealed class StoreMonitor
     {
         Volatile.Write(ref _oldVersionBytes, notification.OldVersionBytes);
         Volatile.Write(ref _maxContentBytes, notification.MaxContentBytes);
+        _keyLimits = notification.KeyLimits;
         RaiseLevel(notification.Level);
         if (notification.IsTrimming == _isTrimming)
         {

@@ -33,6 +33,11 @@ internal sealed class StoreUsage
 
     internal long HeldBytes => _stores.Sum(static store => store.HeldBytes);
 
+    internal long OldVersionBytes => _stores.Sum(static store => store.OldVersionBytes);
+
+    /// <summary>The size of the keys, their current values and the leases.</summary>
+    internal long LiveBytes => _stores.Sum(static store => Math.Max(0, store.ContentBytes - store.OldVersionBytes));
+
     /// <summary>The approximate size of the state in a compacted journal, including its history.</summary>
     internal long SavedBytes =>
         Math.Max(Bytes, HasStore ? _stores.Sum(static store => store.EstimatedSnapshotBytes) : LastSnapshotBytes);

@@ -23,7 +23,7 @@ internal sealed class KeyInspector(IObjectStateMachine machine, KeyValueStore? s
     /// <inheritdoc cref="ObjectStates.ErasableBytes"/>
     public int? ErasableBytes(ObjectKey key)
     {
-        if (store is null)
+        if (store is null || (key == SingleKeys.RetentionObject && store.KeyRetention.Limits.IsSet))
         {
             return null;
         }

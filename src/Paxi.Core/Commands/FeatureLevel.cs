@@ -36,7 +36,7 @@ internal enum FeatureLevel : byte
     /// <summary>Commands with a <c>LeaseScope</c>, for users who are limited to some keys.</summary>
     LeaseScopes = Extended,
 
-    /// <summary>Writes with <c>WriteLimits</c>. Only protocols with a log for each key reach this level.</summary>
+    /// <summary>Limits on what a key retains, such as a <c>VersionLimit</c>, where each key has its own log.</summary>
     WriteLimits = 5,
 
     /// <summary>The highest level that this version executes.</summary>

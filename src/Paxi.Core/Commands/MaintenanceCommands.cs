@@ -1,3 +1,5 @@
+using Paxi.Actors.StateMachines;
+
 namespace Paxi.Actors.Store;
 
 /// <summary>
@@ -28,7 +30,10 @@ public sealed record SetRetention : StoreCommand
 /// <param name="HistoryBytes">The size limit of the history of revisions, or null until revisions are enabled.</param>
 /// <param name="MaxVersions">The versions that are kept of each key, the current one included.</param>
 /// <param name="MaxOldVersionBytes">The limit of the old versions of all keys; null while none is set.</param>
-/// <param name="OldVersionBytes">The current size of the old versions of all keys.</param>
+/// <param name="OldVersionBytes">
+/// The current size of the old versions of all keys. Where each key has its own log, only <see cref="GetRetention"/>
+/// reports it, and the result of a change has 0.
+/// </param>
 /// <param name="IsTrimming">Whether the replicas are still dropping versions after a limit was lowered.</param>
 public sealed record RetentionResult(
     long? HistoryBytes, int MaxVersions, long? MaxOldVersionBytes, long OldVersionBytes, bool IsTrimming) : StoreResult;
@@ -54,3 +59,9 @@ public sealed record BumpRevision(long Revision) : StoreCommand
 /// part of the versions that are over the limits. Its result is a <see cref="RetentionResult"/>.
 /// </summary>
 internal sealed record TrimVersions(long MaxOldVersionBytes) : StoreCommand;
+
+/// <summary>
+/// The form of <see cref="TrimVersions"/> where each key has its own log. It has the same code, and the key follows the
+/// number. It drops the key's oldest versions, and changes neither its value nor its revision.
+/// </summary>
+internal sealed record TrimKey(ObjectKey Key, int MaxVersions) : StoreCommand;

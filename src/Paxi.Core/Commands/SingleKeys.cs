@@ -14,6 +14,12 @@ internal static class SingleKeys
     public const string RuleWithRevisions = "where each key has its own log, a command names single keys, at least "
         + "one, and reads no past revision";
 
+    public const string NoHistory = "where each key has its own log, there is no history of revisions to limit; set "
+        + "only the number of versions or the size of old versions";
+
+    /// <summary>The object that holds the retention limits. Its name is empty, which no key's name is.</summary>
+    public static ObjectKey RetentionObject => default;
+
     /// <summary>
     /// Maps each key, in ascending order, to whether it may be written. Returns null if the transaction needs revisions
     /// or a total order.
@@ -67,6 +73,8 @@ internal static class SingleKeys
         {
             Put put => (hasRevisions || put.Lease == 0) && Add(KeyEncoding.GetBytes(put.Key), true, keys),
             ExpireKey expire => Add(expire.Key.Span, true, keys),
+            TrimKey trim => Add(trim.Key.Span, true, keys),
+            GetRetention or SetRetention => keys.TryAdd(RetentionObject, command is SetRetention),
             DeleteRange { Range.IsSingle: true } delete => Add(delete.Range.Start.Span, true, keys),
             Scan { Range.IsSingle: true, Revision: 0 } scan =>
                 (hasRevisions || !FiltersByRevision(scan)) && Add(scan.Range.Start.Span, false, keys),

@@ -57,11 +57,8 @@ internal enum StoreCode : byte
     /// </summary>
     Extended = 33,
 
-    /// <summary>Not a command. It introduces <see cref="WriteLimits.MaxVersions"/>.</summary>
+    /// <summary>Not a command. It introduces the limit on versions in a <see cref="Keyed"/> wrapper.</summary>
     VersionLimit = 34,
-
-    /// <summary>Not a command. It introduces <see cref="WriteLimits.SessionFloor"/>.</summary>
-    SessionFloor = 35,
 
     /// <summary>A gateway answers it, so it is in no log.</summary>
     ScanKeys = 40,
@@ -148,6 +145,10 @@ internal static class StoreBodies
     public static bool IsAdministrative(StoreCode code) =>
         code is StoreCode.SetRetention or StoreCode.BumpRevision or StoreCode.RestoreEntries;
 
+    /// <summary>Whether it is a <see cref="SetRetention"/> whose first field, the history's size, is set.</summary>
+    public static bool SetsHistory(ReadOnlySpan<byte> body) =>
+        CodeOf(body) == StoreCode.SetRetention && body[(1 + Signature.Length)..] is [not 0, ..];
+
     /// <summary>The marked body of <see cref="BeginRevisions"/>.</summary>
     public static byte[] MarkedBegin(long historyBytes, long leaseSeed = 0)
     {
@@ -201,14 +202,14 @@ internal static class StoreBodies
     /// <param name="floor">The revisions that the command makes are above this; 0 for no floor.</param>
     /// <param name="creation">The floors for keys of which the store has no record.</param>
     public static byte[] Keyed(
-        ReadOnlySpan<byte> body, long floor = 0, CreationFloors creation = default, WriteLimits limits = default)
+        ReadOnlySpan<byte> body, long floor = 0, CreationFloors creation = default, VersionLimit limit = default)
     {
         Span<byte> option = stackalloc byte[FloorBytes];
         option[0] = (byte)StoreCode.RevisionFloor;
         BinaryPrimitives.WriteInt64LittleEndian(option[1..], floor);
-        Span<byte> stamps = stackalloc byte[creation.Bytes + limits.Bytes];
+        Span<byte> stamps = stackalloc byte[creation.Bytes + limit.Bytes];
         creation.Write(stamps[..creation.Bytes]);
-        limits.Write(stamps[creation.Bytes..]);
+        limit.Write(stamps[creation.Bytes..]);
         byte[] wrapped =
             [(byte)StoreCode.Keyed, .. Signature, .. option[..(floor > 0 ? FloorBytes : 0)], .. stamps, .. body];
         if (CodeOf(body) == StoreCode.Conditional)
@@ -221,11 +222,11 @@ internal static class StoreBodies
 
     /// <summary>The command inside <see cref="Keyed"/>, or the body itself if it has no such wrapper.</summary>
     public static ReadOnlySpan<byte> Unwrapped(ReadOnlySpan<byte> body) =>
-        IsKeyed(body) && AfterFloors(body) is var rest ? rest[WriteLimits.Read(rest).Bytes..] : body;
+        IsKeyed(body) && AfterFloors(body) is var rest ? rest[VersionLimit.Read(rest).Bytes..] : body;
 
-    /// <summary>The limits that <see cref="Keyed"/> was given; both 0 for any other body.</summary>
-    public static WriteLimits LimitsOf(ReadOnlySpan<byte> body) =>
-        IsKeyed(body) ? WriteLimits.Read(AfterFloors(body)) : default;
+    /// <summary>The limit that <see cref="Keyed"/> was given; without a count for any other body.</summary>
+    public static VersionLimit VersionLimitOf(ReadOnlySpan<byte> body) =>
+        IsKeyed(body) ? VersionLimit.Read(AfterFloors(body)) : default;
 
     /// <summary>The floors for new keys that <see cref="Keyed"/> was given; both 0 for any other body.</summary>
     public static CreationFloors CreationFloorsOf(ReadOnlySpan<byte> body) =>

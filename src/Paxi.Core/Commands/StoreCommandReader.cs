@@ -41,6 +41,10 @@ internal ref struct StoreCommandReader
 
     private static InvalidCommandException Malformed() => new("the bytes are no command of the key-value store");
 
+    private StoreCommand Trim(long limit) => _reader.End
+        ? new TrimVersions(limit)
+        : new TrimKey(new ObjectKey(_reader.Bytes().Span), int.CreateSaturating(limit));
+
     private StoreCommand Command()
     {
         var code = (StoreCode)_reader.Byte();
@@ -74,7 +78,7 @@ internal ref struct StoreCommandReader
                 MaxVersions = Optional() is { } versions ? int.CreateSaturating(versions) : null,
                 MaxOldVersionBytes = Optional(),
             },
-            StoreCode.TrimVersions => new TrimVersions(Number()),
+            StoreCode.TrimVersions => Trim(Number()),
             StoreCode.BumpRevision => new BumpRevision(Number()) { ExpiresLeases = _reader.Bool() },
             StoreCode.RestoreEntries => RestoreEntries.Read(ref _reader, _limits),
             _ => Operation(code, 1),

@@ -48,6 +48,9 @@ internal static class StoreCommandRules
                 Require(set.MaxVersions is null or (>= 1 and <= StoreLimits.MaxVersions),
                     "a key keeps 1 to 10000 versions");
                 break;
+            case TrimKey trim:
+                Require(trim.MaxVersions >= 1, "a key keeps at least one version");
+                break;
             case TrimVersions trim:
                 CheckOldVersions(trim.MaxOldVersionBytes);
                 break;

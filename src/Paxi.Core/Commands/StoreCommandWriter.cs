@@ -102,6 +102,12 @@ internal static class StoreCommandWriter
                 writer.Bytes(expire.Key.Span);
                 Numbers(writer, expire.Revision, expire.Renewals);
                 break;
+            case TrimKey trim:
+                writer.Byte((byte)StoreCode.TrimVersions);
+                writer.Raw(StoreBodies.Signature);
+                Numbers(writer, trim.MaxVersions);
+                writer.Bytes(trim.Key.Span);
+                break;
             case RestoreEntries restore:
                 restore.Write(writer);
                 break;

@@ -93,7 +93,9 @@ internal static class StatusParser
             StatusValues.Disk => WriteLimit.Disk,
             _ => WriteLimit.Quota,
         },
-        DiskNeeded: gateway.Get<long>(StatusKeys.DiskNeeded));
+        DiskNeeded: gateway.Get<long>(StatusKeys.DiskNeeded),
+        Live: gateway.Get<long>(StatusKeys.LiveBytes),
+        OldVersions: gateway.Get<long>(StatusKeys.OldVersionBytes));
 
     private static MachineStatus ParseMachine(Role machine) => new(
         Mismatch: machine.Text(StatusKeys.Differs, unless: StatusValues.None),

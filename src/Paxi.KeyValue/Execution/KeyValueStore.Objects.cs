@@ -18,6 +18,15 @@ public sealed partial class KeyValueStore : IObjectStateMachine
 {
     private KeyRevisions _keyRevisions = new();
 
+    /// <summary>The limit of the command that is being executed.</summary>
+    private VersionLimit _versionLimit;
+    private bool _hasSeenVersionLimit;
+
+    internal KeyRetentionExecutor KeyRetention { get; }
+
+    /// <summary>Called before a command that may leave its keys fewer versions than are configured.</summary>
+    internal Action? DroppingVersions { get; set; }
+
     /// <inheritdoc/>
     public void ListObjects(ReadOnlySpan<byte> command, ICollection<ObjectKey> objects)
     {
@@ -61,6 +70,12 @@ public sealed partial class KeyValueStore : IObjectStateMachine
     /// <inheritdoc/>
     public void WriteObject(ObjectKey key, IBufferWriter<byte> state)
     {
+        if (key == SingleKeys.RetentionObject)
+        {
+            KeyRetention.Limits.Write(state);
+            return;
+        }
+
         var isPresent = _keys.Find(key.Span, out var versions) >= 0;
         _keyRevisions.WriteHeader(key.Span, isPresent, state);
         if (isPresent)
@@ -77,7 +92,14 @@ public sealed partial class KeyValueStore : IObjectStateMachine
             throw new InvalidOperationException("a store with revisions is restored as a whole, not key by key");
         }
 
-        if (key.Length is 0 or > MaxKeyBytes || !Utf8.IsValid(key.Span))
+        if (key == SingleKeys.RetentionObject)
+        {
+            KeyRetention.Limits = KeyRetentionLimits.Read(state);
+            ReportRetention();
+            return;
+        }
+
+        if (key.Length > MaxKeyBytes || !Utf8.IsValid(key.Span))
         {
             // No command of the store can name such a key, so the object is always absent.
             if (!state.IsEmpty)
@@ -91,10 +113,7 @@ public sealed partial class KeyValueStore : IObjectStateMachine
         var record = KeyRevisions.ReadHeader(state, out var versions);
         _keys.Replace(key.Span, versions.IsEmpty ? default : ReadVersions(versions));
         _keyRevisions.Replace(key.Bytes, record);
-        if (record.Metadata.Mod > 0)
-        {
-            ReportRetention();
-        }
+        ReportRetention();
     }
 
     /// <summary>The metadata of a key where each key has its own log; see <see cref="KeyRevisions.Of"/>.</summary>
@@ -194,7 +213,9 @@ public sealed partial class KeyValueStore : IObjectStateMachine
     private Versions ReadVersions(ReadOnlyMemory<byte> state)
     {
         var reader = new PartReader();
-        var versions = new VersionsReader(MaxVersions);
+
+        // A write's own limit may be above the configured one.
+        var versions = new VersionsReader(Math.Max(MaxVersions, StoreLimits.MaxVersions));
         reader.Begin(state);
         if (!versions.TryRead(reader) || reader.Unread > 0)
         {
@@ -220,6 +241,13 @@ public sealed partial class KeyValueStore : IObjectStateMachine
         try
         {
             var inner = StoreBodies.Unwrapped(command);
+            _versionLimit = StoreBodies.VersionLimitOf(command);
+            if (_versionLimit != default || StoreBodies.CodeOf(inner) == StoreCode.TrimVersions)
+            {
+                _hasSeenVersionLimit |= code == StoreCode.Keyed;
+                DroppingVersions?.Invoke();
+            }
+
             if (StoreBodies.CodeOf(inner) == StoreCode.None)
             {
                 ExecutePlain(command, result);
@@ -238,11 +266,17 @@ public sealed partial class KeyValueStore : IObjectStateMachine
         finally
         {
             _keyRevisions.EndCommand(isDone);
+            _versionLimit = default;
         }
     }
 
     private void ExecuteOnKeys(StoreCommand command, long fenceFloor, IBufferWriter<byte> result)
     {
+        if (KeyRetention.TryExecute(command, _keys, result))
+        {
+            return;
+        }
+
         var keys = SingleKeys.WithRevisions(command)?.Keys
             ?? throw StoreRefusals.Of(StoreFault.NoOrder, SingleKeys.RuleWithRevisions);
 

@@ -188,6 +188,15 @@ public sealed partial class KeyValueStore
     }
 
     private void ReportRetention() => Retained?.Invoke(new RetentionNotification(
-        _keyRevisions.IsEmpty ? Retention.Level : FeatureLevel.PerKey,
-        _keys.OldVersionBytes, Retention.TrimFrom is not null, _maxContentBytes));
+        UsedLevel(), _keys.OldVersionBytes, Retention.TrimFrom is not null, _maxContentBytes, KeyRetention.Limits));
+
+    private FeatureLevel UsedLevel()
+    {
+        if (_hasSeenVersionLimit || KeyRetention.Limits.IsSet)
+        {
+            return FeatureLevel.WriteLimits;
+        }
+
+        return _keyRevisions.IsEmpty ? Retention.Level : FeatureLevel.PerKey;
+    }
 }

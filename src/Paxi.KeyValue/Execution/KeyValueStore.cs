@@ -2,6 +2,7 @@ using System.Buffers;
 using Paxi.Core.Commands;
 using Paxi.Core.StateMachines;
 using Paxi.Core.Wire;
+using Paxi.KeyValue.Execution;
 using Paxi.KeyValue.Index;
 
 namespace Paxi.Actors.StateMachines;
@@ -82,6 +83,7 @@ public sealed partial class KeyValueStore : IBuiltInStore
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(maxVersions, 1);
         _configuredVersions = maxVersions;
+        KeyRetention = new KeyRetentionExecutor(maxVersions);
     }
 
     /// <summary>How many versions of a key are kept, at most. <see cref="Store.SetRetention"/> changes it.</summary>
@@ -121,6 +123,9 @@ public sealed partial class KeyValueStore : IBuiltInStore
 
     /// <summary>The memory that locks take. A lease without keys counts, because a lock begins with one.</summary>
     internal long LockBytes => _keys.LockBytes + ((_mvcc?.Leases.EmptyCount ?? 0L) * StoreLimits.LeaseBytes);
+
+    /// <inheritdoc cref="StoredKeys.OldVersionBytes"/>
+    internal long OldVersionBytes => _keys.OldVersionBytes;
 
     /// <summary>The number of keys.</summary>
     public int Count => _keys.Count;
@@ -220,7 +225,7 @@ public sealed partial class KeyValueStore : IBuiltInStore
     {
         var added = BufferWriting.SizeOfBytes(valueBytes) + (before.IsAbsent ? BufferWriting.SizeOfBytes(keyBytes) : 0);
         var room = _maxContentBytes - ContentBytes;
-        return added <= room && Retention.HasRoomFor(in before, _keys) ? MaxVersions
+        return added <= room && Retention.HasRoomFor(in before, _keys) ? _versionLimit.Count ?? MaxVersions
             : added - before.Size <= Math.Max(room, 0) ? 1 : 0;
     }
 
@@ -277,7 +282,7 @@ public sealed partial class KeyValueStore : IBuiltInStore
                 WriteNewest(result, in before);
                 break;
             case KeyValueOperation.Set:
-                var versionLimit = VersionLimit(in command, in before);
+                var versionLimit = VersionsAfter(in command, in before);
                 WriteNewest(result, in before);
                 Put(in command, number, versionLimit);
                 break;
@@ -313,7 +318,7 @@ public sealed partial class KeyValueStore : IBuiltInStore
         var matches = command.ExpectsValue
             ? !before.IsAbsent && command.Expected.SequenceEqual(before.Newest)
             : before.IsAbsent;
-        var versionLimit = matches ? VersionLimit(in command, in before) : 0;
+        var versionLimit = matches ? VersionsAfter(in command, in before) : 0;
         result.WriteByte(matches ? (byte)1 : (byte)0);
         WriteNewest(result, in before);
         if (matches)
@@ -342,7 +347,7 @@ public sealed partial class KeyValueStore : IBuiltInStore
     }
 
     /// <exception cref="InvalidCommandException">There is no room.</exception>
-    private int VersionLimit(in KeyValueReader command, in Versions before) =>
+    private int VersionsAfter(in KeyValueReader command, in Versions before) =>
         VersionsWithRoom(command.Key.Length, command.Value.Length, in before) is > 0 and var limit
             ? limit
             : throw new InvalidCommandException(KeyValueLimits.Content(_maxContentBytes));

@@ -22,6 +22,8 @@ internal readonly ref struct Versions
 
     public bool IsAbsent => _packed.IsEmpty && Ring is null;
 
+    public int Count => Ring?.Count ?? PackedVersions.Count(_packed);
+
     /// <summary>The current value. The key must not be absent.</summary>
     public ReadOnlySpan<byte> Newest => Ring is null ? PackedVersions.Newest(_packed) : Ring.Newest;
 

@@ -63,4 +63,4 @@ internal sealed class Retention
 /// <summary>The retention state that the store reports to its replica.</summary>
 /// <param name="MaxContentBytes">The store's own bound.</param>
 internal readonly record struct RetentionNotification(
-    FeatureLevel Level, long OldVersionBytes, bool IsTrimming, long MaxContentBytes);
+    FeatureLevel Level, long OldVersionBytes, bool IsTrimming, long MaxContentBytes, KeyRetentionLimits KeyLimits);

@@ -14,6 +14,9 @@ internal sealed record ReplicaQuota(ReplicaId Id, long Used, long Quota, long De
     /// <summary>Whether <see cref="Default"/> is from the configuration.</summary>
     public bool IsConfigured { get; init; }
 
+    /// <summary>What takes the space; null if the replica's release does not report it.</summary>
+    public (long Live, long OldVersions)? Parts { get; init; }
+
     public string Source => Set > 0 ? "paxi quota" : IsConfigured ? "store.quota" : "default";
 
     public string Percent => string.Create(CultureInfo.InvariantCulture, $"{100 * Used / Quota} %");
@@ -27,6 +30,7 @@ internal sealed record ReplicaQuota(ReplicaId Id, long Used, long Quota, long De
         ? new(replica.Id, quota.Used ?? 0, limit, quota.Default, quota.Set, quota.Version)
         {
             IsConfigured = quota.IsConfigured,
+            Parts = quota is { Live: { } live, OldVersions: { } old } ? (live, old) : null,
         }
         : null;
 
@@ -42,6 +46,11 @@ internal sealed record ReplicaQuota(ReplicaId Id, long Used, long Quota, long De
             json.WriteNumber("quota_used_bytes", quota.Used);
             json.WriteNumber("quota_bytes", quota.Quota);
             json.WriteNumber("default_quota_bytes", quota.Default);
+            if (quota.Parts is var (live, old))
+            {
+                json.WriteNumber("live_bytes", live);
+                json.WriteNumber("old_version_bytes", old);
+            }
         }
     }
 }

@@ -30,6 +30,7 @@ public sealed class WPaxosProtocol : IProtocol
             WatchesKeys = true,
             PaxosVotes = true,
             StoresEveryKey = true,
+            LimitsVersions = true,
         };
 
     private readonly Func<ImmutableArray<ReplicaId>, WPaxosOptions, QuorumSystem> _quorums;

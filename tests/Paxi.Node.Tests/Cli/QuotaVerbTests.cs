@@ -14,6 +14,8 @@ public sealed class QuotaVerbTests : CommandLineSpec
         Cluster.Replica = (port, _) => Status(port);
         Assert.Matches(@"1\.2 +2 MiB +4 MiB +50 % +default", (await RunAsync("quota")).Out);
         Assert.Matches(@"1\.3 .* store\.quota", (await RunAsync("quota")).Out);
+        Assert.Matches(@"on 1\.3, keys and values take 512 KiB, old versions 256 KiB, and overhead .* 2\.3 MiB",
+            (await RunAsync("quota")).Out);
         var status = await RunAsync("status");
         Assert.Contains("store: 3 MiB of 4 MiB used (75 %) on 1.3", status.Out, StringComparison.Ordinal);
     }
@@ -86,6 +88,7 @@ public sealed class QuotaVerbTests : CommandLineSpec
             "epochs": { "epoch": "1", "voters": "1.1 1.2 1.3" },
             "gateway": {
               "quota_used": "{{(port - 8180) << 20}}", "quota": "{{(_set > 0 ? _set : 4 << 20)}}",
+              "live_bytes": "{{512 << 10}}", "old_version_bytes": "{{256 << 10}}",
               "quota_default": "{{4 << 20}}", "quota_set": "{{_set}}",
               "quota_configured": "{{(port == 8183 ? 4 << 20 : 0)}}",
               "quota_version": "{{(_set > 0 ? 4 : port - 8180)}}"

@@ -73,7 +73,7 @@ public sealed class RetentionTests
         Assert.Equal(Outcome.Failed, store.Client.Execute(new TrimVersions(0)).Outcome);
         Assert.Null(store.Do<RetentionResult>(new GetRetention()).MaxOldVersionBytes);
 
-        using var unordered = new StoreCluster("wpaxos");
+        using var unordered = new StoreCluster("epaxos");
         unordered.Refused(TwoVersions, StoreFault.NoOrder);
         unordered.Refused(new BumpRevision(9), StoreFault.NoOrder);
     }

@@ -156,6 +156,11 @@ internal static class QuotaSubcommand
         }
 
         table.Print(context);
+        if (ReplicaQuota.Fullest(status) is { Parts: var (live, old) } fullest)
+        {
+            context.Out.WriteLine(StoreQuota.DescribeUsage(fullest.Id, fullest.Used, live, old));
+        }
+
         return ExitStatus.Good;
     }
 

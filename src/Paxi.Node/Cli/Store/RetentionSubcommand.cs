@@ -3,6 +3,7 @@ using System.Text.Json;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Quotas;
 using Paxi.Actors.Store;
+using Paxi.Node.Common;
 
 namespace Paxi.Node.Cli.Store;
 
@@ -40,9 +41,14 @@ internal static class RetentionSubcommand
                     MaxVersions = parsed.GetValue(versions),
                     MaxOldVersionBytes = parsed.GetValue(old),
                 };
+                var isChange = change != new SetRetention();
                 var result = await call.DoAsync<RetentionResult>(
-                    change == new SetRetention() ? new GetRetention { Mode = ReadMode.Any } : change);
-                return call.Done(Show(result), json => Write(json, result));
+                    isChange ? change : new GetRetention { Mode = ReadMode.Any });
+
+                // Where each key has its own log, the result of a change lacks the size of the old versions.
+                var hasKeyLogs = KnownProtocols.Named(cluster.Settings.Algorithm) is { Promises.HasKeyLogs: true };
+                long? size = isChange && hasKeyLogs ? null : result.OldVersionBytes;
+                return call.Done(Show(result, size, hasKeyLogs), json => Write(json, result, size));
             },
             cancellation));
         return subcommand;
@@ -52,22 +58,27 @@ internal static class RetentionSubcommand
         name, "SIZE", help, "a size such as 0, 64m or 2g",
         static (string text, out long bytes) => StoreQuota.TryParse(text, out bytes) || text == "0");
 
-    private static string Show(RetentionResult result)
+    private static string Show(RetentionResult result, long? oldBytes, bool hasKeyLogs)
     {
-        var history = result.HistoryBytes is { } bytes
-            ? StoreQuota.Format(bytes) : "none, because revisions are not enabled";
+        var reason = hasKeyLogs ? "each key has its own log" : "revisions are not enabled";
+        var history = result.HistoryBytes is { } bytes ? StoreQuota.Format(bytes) : $"none, because {reason}";
+        var settings = $"history: {history}\nmax versions: {result.MaxVersions}\nold versions: ";
+        if (oldBytes is not { } size)
+        {
+            return settings + (result.MaxOldVersionBytes is { } most ? $"at most {StoreQuota.Format(most)}; " : "")
+                + "run `paxi retention` to follow the trimming";
+        }
+
         var limit = result.MaxOldVersionBytes is { } max ? $" of {StoreQuota.Format(max)}" : ", no limit set";
-        return $"history: {history}\nmax versions: {result.MaxVersions}\n"
-            + $"old versions: {StoreQuota.Format(result.OldVersionBytes)}{limit}"
-            + (result.IsTrimming ? ", being trimmed" : "");
+        return settings + StoreQuota.Format(size) + limit + (result.IsTrimming ? ", being trimmed" : "");
     }
 
-    private static void Write(Utf8JsonWriter json, RetentionResult result)
+    private static void Write(Utf8JsonWriter json, RetentionResult result, long? oldBytes)
     {
         WriteOptional("history_bytes", result.HistoryBytes);
         json.WriteNumber("max_versions", result.MaxVersions);
         WriteOptional("max_old_version_bytes", result.MaxOldVersionBytes);
-        json.WriteNumber("old_version_bytes", result.OldVersionBytes);
+        WriteOptional("old_version_bytes", oldBytes);
         json.WriteBoolean("trimming", result.IsTrimming);
 
         void WriteOptional(string name, long? value)

@@ -25,6 +25,7 @@ namespace Paxi.Protocols.WPaxos;
 /// LearnerReads    answers the reads and scans of clients
 /// ObjectChanges   reports changes to watches
 /// ObjectResults   expires the results that are kept for retries
+/// KeyTrimmer      finds the keys that have too many old versions
 /// Ties            tracks the objects that transactions have locked
 /// LearnerCatchUp  fetches an object's state from a peer if slots are missing
 /// StateReader     serializes states for such peers, and for transactions
@@ -55,6 +56,7 @@ internal sealed class LearnerActor : RoleActor
     private readonly StateReader _reader;
     private readonly ObjectChanges _changes;
     private readonly ObjectResults _retained;
+    private readonly KeyTrimmer _trimmer;
     private readonly Ties _ties;
     private readonly LearnerSweep _sweep;
     private bool _isHandlingMessage;
@@ -72,6 +74,7 @@ internal sealed class LearnerActor : RoleActor
             ?? context.ObjectStates((IObjectStateMachine)context.OwnStateMachine, options.Sessions);
         states.LimitErasedFences(context.Epoch.Generation, clock);
         _changes = new ObjectChanges(context, context.OwnStateMachine);
+        _trimmer = new KeyTrimmer(context, key => (_table.Executed(key), _table.Find(key).Ballot.Owner));
         var fetch = new StateFetch(context, options.RetransmitInterval);
         var bulk = new BulkFetch(context, options, _table, fetch);
         _comparer = new TableComparer(context, options, _table, bulk, clock);
@@ -149,10 +152,15 @@ internal sealed class LearnerActor : RoleActor
                 _checkpointer.OnPersisted(persisted.Token);
                 break;
             case TableQuery query:
-                // The peers role asks with each heartbeat, so its query also serves as the timer for these two.
+                // The peers role asks with each heartbeat, so its query also serves as the timer for these.
                 _readiness.Update(query, Now);
                 _checkpointer.RewriteIfDue(Now);
                 Sender.Tell(_readiness.Summary() with { Reached = query.Reached }, Self);
+                if (_readiness.HasCaughtUp)
+                {
+                    _trimmer.Step(Now);
+                }
+
                 break;
             case Cover cover:
                 // For a membership change, the sync role needs durable states that include these slots.

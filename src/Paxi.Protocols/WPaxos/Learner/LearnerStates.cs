@@ -64,6 +64,7 @@ internal sealed class LearnerStates(
         catch (WireFormatException damage)
         {
             InvalidCount++;
+            changes.After(place.Object);
             log.Error("Refused the state of object {0} from {1}: {2}", place.Object, state.From, damage.Message);
             return false;
         }

@@ -1,0 +1,229 @@
+using System.Globalization;
+using Akka.Configuration;
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Roles;
+using Paxi.Actors.Store;
+using Paxi.Core.Commands;
+using Paxi.TestKit.Simulation;
+using Paxi.Tests;
+using Xunit;
+
+namespace Paxi.Protocols.Tests.StoreGates;
+
+/// <summary>The limits on old versions where each key has its own log.</summary>
+[Trait("Category", "medium")]
+public sealed class KeyRetentionTests
+{
+    private const int Quota = 400_000;
+    private const int ValueBytes = 4000;
+
+    private static readonly ClusterOptions s_upgraded = new() { Settings = $"store.quota = {Quota}" };
+    private static readonly ClusterOptions s_new = s_upgraded with { IsNew = true };
+    private static readonly SetRetention s_twoVersions = new() { MaxVersions = 2 };
+
+    private int _writes;
+
+    [Theory]
+    [InlineData("wpaxos", 10)]
+    [InlineData("wpaxos", 72)]
+    [InlineData("m2paxos", 10)]
+    [InlineData("kpaxos", 10)]
+    public void Overwrites_do_not_fill_the_store(string algorithm, int keys)
+    {
+        using var store = new StoreCluster(algorithm, s_upgraded);
+        for (var round = 0; round < 220 / keys; round++)
+        {
+            Overwrite(store.Client, keys);
+            Assert.InRange(OldBytes(store).Max(), 0, Quota / 4);
+            store.Advance(0.3);
+        }
+
+        store.AssertSound();
+    }
+
+    [Fact]
+    public void The_smallest_quota_applies_to_the_keys_of_every_owner()
+    {
+        using var store = new StoreCluster("wpaxos", s_new, static cluster =>
+        {
+            cluster.OwnSettings[cluster.Replicas[0]] =
+                ConfigurationFactory.ParseString("store.quota = 1g").WithFallback(cluster.Settings);
+            cluster.Start();
+        });
+        var client = store.Cluster.AddClient([store.First]);
+        for (var round = 0; round < 16; round++)
+        {
+            Overwrite(client, keys: 10);
+            store.Advance(0.5);
+        }
+    }
+
+    [Fact]
+    public void With_room_to_spare_a_key_keeps_its_versions_and_the_level_is_not_raised()
+    {
+        using var store = new StoreCluster("wpaxos", s_upgraded);
+        Overwrite(store.Client, keys: 1, times: 20);
+        Assert.Equal(new(null, 16, null, 15 * (ValueBytes + 2), false), Retention(store));
+        store.Refused(new SetRetention { HistoryBytes = 0 }, StoreFault.NoOrder);
+        Assert.Equal(Outcome.Failed, store.Client.Execute(new TrimKey(new("k0"), 1)).Outcome);
+        store.Advance(3);
+        Assert.Equal(16, Versions(store, "k0"));
+
+        store.Cluster.Node("1.3").Crash();
+        store.Advance(3);
+        Assert.Matches("needs every voter", store.Refused(s_twoVersions, StoreFault.NotBegun));
+    }
+
+    [Theory]
+    [InlineData("wpaxos", 5)]
+    [InlineData("paxos", 4)]
+    [InlineData("wankeeper", 4)]
+    public void A_new_cluster_starts_at_the_level_only_if_its_protocol_uses_it(string algorithm, byte level)
+    {
+        using var store = new StoreCluster(algorithm, s_new);
+        Assert.Equal((FeatureLevel)level, BootstrapFeatures.Of(store.Cluster.Epochs.Newest!.Identity?.Id).Level);
+    }
+
+    [Fact]
+    public void A_full_store_says_what_takes_the_space_and_recovers_when_the_last_voter_agrees()
+    {
+        using var store = new StoreCluster("wpaxos", s_upgraded);
+        store.Cluster.Node("1.3").Crash();
+        store.Advance(3);
+        var error = Enumerable.Range(0, 160).Select(key => store.Client.Execute(new Set($"k{key % 10}", Value())).Error)
+            .First(static error => error is not null);
+        Assert.Matches(@"values take 39\.1 KiB, old versions 3\d\d.* KiB.*once every voter is upgraded", error);
+
+        store.Cluster.Node("1.1").Restart();
+        store.Cluster.Node("1.3").Start();
+        store.Advance(8);
+        Assert.All(OldBytes(store), static bytes => Assert.InRange(bytes, 1, Quota / 4));
+        Overwrite(store.Client, keys: 20);
+        store.AssertSound();
+    }
+
+    [Fact]
+    public void Trimming_changes_no_entry_and_moves_no_key_even_while_its_owner_is_down()
+    {
+        using var store = new StoreCluster("wpaxos", s_new with { Zones = 2 });
+        var owner = ReplicaId.Parse("2.2");
+        Overwrite(store.Cluster.AddClient([owner], zone: 2), keys: 1, times: 5);
+        var watcher = new KeyListener(store, KeyRange.All);
+        store.Cluster.Node(owner).Crash();
+        store.Do<RetentionResult>(s_twoVersions);
+        store.Advance(5);
+        Assert.True(Retention(store).IsTrimming);
+        watcher.Heard.Clear();
+
+        store.Cluster.Node(owner).Start();
+        store.Advance(5);
+        Assert.Equal(new(null, 2, null, ValueBytes + 2, false), Retention(store));
+        Assert.Equal(owner, store.Cluster.LeaderOf("k0"));
+        Assert.Empty(watcher.Heard);
+        var entry = store.Do<ScanResult>(new Scan(KeyRange.Of("k0"))).Entries[0];
+        Assert.Equal((6, 5), (entry.ModRevision, entry.Version));
+        store.AssertSound();
+    }
+
+    [Fact]
+    public void Limits_outlast_a_sweep_restarts_and_the_replacement_of_all_voters()
+    {
+        using var store = new StoreCluster("wpaxos", s_new with
+        {
+            SpareZones = 1,
+            Settings = $"{s_new.Settings}, store.reclaim-bytes = 1, sessions.result-retention = 1s",
+        });
+        var cluster = store.Cluster;
+        store.Do<RetentionResult>(new SetRetention { MaxVersions = 20 });
+        store.Advance(1);
+        Overwrite(store.Client, keys: 1, times: 22);
+        store.Client.Execute(new Set("dead", "v"));
+        store.Client.Execute(new Delete("dead"));
+        store.Advance(15);
+        Assert.NotEqual(0, cluster.Epochs.Newest!.Generation.Number);
+        Assert.All(cluster.Replicas, id => cluster.Node(id).Restart());
+        cluster.StartSpares();
+        store.Advance(5);
+        var answers = cluster.ChangeMembers(cluster.Replicas[0], cluster.Spares, cluster.Replicas);
+        store.Advance(10);
+        Assert.Null(Assert.Single(answers).Error);
+
+        var client = cluster.AddClient(cluster.Spares, zone: 2);
+        Assert.Equal(
+            new RetentionResult(null, 20, null, 19 * (ValueBytes + 2), false),
+            client.Execute(new GetRetention()).Store);
+        client.Execute(new SetRetention { MaxOldVersionBytes = 0 });
+        store.Advance(3);
+        Assert.Equal(new RetentionResult(null, 20, 0, 0, false), client.Execute(new GetRetention()).Store);
+    }
+
+    [Fact]
+    public void A_watch_gets_every_write_of_a_slot_although_the_key_keeps_one_version()
+    {
+        using var store = new StoreCluster("wpaxos", s_new with { Zones = 2 });
+        store.Do<RetentionResult>(new SetRetention { MaxVersions = 1 });
+        var watcher = new KeyListener(store, KeyRange.Of("k"));
+        Array.ForEach(["a", "b", "c", "d"], value => store.Client.Send(new Set("k", value), static _ => { }));
+        store.Advance(2);
+
+        Assert.Equal(["k 2 a", "k 3 b", "k 4 c", "k 5 d"], watcher.Heard);
+        Assert.Equal(1, Versions(store, "k"));
+    }
+
+    [Fact]
+    public void Replicas_agree_while_limits_change_during_transactions_and_restarts() => RunWithFaults(seed: 1);
+
+    [ExtendedFact]
+    [Trait("Category", "swarm")]
+    public void Replicas_agree_with_more_seeds() => Assert.All(Enumerable.Range(2, 40), RunWithFaults);
+
+    private static RetentionResult Retention(StoreCluster store) =>
+        store.Do<RetentionResult>(new GetRetention { Mode = ReadMode.Any });
+
+    private static int Versions(StoreCluster store, string key) =>
+        store.Client.Execute(new GetHistory(key)).Versions!.Count;
+
+    private static IEnumerable<long> OldBytes(StoreCluster store) => store.Cluster.Replicas.Select(id => long.Parse(
+        store.Cluster.StatusOf(id)!.Find(KernelRoles.Gateway, "old_version_bytes")!, CultureInfo.InvariantCulture));
+
+    private void RunWithFaults(int seed)
+    {
+        using var store = new StoreCluster("wpaxos", s_new with { Seed = (ulong)seed });
+        var (random, cluster) = (new Random(seed), store.Cluster);
+        var clients = cluster.Replicas.Select(id => cluster.AddClient([id])).ToArray();
+        for (var step = 1; step <= 200; step++)
+        {
+            var key = random.Next(6);
+            Command command = random.Next(20) switch
+            {
+                0 => new SetRetention { MaxVersions = random.Next(1, 25), MaxOldVersionBytes = random.Next(Quota / 2) },
+                1 => new Delete($"k{key}"),
+                < 8 => new Conditional([], [new Put($"k{key}", Value()), new Put($"k{key + 1}", Value())], []),
+                _ => new Put($"k{key}", Value()),
+            };
+            clients[random.Next(clients.Length)].Send(command, static _ => { });
+            store.Advance(random.NextDouble() / 10);
+            if (step % 40 == 0)
+            {
+                cluster.Nodes[random.Next(clients.Length)].Restart();
+            }
+        }
+
+        store.Advance(10);
+        store.AssertSound();
+        Assert.InRange(Assert.Single(OldBytes(store).Distinct()), 0, Quota / 4);
+    }
+
+    private byte[] Value() => [.. BitConverter.GetBytes(++_writes), .. new byte[ValueBytes - sizeof(int)]];
+
+    private void Overwrite(SimulatedClient client, int keys, int times = 1)
+    {
+        for (var write = 0; write < keys * times; write++)
+        {
+            Assert.Null(client.Execute(new Put($"k{write % keys}", Value())).Error);
+        }
+    }
+}
