@@ -12,14 +12,15 @@ namespace Paxi.KeyValue.Mvcc;
 /// ordered with the keys, so the effect of a command on a key must not depend on it. Only proposers apply it, by a
 /// <see cref="VersionLimit"/> or a <see cref="TrimKey"/>.
 /// <code>
-/// state := nothing | form (1), max versions or 0, max old version bytes + 1 or 0; varints
+/// state := nothing | 0, form (2), max versions or 0, max old version bytes + 1 or 0; varints
 /// </code>
 /// </summary>
 internal sealed record KeyRetentionLimits(int? MaxVersions, long? MaxOldVersionBytes)
 {
     public static readonly KeyRetentionLimits None = new(null, null);
 
-    private const byte Form = 1;
+    /// <summary>Form 1 is that of <see cref="KeyRevisions"/>, so a key's state is never read as limits.</summary>
+    private const byte Form = 2;
 
     public bool IsSet => MaxVersions is not null || MaxOldVersionBytes is not null;
 
@@ -32,6 +33,11 @@ internal sealed record KeyRetentionLimits(int? MaxVersions, long? MaxOldVersionB
         }
 
         var reader = new WireReader(state);
+        if (reader.Byte() != 0)
+        {
+            throw Malformed();
+        }
+
         if (reader.Byte() is not Form and var form)
         {
             throw new WireFormatException(
@@ -41,16 +47,18 @@ internal sealed record KeyRetentionLimits(int? MaxVersions, long? MaxOldVersionB
         var (versions, bytes) = (reader.VarUInt(), reader.VarUInt());
         return reader.End && versions <= StoreLimits.MaxVersions && bytes <= StoreLimits.MaxOldVersionBytes + 1
             ? new(versions == 0 ? null : (int)versions, bytes == 0 ? null : (long)bytes - 1)
-            : throw new WireFormatException("the retention limits are malformed");
+            : throw Malformed();
     }
 
     public void Write(IBufferWriter<byte> state)
     {
         if (IsSet)
         {
-            state.WriteByte(Form);
+            state.Write<byte>([0, Form]);
             state.WriteVarUInt((ulong)(MaxVersions ?? 0));
             state.WriteVarUInt((ulong)((MaxOldVersionBytes + 1) ?? 0));
         }
     }
+
+    private static WireFormatException Malformed() => new("the retention limits are malformed");
 }

@@ -88,6 +88,7 @@ internal static class Operations
         // The gateway refuses these from every client.
         (new Tick(0, default), "read write"),
         (new TrimVersions(0), "read write"),
+        (new TrimKey(new ObjectKey("a/k"), 1), "read write"),
         (new ExpireKey(new ObjectKey("a/k"), 1, 0), "read write"),
     ];
 

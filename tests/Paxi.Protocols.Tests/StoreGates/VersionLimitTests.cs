@@ -11,6 +11,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.StoreGates;
 
 /// <summary>The formats and commands that limit versions where each key has its own log, with single stores.</summary>
+[Trait("Category", "medium")]
 public sealed class VersionLimitTests
 {
     private static readonly ObjectKey s_key = new("k");
@@ -21,7 +22,7 @@ public sealed class VersionLimitTests
         var store = NewStore();
         Execute(store, new SetRetention { MaxVersions = 300, MaxOldVersionBytes = 0 });
 
-        Assert.Equal("01AC0201", Convert.ToHexString(StateOf(store, SingleKeys.RetentionObject)));
+        Assert.Equal("0002AC0201", Convert.ToHexString(StateOf(store, SingleKeys.RetentionObject)));
         Assert.Equal("1BE31B76A940CD58222C0102", Convert.ToHexString(StoreBodies.Keyed([2], limit: new(300))));
         Assert.Equal("19E31B76A940CD5803016B", Convert.ToHexString(Encode(new TrimKey(s_key, 3))));
     }

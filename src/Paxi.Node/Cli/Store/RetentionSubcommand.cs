@@ -69,7 +69,8 @@ internal static class RetentionSubcommand
                 + "run `paxi retention` to follow the trimming";
         }
 
-        var limit = result.MaxOldVersionBytes is { } max ? $" of {StoreQuota.Format(max)}" : ", no limit set";
+        var otherwise = hasKeyLogs ? ", limited by the quota" : ", no limit set";
+        var limit = result.MaxOldVersionBytes is { } max ? $" of {StoreQuota.Format(max)}" : otherwise;
         return settings + StoreQuota.Format(size) + limit + (result.IsTrimming ? ", being trimmed" : "");
     }
 
