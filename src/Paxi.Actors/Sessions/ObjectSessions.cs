@@ -14,7 +14,8 @@ namespace Paxi.Actors.Sessions;
 /// sessions := floor varint, count varint, session{count}, ascending by id
 /// </code>
 /// <see cref="SessionCodec"/> has the format of a session. The limits apply to one object; <see cref="PackedSessions"/>
-/// is too small to reach them.
+/// is too small to reach them. After a <see cref="Trim"/>, the last session has the ID <see cref="TrimMark"/> and no
+/// commands. Its lowest number is <see cref="TrimmedIn"/>.
 /// </summary>
 internal sealed class ObjectSessions(int maxSessions)
 {
@@ -26,12 +27,20 @@ internal sealed class ObjectSessions(int maxSessions)
     /// <summary>The most commands that the sessions of an object remember together, for the same reason.</summary>
     public const int MaxEntries = 32_768;
 
+    /// <summary>No client can open a session with this ID. Releases up to 0.6.0 refuse a state that has it.</summary>
+    public const ulong TrimMark = ulong.MaxValue;
+
     private readonly List<Session> _sessions = [];
     private int _heldBytes;
     private int _entries;
 
     /// <summary>Unknown sessions below this ID may have been evicted.</summary>
     public ulong Floor { get; private set; }
+
+    /// <inheritdoc cref="StateMachines.ObjectStates.TrimmedIn"/>
+    public long TrimmedIn { get; private set; }
+
+    public int Count => _sessions.Count;
 
     /// <summary>The bytes of all results.</summary>
     public int ResultBytes => _heldBytes;
@@ -41,8 +50,24 @@ internal sealed class ObjectSessions(int maxSessions)
         _heldBytes + (_entries * SessionCodec.MinEntryBytes) + (_sessions.Count * SessionCodec.MinSessionBytes);
 
     /// <summary>For each session, the highest sequence number that would not be executed any more.</summary>
-    public List<KeyValuePair<ulong, long>> HighestNumbers() => _sessions.ConvertAll(static session =>
-        KeyValuePair.Create(session.Id, session.Count > 0 ? session[session.Count - 1].Sequence : session.Lowest - 1));
+    public List<KeyValuePair<ulong, long>> HighestNumbers() =>
+        _sessions.ConvertAll(static session => KeyValuePair.Create(session.Id, HighestOf(session)));
+
+    /// <inheritdoc cref="StateMachines.ObjectStates.TrimSessions"/>
+    public void Trim(IReadOnlyList<KeyValuePair<ulong, long>> retired, long epoch)
+    {
+        TrimmedIn = Math.Max(TrimmedIn, epoch);
+        foreach (var (id, sequence) in retired)
+        {
+            // The session may have written again since the trim was proposed.
+            var index = Find(id);
+            if (index >= 0 && HighestOf(_sessions[index]) <= sequence)
+            {
+                Account(_sessions[index], -1);
+                _sessions.RemoveAt(index);
+            }
+        }
+    }
 
     /// <summary>Finds or creates the session. Returns null if it is unknown and below the floor.</summary>
     public Session? Use(ulong id, long lowest)
@@ -110,10 +135,15 @@ internal sealed class ObjectSessions(int maxSessions)
     public void Write(IBufferWriter<byte> writer)
     {
         writer.WriteVarUInt(Floor);
-        writer.WriteVarUInt((ulong)_sessions.Count);
+        writer.WriteVarUInt((ulong)(_sessions.Count + (TrimmedIn > 0 ? 1 : 0)));
         foreach (var session in _sessions)
         {
             SessionCodec.Write(session, writer);
+        }
+
+        if (TrimmedIn > 0)
+        {
+            SessionCodec.Write(new Session(TrimMark, TrimmedIn), writer);
         }
     }
 
@@ -129,6 +159,12 @@ internal sealed class ObjectSessions(int maxSessions)
         for (var left = reader.Count(SessionCodec.MinSessionBytes); left > 0; left--)
         {
             var id = reader.UInt64();
+            if (id == TrimMark && left == 1)
+            {
+                sessions.TrimmedIn = ReadTrimMark(ref reader);
+                break;
+            }
+
             if (id < min || id == ulong.MaxValue)
             {
                 throw new WireFormatException(string.Create(CultureInfo.InvariantCulture,
@@ -145,6 +181,18 @@ internal sealed class ObjectSessions(int maxSessions)
         sessions.CutDown();
         return sessions;
     }
+
+    /// <summary>Reads what follows the ID <see cref="TrimMark"/>, and returns <see cref="TrimmedIn"/>.</summary>
+    public static long ReadTrimMark(ref WireReader reader)
+    {
+        var epoch = reader.VarInt();
+        return epoch > 0 && SessionCodec.ReadCount(ref reader) == 0
+            ? epoch
+            : throw new WireFormatException("the mark of an object's trimmed sessions has commands or lacks its epoch");
+    }
+
+    private static long HighestOf(Session session) =>
+        session.Count > 0 ? session[session.Count - 1].Sequence : session.Lowest - 1;
 
     private void CutDown()
     {

@@ -172,6 +172,23 @@ public abstract class ObjectStates
     [EditorBrowsable(EditorBrowsableState.Never)]
     public virtual ObjectRemains RemainsOf(ObjectKey key) => throw new NotSupportedException("no object can be erased");
 
+    /// <summary>The approximate number of the object's sessions, which <see cref="RemainsOf"/> lists.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public virtual int SessionCount(ObjectKey key) => 0;
+
+    /// <summary>
+    /// Removes each listed session unless it has a higher sequence number than the listed one. The object would then
+    /// execute those commands again, so the protocol must never pass them to it.
+    /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public virtual void TrimSessions(ObjectKey key, IReadOnlyList<KeyValuePair<ulong, long>> retired, long epoch)
+    {
+    }
+
+    /// <summary>The highest epoch with which the object's sessions were trimmed; 0 if they never were.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public virtual long TrimmedIn(ObjectKey key) => 0;
+
     /// <summary>Removes the object's state and sessions, as if it had never been written.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public virtual void Erase(ObjectKey key) => throw new NotSupportedException("no object can be erased");

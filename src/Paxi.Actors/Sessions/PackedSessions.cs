@@ -41,6 +41,18 @@ internal static class PackedSessions
         return new Place(floor, count, head, packed.Length, packed.Length, IsFound: false);
     }
 
+    /// <inheritdoc cref="ObjectSessions.TrimmedIn"/>
+    public static long TrimmedIn(byte[] packed)
+    {
+        if (Find(packed, ObjectSessions.TrimMark) is not { IsFound: true } mark)
+        {
+            return 0;
+        }
+
+        var reader = new WireReader(packed.AsMemory(mark.Start + sizeof(ulong)));
+        return ObjectSessions.ReadTrimMark(ref reader);
+    }
+
     /// <summary>
     /// Reads the session that was found into <paramref name="session"/>, omitting the acknowledged commands.
     /// </summary>

@@ -182,6 +182,16 @@ public sealed class ReplicatedObjects : ObjectStates
 
     public override ObjectRemains RemainsOf(ObjectKey key) => _keys.RemainsOf(key);
 
+    public override int SessionCount(ObjectKey key) => _sessions.CountOf(key);
+
+    public override long TrimmedIn(ObjectKey key) => _sessions.TrimmedIn(key);
+
+    public override void TrimSessions(ObjectKey key, IReadOnlyList<KeyValuePair<ulong, long>> retired, long epoch)
+    {
+        ArgumentNullException.ThrowIfNull(retired);
+        _sessions.Trim(key, retired, epoch);
+    }
+
     public override void Erase(ObjectKey key)
     {
         _machine.ReadObject(key, default);

@@ -38,7 +38,7 @@ internal sealed class SessionCursor(SessionsByObject table, WireWriter writer)
         {
             _packed = held is null ? PackedSessions.None : Unsafe.As<byte[]>(held);
             _place = PackedSessions.Find(_packed, id);
-            if (_place.IsFound)
+            if (_place.IsFound && id != ObjectSessions.TrimMark)
             {
                 PackedSessions.Load(_packed, _place, lowest, _copy);
                 Current = _copy;

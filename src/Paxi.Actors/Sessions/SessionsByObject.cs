@@ -39,6 +39,25 @@ internal sealed class SessionsByObject(KeyValueStore? store, int maxSessions, Wi
     public bool HasEvictedSessions(ObjectKey key) =>
         ((Find(key) as ObjectSessions)?.Floor ?? PackedSessions.Find(PackedOf(key), id: 0).Floor) > 0;
 
+    public int CountOf(ObjectKey key) => Find(key) switch
+    {
+        ObjectSessions large => large.Count,
+        byte[] packed => PackedSessions.Find(packed, id: 0).Count,
+        _ => 0,
+    };
+
+    public long TrimmedIn(ObjectKey key) =>
+        (Find(key) as ObjectSessions)?.TrimmedIn ?? PackedSessions.TrimmedIn(PackedOf(key));
+
+    public void Trim(ObjectKey key, IReadOnlyList<KeyValuePair<ulong, long>> retired, long epoch)
+    {
+        // Large sessions are changed in place, so their bytes must leave the quota first.
+        var sessions = Unpacked(key);
+        Remove(key);
+        sessions.Trim(retired, epoch);
+        Restore(key, sessions);
+    }
+
     public ObjectSessions Unpacked(ObjectKey key) => Find(key) as ObjectSessions ?? Unpack(PackedOf(key));
 
     public ObjectSessions Unpack(ReadOnlyMemory<byte> packed)

@@ -23,7 +23,7 @@ public sealed record KeyGeneration
 
     /// <summary>
     /// The sweep that <see cref="SweptEpoch"/> committed. It must be 0 while <see cref="Epoch.Level"/> is 0, because
-    /// such an epoch does not store it.
+    /// such an epoch does not store it. Its highest bit says that this sweep or an earlier one has retired sessions.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public ulong SweepId { get; init; }

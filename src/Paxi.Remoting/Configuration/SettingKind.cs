@@ -190,6 +190,7 @@ internal sealed partial class SettingKind
         ["group-size"] = (0, VoteSet.MaxMembers),
         ["lease.max-drift"] = (0, 500_000),
         ["store.revision-floor"] = (0, 1L << 58),
+        ["sessions.per-key"] = (0, 1024),
         ["snapshot.retain-slots"] = (0, int.MaxValue),
     };
 

@@ -92,6 +92,7 @@ internal static class RunPlanner
         plan = new PlacementGenerator(random.Fork("homes"), sizes).AddHomes(plan, protocol, options);
         plan = new KeyFeatureGenerator(random.Fork("key features"), options, protocol).Extend(plan, sizes);
         plan = options.Faults.IsSwarm ? WithSweeps(plan, protocol, random.Fork("sweeps")) : plan;
+        plan = Sweeps(plan) && random.Fork("retirement").Next(3) == 0 ? WithRetirement(plan) : plan;
         return options.Faults.IsSwarm ? LimitBandwidth(plan, replicas.Length, random.Fork("bandwidth")) : plan;
     }
 
@@ -101,6 +102,13 @@ internal static class RunPlanner
         && plan.Focus == RunFocus.None && random.Next(4) < (plan.UsesLocks ? 2 : 1)
             ? plan with { Settings = FaultPlanGenerator.With(plan.Settings, ReclaimBytes, "1") }
             : plan;
+
+    /// <summary>Makes keys forget their sessions so early that clients still retry those commands.</summary>
+    public static FaultPlan WithRetirement(FaultPlan plan) => plan with
+    {
+        Settings = FaultPlanGenerator.With(
+            FaultPlanGenerator.With(plan.Settings, "sessions.per-key", "1"), "sessions.result-retention", "40ms"),
+    };
 
     /// <summary>Gives some runs a bandwidth at which one of their largest values takes 0.1 to 1 s to spread.</summary>
     private static FaultPlan LimitBandwidth(FaultPlan plan, int replicas, SeededRandom random)

@@ -239,6 +239,32 @@ public sealed class ObjectStatesPropertyTests
         Assert.Equal(CommandStatus.Done, One(states, 8, 1).Status);
     }
 
+    /// <summary>The sessions are packed, large, or at their limit. A restore may change their form.</summary>
+    [Theory]
+    [InlineData(3)]
+    [InlineData(200)]
+    public void A_trim_frees_the_place_of_a_session_and_its_mark_takes_none(int count)
+    {
+        var (states, restored, key) = (New(new(MaxSessions: count)), New(new(MaxSessions: count)), new ObjectKey("a"));
+        for (var session = 1; session <= count; session++)
+        {
+            One(states, (ulong)session, 2);
+        }
+
+        states.TrimSessions(key, [new(2, 2), new(3, 1)], epoch: 7);
+        restored.ReadObject(key, Bytes(states, key));
+
+        Assert.All([states, restored], replica =>
+        {
+            Assert.Equal(CommandStatus.SessionExpired, One(replica, ulong.MaxValue, 9).Status);
+            Assert.Equal(CommandStatus.Done, One(replica, 1000, 1).Status);
+            var sessions = replica.RemainsOf(key).Sessions;
+            Assert.Equal((count, 1UL, 3UL), (sessions.Count, sessions[0].Key, sessions[1].Key));
+            Assert.Equal(7, replica.TrimmedIn(key));
+        });
+        Assert.Equal(Bytes(states, key), Bytes(restored, key));
+    }
+
     private static SessionLimits Limits(int seed) => new(MaxSessions: seed % 3 == 0 ? 65_536 : 4, MaxOutstanding: 12);
 
     private static ReplicatedObjects New(SessionLimits limits) => new(new ObjectDiary(), limits);

@@ -1,5 +1,6 @@
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
+using Paxi.Actors.Sessions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using Paxi.Core.Commands;
@@ -69,6 +70,31 @@ public sealed class StoredFormatTests
 
         Assert.Equal<ulong>([42, 43, 0x5A4F4E45_00000004], marked.Ids.AsEnumerable());
         Assert.Equal((true, true, false), (unmarked.MayInclude(3), marked.MayInclude(4), marked.MayInclude(9)));
+    }
+
+    [Fact]
+    public void A_vote_that_trims_sessions_is_read()
+    {
+        var reader = new WireReader(Bytes(
+            "016b 0100010001000000 09 00 00 "  // a no-op in slot 9 of "k"
+            + "06 05 01 0400000000000000 0b "  // the sweep of epoch 5 has retired session 4 up to number 11
+            + "00 01"));                       // no share, and slot 8 is decided
+
+        var vote = WPaxosWire.ReadProposal(ref reader);
+
+        Assert.Equal((new SweepStamp(5, [new(4, 11)]), 8), (vote.Stamp, vote.Decided));
+    }
+
+    [Fact]
+    public void Trimmed_sessions_are_read_and_written_unchanged()
+    {
+        var bytes = Bytes("00 02 0400000000000000 0c 00 ffffffffffffffff 05 00");
+        var reader = new WireReader(bytes);
+        var (sessions, writer) = (ObjectSessions.Read(ref reader, maxSessions: 1), new WireWriter());
+        sessions.Write(writer.Buffer);
+
+        Assert.Equal((1, 5, 5), (sessions.Count, sessions.TrimmedIn, PackedSessions.TrimmedIn(bytes)));
+        Assert.Equal(bytes, writer.ToArray());
     }
 
     [Fact]

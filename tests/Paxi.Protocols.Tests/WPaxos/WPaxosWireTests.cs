@@ -62,6 +62,19 @@ public sealed class WPaxosWireTests : IDisposable
     });
 
     [Fact]
+    public void A_proposal_keeps_its_stamp() =>
+        Gen.Select(Gen.ULong, Gen.Long[0, long.MaxValue], KeyValuePair.Create).Array[0, 20].ForAll(50, retired =>
+        {
+            var plain = Samples().OfType<Decided>().First();
+            var stamp = new SweepStamp(1 + retired.Length, retired);
+            var sent = plain with { Proposals = [.. plain.Proposals.Select(one => one with { Stamp = stamp })] };
+            var read = Assert.IsType<Decided>(Read(Frame(sent)));
+            Assert.Equal(Text(sent), Text(read));
+            Assert.All(read.Proposals, one => Assert.Equal(stamp, one.Stamp));
+            Assert.InRange(Body(sent).Length, 0, sent.SizeHint);
+        });
+
+    [Fact]
     public void Only_the_mode_leader_follows_the_released_form_of_a_forwarded_batch()
     {
         var plain = new ForwardBatch(s_from, 1, BatchWriter.Block(1, 1, [(1, new byte[] { 1 })]));
@@ -125,6 +138,7 @@ public sealed class WPaxosWireTests : IDisposable
         Proposal[] proposals =
         [
             new(places[0], batch, Decided: 4),
+            new(places[0], Batch.NoOp) { Stamp = new(9, [new(7, 3)]) },
             new(places[1], Batch.NoOp, Share(ShareKind.Hold, batch, new byte[] { 7 }, default(ReadOnlyMemory<byte>)), 9),
             new(places[0], batch, Share(ShareKind.Commit, Batch.NoOp, default(ReadOnlyMemory<byte>), new byte[] { 8, 9 }), 2),
             new(places[1], batch, Share(ShareKind.Release, Batch.NoOp), 1),
@@ -172,6 +186,7 @@ public sealed class WPaxosWireTests : IDisposable
             new SweepAnswer(s_from, 3, int.MaxValue, [8191]),
             new SweepCancelled(s_from, 3, new VoteSet(5)),
             new PartialStep(new SweepStep(s_from, 3, 2, [1], []), new VoteSet(4)),
+            new RetiringStep(new SweepStep(s_from, 3, 1, [], []) { Retired = [new(7, long.MaxValue)] }, new VoteSet(4)),
             new SweepRefused(s_from, 3, SweepObjection.CatchingUp),
             new SweepsApplied(s_from, new VoteSet(6)),
             new ErasedSessionsRequest(s_from),

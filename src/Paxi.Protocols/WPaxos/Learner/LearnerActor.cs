@@ -31,6 +31,7 @@ namespace Paxi.Protocols.WPaxos;
 /// StateReader     serializes states for such peers, and for transactions
 /// TableComparer   finds missing slots by comparing the table with a peer's
 /// RecentObjects   lists the last executed objects, which spares a peer that comparison
+/// IdleSessions    finds the sessions that keys may forget
 /// LearnerSweep    erases dead keys between epochs, and so also passes the tables to the next learner
 /// </code>
 /// An actor lives for one epoch. It has these states, of which <c>LearnerReadiness</c> tracks the middle two:
@@ -59,6 +60,7 @@ internal sealed class LearnerActor : RoleActor
     private readonly KeyTrimmer _trimmer;
     private readonly Ties _ties;
     private readonly LearnerSweep _sweep;
+    private readonly IdleSessions _idle;
     private bool _isHandlingMessage;
     private long _invalidCount;
 
@@ -86,10 +88,12 @@ internal sealed class LearnerActor : RoleActor
         _checkpointer = new Checkpointer(context, options, _table, states, _ties, Self);
         _retained = new ObjectResults(context, options, states, _checkpointer, this, clock, retained?.Expiry);
         var dead = retained?.DeadKeys ?? new DeadKeys(options, states);
-        _sweep = new LearnerSweep(context, states, _table, _ties, dead);
+        dead.RetiresSessions = SweepStamp.Of(context.Epoch.Generation) is not null;
+        _idle = retained?.Idle ?? new IdleSessions(options, states);
+        _sweep = new LearnerSweep(context, states, _table, _ties, dead, _idle);
         _catchUp = new LearnerCatchUp(options, _table, fetch, bulk, _comparer, this, Tick.Instance, clock);
         _states = new LearnerStates(context, _table, states, _changes, _ties, _checkpointer, _retained, _recent, dead,
-            _catchUp, clock, Context.GetLogger());
+            _idle, _catchUp, clock, Context.GetLogger());
         _executor = new InOrderExecutor(context, _table, _states, _catchUp, Self);
         _reads = new LearnerReads(context, _table, states, _ties, Self);
         _reader = new StateReader(context, _table, states, _ties, _states.Executor, _retained);
@@ -155,6 +159,11 @@ internal sealed class LearnerActor : RoleActor
                 // The peers role asks with each heartbeat, so its query also serves as the timer for these.
                 _readiness.Update(query, Now);
                 _checkpointer.RewriteIfDue(Now);
+                if (!_readiness.DelaysSweep(isUrgent: false))
+                {
+                    _idle.RequestSweepIfDue(_context, Now);
+                }
+
                 Sender.Tell(_readiness.Summary() with { Reached = query.Reached }, Self);
                 if (_readiness.HasCaughtUp)
                 {

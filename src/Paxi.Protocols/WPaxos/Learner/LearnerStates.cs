@@ -15,10 +15,11 @@ namespace Paxi.Protocols.WPaxos.Learner;
 /// </summary>
 internal sealed class LearnerStates(
     ReplicaContext context, LearnerTable table, ObjectStates states, ObjectChanges changes, Ties ties,
-    Checkpointer checkpointer, ObjectResults retained, RecentObjects recent, DeadKeys dead, LearnerCatchUp catchUp,
-    ITimeProvider clock, ILoggingAdapter log)
+    Checkpointer checkpointer, ObjectResults retained, RecentObjects recent, DeadKeys dead, IdleSessions idle,
+    LearnerCatchUp catchUp, ITimeProvider clock, ILoggingAdapter log)
 {
     private readonly bool _isObserved = context.Observer.Watches;
+    private readonly SweepStamp? _stamp = SweepStamp.Of(context.Epoch.Generation);
 
     public SlotExecutor Executor => field ??= new(states, OnExecuted);
 
@@ -40,9 +41,9 @@ internal sealed class LearnerStates(
         }
 
         changes.Before(key);
-        if (proposal.Share is null && ties.Count == 0)
+        if (proposal.Share is null && ties.Count == 0 && proposal.Stamp == _stamp)
         {
-            // In the common case, no transaction is in progress.
+            // In the common case, no transaction is in progress, and the proposal is neither outdated nor a trim.
             states.Execute([key], proposal.Batch, results);
             OnExecuted(proposal);
         }
@@ -129,6 +130,7 @@ internal sealed class LearnerStates(
         states.ReportDecided(place.Object, state: null, place.Ballot.Owner, now);
         recent.Add(place, now);
         dead.Note(place.Object, now);
+        idle.OnExecuted(context, place, now);
         catchUp.OnExecuted(place);
         ties.OnExecuted(place);
     }

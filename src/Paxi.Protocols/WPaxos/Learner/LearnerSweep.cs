@@ -10,12 +10,12 @@ namespace Paxi.Protocols.WPaxos.Learner;
 /// <summary>The state that a learner passes in memory to the learner of the next epoch.</summary>
 /// <param name="HasMissedChanges">Whether it had not executed all slots of the erased keys.</param>
 internal sealed record RetainedLearner(
-    ObjectStates States, LearnerTable Table, Ties Ties, ResultExpiry Expiry, DeadKeys DeadKeys,
+    ObjectStates States, LearnerTable Table, Ties Ties, ResultExpiry Expiry, DeadKeys DeadKeys, IdleSessions Idle,
     List<FrozenLog> Erased, bool HasMissedChanges);
 
 /// <summary>The learner's part in a sweep, which SweepMessages.cs describes.</summary>
 internal sealed class LearnerSweep(
-    ReplicaContext context, ObjectStates states, LearnerTable table, Ties ties, DeadKeys dead)
+    ReplicaContext context, ObjectStates states, LearnerTable table, Ties ties, DeadKeys dead, IdleSessions idle)
 {
     public void OnQuery(DeadKeysQuery query, bool isCatchingUp, TimeSpan now)
     {
@@ -35,6 +35,11 @@ internal sealed class LearnerSweep(
     /// </summary>
     public void OnFreeze(Freeze freeze)
     {
+        if (freeze.Token is SweepStep { Seals: true } seal)
+        {
+            idle.OnSealed(seal);
+        }
+
         var tied = freeze.Tying.Where(vote => vote.Place.Slot > table.Executed(vote.Place.Object))
             .Select(static vote => vote.Share).Concat(ties.Objects.Select(ties.Of))
             .SelectMany(static share => share!.Objects()).ToHashSet();
@@ -63,13 +68,14 @@ internal sealed class LearnerSweep(
             || context.NextEpoch.Generation.Number > context.Epoch.Generation.Number + 1;
         RetainedTables.Permit(context);
         RetainedTables.Keep(context, table);
-        RetainedTables.Keep(context, new RetainedLearner(states, table, ties, expiry, dead, erased, hasMissed));
+        RetainedTables.Keep(context, new RetainedLearner(states, table, ties, expiry, dead, idle, erased, hasMissed));
         return true;
     }
 
     /// <summary>Continues with the kept states, without those of the erased keys.</summary>
     public void Resume(RetainedLearner retained, ObjectChanges changes)
     {
+        idle.OnEpoch(context.Epoch.Generation.SweepId);
         foreach (var (key, _, _) in retained.Erased)
         {
             if (!retained.HasMissedChanges)

@@ -43,6 +43,12 @@ internal sealed class SlotExecutor(ObjectStates states, Action<Proposal> complet
             case ShareKind.Refusal:
                 states.Refuse(key, proposal.Batch, share.States[0].Span, results);
                 break;
+            case null when (proposal.Stamp?.Epoch ?? 0) < states.TrimmedIn(key):
+                // Phase 1 has revived a vote from before the trim. It may repeat commands that the key has forgotten.
+                break;
+            case null when proposal.Stamp is { Retired.Count: > 0 } trim:
+                states.TrimSessions(key, trim.Retired, trim.Epoch);
+                break;
             case null:
                 states.Execute([key], proposal.Batch, results);
                 break;

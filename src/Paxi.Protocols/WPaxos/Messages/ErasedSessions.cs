@@ -5,7 +5,7 @@ namespace Paxi.Protocols.WPaxos.Messages;
 /// <summary>
 /// The highest sequence number that each session had in any erased key. Such a key no longer recognizes a late copy of
 /// a command, so no replica proposes a write at or below that number. Execution does not depend on this table, so it
-/// may differ between replicas. It is immutable.
+/// may differ between replicas. It also has the retired sessions of live keys. It is immutable.
 /// <code>
 /// sessions := floor u64, count varint, (session u64, sequence varint, epoch varint){count}
 /// </code>

@@ -50,7 +50,8 @@ namespace Paxi.Protocols.WPaxos.Messages;
 // a cancellation, another sweep may succeed without it, so the epoch names the sweep whose list it erases.
 //
 // Three things remain of the erased keys. The epoch has floors for their revisions and fencing tokens, and each replica
-// has the highest sequence numbers of their sessions (ErasedSessions.cs).
+// has the highest sequence numbers of their sessions (ErasedSessions.cs). A sweep without keys adds the idle sessions
+// of live keys to that table (RetirementMessages.cs).
 
 /// <summary>Driver → participant: the next step of a sweep. It is repeated until it is answered.</summary>
 /// <param name="Sweep">Random, and different for each attempt.</param>
@@ -59,6 +60,9 @@ namespace Paxi.Protocols.WPaxos.Messages;
 internal sealed record SweepStep(
     ReplicaId From, ulong Sweep, int Number, IReadOnlyList<int> Staying, IReadOnlyList<Place> Candidates) : IWireMessage
 {
+    /// <summary>The sessions that a seal retires. Only a <see cref="RetiringStep"/> transmits them.</summary>
+    public IReadOnlyList<KeyValuePair<ulong, long>> Retired { get; init; } = [];
+
     public bool Seals => Number > 0 && Candidates.Count == 0;
 
     public int SizeHint => 32 + (3 * Staying.Count) + WPaxosWire.SizeOf(Candidates);

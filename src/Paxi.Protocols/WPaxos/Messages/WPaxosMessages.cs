@@ -122,7 +122,10 @@ public sealed record Proposal(Place Place, Batch Batch, Share? Share = null, lon
 {
     /// <summary>The copy omits the encoded form, which any change would invalidate.</summary>
     private Proposal(Proposal other) =>
-        (Place, Batch, Share, Decided) = (other.Place, other.Batch, other.Share, other.Decided);
+        (Place, Batch, Share, Decided, Stamp) = (other.Place, other.Batch, other.Share, other.Decided, other.Stamp);
+
+    /// <summary>Null if the proposal was first made before any session was retired.</summary>
+    internal SweepStamp? Stamp { get; init; }
 
     /// <summary>
     /// The proposal as encoded for the wire and the journal; empty if it is encoded each time. The owner encodes a
@@ -131,7 +134,7 @@ public sealed record Proposal(Place Place, Batch Batch, Share? Share = null, lon
     internal ReadOnlyMemory<byte> Form { get; init; }
 
     /// <summary>The approximate encoded size, in bytes.</summary>
-    public int Size => 48 + Place.Object.Length + Batch.Payload.Length + (Share?.Size ?? 0);
+    public int Size => 48 + Place.Object.Length + Batch.Payload.Length + (Share?.Size ?? 0) + (Stamp?.Size ?? 0);
 
     /// <summary>The share as it is reported to an observer. Both enums of kinds have the same values.</summary>
     internal SlotShare? Observed => Share is { } share
@@ -144,10 +147,12 @@ public sealed record Proposal(Place Place, Batch Batch, Share? Share = null, lon
     /// </summary>
     public bool HasContentOf(Proposal other) =>
         ReferenceEquals(this, other)
-        || (Batch.ContentEquals(other.Batch) && Share?.Kind == other.Share?.Kind && Share?.Id == other.Share?.Id);
+        || (Batch.ContentEquals(other.Batch) && Share?.Kind == other.Share?.Kind && Share?.Id == other.Share?.Id
+            && Stamp == other.Stamp);
 
     public bool Equals(Proposal? other) =>
-        other is not null && (Place, Batch, Share, Decided) == (other.Place, other.Batch, other.Share, other.Decided);
+        other is not null && (Place, Batch, Share, Decided) == (other.Place, other.Batch, other.Share, other.Decided)
+        && Stamp == other.Stamp;
 
     public override int GetHashCode() => HashCode.Combine(Place, Batch, Share, Decided);
 }

@@ -10,6 +10,9 @@ internal static partial class WPaxosWire
     /// <summary>A cached encoding uses memory for as long as the vote exists, so larger proposals get none.</summary>
     private const int MaxCachedBytes = 1024;
 
+    /// <summary>Precedes a proposal's stamp. Releases up to 0.6.0 refuse it as an unknown kind of share.</summary>
+    private const byte StampTag = 6;
+
     private delegate T ItemReader<out T>(ref WireReader reader);
 
     /// <summary>Returns the proposal with its encoding cached, if it is small.</summary>
@@ -35,6 +38,13 @@ internal static partial class WPaxosWire
 
         WritePlace(proposal.Place, writer);
         WriteBatch(proposal.Batch, writer);
+        if (proposal.Stamp is { } stamp)
+        {
+            writer.Byte(StampTag);
+            writer.VarInt(stamp.Epoch);
+            WriteSessions(stamp.Retired, writer);
+        }
+
         WriteShare(proposal.Share, writer);
         writer.VarInt(proposal.Place.Slot - proposal.Decided);
     }
@@ -44,9 +54,11 @@ internal static partial class WPaxosWire
         var start = reader.Position;
         var place = ReadPlace(ref reader);
         var batch = ReadBatch(ref reader);
-        var share = ReadShare(ref reader);
+        var tag = reader.Byte();
+        var stamp = tag == StampTag ? new SweepStamp(reader.VarInt(), ReadSessions(ref reader)) : null;
+        var share = ReadShare((ShareKind)(stamp is null ? tag : reader.Byte()), ref reader);
         var decided = place.Slot - reader.VarInt();
-        return new Proposal(place, batch, share, decided) { Form = reader.Since(start) };
+        return new Proposal(place, batch, share, decided) { Stamp = stamp, Form = reader.Since(start) };
     }
 
     /// <summary>
@@ -63,7 +75,7 @@ internal static partial class WPaxosWire
     public static (Share? Tie, ReadOnlyMemory<byte> State) ReadTie(ReadOnlyMemory<byte> tied)
     {
         var reader = new WireReader(tied);
-        return (ReadShare(ref reader), tied[reader.Position..]);
+        return (ReadShare((ShareKind)reader.Byte(), ref reader), tied[reader.Position..]);
     }
 
     private static void WriteShare(Share? share, WireWriter writer)
@@ -81,9 +93,8 @@ internal static partial class WPaxosWire
         WriteList(share.States, writer, static (state, writer) => writer.Bytes(state.Span));
     }
 
-    private static Share? ReadShare(ref WireReader reader)
+    private static Share? ReadShare(ShareKind kind, ref WireReader reader)
     {
-        var kind = (ShareKind)reader.Byte();
         if (kind == 0)
         {
             return null;

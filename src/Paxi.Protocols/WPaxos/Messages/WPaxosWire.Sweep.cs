@@ -7,6 +7,11 @@ namespace Paxi.Protocols.WPaxos.Messages;
 /// <summary>The messages of a sweep.</summary>
 internal static partial class WPaxosWire
 {
+    /// <summary>The maximum size of a session's ID with a sequence number.</summary>
+    public const int MaxSessionBytes = 17;
+
+    private const int MinSessionBytes = 9;
+
     public static void RegisterSweep(WireRegistry registry)
     {
         registry.Register<SweepStep>(FirstTag + 33, WPaxosRoles.Sweeper, WriteSweepStep, ReadSweepStep);
@@ -44,7 +49,27 @@ internal static partial class WPaxosWire
         registry.Register<SweepsApplied>(FirstTag + 44, WPaxosRoles.Sweeper,
             static (message, writer) => writer.UInt64(message.Voters.Bits),
             static (ref reader, from) => new(from, new VoteSet(reader.UInt64())));
+        registry.Register<RetiringStep>(FirstTag + 48, WPaxosRoles.Sweeper,
+            static (message, writer) =>
+            {
+                WriteSweepStep(message.Step, writer);
+                WriteSessions(message.Step.Retired, writer);
+                writer.UInt64(message.Absent.Bits);
+            },
+            static (ref reader, from) => new(
+                ReadSweepStep(ref reader, from) with { Retired = ReadSessions(ref reader) },
+                new VoteSet(reader.UInt64())));
     }
+
+    private static void WriteSessions(IReadOnlyList<KeyValuePair<ulong, long>> sessions, WireWriter writer) =>
+        WriteList(sessions, writer, static (session, writer) =>
+        {
+            writer.UInt64(session.Key);
+            writer.VarInt(session.Value);
+        });
+
+    private static KeyValuePair<ulong, long>[] ReadSessions(ref WireReader reader) => ReadList(
+        ref reader, MinSessionBytes, static (ref reader) => KeyValuePair.Create(reader.UInt64(), reader.VarInt()));
 
     private static void WriteSweepStep(SweepStep step, WireWriter writer)
     {

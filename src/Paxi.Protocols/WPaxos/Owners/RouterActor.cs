@@ -176,6 +176,9 @@ internal sealed class RouterActor : RoleActor
             case ErasedSessionsKnown known:
                 _sweepFilter.Sessions = known.Sessions;
                 break;
+            case TrimSessions trim:
+                _owners.Tell(trim.Object, trim);
+                break;
             case OlderObjectsKnown:
                 _reads.Absence.KnowsOlderObjects = true;
                 break;

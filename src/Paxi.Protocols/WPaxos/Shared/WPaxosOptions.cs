@@ -27,6 +27,7 @@ public sealed record WPaxosOptions : ProtocolOptions
         AnnounceDelay = Span(paxi, "owners.announce-delay", 1, 10_000);
         MaxOwners = Whole(paxi, "owners.max-active", 16, 1 << 22);
         ResultRetention = ResultExpiry.RetentionOf(paxi);
+        SessionsPerKey = Whole(paxi, "sessions.per-key", 0, 1024);
         Reclaims = paxi.GetBoolean("store.reclaim");
         ReclaimBytes = Size(paxi, "store.reclaim-bytes", 0, 1 << 30);
         ReclaimHistoryBytes = Size(paxi, "store.reclaim-history", 1, 1L << 40);
@@ -42,6 +43,9 @@ public sealed record WPaxosOptions : ProtocolOptions
 
     /// <summary>Whether the default read mode is <c>leader</c>.</summary>
     internal bool ReadsUnderLeases { get; }
+
+    /// <summary>A key with this many sessions forgets the idle ones; 0 if keys never do.</summary>
+    internal int SessionsPerKey { get; }
 
     /// <summary>Whether a round goes only to a quorum at first, instead of whole zones.</summary>
     internal bool IsThrifty { get; }

@@ -29,6 +29,9 @@ internal sealed class SweepDriver(
 
     public SweepStep Step { get; private set; } = new(context.Self, id, 0, [], []);
 
+    /// <summary>The sessions to retire, in a sweep without keys.</summary>
+    public IReadOnlyList<KeyValuePair<ulong, long>> Retired { get; init; } = [];
+
     /// <summary>The voters that take part. They do not change after the first step.</summary>
     public VoteSet Participants { get; private set; } = invited;
 
@@ -54,7 +57,12 @@ internal sealed class SweepDriver(
         }
 
         _repeatAt = now + interval + ((now - StepBegan) / 2);
-        IWireMessage message = Absent.IsEmpty ? Step : new PartialStep(Step, Absent);
+        IWireMessage message = Step switch
+        {
+            { Retired.Count: > 0 } => new RetiringStep(Step, Absent),
+            _ when Absent.IsEmpty => Step,
+            _ => new PartialStep(Step, Absent),
+        };
         foreach (var member in Silent)
         {
             context.Links.Send(context.Members[member], message);
@@ -115,7 +123,7 @@ internal sealed class SweepDriver(
         }
 
         Place[] candidates = Step.Number > 0 ? [] : [.. _keys.Select(static key => key.Place)];
-        Step = new SweepStep(context.Self, id, Step.Number + 1, [.. _staying], candidates);
+        Step = new SweepStep(context.Self, id, Step.Number + 1, [.. _staying], candidates) { Retired = Retired };
         _staying.Clear();
         (Silent, StepBegan, _repeatAt) = (Participants, now, now);
         return Progress.Running;

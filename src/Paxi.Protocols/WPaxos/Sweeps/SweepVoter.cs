@@ -82,7 +82,13 @@ internal sealed class SweepVoter(ReplicaContext context, IActorRef self, ulong i
             LeasesEndAt = frozen.LeasesEndAt;
             Agree(last.Number, [.. keys[false].Select(key => frozen.Keys[key])]);
         }
+        else if (step.Seals)
+        {
+            // Absent voters follow the history list by list, so a sweep without keys needs an empty one.
+            Agree(last.Number, []);
+        }
 
+        AddSessions(step.Retired);
         _state = new Freezing(step);
         FrozenLog[] logs = [.. step.Candidates.Select(static place => new FrozenLog(place.Object, 0, place.Slot))];
         TellRouter(new Freeze(step, step.Seals ? FreezeKind.Seal : FreezeKind.Add, [.. keys[true]], logs)
@@ -130,14 +136,19 @@ internal sealed class SweepVoter(ReplicaContext context, IActorRef self, ulong i
         foreach (var (_, remains) in keys)
         {
             (revision, fence) = (Math.Max(revision, remains.Revision), Math.Max(fence, remains.Fence));
-            foreach (var (session, sequence) in remains.Sessions)
-            {
-                _sessions[session] = Math.Max(sequence, _sessions.GetValueOrDefault(session));
-            }
+            AddSessions(remains.Sessions);
         }
 
         Next = Next with { RevisionFloor = revision, FenceFloor = fence };
         Persist([SweepJournal.Listed(step, keys.Select(static key => key.Log))], this);
+    }
+
+    private void AddSessions(IReadOnlyList<KeyValuePair<ulong, long>> sessions)
+    {
+        foreach (var (session, sequence) in sessions)
+        {
+            _sessions[session] = Math.Max(sequence, _sessions.GetValueOrDefault(session));
+        }
     }
 
     private void Persist(JournalWrite[] writes, object token) => context.Journal.Tell(new Persist(writes, token), self);

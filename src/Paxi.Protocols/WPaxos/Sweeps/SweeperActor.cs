@@ -15,7 +15,7 @@ namespace Paxi.Protocols.WPaxos.Sweeps;
 /// in the order of their IDs, and the lower ID wins a conflict.
 /// <code>
 /// Joining            → Idle        a voter has sent the erased sessions
-/// Idle               → Driving     the learner has listed enough dead keys
+/// Idle               → Driving     the learner has listed enough dead keys or idle sessions
 /// Idle               → Following   another driver's first step arrives; a voter with a seal starts here
 /// Driving, Following → Following   the same, from a lower ID and before the seal
 /// Driving            → Idle        too few voters or keys remain, and the sweep is cancelled
@@ -102,6 +102,12 @@ internal sealed class SweeperActor : RoleActor
                 break;
             case PartialStep step:
                 OnStep(step.Step, step.Absent);
+                break;
+            case RetiringStep step:
+                OnStep(step.Step, step.Absent);
+                break;
+            case RetireSessions idle:
+                OnIdleSessions(idle);
                 break;
             case Frozen frozen:
                 Voter?.OnFrozen(frozen, _sessions, _options.Sessions.MaxSessions);
@@ -256,11 +262,35 @@ internal sealed class SweeperActor : RoleActor
         if (_state is Idle && (known.IsFull || listed >= trigger.MinListedBytes) && _conditions.MayDrive(Now))
         {
             var minBytes = known.IsFull ? Math.Min(trigger.MinBytes, listed / 4) : trigger.MinBytes;
-            var id = (ulong)_random.NextInt64(1, long.MaxValue);
-            var driver = new SweepDriver(_context, id, known.Keys, minBytes, Invited(), Now);
-            (_state, _unreliable) = (new Driving(SweepVoter.Join(_context, Self, driver.Step, Now), driver), default);
-            driver.SendIfDue(Now, _options.RetransmitInterval);
+            Drive(new SweepDriver(_context, ChooseId(), known.Keys, minBytes, Invited(), Now));
         }
+    }
+
+    /// <summary>The learner repeats its request at long intervals, so this needs no backoff.</summary>
+    private void OnIdleSessions(RetireSessions idle)
+    {
+        // Until the upgrade from 0.4.0 is finished, an epoch does not store the ID of its sweep.
+        if (!SweepQuorums.AllowsAbsence(_context.Epoch))
+        {
+            return;
+        }
+
+        var isEnabled = SweepStamp.Of(_context.Epoch.Generation) is not null || _context.TryEnableSessionTrims();
+        if (isEnabled && _state is Idle && _conditions.MayDrive(Now))
+        {
+            var id = ChooseId() | SweepStamp.SweepIdBit;
+            Drive(new SweepDriver(_context, id, keys: [], minBytes: 0, Invited(), Now) { Retired = idle.Sessions });
+            ScheduleTick();
+        }
+    }
+
+    private ulong ChooseId() =>
+        (ulong)_random.NextInt64(1, long.MaxValue) | (_context.Epoch.Generation.SweepId & SweepStamp.SweepIdBit);
+
+    private void Drive(SweepDriver driver)
+    {
+        (_state, _unreliable) = (new Driving(SweepVoter.Join(_context, Self, driver.Step, Now), driver), default);
+        driver.SendIfDue(Now, _options.RetransmitInterval);
     }
 
     private void CheckVoters(Driving driving)
@@ -316,8 +346,9 @@ internal sealed class SweeperActor : RoleActor
         }
 
         var (keys, absent) = (driver.Agreed, driver.Absent);
-        _log.Info("Reclaiming {0} deleted keys and released locks in epoch {1}{2}.",
-            keys.Count, voter.Next.SweptEpoch, absent.IsEmpty ? "" : $", without {_context.Quorums.Show(absent)}");
+        var what = driver.Retired.Count > 0 ? "idle client sessions" : "deleted keys and released locks";
+        _log.Info("Reclaiming {0} {1} in epoch {2}{3}.", keys.Count + driver.Retired.Count, what,
+            voter.Next.SweptEpoch, absent.IsEmpty ? "" : $", without {_context.Quorums.Show(absent)}");
         _context.Observer.Sweeps(_context.Self, voter.Next.SweptEpoch, keys);
 
         // The epoch format of release 0.4.0 stores a generation only with a placement. The default placement has the

@@ -158,6 +158,9 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
             case Unreserve unreserve:
                 OnUnreserve(unreserve);
                 break;
+            case TrimSessions trim:
+                (_state as Ownership)?.Trim(trim);
+                break;
             case Rest:
                 RetireIfIdle();
                 break;

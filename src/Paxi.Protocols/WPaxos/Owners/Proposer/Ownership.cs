@@ -33,6 +33,9 @@ internal sealed class Ownership : OwnerState
     private ObjectPhase1? _recovery;
     private TransactionLock _lock;
 
+    /// <summary>The stamp of a trim that waits for a slot.</summary>
+    private SweepStamp? _trim;
+
     private Ownership(IOwnerHost host, ObjectSlots slots, long lastRecovered, TieState tie)
     {
         if (slots.Ballot.Owner != host.Start.Context.Self)
@@ -71,6 +74,8 @@ internal sealed class Ownership : OwnerState
     private ObjectKey Key => _host.Start.Object;
 
     private WPaxosOptions Options => _host.Start.Options;
+
+    private SweepStamp? Stamp => SweepStamp.Of(_host.Start.Context.Epoch.Generation);
 
     private bool HasRoom => _recovery is null
         ? Slots.Open < Options.Pipeline
@@ -120,6 +125,15 @@ internal sealed class Ownership : OwnerState
         }
     }
 
+    public void Trim(TrimSessions trim)
+    {
+        if (trim.Object == Key && Stamp is { } stamp)
+        {
+            _trim = stamp with { Retired = trim.Retired };
+            Fill();
+        }
+    }
+
     /// <summary>Call this only if <see cref="CanRead"/>.</summary>
     public void OfferRead(OwnedRequest request)
     {
@@ -128,7 +142,7 @@ internal sealed class Ownership : OwnerState
             && Options.HasLeasesIn(_host.Start.Context.Epoch))
         {
             // The read does not wait for this slot, which lets later ones use a lease.
-            Propose(Batch.NoOp, share: null, [], needsReply: false);
+            Propose(Batch.NoOp, share: null, Stamp, [], needsReply: false);
         }
     }
 
@@ -166,12 +180,19 @@ internal sealed class Ownership : OwnerState
         if (_recovery is not null)
         {
             // Paxos, rule P2c: propose the vote with the highest ballot, or a no-op if the slot has none.
-            Propose(found?.Batch ?? Batch.NoOp, found?.Share, [], needsReply: false, found?.Decided ?? 0);
+            Propose(found?.Batch ?? Batch.NoOp, found?.Share, found?.Stamp, [], needsReply: false, found?.Decided ?? 0);
             _recovery = Slots.Last < _lastRecovered ? _recovery : null;
             return true;
         }
 
         _lock.Advance();
+        if (_trim is not null && !_lock.BlocksRequests)
+        {
+            Propose(Batch.NoOp, share: null, _trim, [], needsReply: false);
+            _trim = null;
+            return true;
+        }
+
         if (_lock.BlocksRequests || !_host.Waiting.TryPeek(out var next))
         {
             return false;
@@ -214,16 +235,17 @@ internal sealed class Ownership : OwnerState
         OwnedRequest[] requests = [.. _batched];
         _batched.Clear();
         var joined = BatchWriter.Join(Array.ConvertAll(requests, static request => request.Batch));
-        Propose(joined, share: null, requests, needsReply: true);
+        Propose(joined, share: null, Stamp, requests, needsReply: true);
     }
 
     /// <param name="needsReply">Whether clients of this replica wait for the results.</param>
     /// <param name="decided">For a vote that is proposed again, the slot that it knew to be decided.</param>
-    private void Propose(Batch batch, Share? share, OwnedRequest[] requests, bool needsReply, long decided = 0)
+    private void Propose(
+        Batch batch, Share? share, SweepStamp? stamp, OwnedRequest[] requests, bool needsReply, long decided = 0)
     {
         var place = new Place(Key, Slots.Ballot, Slots.Last + 1);
-        var proposal =
-            WPaxosWire.WithCachedEncoding(new Proposal(place, batch, share, Math.Max(decided, Slots.Decided)));
+        var proposal = WPaxosWire.WithCachedEncoding(
+            new Proposal(place, batch, share, Math.Max(decided, Slots.Decided)) { Stamp = stamp });
         Slots.Add(proposal, requests, needsReply);
         _host.TellRouter(new Offer(proposal, HasQueuedCommands: requests.Length > 0));
     }
@@ -235,7 +257,7 @@ internal sealed class Ownership : OwnerState
         if (_lock.TryAssignSlot(record))
         {
             var isOutcome = record.Share is { Kind: ShareKind.Commit or ShareKind.Refusal };
-            Propose(record.Batch, record.Share, [], needsReply: isOutcome);
+            Propose(record.Batch, record.Share, Stamp, [], needsReply: isOutcome);
         }
     }
 

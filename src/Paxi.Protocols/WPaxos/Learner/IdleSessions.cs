@@ -1,0 +1,133 @@
+using System.Numerics;
+using Akka.Actor;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
+using Paxi.Protocols.WPaxos.Messages;
+
+namespace Paxi.Protocols.WPaxos.Learner;
+
+/// <summary>
+/// Finds the idle sessions of keys that have many, and has them retired and then trimmed (RetirementMessages.cs). It
+/// inspects a key after every few slots, so keys that nobody writes cost nothing. It lives in memory across epochs.
+/// After a restart, the same sessions are retired again.
+/// </summary>
+internal sealed class IdleSessions(WPaxosOptions options, ObjectStates states)
+{
+    /// <summary>The limit for each table, whose sessions must fit into one message.</summary>
+    private const int MaxSessions = 1 << 16;
+
+    private const int MinSlotsPerInspection = 8, MaxSlotsPerInspection = 64;
+
+    /// <summary>The highest number seen of each session that is not retired, and when it was first seen.</summary>
+    private readonly Dictionary<ulong, (long Sequence, TimeSpan Since)> _seen = [];
+
+    /// <summary>
+    /// The numbers that every replica refuses. The local <see cref="ErasedSessions"/> cannot serve for this, because it
+    /// has entries that other replicas lack.
+    /// </summary>
+    private readonly Dictionary<ulong, long> _retired = [];
+
+    private SweepStep? _seal;
+    private TimeSpan _nextRequest;
+
+    /// <summary>After this time, a command's result has long expired, so a retry would end as unknown anyway.</summary>
+    private TimeSpan IdleTime => 4 * options.ResultRetention;
+
+    /// <summary>Fewer sessions are not worth a sweep or a slot.</summary>
+    private int MinCount => Math.Max(1, options.SessionsPerKey / 2);
+
+    public void OnExecuted(ReplicaContext context, Place place, TimeSpan now)
+    {
+        if (!IsInspectionDue(place))
+        {
+            return;
+        }
+
+        var retired = new List<KeyValuePair<ulong, long>>();
+        foreach (var session in states.RemainsOf(place.Object).Sessions)
+        {
+            if (_retired.TryGetValue(session.Key, out var highest) && session.Value <= highest)
+            {
+                retired.Add(session);
+            }
+            else
+            {
+                See(session.Key, session.Value, now);
+            }
+        }
+
+        if (retired.Count >= MinCount && place.Ballot.Owner == context.Self)
+        {
+            context.Role(WPaxosRoles.Owners).Tell(new TrimSessions(place.Object, retired), ActorRefs.NoSender);
+        }
+    }
+
+    /// <summary>
+    /// Asks for a sweep when enough sessions have been idle for twice the idle time. It retires all that have been idle
+    /// for that time once, so the next sweep is not due before the idle time has passed again.
+    /// </summary>
+    public void RequestSweepIfDue(ReplicaContext context, TimeSpan now)
+    {
+        if (_seen.Count < MinCount || now < _nextRequest)
+        {
+            return;
+        }
+
+        // The intervals differ, because the lowest ID would win every conflict between simultaneous sweeps.
+        _nextRequest = now + IdleTime + ((1 + context.Quorums.IndexOf(context.Self)) * options.ElectionTimeout);
+        if (IdleSince(now - (2 * IdleTime)).Count >= MinCount)
+        {
+            context.Role(WPaxosRoles.Sweeper).Tell(new RetireSessions(IdleSince(now - IdleTime)), ActorRefs.NoSender);
+        }
+    }
+
+    public void OnSealed(SweepStep seal) => _seal = seal;
+
+    /// <summary>Call this when an epoch begins. The sealed sessions are retired only if it names their sweep.</summary>
+    public void OnEpoch(ulong sweep)
+    {
+        var sessions = _seal?.Sweep == sweep ? _seal.Retired : [];
+        _seal = null;
+        if (_retired.Count + sessions.Count > MaxSessions)
+        {
+            _retired.Clear();
+        }
+
+        foreach (var (session, sequence) in sessions)
+        {
+            _retired[session] = Math.Max(sequence, _retired.GetValueOrDefault(session));
+            if (_seen.GetValueOrDefault(session).Sequence <= sequence)
+            {
+                _seen.Remove(session);
+            }
+        }
+    }
+
+    private bool IsInspectionDue(Place place)
+    {
+        var threshold = options.Reclaims ? options.SessionsPerKey : 0;
+        if (threshold == 0 || (threshold >= MinSlotsPerInspection && place.Slot % MinSlotsPerInspection != 0))
+        {
+            return false;
+        }
+
+        // An inspection reads all sessions of the key, so a key with more of them is inspected less often.
+        var count = states.SessionCount(place.Object);
+        var slots = Math.Clamp(BitOperations.RoundUpToPowerOf2((uint)count / 4), 1, MaxSlotsPerInspection);
+        return count >= threshold && place.Slot % slots == 0;
+    }
+
+    private void See(ulong session, long sequence, TimeSpan now)
+    {
+        if (_seen.TryGetValue(session, out var seen) ? sequence > seen.Sequence : _seen.Count < MaxSessions)
+        {
+            _seen[session] = (sequence, now);
+        }
+    }
+
+    private List<KeyValuePair<ulong, long>> IdleSince(TimeSpan time) =>
+    [
+        .. _seen.Where(seen => seen.Value.Since <= time)
+            .Select(static seen => KeyValuePair.Create(seen.Key, seen.Value.Sequence)),
+    ];
+}

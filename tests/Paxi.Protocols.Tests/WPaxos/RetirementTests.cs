@@ -1,0 +1,229 @@
+using Paxi.Actors.Clients;
+using Paxi.Actors.Replicas;
+using Paxi.Protocols.Tests.Planted;
+using Paxi.Protocols.WPaxos;
+using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Protocols.WPaxos.Shared;
+using Paxi.Simulation.Cluster;
+using Paxi.TestKit.Simulation;
+using Paxi.Tests;
+using Xunit;
+using Xunit.Abstractions;
+
+namespace Paxi.Protocols.Tests.WPaxos;
+
+/// <summary>Keys forget the sessions of idle clients.</summary>
+[Trait("Category", "medium")]
+public sealed class RetirementTests(ITestOutputHelper output) : SweepScenario
+{
+    private const string Quick = "sessions.result-retention = 100ms, store.max-versions = 1, store.quota = 64m";
+    private const string Hasty = $"{Quick}, sessions.per-key = 1, owners.pipeline = 32, client.timeout = 60s";
+
+    private long Size => Figure("2.1", KernelRoles.Gateway, "quota_used");
+
+    [Fact]
+    public void A_job_that_runs_as_a_new_process_does_not_grow_its_keys() =>
+        Assert.InRange(GrowthOf(Quick, runs: 50, keys: 3), 1, 2);
+
+    [ExtendedFact]
+    public void A_thousand_runs_do_not_double_the_size() =>
+        Assert.InRange(GrowthOf(Quick, runs: 1000, keys: 10), 1, 2);
+
+    [ExtendedFact]
+    public void Without_retirement_each_run_grows_the_keys() =>
+        Assert.InRange(GrowthOf($"{Quick}, sessions.per-key = 0", runs: 50, keys: 3), 2, 3);
+
+    [Fact]
+    public void A_client_continues_in_its_first_session_whatever_the_clocks_say()
+    {
+        Start(Quick);
+        var (idle, stranger) = (Cluster.ClientAt("3.1"), Cluster.ClientAt("2.1"));
+        Done(idle.Execute(new Set("k", Value())));
+        Done(stranger.Execute(new Set("other", Value())));
+        Cluster.Node("1.1").System.StepClock(TimeSpan.FromDays(3650));
+        WriteAsNewClients(24);
+
+        Assert.InRange(Sweeps, 1, 24);
+        Done(idle.Execute(new Set("k", Value())));
+        Done(stranger.Execute(new Set("k", Value())));
+    }
+
+    /// <summary>The limit of 32 applies to the key, and to the table of retired sessions.</summary>
+    [Fact]
+    public void A_key_with_more_writers_than_its_limit_serves_its_oldest_client_and_is_erased()
+    {
+        Start($"{Quick}, sessions.max = 32, store.reclaim-bytes = 1");
+        var oldest = Cluster.ClientAt("1.1");
+        for (var round = 0; round < 6; round++)
+        {
+            Done(oldest.Execute(new Set("k", Value())));
+            WriteAsNewClients(8);
+        }
+
+        Done(oldest.Execute(new Delete("k")));
+        Assert.Equal(["k"], NextErased());
+    }
+
+    [Fact]
+    public void A_voter_that_was_absent_refuses_a_retired_write()
+    {
+        Start(Hasty);
+        Isolate("3.1");
+        var client = Cluster.AddClient([Cluster.Replicas[0], Cluster.Replicas[2]]);
+        Cluster.Network.CutOneWay([client.Name], ["3.1"]);
+        var replies = WriteWithoutReply(client, "1.1");
+        RetireAndTrim();
+        Cluster.Node("1.1").Crash();
+        Return("3.1");
+        Until(() => replies.Count > 0);
+        Assert.Equal(Outcome.Unknown, replies[0].Outcome);
+    }
+
+    [Fact]
+    public void Nothing_is_retired_before_epochs_store_the_id_of_a_sweep()
+    {
+        Start(Hasty, notUpgraded: new(3, 1));
+        WriteAsNewClients(8);
+        Assert.Equal(0, Sweeps);
+    }
+
+    [Fact]
+    public void Nothing_is_retired_while_a_voter_lacks_the_feature_level()
+    {
+        Start($"{Hasty}, store.revisions = off");
+        WriteAsNewClients(8);
+        Assert.Equal(0, Sweeps);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void The_next_owner_refuses_a_retired_write(bool isLocal) =>
+        Compare(isLocal ? RetirementBugs.OnlyTheDriverRetires : RetirementBugs.RetiredWritesAreProposed, () =>
+        {
+            IsLost = static (from, _, message) => from != "1.1" && message is SweepStep;
+            Do("1.1", new Set("k", Value()));
+            var replies = WriteWithoutReply(Cluster.ClientAt("2.1"), "2.1");
+            RetireAndTrim();
+            Cluster.Node("1.1").Crash();
+            Cluster.Network.Heal();
+            Until(() => replies.Count > 0);
+        });
+
+    [Fact]
+    public void A_write_just_before_a_trim_keeps_its_session() => Compare(RetirementBugs.LaterWritesAreTrimmed, () =>
+    {
+        var (client, other) = (Cluster.ClientAt("1.1"), Cluster.ClientAt("1.1"));
+        Done(client.Execute(new Set("k", Value())));
+        Until(() => Sweeps > 0);
+        Pass(0.1);
+
+        // The first write causes the trim, which gets the slot after the second.
+        IsLost = static (_, _, message) => message is Accepts;
+        other.Send(new Set("k", Value()), static _ => { });
+        Pass(0.02);
+        Reply? reply = null;
+        Cluster.Network.CutOneWay(["1.1"], [client.Name]);
+        client.Send(new Set("k", Value()), answer => reply = answer);
+        Pass(0.02);
+        Cluster.Network.CutOneWay([client.Name], ["1.1"]);
+        IsLost = static (_, _, message) => message is SweepStep;
+        Pass(1);
+        Cluster.Network.Heal();
+        Until(() => reply is not null);
+    });
+
+    [Fact]
+    public void A_vote_from_before_a_trim_has_no_effect() => Compare(RetirementBugs.RevivedVotesAreExecuted, () =>
+    {
+        var (client, other) = (Cluster.ClientAt("3.1"), Cluster.ClientAt("3.1"));
+        IsLost = static (_, _, message) => message is SweepStep;
+        WriteWithoutReply(client, "3.1");
+
+        // Only 3.1 votes for the retry, in a slot beyond those that the next owner will use.
+        IsLost = static (_, to, message) => message is SweepStep || (message is Accepts && to != "3.1");
+        for (var slot = 0; slot < 10; slot++)
+        {
+            other.Send(new Set("k", Value()), static _ => { });
+            Pass(0.01);
+        }
+
+        Cluster.Network.Heal();
+        Cluster.Network.CutOneWay([other.Name], ["3.1"]);
+        var votes = Records("3.1", WPaxosJournal.VoteTable);
+        Until(() => Records("3.1", WPaxosJournal.VoteTable) > votes);
+        Pass(0.05);
+        Cluster.Node("3.1").Crash();
+        Heal();
+        RetireAndTrim();
+        Cluster.Node("1.1").Crash();
+        Cluster.Node("3.1").Start();
+        Cluster.ClientAt("2.1").Execute(new Set("k", Value()));
+    });
+
+    private void Compare(PlantedBug bug, Action schedule)
+    {
+        Start(Hasty, bug);
+        Cluster.Tolerates = Tolerated.Everything;
+        using (Cluster)
+        {
+            schedule();
+            Assert.Equal(CheckNames.ExactlyOnce, Cluster.Checks.Violation?.Check);
+        }
+
+        Heal();
+        Start(Hasty);
+        schedule();
+    }
+
+    /// <summary>The write is executed, and the client can retry it only after the network has healed.</summary>
+    private List<Reply> WriteWithoutReply(SimulatedClient client, string at)
+    {
+        var replies = new List<Reply>();
+        Done(client.Execute(new Set("first", Value())));
+        Cluster.Network.CutOneWay([at], [client.Name]);
+        client.Send(new Set("k", Value()), replies.Add);
+        Pass(0.1);
+        Cluster.Network.CutOneWay([client.Name], [at]);
+        return replies;
+    }
+
+    private void RetireAndTrim()
+    {
+        Do("1.1", new Set("k", Value()));
+        Pass(6);
+        Assert.NotEqual(0, Sweeps);
+        Do("1.1", new Set("k", Value()));
+        Pass(0.1);
+    }
+
+    private void WriteAsNewClients(int count)
+    {
+        for (var client = 0; client < count; client++)
+        {
+            Do("1.1", new Set("k", Value()));
+            Pass(0.4);
+        }
+    }
+
+    /// <summary>Returns the largest size of the store, divided by its size after the first run.</summary>
+    private double GrowthOf(string settings, int runs, int keys)
+    {
+        Start(settings);
+        var sizes = new List<long>();
+        for (var run = 0; run < runs; run++)
+        {
+            var job = Cluster.ClientAt("1.1");
+            for (var key = 0; key < keys; key++)
+            {
+                Done(job.Execute(new Set($"job/{key}", Value())));
+            }
+
+            Pass(0.5);
+            sizes.Add(Size);
+        }
+
+        output.WriteLine($"bytes: first {sizes[0]}, last {sizes[^1]}, largest {sizes.Max()}; {Sweeps} sweeps");
+        return (double)sizes.Max() / sizes[0];
+    }
+}
