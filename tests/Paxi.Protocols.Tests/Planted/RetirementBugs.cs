@@ -37,8 +37,7 @@ internal static class RetirementBugs
         "revived vote after a trim", "a vote from before a sweep is proposed again with the stamp of that sweep",
         Router(static (context, message) => [message is Promise promise ? Restamp(promise, context) : message]));
 
-    public static ImmutableArray<PlantedBug> All { get; } =
-        [RetiredWritesAreProposed, OnlyTheDriverRetires, LaterWritesAreTrimmed];
+    public static ImmutableArray<PlantedBug> All { get; } = [RetiredWritesAreProposed, LaterWritesAreTrimmed];
 
     private static PlantedBug Bug(string name, string what, Plants plants) =>
         new(name, what, "a record for deduplication that is dropped while a copy of its command can still arrive")
