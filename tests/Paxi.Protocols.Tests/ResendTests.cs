@@ -307,6 +307,27 @@ public sealed class ResendTests(ITestOutputHelper output) : IDisposable
         Assert.InRange(AttemptsPerCommand, 5, 12);
     }
 
+    [Fact]
+    public void The_rest_of_a_burst_is_not_sent_when_its_first_writes_time_out()
+    {
+        Start("paxos");
+        var client = Open(_leader);
+        _cluster.Network.Loses = static message => message is ClientRequests { SizeHint: > 100_000 };
+        var outcomes = new List<Outcome>();
+        Repeat(30, _ =>
+        {
+            client.Send(new Set("k0", new byte[1_000_000]), reply => outcomes.Add(reply.Outcome));
+            _cluster.World.Advance(TimeSpan.FromMilliseconds(20));
+        });
+        _cluster.World.Advance(TimeSpan.FromSeconds(2));
+        Assert.Equal(Outcome.Done, client.Execute(new Set("k0", new byte[1])).Outcome);
+        _cluster.World.Advance(TimeSpan.FromSeconds(1));
+
+        // Nine writes fill the window. The others were never sent, so their outcome is known.
+        Assert.Equal(9, outcomes.Count(static outcome => outcome == Outcome.Unknown));
+        Assert.Equal(21, outcomes.Count(static outcome => outcome == Outcome.Failed));
+    }
+
     /// <summary>Prints the mean and the maximum, over ten seeds, of the slowest write.</summary>
     [ExtendedFact]
     public void Failovers_are_fast()

@@ -185,7 +185,7 @@ internal sealed class ClientSession
     /// <summary>Ends commands past their deadline, resends lost ones, and resumes after a pause.</summary>
     public void Sweep(long now)
     {
-        _queue.Expire(now);
+        ExpireQueued(now);
         _storeRetries.Expire(now, Cause.TimedOut);
         foreach (var command in _window.InFlight)
         {
@@ -369,6 +369,16 @@ internal sealed class ClientSession
         {
             _sender.ResendSoon(command => command.Target == replica, now);
         }
+    }
+
+    /// <summary>
+    /// The commands of a burst have almost the same deadline. If each timeout made room for the next of them, the whole
+    /// queue would reach a slow cluster at once, too late for an answer, and every outcome would be unknown.
+    /// </summary>
+    private void ExpireQueued(long now)
+    {
+        var timeoutMakesRoom = _window.IsFull && _window.InFlight.Any(command => command.Deadline <= now);
+        _queue.Expire(command => timeoutMakesRoom ? command.IsNearDeadline(_settings, now) : command.Deadline <= now);
     }
 
     private void SendOrDelay(long now)

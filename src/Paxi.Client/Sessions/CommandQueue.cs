@@ -68,12 +68,12 @@ internal sealed class CommandQueue(CommandLedger ledger)
         _cancelled++;
         if (_cancelled > FewCancelled && _cancelled > _commands.Count / 2)
         {
-            Expire(long.MinValue);
+            Expire(static _ => false);
         }
     }
 
-    /// <summary>Ends the commands whose deadline is at or before the time, and removes the cancelled ones.</summary>
-    public void Expire(long now)
+    /// <summary>Ends the matching commands as timed out, and removes the cancelled ones.</summary>
+    public void Expire(Predicate<PendingCommand> isTooLate)
     {
         for (var left = _commands.Count; left > 0; left--)
         {
@@ -82,7 +82,7 @@ internal sealed class CommandQueue(CommandLedger ledger)
             {
                 _cancelled--;
             }
-            else if (command.Deadline <= now)
+            else if (isTooLate(command))
             {
                 ledger.Abandon(command, Cause.TimedOut);
             }

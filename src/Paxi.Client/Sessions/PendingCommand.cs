@@ -170,8 +170,13 @@ internal sealed class PendingCommand
         Mode = isReadOnly ? Command!.Mode ?? settings.ReadMode : ReadMode.Log;
         IsRead = isReadOnly && (Mode != ReadMode.Log || Command is not Invoke);
         IsHeld = Mode == ReadMode.Any && Command is ReadChanges read && WatchHold.ChannelOf(read) is not null;
-        Deadline = now + (Command!.Timeout ?? settings.Timeout).Ticks + (IsHeld ? WatchHold.MaxDuration.Ticks : 0);
+        Deadline = now + TimeoutTicks(settings) + (IsHeld ? WatchHold.MaxDuration.Ticks : 0);
     }
+
+    /// <summary>Whether at most a tenth of its timeout is left.</summary>
+    public bool IsNearDeadline(ClientSettings settings, long now) => Deadline - now <= TimeoutTicks(settings) / 10;
+
+    private long TimeoutTicks(ClientSettings settings) => (Command!.Timeout ?? settings.Timeout).Ticks;
 
     public void Postpone(long until) => RetryAt = Math.Max(RetryAt, until);
 
