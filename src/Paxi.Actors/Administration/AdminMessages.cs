@@ -16,6 +16,7 @@ namespace Paxi.Actors.Administration;
 //   ChangeQuota          ChangeQuota          QuotaChanged
 //   TransferLeadership   TransferLeadership   TransferResult
 //   RaiseFloors          RaiseFloors          ChangeEnded
+//   Backup               BackupRequest        BackupAnswer
 
 /// <summary>What <c>paxi status</c> shows of one replica.</summary>
 /// <param name="Epoch">The epoch in which the replica's roles run; null until they have started.</param>

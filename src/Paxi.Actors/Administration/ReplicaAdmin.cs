@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Akka.Actor;
+using Paxi.Actors.Backups;
 using Paxi.Actors.Compatibility;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Epochs.KeyGenerations;
@@ -106,6 +107,7 @@ internal sealed class ReplicaAdmin(ReplicaStart start, IActorRef replica, Addres
         AdminOperation.ChangeQuota => AskAsync(AdminJson.Read<ChangeQuota>(request)),
         AdminOperation.TransferLeadership => AskAsync(AdminJson.Read<TransferLeadership>(request)),
         AdminOperation.RaiseFloors => AskAsync(Checked(AdminJson.Read<RaiseFloors>(request))),
+        AdminOperation.Backup => ServeBackupAsync(AdminJson.Read<BackupRequest>(request)),
         _ => throw new ArgumentOutOfRangeException(nameof(operation)),
     };
 
@@ -124,6 +126,20 @@ internal sealed class ReplicaAdmin(ReplicaStart start, IActorRef replica, Addres
 
     private async Task<object> ReadRangeSnapshotAsync(RangeSnapshotRequest request) =>
         await RangeSnapshots.Value.ReadAsync(request).ConfigureAwait(false);
+
+    private async Task<object> ServeBackupAsync(BackupRequest request)
+    {
+        if (!Enum.IsDefined(request.Step) || Array.Exists(request.Waits, static wait => wait is null))
+        {
+            throw new JsonException("it is not a step of a backup");
+        }
+
+        var query = await replica
+            .AskRolesAsync(() => new KeysQuery(wantsKeys: false) { BackupRequest = request }, s_askTimeout)
+            .ConfigureAwait(false);
+        return query.BackupAnswer
+            ?? throw new IOException(query.Refusal ?? $"{start.Protocol.Name} does not record transactions");
+    }
 
     private async Task<object> ListKeysAsync(KeyNamesRequest request)
     {

@@ -1,4 +1,6 @@
+using System.ComponentModel;
 using Akka.Actor;
+using Paxi.Actors.Backups;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Quorums;
@@ -68,7 +70,12 @@ public sealed class KeysQuery(bool wantsKeys) : INoSerializationVerificationNeed
     public KeyRange? Range => Report?.Scan.Range;
 
     /// <summary>Whether the keys of writes that this replica has voted for, and not executed, must be added.</summary>
-    public bool WantsVotes => wantsKeys && Report is not { IsLocal: true };
+    public bool WantsVotes =>
+        (wantsKeys && Report is not { IsLocal: true }) || BackupRequest?.Step == BackupStep.Mark;
+
+    /// <summary>Whether the query is a step of a backup of whole transactions. A protocol may ignore that.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool IsBackupStep => BackupRequest is not null;
 
     /// <summary>Set by a replica that lacks even the names of some keys, so that it cannot scan them alone.</summary>
     public bool NeedsPeers { get; set; }
@@ -81,6 +88,11 @@ public sealed class KeysQuery(bool wantsKeys) : INoSerializationVerificationNeed
     /// <summary>Takes the keys of a scan instead of <see cref="Keys"/>.</summary>
     internal RangeReport? Report { get; init; }
 
+    internal BackupRequest? BackupRequest { get; init; }
+
+    /// <summary>Null if the query was refused, or the protocol has ignored the request.</summary>
+    internal BackupAnswer? BackupAnswer { get; set; }
+
     /// <summary>The quorums of each log that the query has passed.</summary>
     internal IReadOnlyList<QuorumSystem> Logs => _quorums;
 
@@ -89,9 +101,11 @@ public sealed class KeysQuery(bool wantsKeys) : INoSerializationVerificationNeed
 
     /// <summary>Whether the answers of these replicas name all keys together.</summary>
     public bool AreEnough(IReadOnlyCollection<ReplicaId> answered) =>
-        _quorums.Count > 0 && _quorums.All(quorums => quorums.IsPhase1Quorum(
-            answered.Select(quorums.IndexOf).Where(static index => index >= 0)
-                .Aggregate(VoteSet.Empty, static (votes, index) => votes.With(index))));
+        _quorums.Count > 0 && _quorums.All(quorums => IsPhase1Quorum(quorums, answered));
+
+    internal static bool IsPhase1Quorum(QuorumSystem quorums, IEnumerable<ReplicaId> replicas) =>
+        quorums.IsPhase1Quorum(replicas.Select(quorums.IndexOf).Where(static index => index >= 0)
+            .Aggregate(VoteSet.Empty, static (votes, index) => votes.With(index)));
 
     /// <summary>Records that a phase-1 quorum of this quorum system must answer.</summary>
     public void Needs(QuorumSystem quorums)

@@ -16,6 +16,8 @@ namespace Paxi.Node.Backups;
 internal sealed class PerKeyReader(
     Func<Scan, Task<ScanResult>>? scan, Func<KeyRange, IAsyncEnumerable<ExportedKey>> readListed)
 {
+    public bool HasScans => scan is not null;
+
     /// <summary>The highest revision of the keys that have been read.</summary>
     public long HighestRevision { get; private set; }
 

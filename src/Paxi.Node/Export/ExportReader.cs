@@ -14,6 +14,7 @@ internal sealed class ExportReader(Stream source)
 {
     private ExportSummary _summary = new(0, 0, 0);
     private BackupOrigin? _origin;
+    private bool _hasWholeTransactions;
 
     /// <summary>Whether the error says that the file does not begin like an export.</summary>
     public static bool IsUnknownFormat(Exception problem) => problem.InnerException is NoHeaderException;
@@ -29,7 +30,7 @@ internal sealed class ExportReader(Stream source)
             inspect?.Invoke(entry);
         }
 
-        return _summary with { Origin = _origin };
+        return _summary with { Origin = _origin, HasWholeTransactions = _hasWholeTransactions };
     }
 
     /// <summary>The checksum is verified after the last key.</summary>
@@ -108,6 +109,7 @@ internal sealed class ExportReader(Stream source)
         if ((Find(line, "key") ?? Find(line, "key_base64")) is null && Find(line, "end") is not null)
         {
             _origin = Find(line, "origin") is { } origin ? ReadOrigin(origin) : null;
+            _hasWholeTransactions = Find(line, ExportFile.WholeTransactions)?.ValueKind == JsonValueKind.True;
             return Number(line, "count") is var count && count == before
                 ? null
                 : throw new FormatException($"\"count\" is {count}, but the number of keys in the file is {before}");

@@ -35,6 +35,9 @@ internal sealed class ExportWriter
 
     public long Revision { get; }
 
+    /// <summary>Whether the last line says so. A revision above 0 implies it.</summary>
+    public bool HasWholeTransactions { get; init; }
+
     public Task AddAsync(string key, ReadOnlyMemory<byte> value, long lease, CancellationToken cancellation)
     {
         Line(json =>
@@ -73,11 +76,20 @@ internal sealed class ExportWriter
         {
             json.WriteBoolean("end", true);
             json.WriteNumber("count", _count);
+            if (HasWholeTransactions)
+            {
+                json.WriteBoolean(ExportFile.WholeTransactions, true);
+            }
+
             origin?.Write(json);
         });
         await WriteAsync(cancellation);
         await _to.FlushAsync(cancellation);
-        return new ExportSummary(Revision, _count, _leased) { Bytes = _bytes };
+        return new ExportSummary(Revision, _count, _leased)
+        {
+            Bytes = _bytes,
+            HasWholeTransactions = HasWholeTransactions,
+        };
     }
 
     private async Task WriteAsync(CancellationToken cancellation)

@@ -17,6 +17,7 @@ internal enum AdminOperation : byte
     ChangeQuota = 7,
     TransferLeadership = 8,
     RaiseFloors = 9,
+    Backup = 10,
 }
 
 /// <summary>How an <see cref="AdminOperation"/> ended. The numbers are part of the format.</summary>
@@ -70,7 +71,7 @@ internal static class AdminWire
     {
         AdminOperation.ReadEpoch => Rights.None,
         AdminOperation.ReadStatus => Rights.Monitor,
-        AdminOperation.ListKeys or AdminOperation.ReadRangeSnapshot => Rights.Read,
+        AdminOperation.ListKeys or AdminOperation.ReadRangeSnapshot or AdminOperation.Backup => Rights.Read,
         AdminOperation.RaiseFloors => Rights.Members,
         _ => IsRestricted(operation) ? Rights.Members : null,
     };

@@ -132,7 +132,7 @@ public sealed class SimulationRun : IDisposable
         };
     }
 
-    private static ClusterOptions DrawCluster(
+    internal static ClusterOptions DrawCluster(
         RunOptions options, FaultPlan plan, ImmutableArray<int> sizes, SeededRandom random, StepWriter? steps) => new()
         {
             IsNew = random.Fork("past").Next(BootstrapOneIn) == 0,

@@ -9,6 +9,7 @@ using Paxi.Node.Backups;
 using Paxi.Node.Cli.Store;
 using Paxi.Node.Common;
 using Paxi.Node.Export;
+using Paxi.Protocols.WPaxos;
 
 namespace Paxi.Node.Cli.Backups;
 
@@ -37,8 +38,9 @@ internal static class BackupSubcommands
             [
                 "Clients can keep writing. The backup includes the effect of every write that was acknowledged before "
                 + "it started.",
-                "If the store has revisions, the backup is a snapshot of one revision. Otherwise each key is read at "
-                + "some instant during the backup. The summary says which applies.",
+                "If the store has revisions, the backup is a snapshot of one revision. With wpaxos, it has each "
+                + "transaction whole or not at all. Otherwise each key is read at some instant during the backup. "
+                + "The summary says which applies.",
                 "With --read any or --data, acknowledged writes may be missing. Use --id to select the replica.",
                 "When the backup goes to standard output, the summary goes to standard error.",
                 "Exit status: 0 success, 1 failed, 3 timed out.",
@@ -201,15 +203,21 @@ internal static class BackupSubcommands
             throw Refusal(path, problem);
         }
 
-        var revision = summary.Revision == 0 ? "" : $" at revision {summary.Revision}";
+        var when = summary switch
+        {
+            { Revision: > 0 } => $" at revision {summary.Revision}",
+            { HasWholeTransactions: true } => ", with whole transactions",
+            _ => ", consistent only for each key",
+        };
         var checksum = summary.HasChecksum ? "the checksum is correct" : "the file is complete, but has no checksum";
         var rules = placement is null ? "" : $"; saved with {placement.Settings}";
-        return call.Done($"{checksum}: {Keys(summary.Keys)}{revision}{BackupFile.Leased(summary)}{rules}", json =>
+        return call.Done($"{checksum}: {Keys(summary.Keys)}{when}{BackupFile.Leased(summary)}{rules}", json =>
         {
             json.WriteNumber("keys", summary.Keys);
             json.WriteNumber("leased", summary.Leased);
             json.WriteNumber("revision", summary.Revision);
             json.WriteBoolean("checksum", summary.HasChecksum);
+            json.WriteBoolean(ExportFile.WholeTransactions, summary.HasWholeTransactions);
             summary.Origin?.Write(json);
         });
     }
@@ -223,24 +231,20 @@ internal static class BackupSubcommands
         {
             var perKey = await PerKeyReaderAsync(call, cluster, cancellation);
             hasQuorum = perKey is null;
-            var scan = new Scan(KeyRange.All) { Timeout = call.Timeout };
-            var snapshots = new RangeSnapshotDownload(cluster, call.Client, first);
-            var summary = await target.WriteAsync(file => perKey is null
-                ? new RevisionExport(call.Client, snapshots.ReadAsync, file, isSealed: true)
-                    .WriteAsync(scan, cancellation)
-                : ExportFile.WriteAsync(
-                    perKey.ReadAsync(cancellation), revision: 0, file, isSealed: true,
-                    () => OriginAsync(perKey.HighestRevision), cancellation),
-                cancellation);
-            var when = perKey is null
-                ? $"all at revision {summary.Revision}"
-                : "each as it was at some instant during the backup";
+            var summary = await (perKey is null ? SaveRevisionAsync() : SaveKeysAsync(perKey));
+            var when = summary switch
+            {
+                _ when perKey is null => $"all at revision {summary.Revision}",
+                { HasWholeTransactions: true } => "with whole transactions",
+                _ => "each as it was at some instant during the backup",
+            };
             var line = $"saved {Keys(summary.Keys)}, {when}{BackupFile.Leased(summary)}";
             return call.Saved(line, isOutputTaken: target.Path is null, json =>
             {
                 json.WriteNumber("keys", summary.Keys);
                 json.WriteNumber("leased", summary.Leased);
                 json.WriteBoolean("one_instant", perKey is null);
+                json.WriteBoolean(ExportFile.WholeTransactions, summary.HasWholeTransactions);
                 json.WriteNumber("revision", summary.Revision);
             });
         }
@@ -254,6 +258,41 @@ internal static class BackupSubcommands
         catch (Exception problem) when (Files.IsOfThePath(problem))
         {
             return call.NotDone(Outcome.Failed, "not written", $"{target}: {Files.Reason(problem)}");
+        }
+
+        Task<ExportSummary> SaveRevisionAsync()
+        {
+            var snapshots = new RangeSnapshotDownload(cluster, call.Client, first);
+            return target.WriteAsync(file => new RevisionExport(call.Client, snapshots.ReadAsync, file, isSealed: true)
+                .WriteAsync(new Scan(KeyRange.All) { Timeout = call.Timeout }, cancellation), cancellation);
+        }
+
+        async Task<ExportSummary> SaveKeysAsync(PerKeyReader perKey)
+        {
+            // A client's configuration may omit the protocol, and then names the default, which has a total order.
+            var protocol = KnownProtocols.Named(cluster.Settings.Algorithm);
+            string? obstacle = null;
+            if (protocol is WPaxosProtocol || (perKey.HasScans && protocol is { Promises.OneLog: true }))
+            {
+                using var whole = new TransactionalDownload(cluster, call.Client, first);
+                obstacle = await whole.FetchAsync(cancellation);
+                if (obstacle is null)
+                {
+                    return await target.WriteAsync(
+                        file => whole.WriteAsync(file, OriginAsync, cancellation), cancellation);
+                }
+            }
+
+            var summary = await target.WriteAsync(file => ExportFile.WriteAsync(
+                perKey.ReadAsync(cancellation), revision: 0, file, isSealed: true,
+                () => OriginAsync(perKey.HighestRevision), cancellation), cancellation);
+            if (obstacle is not null)
+            {
+                context.Error.WriteLine("warning: The backup is consistent only for each key, and may contain part of "
+                    + $"a transaction. Repeat it when this is resolved: {obstacle}.");
+            }
+
+            return summary;
         }
 
         async Task<BackupOrigin?> OriginAsync(long revision)

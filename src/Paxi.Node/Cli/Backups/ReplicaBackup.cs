@@ -137,6 +137,7 @@ internal sealed class ReplicaBackup(
             json.WriteNumber("keys", summary.Keys);
             json.WriteNumber("leased", summary.Leased);
             json.WriteBoolean("one_instant", false);
+            json.WriteBoolean(ExportFile.WholeTransactions, summary.HasWholeTransactions);
             json.WriteNumber("revision", summary.Revision);
             json.WriteString("replica", replay.Identity.Replica.ToString());
             json.WriteString("cluster_id", replay.ClusterId);

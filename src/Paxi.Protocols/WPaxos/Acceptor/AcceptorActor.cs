@@ -147,7 +147,7 @@ internal sealed class AcceptorActor : RoleActor
             case ReleaseLease release:
                 _leases?.Release(release);
                 break;
-            case KeysQuery { Range: not null } scan:
+            case KeysQuery scan when scan.Range is not null || scan.IsBackupStep:
                 var voted = scan.WantsVotes ? _table.LastVotes(scan.IsOfPage) : [];
                 _context.Role(WPaxosRoles.Learner).Forward(new ScanStates(scan, voted));
                 break;

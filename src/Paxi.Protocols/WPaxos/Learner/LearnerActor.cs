@@ -24,6 +24,7 @@ namespace Paxi.Protocols.WPaxos;
 /// LearnerTable    has each object's last executed slot
 /// LearnerReads    answers the reads and scans of clients
 /// ObjectChanges   reports changes to watches
+/// BackupRecorder  lists the keys and records the transactions for a backup
 /// ObjectResults   expires the results that are kept for retries
 /// KeyTrimmer      finds the keys that have too many old versions
 /// Ties            tracks the objects that transactions have locked
@@ -59,6 +60,7 @@ internal sealed class LearnerActor : RoleActor
     private readonly ObjectResults _retained;
     private readonly KeyTrimmer _trimmer;
     private readonly Ties _ties;
+    private readonly BackupRecorder _backups;
     private readonly LearnerSweep _sweep;
     private readonly IdleSessions _idle;
     private bool _isHandlingMessage;
@@ -77,6 +79,7 @@ internal sealed class LearnerActor : RoleActor
         states.LimitErasedFences(context.Epoch.Generation, clock);
         _changes = new ObjectChanges(context, context.OwnStateMachine);
         _trimmer = new KeyTrimmer(context, key => (_table.Executed(key), _table.Find(key).Ballot.Owner));
+        _backups = RetainedTables.Take<BackupRecorder>(context) ?? CreateRecorder(context, _table);
         var fetch = new StateFetch(context, options.RetransmitInterval);
         var bulk = new BulkFetch(context, options, _table, fetch);
         _comparer = new TableComparer(context, options, _table, bulk, clock);
@@ -93,7 +96,7 @@ internal sealed class LearnerActor : RoleActor
         _sweep = new LearnerSweep(context, states, _table, _ties, dead, _idle);
         _catchUp = new LearnerCatchUp(options, _table, fetch, bulk, _comparer, this, Tick.Instance, clock);
         _states = new LearnerStates(context, _table, states, _changes, _ties, _checkpointer, _retained, _recent, dead,
-            _idle, _catchUp, clock, Context.GetLogger());
+            _idle, _catchUp, _backups, clock, Context.GetLogger());
         _executor = new InOrderExecutor(context, _table, _states, _catchUp, Self);
         _reads = new LearnerReads(context, _table, states, _ties, Self);
         _reader = new StateReader(context, _table, states, _ties, _states.Executor, _retained);
@@ -113,6 +116,7 @@ internal sealed class LearnerActor : RoleActor
         if (RetainedTables.Take<RetainedLearner>(_context) is { } retained)
         {
             _sweep.Resume(retained, _changes);
+            _backups.Resume(_context, retained.Erased.Select(static log => log.Key), retained.HasMissedChanges);
         }
         else
         {
@@ -149,6 +153,10 @@ internal sealed class LearnerActor : RoleActor
             case ReadRequests requests:
                 _reads.OnRead(requests);
                 break;
+            case ScanStates { Query.IsBackupStep: true } step:
+                _backups.Serve(step.Query, step.LastVotes, _ties.Held(), Now);
+                step.Query.PassOn(Sender);
+                break;
             case ScanStates scan:
                 _reads.OnScan(scan, Sender);
                 break;
@@ -159,6 +167,7 @@ internal sealed class LearnerActor : RoleActor
                 // The peers role asks with each heartbeat, so its query also serves as the timer for these.
                 _readiness.Update(query, Now);
                 _checkpointer.RewriteIfDue(Now);
+                _backups.Expire(Now);
                 if (!_readiness.DelaysSweep(isUrgent: false))
                 {
                     _idle.RequestSweepIfDue(_context, Now);
@@ -266,6 +275,7 @@ internal sealed class LearnerActor : RoleActor
             // learner loads the journal and must catch up again.
             _readiness.HasCaughtUp &= _sweep.TryKeep(_checkpointer, _retained.Expiry);
             RetainedTables.Keep(_context, _recent);
+            RetainedTables.Keep(_context, _backups);
         }
         else if (_context.NextEpoch is { } next
             && (next.Placement is not null || next.Voters.SequenceEqual(_context.Epoch.Before)))
@@ -285,6 +295,10 @@ internal sealed class LearnerActor : RoleActor
         _context.KeepForNextEpoch(nameof(TableKnown), _readiness.Summary() with { IsFetching = _catchUp.IsFetching });
     }
 
+    /// <summary>The recorder outlives this actor, so its functions must refer only to the table.</summary>
+    private static BackupRecorder CreateRecorder(ReplicaContext context, LearnerTable table) =>
+        new(context, () => table.Objects, table.KeyAt, table.Executed);
+
     private bool IsMember(ReplicaId from) => _context.Quorums.IndexOf(from) >= 0;
 
     protected override RoleStatus Status() => StatusOf(WPaxosRoles.Learner,
@@ -296,6 +310,7 @@ internal sealed class LearnerActor : RoleActor
         (StatusKeys.Wanted, _catchUp.WantedCount),
         ("restored", _states.RestoredCount),
         ("tied", _ties.Count),
+        ("backups", _backups.Count),
         ("dirty", _checkpointer.DirtyCount),
         ("refused", _invalidCount + _states.InvalidCount));
 }

@@ -16,7 +16,7 @@ namespace Paxi.Protocols.WPaxos.Learner;
 internal sealed class LearnerStates(
     ReplicaContext context, LearnerTable table, ObjectStates states, ObjectChanges changes, Ties ties,
     Checkpointer checkpointer, ObjectResults retained, RecentObjects recent, DeadKeys dead, IdleSessions idle,
-    LearnerCatchUp catchUp, ITimeProvider clock, ILoggingAdapter log)
+    LearnerCatchUp catchUp, BackupRecorder backups, ITimeProvider clock, ILoggingAdapter log)
 {
     private readonly bool _isObserved = context.Observer.Watches;
     private readonly SweepStamp? _stamp = SweepStamp.Of(context.Epoch.Generation);
@@ -50,6 +50,10 @@ internal sealed class LearnerStates(
         else
         {
             ties.Set(key, Executor.Execute(proposal, ties.Of(key), results));
+            if (proposal.Share is { Kind: ShareKind.Commit or ShareKind.Release, Id: var id })
+            {
+                backups.OnTransaction(key, new UInt128(id.Start, (ulong)id.Number));
+            }
         }
     }
 
@@ -71,6 +75,7 @@ internal sealed class LearnerStates(
         }
 
         RestoredCount++;
+        backups.OnFetched(state.From);
         Advance(place, place.Object.Length + state.State.Length);
         ObserveRestored(place);
         return true;

@@ -33,6 +33,9 @@ internal sealed class LearnerTable
     /// <summary>The sum of the last slots of all objects.</summary>
     public long Slots { get; private set; }
 
+    /// <summary>The object in that row. When an object is removed, the last one takes its row.</summary>
+    public ObjectKey KeyAt(int row) => _rows.KeyAt(row);
+
     public long Executed(ObjectKey key) => _rows.GetValueOrDefault(key).Slot;
 
     /// <summary>The object's last executed slot, and the ballot of that slot.</summary>

@@ -26,6 +26,8 @@ internal sealed class Ties(
 
     public IEnumerable<ObjectKey> Objects => _ties.Keys;
 
+    public HashSet<ObjectKey> Held() => [.. Objects.Where(key => Of(key)!.Kind == ShareKind.Hold)];
+
     public Share? Of(ObjectKey key) => _ties.GetValueOrDefault(key)?.Share;
 
     /// <param name="share">Null if the object is not tied.</param>

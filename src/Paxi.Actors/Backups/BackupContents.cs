@@ -1,0 +1,97 @@
+using System.Runtime.InteropServices;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Actors.Backups;
+
+/// <summary>Merges the images and the records of all participants into the keys of a backup.</summary>
+internal sealed class BackupContents : IDisposable
+{
+    private readonly ValueSpool _values = new();
+    private readonly Dictionary<ObjectKey, Entry> _keys = [];
+    private readonly Dictionary<(UInt128 Transaction, ObjectKey Key), Entry> _records = [];
+
+    /// <summary>Keeps the image if it is the key's newest.</summary>
+    public void AddImage(KeyImage image, ReplicaId from)
+    {
+        ref var known = ref CollectionsMarshal.GetValueRefOrAddDefault(_keys, image.Key, out _);
+        if (known.Position.IsBefore(image.Position)
+            || (known.Position == image.Position && known.Kind == ImageKind.Name))
+        {
+            known = Store(image, from);
+        }
+    }
+
+    public void AddRecord(KeyImage record, ReplicaId from)
+    {
+        var id = (record.Transaction ?? throw new WireFormatException("a record names its transaction"), record.Key);
+        if (!_records.ContainsKey(id))
+        {
+            _records.Add(id, Store(record, from));
+        }
+    }
+
+    /// <summary>The keys whose newest image lacks the value, by the replica that has it.</summary>
+    public ILookup<ReplicaId, ObjectKey> MissingValues() => _keys.Where(static key => key.Value.Kind == ImageKind.Name)
+        .ToLookup(static key => key.Value.From, static key => key.Key);
+
+    /// <summary>Advances keys until each recorded transaction is in all of its keys or in none.</summary>
+    public void CompleteTransactions()
+    {
+        var byTransaction = _records.ToLookup(static record => record.Key.Transaction);
+        var unreached = _records.OrderBy(static record => (record.Value.Position.ErasedIn, record.Value.Position.Slot))
+            .GroupBy(static record => record.Key.Key, static record => record.Key.Transaction)
+            .ToDictionary(static ofKey => ofKey.Key, static ofKey => new Queue<UInt128>(ofKey));
+        var included = new HashSet<UInt128>();
+        var advanced = new Stack<ObjectKey>(unreached.Keys);
+        while (advanced.TryPop(out var key))
+        {
+            while (unreached[key].TryPeek(out var transaction) && HasReached(key, _records[(transaction, key)]))
+            {
+                unreached[key].Dequeue();
+                foreach (var ((_, other), record) in included.Add(transaction) ? byTransaction[transaction] : [])
+                {
+                    if (!HasReached(other, record))
+                    {
+                        _keys[other] = record;
+                        advanced.Push(other);
+                    }
+                }
+            }
+        }
+
+        _values.Flush();
+    }
+
+    /// <summary>The keys that exist, in the order of their bytes.</summary>
+    public IEnumerable<KeyImage> Keys()
+    {
+        var names = _keys.Keys.ToArray();
+        Array.Sort(names);
+        foreach (var name in names)
+        {
+            if (_keys[name] is { Kind: ImageKind.Value } entry)
+            {
+                yield return new KeyImage(name, entry.Position, entry.Kind)
+                {
+                    Revision = entry.Revision,
+                    Lease = entry.Lease,
+                    Value = _values.Read(entry.Offset, entry.Length),
+                };
+            }
+        }
+    }
+
+    public void Dispose() => _values.Dispose();
+
+    private bool HasReached(ObjectKey key, Entry record) =>
+        !_keys.GetValueOrDefault(key).Position.IsBefore(record.Position);
+
+    private Entry Store(KeyImage image, ReplicaId from) => new(
+        image.Position, image.Revision, image.Lease, _values.Add(image.Value.Span), image.Value.Length, from,
+        image.Kind);
+
+    /// <summary>The default is a key that was never written.</summary>
+    private readonly record struct Entry(
+        KeyPosition Position, long Revision, long Lease, long Offset, int Length, ReplicaId From, ImageKind Kind);
+}

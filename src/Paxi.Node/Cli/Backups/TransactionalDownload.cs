@@ -1,0 +1,100 @@
+using System.Collections.Concurrent;
+using Paxi.Actors;
+using Paxi.Actors.Backups;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Wire;
+using Paxi.Node.Common;
+using Paxi.Node.Embedded;
+using Paxi.Node.Export;
+using Paxi.Remoting.Security;
+
+namespace Paxi.Node.Cli.Backups;
+
+/// <summary>Runs a <see cref="TransactionalBackup"/> over Akka.Remote, which every replica serves.</summary>
+/// <param name="client">Connected already. Only the replicas of its cluster take part.</param>
+/// <param name="first">The replica that should send the values; null for the nearest.</param>
+internal sealed class TransactionalDownload(IClusterAccess cluster, IPaxiClient client, ReplicaId? first) : IDisposable
+{
+    /// <summary>A silent replica delays the start of an attempt by this time.</summary>
+    private static readonly TimeSpan s_connectTimeout = TimeSpan.FromSeconds(3);
+
+    private readonly ConcurrentDictionary<ReplicaId, AdminConnection> _connections = [];
+    private readonly TransactionalBackup _backup = new(
+        [.. cluster.Settings.IdsFrom(first ?? cluster.Nearest ?? cluster.Settings.Ids[0])], Random.Shared);
+
+    /// <summary>Fetches all keys. Returns null on success, and otherwise why that was not possible.</summary>
+    public async Task<string?> FetchAsync(CancellationToken cancellation)
+    {
+        if (cluster.Admin is not { } channel)
+        {
+            return "the command cannot reach the replicas at their own addresses";
+        }
+
+        try
+        {
+            foreach (var round in _backup.Rounds())
+            {
+                await Task.Delay(round.Delay, cancellation);
+                await Task.WhenAll(round.Calls.Select(call => CallAsync(channel, call, cancellation)));
+            }
+
+            return _backup.Failure?.Reason;
+        }
+        catch (WireFormatException)
+        {
+            return "a replica's answer cannot be read; use a newer paxi";
+        }
+        catch (Exception problem) when (Files.IsOfThePath(problem))
+        {
+            return $"the values cannot be stored in {Path.GetTempPath()}: {Files.Reason(problem)}; set TMPDIR";
+        }
+    }
+
+    /// <summary>Writes the keys after a successful <see cref="FetchAsync"/>.</summary>
+    /// <param name="origin">Gets the highest revision of the keys.</param>
+    public async Task<ExportSummary> WriteAsync(
+        Stream to, Func<long, Task<BackupOrigin?>> origin, CancellationToken cancellation)
+    {
+        var file = new ExportWriter(to, revision: 0, isSealed: true) { HasWholeTransactions = true };
+        var highest = 0L;
+        foreach (var image in _backup.Keys())
+        {
+            highest = Math.Max(highest, image.Revision);
+            await file.AddAsync(image.Key.ToString(), image.Value, image.Lease, cancellation);
+        }
+
+        return await file.EndAsync(await origin(highest), cancellation);
+    }
+
+    public void Dispose() => _backup.Dispose();
+
+    private async Task CallAsync(AdminChannel channel, BackupCall call, CancellationToken cancellation)
+    {
+        try
+        {
+            // Only a connection that has answered is used again, because a restarted replica needs a new one.
+            var connection = _connections.TryRemove(call.Replica, out var open)
+                ? open
+                : await ConnectAsync(channel, call.Replica, cancellation);
+            call.Answer = await connection.AskAsync<BackupAnswer>(
+                AdminOperation.Backup, call.Request, AdminChannel.DefaultTimeout, cancellation);
+            _connections[call.Replica] = connection;
+        }
+        catch (AdminException problem)
+        {
+            call.Failure = problem.Outcome == AdminOutcome.Unsupported
+                ? new BackupFailure("its release cannot record transactions; upgrade it", IsFinal: true)
+                : new BackupFailure(problem.Message, IsFinal: problem.Outcome == AdminOutcome.Denied);
+        }
+    }
+
+    private async Task<AdminConnection> ConnectAsync(AdminChannel channel, ReplicaId id, CancellationToken cancellation)
+    {
+        var connection = await channel.ConnectAsync(cluster.Settings.Find(id), s_connectTimeout, cancellation);
+        var found = DeploymentIdentity.Show(connection.Info.Deployment);
+        return found == ((client as PaxiClient)?.ClusterId ?? found)
+            ? connection
+            : throw new AdminException(AdminOutcome.Unreachable, $"cluster ID mismatch: it has {found}");
+    }
+}
