@@ -23,6 +23,18 @@ public sealed class BackupOriginTests : CommandLineSpec
 
     private const long Day = TimeSpan.MicrosecondsPerDay;
 
+    [Theory]
+    [InlineData("", "consistent only for each key")]
+    [InlineData("\"whole_transactions\":true,", "with whole transactions")]
+    public async Task Verifying_shows_the_consistency(string field, string text)
+    {
+        var file = Write("file", Sample.Replace("\"origin\"", $"{field}\"origin\""));
+
+        Assert.Contains($"2 keys, {text};", (await RunAsync("restore", file, "--verify")).Out);
+        var json = (await RunAsync("restore", file, "--verify", "--json")).Json;
+        Assert.Equal(field.Length > 0, json.GetProperty("whole_transactions").GetBoolean());
+    }
+
     [Fact]
     public async Task Verifying_shows_the_rules() => Assert.EndsWith(
         "saved with grid { fz = 0, fn = -1 }, placement = [{ prefix = \"ca/\", zones = [1], fz = 0 }]\n",

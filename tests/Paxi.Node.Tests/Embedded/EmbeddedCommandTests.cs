@@ -153,6 +153,24 @@ public sealed class EmbeddedCommandTests : CommandLineSpec
     }
 
     [Fact]
+    public async Task A_backup_of_wpaxos_has_whole_transactions_with_TLS_and_users()
+    {
+        using var authority = new TestAuthority();
+        await using var shop = new Application(1)
+        {
+            Protocol = "wpaxos",
+            Settings = Users,
+            Tls = authority.Issue("node"),
+        };
+        await shop.StartAsync();
+        await Task.WhenAll(Enumerable.Range(0, 3).Select(key => SetAsync(shop, $"k{key}", new string('v', 1_040_000))));
+        var user = $"{OptionsFor(authority.Issue("anyone"))} --token-file {Write("token", "operator")}";
+
+        await ExpectAsync(0, "3 keys, with whole transactions", $"backup {PathOf("keys")} --at {shop.At} {user}");
+        await ExpectAsync(0, "3 keys, with whole transactions", $"restore {PathOf("keys")} --verify");
+    }
+
+    [Fact]
     public async Task A_limited_user_reads_the_frozen_state_of_its_own_keys_only()
     {
         await using var shop = new Application(1) { Settings = Users };
@@ -188,7 +206,7 @@ public sealed class EmbeddedCommandTests : CommandLineSpec
             {
                 AdminOperation.ReadStatus => Route.Status,
                 AdminOperation.ReadEpoch => Route.Members,
-                AdminOperation.ListKeys => Route.Keys,
+                AdminOperation.ListKeys or AdminOperation.Backup => Route.Keys,
                 AdminOperation.ReadRangeSnapshot => Route.RangeSnapshot,
                 AdminOperation.ChangeQuota => Route.ChangeQuota,
                 _ => Route.ChangeMembers,

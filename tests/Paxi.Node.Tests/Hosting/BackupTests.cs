@@ -106,10 +106,31 @@ public sealed class BackupTests
         var (other, file) = (owner.Trim() == "0 2.1" ? "1.1" : "2.1", Path.Combine(cluster.Directory, "f"));
         for (var backup = 0; backup < 3; backup++)
         {
-            Assert.Matches("^0 saved 1 key,", await RunAsync(cluster, "backup", file, "--id", other));
+            Assert.Matches("^0 saved 1 key, with whole", await RunAsync(cluster, "backup", file, "--id", other));
         }
 
         Assert.Equal(owner, await RunAsync(cluster, "owner", "k"));
+    }
+
+    [Fact]
+    [Trait("Category", "processes")]
+    public async Task Through_a_forwarded_port_a_backup_says_that_it_is_consistent_only_for_each_key()
+    {
+        await using var cluster = new TestCluster(1, "algorithm = wpaxos\njournal = memory");
+        await cluster.StartAsync(1);
+        await cluster.PutAsync(1, "k", "v");
+        using var output = new MemoryStream();
+        using var error = new StringWriter();
+        var context = new CliContext(output, error, Stream.Null, false, static () => 80)
+        {
+            OpenCluster = _ => new ClusterAccess(cluster.Settings) { IsForwarded = true },
+        };
+
+        var file = Path.Combine(cluster.Directory, "keys.backup");
+        Assert.Equal(0, await PaxiCommandLine.RunAsync(["backup", file, "--json"], context));
+
+        Assert.Matches("\"keys\":1,.*\"whole_transactions\":false", Encoding.UTF8.GetString(output.ToArray()));
+        Assert.Matches("consistent only for each key.*their own addresses", error.ToString());
     }
 
     [Fact]

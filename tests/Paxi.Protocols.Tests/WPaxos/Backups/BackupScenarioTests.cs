@@ -1,0 +1,308 @@
+using System.Text;
+using Paxi.Actors;
+using Paxi.Actors.Backups;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Wire;
+using Paxi.Protocols.Tests.Planted;
+using Paxi.Protocols.WPaxos;
+using Paxi.Protocols.WPaxos.Messages;
+using Xunit;
+
+namespace Paxi.Protocols.Tests.WPaxos.Backups;
+
+/// <summary>Each theory repeats one schedule. The backup is right only if it omits nothing.</summary>
+[Trait("Category", "medium")]
+public sealed class BackupScenarioTests : SweepScenario
+{
+    private readonly Random _random = new(1);
+
+    [Theory]
+    [InlineData(Omission.None)]
+    [InlineData(Omission.FirstWait)]
+    public void An_acknowledged_transaction_of_a_failed_zone_is_saved(Omission omission)
+    {
+        Start();
+        Transfer("1", "3.1");
+        Pass(1);
+        IsLost = static (from, _, sent) => from == "3.1" && Releases(sent);
+        Transfer("2", "3.1");
+        Pass(0.3);
+        Cluster.Node("3.1").Crash();
+
+        Assert.Equal(omission == Omission.None, Finish(Begin(omission, "1.1 2.1 3.1")) == "a=2 b=2");
+    }
+
+    [Theory]
+    [InlineData(Omission.None)]
+    [InlineData(Omission.SecondWait)]
+    [InlineData(Omission.Completion)]
+    public void A_transaction_is_completed_if_its_release_comes_after_the_copy(Omission omission)
+    {
+        Start();
+        Transfer("1");
+        var backup = PauseAt(Begin(omission, "1.1 2.1 3.1"), static request => request.Step == BackupStep.List);
+        IsLost = static (_, _, sent) => Releases(sent);
+        Transfer("2");
+        Cluster.World.ScheduleOnce(TimeSpan.FromSeconds(0.5), Heal);
+
+        Assert.Equal(omission == Omission.None ? "a=2 b=2" : "a=2 b=1", Finish(backup));
+    }
+
+    [Theory]
+    [InlineData(Omission.None)]
+    [InlineData(Omission.LastRecords)]
+    public void Records_that_exceed_an_answer_are_fetched(Omission omission)
+    {
+        Start();
+        Transfer("0");
+        var backup = PauseAt(Begin(omission, "1.1 2.1 3.1"), IsSecondPage);
+        Enumerable.Range(1, 40).ToList().ForEach(number => Transfer($"{number}"));
+        Pass(1);
+
+        Assert.Equal(omission == Omission.None, Finish(backup) == "a=40 b=40");
+    }
+
+    [Theory]
+    [InlineData(Omission.None)]
+    [InlineData(Omission.Sources)]
+    public void A_state_from_a_replica_that_does_not_record_starts_the_backup_again(Omission omission)
+    {
+        Start(bug: new PlantedBug("no announcements", "", "")
+        {
+            Checks = [],
+            Plants = new Dictionary<string, Plant>
+            {
+                [WPaxosRoles.Owners] = static (role, context) => role.Props(context.Sending((_, sent) => sent switch
+                {
+                    Accepts accepts => accepts with { Decided = [] },
+                    Decided or DecidedUpTo => null,
+                    _ => sent,
+                })),
+            },
+        });
+        Do("3.1", Write("a", "1"));
+        Pass(2);
+        Do("3.1", Write("b", "1"));
+        Pass(2);
+        var backup = PauseAt(Begin(omission, "1.1 2.1"), IsSecondPage);
+        Transfer("2", "3.1");
+        Pass(2);
+
+        Assert.Equal(omission == Omission.None, Finish(backup) == "a=2 b=2");
+    }
+
+    [Theory]
+    [InlineData(Omission.None)]
+    [InlineData(Omission.ErasedLogs)]
+    public void A_key_is_erased_and_written_again_during_the_copy(Omission omission)
+    {
+        Start();
+        Do("1.1", Write("a", "1"));
+        Enumerable.Range(0, 5).ToList().ForEach(number => Do("1.1", Write("b", $"old{number}")));
+        Pass(1);
+        var backup = PauseAt(Begin(omission, "1.1 2.1 3.1"), IsSecondPage);
+        BuryAndSweep("b");
+        Transfer("2");
+
+        Assert.Equal(omission == Omission.None ? "a=2 b=2" : "a=2 b=old4", Finish(backup));
+        Assert.Equal(1, backup.Attempts);
+    }
+
+    [Theory]
+    [InlineData(Omission.None)]
+    [InlineData(Omission.SameEpoch)]
+    public void A_replica_that_has_missed_a_sweep_brings_no_key_back(Omission omission)
+    {
+        Start();
+        Transfer("1");
+        Pass(1);
+        Isolate("3.1");
+        BuryAndSweep("b");
+
+        Assert.Equal(omission == Omission.None ? "a=1" : "a=1 b=1", Finish(Begin(omission, "3.1 1.1 2.1")));
+    }
+
+    [Theory]
+    [InlineData(Omission.None, "too few replicas take part; 3.1: down")]
+    [InlineData(Omission.Quorum, "")]
+    public void A_zone_that_a_prefix_needs_must_take_part(Omission omission, string expected)
+    {
+        Start(FarRule);
+        Isolate("3.1");
+        Do("3.1", Write("far/a", "1"));
+        Cluster.Node("3.1").Crash();
+
+        Assert.Equal(expected, Finish(Begin(omission, "1.1 2.1 3.1")));
+    }
+
+    [Theory]
+    [InlineData(Omission.None)]
+    [InlineData(Omission.OtherLists)]
+    [InlineData(Omission.MissingValues)]
+    public void The_replica_that_sends_the_values_may_lag(Omission omission)
+    {
+        Start();
+        Transfer("1");
+        Pass(1);
+        Isolate("3.1");
+        Transfer("2");
+
+        Assert.Equal(omission == Omission.None, Finish(Begin(omission, "3.1 1.1 2.1")) == "a=2 b=2");
+    }
+
+    [Fact]
+    public void A_completed_transaction_brings_the_transactions_that_it_has_read()
+    {
+        Start();
+        Transfer("1");
+        Pass(1);
+        var backup = PauseAt(Begin(Omission.None, "1.1 2.1 3.1"), IsSecondPage);
+
+        // The earliest transaction gets the highest slots, so no single pass in the order of slots finds it.
+        Enumerable.Range(0, 8).ToList().ForEach(number => Do("1.1", Write("d", $"old{number}")));
+        Do("1.1", new Transact([Write("c", "2"), Write("d", "2")]));
+        Do("1.1", new Transact([new Get("d"), Write("e", "3"), Write("f", "3")]));
+        Do("1.1", new Transact([new Get("f"), Write("a", "4"), Write("b", "4")]));
+        Pass(1);
+
+        Assert.Equal("a=4 b=4 c=2 d=2 e=3 f=3", Finish(backup));
+    }
+
+    [Fact]
+    public void A_sweep_during_the_copy_hides_neither_a_key_nor_a_delete()
+    {
+        Start();
+        Do("1.1", Write("deleted", "0"));
+        Pass(1);
+        Isolate("3.1");
+        Transfer("1");
+        Do("1.1", Write("c", "2"));
+        Do("1.1", new Delete("deleted"));
+        var backup = PauseAt(Begin(Omission.None, "3.1 1.1 2.1"), static request => request.Step == BackupStep.List);
+        var pages = 0;
+        PauseAt(backup, _ => pages++ > 0);
+        Assert.Contains("deleted", NextErased());
+        Pass(0.1);
+
+        Assert.Equal(("a=1 b=1 c=2", 1), (Finish(backup), backup.Attempts));
+    }
+
+    [Fact]
+    public void A_participant_that_erases_slots_which_it_has_missed_starts_the_backup_again()
+    {
+        Start();
+        Transfer("1");
+        Pass(1);
+        var backup = PauseAt(Begin(Omission.None, "1.1 2.1 3.1"), IsSecondPage);
+        Isolate("3.1");
+        BuryAndSweep("b");
+        Return("3.1");
+
+        Assert.Equal(("a=1", 2), (Finish(backup), backup.Attempts));
+    }
+
+    [Fact]
+    public void Starts_that_were_not_continued_keep_no_backup_out()
+    {
+        Start();
+        Transfer("1");
+        for (var abandoned = 0; abandoned < 4; abandoned++)
+        {
+            PauseAt(Begin(Omission.None, "1.1 2.1"), static request => request.Step == BackupStep.Mark);
+        }
+
+        Assert.Equal("a=1 b=1", Finish(Begin(Omission.None, "1.1 2.1")));
+    }
+
+    [Fact]
+    public void A_zone_that_no_prefix_needs_may_fail_midway_and_keeps_its_keys()
+    {
+        Start($"{FarRule}, steal.adaptive = off");
+        Transfer("1", "2.1");
+        Do("3.1", Write("far/a", "3"));
+        Pass(1);
+        var backup = PauseAt(Begin(Omission.None, "2.1 1.1 3.1"), IsSecondPage);
+        Cluster.Node("2.1").Crash();
+        var prepares = 0;
+        IsLost = (_, _, sent) =>
+        {
+            prepares += sent is Prepare ? 1 : 0;
+            return false;
+        };
+
+        Assert.Equal("a=1 b=1 far/a=3", Finish(backup));
+        Assert.Equal((2, 0), (backup.Attempts, prepares));
+    }
+
+    [Fact]
+    public void A_vote_that_is_never_decided_delays_nothing()
+    {
+        Start();
+        Transfer("1", "3.1");
+        Pass(1);
+        Isolate("3.1");
+        Cluster.ClientAt("3.1").Send(Write("a", "lost"), static _ => { });
+        Pass(0.05);
+
+        Assert.Equal("a=1 b=1", Finish(Begin(Omission.None, "3.1 1.1 2.1")));
+    }
+
+    [Fact]
+    public void A_change_of_members_starts_the_backup_again()
+    {
+        Start();
+        Transfer("1");
+        var backup = PauseAt(Begin(Omission.None, "1.1 2.1 3.1 4.1"), IsSecondPage);
+        Join();
+        Pass(1);
+
+        Assert.Equal(("a=1 b=1", 2), (Finish(backup), backup.Attempts));
+    }
+
+    [Fact]
+    public void Abandoned_backups_are_limited_and_expire()
+    {
+        Start();
+        Transfer("1");
+        for (var abandoned = 0; abandoned < 4; abandoned++)
+        {
+            PauseAt(Begin(Omission.None, "1.1 2.1"), IsSecondPage);
+        }
+
+        Assert.EndsWith("already serving 4 backups", Finish(Begin(Omission.None, "1.1 2.1")), StringComparison.Ordinal);
+        Pass(30);
+        Assert.Equal("a=1 b=1", Finish(Begin(Omission.None, "1.1 2.1")));
+    }
+
+    private static Set Write(string key, string value) => new(key, Encoding.UTF8.GetBytes(value));
+
+    private static bool IsSecondPage(BackupRequest request) => request.Cursor != BackupRequest.FirstCursor;
+
+    private static bool Releases(IWireMessage sent) =>
+        sent is Accepts accepts && accepts.Proposals.Any(static vote => vote.Share?.Kind == ShareKind.Release);
+
+    private void Transfer(string value, string at = "1.1") =>
+        Do(at, new Transact([Write("a", value), Write("b", value)]));
+
+    private SimulatedBackup Begin(Omission omission, string replicas)
+    {
+        ReplicaId[] ids = [.. replicas.Split(' ').Select(static id => ReplicaId.Parse(id))];
+        var backup = new SimulatedBackup(Cluster, ids, _random, omission) { PageKeys = 1 };
+        backup.Start();
+        return backup;
+    }
+
+    private SimulatedBackup PauseAt(SimulatedBackup backup, Func<BackupRequest, bool> isReached)
+    {
+        backup.MaySend = request => !isReached(request);
+        Until(() => backup.IsPaused);
+        return backup;
+    }
+
+    private string Finish(SimulatedBackup backup)
+    {
+        backup.MaySend = static _ => true;
+        Until(() => backup.HasEnded);
+        return backup.Failure ?? string.Join(' ', backup.Saved!.Select(static key => $"{key.Key}={key.Value}"));
+    }
+}

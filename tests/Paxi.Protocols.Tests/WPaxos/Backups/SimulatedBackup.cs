@@ -1,0 +1,153 @@
+using System.Text;
+using Paxi.Actors;
+using Paxi.Actors.Backups;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Roles;
+using Paxi.Actors.Wire;
+using Paxi.TestKit.Simulation;
+
+namespace Paxi.Protocols.Tests.WPaxos.Backups;
+
+/// <summary>Runs a <see cref="TransactionalBackup"/> in the simulator, with very small pages.</summary>
+internal sealed class SimulatedBackup(SimulatedCluster cluster, ReplicaId[] replicas, Random random, Omission omission)
+{
+    private const int RecordsInAnswer = 8;
+
+    private int _marks;
+
+    /// <summary>The longest time that a request is under way, in milliseconds.</summary>
+    public int MaxDelay { get; init; } = 1;
+
+    public int PageKeys { get; init; } = 6;
+
+    /// <summary>The backup pauses before a round while this is false.</summary>
+    public Func<BackupRequest, bool> MaySend { get; set; } = static _ => true;
+
+    public bool IsPaused { get; private set; }
+
+    public int Attempts { get; private set; }
+
+    public Dictionary<string, string>? Saved { get; private set; }
+
+    public string? Failure { get; private set; }
+
+    public bool HasEnded => Saved is not null || Failure is not null;
+
+    public void Start(Action? ended = null)
+    {
+        var backup = new TransactionalBackup(replicas, random);
+        var rounds = backup.Rounds().Where(static round => round.Calls.Length > 0).GetEnumerator();
+        Continue();
+
+        void Continue()
+        {
+            if (rounds.MoveNext())
+            {
+                Run(rounds.Current, Continue);
+                return;
+            }
+
+            Failure = backup.Failure?.Reason;
+            Saved = Failure is not null ? null : backup.Keys().ToDictionary(
+                static image => image.Key.ToString(), static image => Encoding.UTF8.GetString(image.Value.Span));
+            backup.Dispose();
+            ended?.Invoke();
+        }
+    }
+
+    private static ReadOnlyMemory<byte> Encode(IEnumerable<KeyImage> images)
+    {
+        var writer = new WireWriter();
+        images.ToList().ForEach(image => image.Write(writer));
+        return writer.WrittenMemory;
+    }
+
+    private void Run(BackupRound round, Action then)
+    {
+        var first = round.Calls[0];
+        IsPaused = !MaySend(first.Request);
+        if (IsPaused)
+        {
+            cluster.World.ScheduleOnce(TimeSpan.FromMilliseconds(10), () => Run(round, then));
+            return;
+        }
+
+        if (first.Request.Step == BackupStep.Start)
+        {
+            Attempts++;
+            _marks = 0;
+        }
+
+        _marks += first.Request.Step == BackupStep.Mark ? 1 : 0;
+        foreach (var call in round.Calls)
+        {
+            var delay = round.Delay + TimeSpan.FromMilliseconds(random.NextDouble() * MaxDelay);
+            cluster.World.ScheduleOnce(delay, () => Send(call));
+            cluster.World.ScheduleOnce(delay + TimeSpan.FromSeconds(0.5), () => End(call, null, "no answer"));
+        }
+
+        void Send(BackupCall call)
+        {
+            if (!cluster.Node(call.Replica).IsUp)
+            {
+                End(call, null, "down");
+                return;
+            }
+
+            var query = new KeysQuery(wantsKeys: false) { BackupRequest = call.Request with { Limit = PageKeys } };
+            cluster.Tell(call.Replica, new RolesRequest(query), reply => cluster.World.ScheduleOnce(TimeSpan.Zero, () =>
+            {
+                if (reply is KeysQuery)
+                {
+                    End(call, query.BackupAnswer, query.Refusal);
+                }
+                else if (IsOpen(call))
+                {
+                    Send(call);
+                }
+            }));
+        }
+
+        void End(BackupCall call, BackupAnswer? answer, string? failure)
+        {
+            if (IsOpen(call))
+            {
+                call.Answer = answer is null ? null : Distort(answer, call.Request.Step, isFirst: call == first);
+                call.Failure = failure is null ? null : new BackupFailure(failure);
+                if (!round.Calls.Any(IsOpen))
+                {
+                    then();
+                }
+            }
+        }
+
+        static bool IsOpen(BackupCall call) => call is { Answer: null, Failure: null };
+    }
+
+    private BackupAnswer Distort(BackupAnswer answer, BackupStep step, bool isFirst)
+    {
+        answer = answer with { Records = Encode(KeyImage.ReadAll(answer.Records).Take(RecordsInAnswer)) };
+        return omission switch
+        {
+            Omission.Quorum => answer with { IsQuorum = step == BackupStep.Mark || answer.Awaited is [] },
+            Omission.FirstWait when _marks == 1 => answer with { Awaited = [] },
+            Omission.SecondWait when _marks == 2 => answer with { Awaited = [] },
+            Omission.OtherLists when !isFirst => answer with { Images = default },
+            Omission.MissingValues when step == BackupStep.Read =>
+                answer with { Images = Move(answer.Images, static _ => default) },
+            Omission.LastRecords => answer with { Recorded = 0 },
+            Omission.Completion => answer with { Recorded = 0, Records = default },
+            Omission.Sources => answer with { Sources = [] },
+            Omission.SameEpoch => answer with { Epoch = 1 },
+            Omission.ErasedLogs => answer with
+            {
+                Images = Move(answer.Images, static position => position with { ErasedIn = 0 }),
+                Records = Move(answer.Records, static position => position with { ErasedIn = 0 }),
+            },
+            _ => answer,
+        };
+
+        static ReadOnlyMemory<byte> Move(ReadOnlyMemory<byte> images, Func<KeyPosition, KeyPosition> move) =>
+            Encode(KeyImage.ReadAll(images).Select(image => image with { Position = move(image.Position) }));
+    }
+}
