@@ -4,6 +4,7 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Links;
 using Paxi.Remoting.Discovery;
+using Paxi.Remoting.Security;
 using Paxi.Remoting.Transport.ActorPaths;
 
 namespace Paxi.Actors.Membership;
@@ -30,16 +31,27 @@ internal sealed class AddressBookActor : ReceiveActor
     /// <param name="save">Called with the configuration whenever it may have changed.</param>
     /// <param name="contacts">The nodes through which this one joins.</param>
     /// <param name="cluster">The cluster ID that the node has before its roles start; 0 for none.</param>
-    /// <param name="administer">Gets each request of <c>AdminWire</c> with its sender; null with a REST port.</param>
+    /// <param name="administer">Gets each request of <c>AdminWire</c> with its sender.</param>
+    /// <param name="hasRest">If so, only backups are served here, because REST has the other operations.</param>
     public AddressBookActor(
         AddressBook book, Action<ClusterInfo> save, ImmutableArray<Address> contacts, ulong cluster,
-        Action<byte[], IActorRef>? administer)
+        Action<byte[], IActorRef>? administer, bool hasRest)
     {
         (_book, _save, _contacts, _clusterId) = (book, save, contacts, cluster);
         Receive<string>(
             static text => text == Question,
-            _ => Sender.Tell((book.Current with { ServesAdmin = administer is not null }).ToJson()));
-        Receive<byte[]>(request => administer?.Invoke(request, Sender));
+            _ => Sender.Tell((book.Current with
+            {
+                ServesAdmin = administer is not null && !hasRest,
+                ServesBackups = hasRest,
+            }).ToJson()));
+        Receive<byte[]>(request =>
+        {
+            if (!hasRest || request is [(byte)AdminOperation.Backup, ..])
+            {
+                administer?.Invoke(request, Sender);
+            }
+        });
         Receive<Epoch>(epoch => Change(() => book.SetEpoch(epoch)));
         Receive<MembershipView>(view => Change(() => book.UpdateMembers(view)));
         Receive<PeerMoved>(moved =>
@@ -55,8 +67,8 @@ internal sealed class AddressBookActor : ReceiveActor
 
     public static Props Props(
         AddressBook book, Action<ClusterInfo> save, ImmutableArray<Address> contacts, ulong cluster,
-        Action<byte[], IActorRef>? administer = null) =>
-        Akka.Actor.Props.Create(() => new AddressBookActor(book, save, contacts, cluster, administer));
+        Action<byte[], IActorRef>? administer = null, bool hasRest = false) =>
+        Akka.Actor.Props.Create(() => new AddressBookActor(book, save, contacts, cluster, administer, hasRest));
 
     /// <summary>Call this before the links start, so that the actor misses no event.</summary>
     public static void Subscribe(ActorSystem system, IActorRef actor) => Array.ForEach(

@@ -32,8 +32,13 @@ internal sealed class AdminChannel(PaxiSettings settings) : IAsyncDisposable
     /// </summary>
     /// <param name="timeout">Null for <see cref="DefaultTimeout"/>.</param>
     /// <exception cref="AdminException">The replica cannot be asked.</exception>
+    public Task<AdminConnection> ConnectAsync(
+        ReplicaAddress replica, TimeSpan? timeout, CancellationToken cancellation) =>
+        ConnectAsync(replica, timeout, isForBackup: false, cancellation);
+
+    /// <param name="isForBackup">Whether to accept a server that offers only the steps of a backup.</param>
     public async Task<AdminConnection> ConnectAsync(
-        ReplicaAddress replica, TimeSpan? timeout, CancellationToken cancellation)
+        ReplicaAddress replica, TimeSpan? timeout, bool isForBackup, CancellationToken cancellation)
     {
         var (system, limit) = (_system.Value, timeout ?? DefaultTimeout);
         try
@@ -41,7 +46,8 @@ internal sealed class AdminChannel(PaxiSettings settings) : IAsyncDisposable
             if (await RosterLookup.FindAsync(system, replica.Remote, limit, cancellation) is { } roster
                 && await RosterLookup.DescribeAsync(roster, limit, cancellation) is { } info)
             {
-                return new AdminConnection(system, roster, Checked(info, replica, RosterLookup.IsEmbedded(roster)));
+                return new AdminConnection(
+                    system, roster, Checked(info, replica, RosterLookup.IsEmbedded(roster), isForBackup));
             }
         }
         catch (AskTimeoutException)
@@ -65,9 +71,9 @@ internal sealed class AdminChannel(PaxiSettings settings) : IAsyncDisposable
         }
     }
 
-    private ClusterInfo Checked(ClusterInfo info, ReplicaAddress replica, bool isEmbedded)
+    private ClusterInfo Checked(ClusterInfo info, ReplicaAddress replica, bool isEmbedded, bool isForBackup)
     {
-        if (!info.ServesAdmin)
+        if (!info.ServesAdmin && !(isForBackup && info.ServesBackups))
         {
             throw new AdminException(AdminOutcome.Unsupported, isEmbedded
                 ? "its release of Paxi does not support this command; upgrade the application"

@@ -39,6 +39,9 @@ internal sealed partial record ClusterInfo(
     /// <summary>Whether that actor also takes the requests of <c>AdminWire</c>.</summary>
     public bool ServesAdmin { get; init; }
 
+    /// <summary>Whether it serves the steps of a backup, although it lacks <see cref="ServesAdmin"/>.</summary>
+    public bool ServesBackups { get; init; }
+
     /// <summary>Only on disk: whether the replica learned of its cluster from a peer, and restarts that way.</summary>
     public bool HasJoined { get; init; }
 
@@ -80,6 +83,11 @@ internal sealed partial record ClusterInfo(
             json.WriteNumber("epoch", Epoch?.Number ?? 0);
             WriteIds(json, "voters", Epoch?.Voters ?? []);
             WriteIds(json, "before", Epoch?.Before ?? []);
+            if (ServesBackups)
+            {
+                json.WriteBoolean("serves_backups", true);
+            }
+
             if (ServesAdmin)
             {
                 json.WriteBoolean("serves_admin", true);
@@ -139,6 +147,7 @@ internal sealed partial record ClusterInfo(
                     static pair => pair.Name, static pair => Text(pair.Value), StringComparer.Ordinal))
             {
                 ServesAdmin = root.TryGetProperty("serves_admin", out var serves) && serves.GetBoolean(),
+                ServesBackups = root.TryGetProperty("serves_backups", out var backups) && backups.GetBoolean(),
                 HasJoined = root.TryGetProperty("joined", out var joined) && joined.GetBoolean(),
             };
             Require(info.Replicas.Length <= MaxReplicas && info.Find(info.From) is not null);

@@ -17,6 +17,8 @@ internal enum AdminOperation : byte
     ChangeQuota = 7,
     TransferLeadership = 8,
     RaiseFloors = 9,
+
+    /// <summary>Servers with a REST port offer this operation too.</summary>
     Backup = 10,
 }
 

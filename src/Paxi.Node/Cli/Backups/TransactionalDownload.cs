@@ -91,7 +91,8 @@ internal sealed class TransactionalDownload(IClusterAccess cluster, IPaxiClient 
 
     private async Task<AdminConnection> ConnectAsync(AdminChannel channel, ReplicaId id, CancellationToken cancellation)
     {
-        var connection = await channel.ConnectAsync(cluster.Settings.Find(id), s_connectTimeout, cancellation);
+        var connection = await channel.ConnectAsync(
+            cluster.Settings.Find(id), s_connectTimeout, isForBackup: true, cancellation);
         var found = DeploymentIdentity.Show(connection.Info.Deployment);
         return found == ((client as PaxiClient)?.ClusterId ?? found)
             ? connection
