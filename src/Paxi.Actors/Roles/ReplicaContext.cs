@@ -246,16 +246,9 @@ public sealed record ReplicaContext
     [EditorBrowsable(EditorBrowsableState.Never)]
     public (long Used, long? Quota) QuotaUsage => (Usage.Bytes, Usage.QuotaBytes > 0 ? Usage.QuotaBytes : DefaultQuota);
 
-    /// <summary>
-    /// Returns whether the voters have agreed on the feature level at which keys may forget sessions. If they have not,
-    /// the gateway asks them, which ends the rollback to release 0.6.0 once all are upgraded.
-    /// </summary>
+    /// <summary>Whether the voters have agreed on the feature level at which keys may forget sessions.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool TryEnableSessionTrims()
-    {
-        StoreMonitor?.NeedsWriteLimits = true;
-        return StoreMonitor is { AllowsWriteLimits: true };
-    }
+    public bool AllowsSessionTrims => StoreMonitor is { AllowsWriteLimits: true };
 
     /// <summary>Sets the text after "reclaiming deleted keys waits for" in a quota error; null omits both.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]

@@ -166,7 +166,7 @@ internal sealed partial class SettingKind
     private static readonly string[] MayBeZero =
     [
         "lease.duration", "batch.pace", "snapshot.retain-bytes", "snapshot.verify-interval",
-        "state-machine.compare-interval", "store.reclaim-bytes",
+        "state-machine.compare-interval", "store.reclaim-bytes", "sessions.retire-bytes",
     ];
 
     /// <summary>Keys whose value is one of a few words.</summary>

@@ -12,9 +12,11 @@ namespace Paxi.Simulation.Runs;
 /// <summary>Checks the options of a run against its protocol, and generates the fault plan of its seed.</summary>
 internal static class RunPlanner
 {
-    private const string ReclaimBytes = "store.reclaim-bytes";
+    private const string ReclaimBytes = "store.reclaim-bytes", RetireBytes = "sessions.retire-bytes";
 
     public static bool Sweeps(FaultPlan plan) => ConfigurationFactory.ParseString(plan.Settings).HasPath(ReclaimBytes);
+
+    public static bool Retires(FaultPlan plan) => ConfigurationFactory.ParseString(plan.Settings).HasPath(RetireBytes);
 
     /// <exception cref="ArgumentException">The protocol does not support the workload.</exception>
     public static void CheckWorkload(IProtocol protocol, RunOptions options)
@@ -104,11 +106,12 @@ internal static class RunPlanner
             : plan;
 
     /// <summary>Makes keys forget their sessions so early that clients still retry those commands.</summary>
-    public static FaultPlan WithRetirement(FaultPlan plan) => plan with
+    public static FaultPlan WithRetirement(FaultPlan plan)
     {
-        Settings = FaultPlanGenerator.With(
-            FaultPlanGenerator.With(plan.Settings, "sessions.per-key", "1"), "sessions.result-retention", "40ms"),
-    };
+        var settings = FaultPlanGenerator.With(plan.Settings, "sessions.per-key", "1");
+        settings = FaultPlanGenerator.With(settings, RetireBytes, "0");
+        return plan with { Settings = FaultPlanGenerator.With(settings, "sessions.result-retention", "40ms") };
+    }
 
     /// <summary>Gives some runs a bandwidth at which one of their largest values takes 0.1 to 1 s to spread.</summary>
     private static FaultPlan LimitBandwidth(FaultPlan plan, int replicas, SeededRandom random)

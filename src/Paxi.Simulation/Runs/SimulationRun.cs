@@ -135,7 +135,8 @@ public sealed class SimulationRun : IDisposable
     internal static ClusterOptions DrawCluster(
         RunOptions options, FaultPlan plan, ImmutableArray<int> sizes, SeededRandom random, StepWriter? steps) => new()
         {
-            IsNew = random.Fork("past").Next(BootstrapOneIn) == 0,
+            // Only a new cluster starts at the feature level that retirement needs.
+            IsNew = random.Fork("past").Next(BootstrapOneIn) == 0 || RunPlanner.Retires(plan),
             Seed = random.Fork("world").NextUInt64(),
             ZoneSizes = sizes,
             SpareZones = plan.HasSpares ? 1 : 0,

@@ -38,7 +38,7 @@ public sealed class LongLifeTests(ITestOutputHelper output) : SweepScenario
 
     private void Live(int days)
     {
-        Start("sessions.result-retention = 100ms, store.quota = 1m", nodes: 3);
+        Start("sessions.result-retention = 100ms, sessions.retire-bytes = 0, store.quota = 1m", nodes: 3);
         var service = Cluster.ClientAt("1.1");
         var half = Run(service, days / 2);
         Replace(new ReplicaId(2, 1));

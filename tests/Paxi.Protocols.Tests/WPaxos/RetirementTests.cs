@@ -17,17 +17,19 @@ namespace Paxi.Protocols.Tests.WPaxos;
 public sealed class RetirementTests(ITestOutputHelper output) : SweepScenario
 {
     private const string Quick = "sessions.result-retention = 100ms, store.max-versions = 1, store.quota = 64m";
-    private const string Hasty = $"{Quick}, sessions.per-key = 1, owners.pipeline = 32, client.timeout = 60s";
+    private const string AnyGain = $"{Quick}, sessions.retire-bytes = 0";
+    private const string Hasty = $"{AnyGain}, sessions.per-key = 1, owners.pipeline = 32, client.timeout = 60s";
 
     private long Size => Figure("2.1", KernelRoles.Gateway, "quota_used");
 
+    /// <summary>The threshold is to three keys as the default is to 3,000.</summary>
     [Fact]
     public void A_job_that_runs_as_a_new_process_does_not_grow_its_keys() =>
-        Assert.InRange(GrowthOf(Quick, runs: 50, keys: 3), 1, 2);
+        Assert.InRange(GrowthOf($"{Quick}, sessions.retire-bytes = 66", runs: 60, keys: 3, pause: 2), 1, 2);
 
     [ExtendedFact]
     public void A_thousand_runs_do_not_double_the_size() =>
-        Assert.InRange(GrowthOf(Quick, runs: 1000, keys: 10), 1, 2);
+        Assert.InRange(GrowthOf($"{Quick}, sessions.retire-bytes = 220", runs: 1000, keys: 10), 1, 2);
 
     [ExtendedFact]
     public void Without_retirement_each_run_grows_the_keys() =>
@@ -36,7 +38,7 @@ public sealed class RetirementTests(ITestOutputHelper output) : SweepScenario
     [Fact]
     public void A_client_continues_in_its_first_session_whatever_the_clocks_say()
     {
-        Start(Quick);
+        Start(AnyGain);
         var (idle, stranger) = (Cluster.ClientAt("3.1"), Cluster.ClientAt("2.1"));
         Done(idle.Execute(new Set("k", Value())));
         Done(stranger.Execute(new Set("other", Value())));
@@ -46,6 +48,40 @@ public sealed class RetirementTests(ITestOutputHelper output) : SweepScenario
         Assert.InRange(Sweeps, 1, 24);
         Done(idle.Execute(new Set("k", Value())));
         Done(stranger.Execute(new Set("k", Value())));
+    }
+
+    [Fact]
+    public void A_few_idle_sessions_cause_no_sweep_however_often_their_key_is_written()
+    {
+        Start($"{Quick}, sessions.retire-bytes = 500");
+        WriteAsNewClients(16);
+        var busy = Cluster.ClientAt("1.1");
+        for (var write = 0; write < 48; write++)
+        {
+            Done(busy.Execute(new Set("k", Value())));
+        }
+
+        Pass(3);
+        Assert.Equal(0, Sweeps);
+    }
+
+    [Fact]
+    public void Retirement_stops_at_its_limit_and_expires_no_quiet_client()
+    {
+        Start($"{Hasty}, sessions.max = 8, store.reclaim-bytes = 1");
+        var quiet = Enumerable.Range(0, 4).Select(_ => Cluster.ClientAt("1.1")).ToList();
+        quiet.ForEach(client => Done(client.Execute(new Set("quiet", Value()))));
+
+        // The limit of 8 also applies to each key.
+        Array.ForEach(["a", "b", "c"], key => WriteAsNewClients(7, key));
+        var sweeps = Sweeps;
+        WriteAsNewClients(7, "d");
+
+        // The sessions of erased keys still have their whole share.
+        BuryAndSweep("dead");
+        quiet.ForEach(client => Done(client.Execute(new Set("quiet", Value()))));
+        Assert.InRange(sweeps, 1, 8);
+        Assert.Equal(sweeps + 1, Sweeps);
     }
 
     /// <summary>The limit of 32 applies to the key, and to the table of retired sessions.</summary>
@@ -197,17 +233,17 @@ public sealed class RetirementTests(ITestOutputHelper output) : SweepScenario
         Pass(0.1);
     }
 
-    private void WriteAsNewClients(int count)
+    private void WriteAsNewClients(int count, string key = "k")
     {
         for (var client = 0; client < count; client++)
         {
-            Do("1.1", new Set("k", Value()));
+            Do("1.1", new Set(key, Value()));
             Pass(0.4);
         }
     }
 
     /// <summary>Returns the largest size of the store, divided by its size after the first run.</summary>
-    private double GrowthOf(string settings, int runs, int keys)
+    private double GrowthOf(string settings, int runs, int keys, double pause = 0.5)
     {
         Start(settings);
         var sizes = new List<long>();
@@ -219,7 +255,7 @@ public sealed class RetirementTests(ITestOutputHelper output) : SweepScenario
                 Done(job.Execute(new Set($"job/{key}", Value())));
             }
 
-            Pass(0.5);
+            Pass(pause);
             sizes.Add(Size);
         }
 

@@ -19,9 +19,6 @@ internal sealed class DeadKeys(WPaxosOptions options, ObjectStates states)
 
     private Dictionary<ulong, long> _finishedBefore = [];
 
-    /// <summary>Whether sweeps add to the erased sessions even while no key is dead.</summary>
-    public bool RetiresSessions { get; set; }
-
     public long Bytes { get; private set; }
 
     /// <summary>The sessions that have written recently, with their last finished commands.</summary>
@@ -40,7 +37,7 @@ internal sealed class DeadKeys(WPaxosOptions options, ObjectStates states)
 
     public void Note(Batch executed)
     {
-        for (var reader = new BatchReader(executed); (_keys.Count > 0 || RetiresSessions) && reader.NextBlock();)
+        for (var reader = new BatchReader(executed); _keys.Count > 0 && reader.NextBlock();)
         {
             if (_finished.Count == MaxSessions)
             {

@@ -18,6 +18,12 @@ internal sealed class IdleSessions(WPaxosOptions options, ObjectStates states)
 
     private const int MinSlotsPerInspection = 8, MaxSlotsPerInspection = 64;
 
+    /// <summary>The approximate size of a session's record in a key.</summary>
+    private const int RecordBytes = 15;
+
+    /// <summary>A quarter of the sessions at which a key evicts some, after which it cannot be erased.</summary>
+    private const int CrowdedCount = 256;
+
     /// <summary>The highest number seen of each session that is not retired, and when it was first seen.</summary>
     private readonly Dictionary<ulong, (long Sequence, TimeSpan Since)> _seen = [];
 
@@ -27,6 +33,11 @@ internal sealed class IdleSessions(WPaxosOptions options, ObjectStates states)
     /// </summary>
     private readonly Dictionary<ulong, long> _retired = [];
 
+    /// <summary>The idle sessions that each key had at its last inspection, until they are worth a sweep.</summary>
+    private readonly Dictionary<ObjectKey, int> _idleCounts = [];
+
+    private long _idleBytes;
+    private bool _hasCrowdedKey;
     private SweepStep? _seal;
     private TimeSpan _nextRequest;
 
@@ -36,6 +47,8 @@ internal sealed class IdleSessions(WPaxosOptions options, ObjectStates states)
     /// <summary>Fewer sessions are not worth a sweep or a slot.</summary>
     private int MinCount => Math.Max(1, options.SessionsPerKey / 2);
 
+    private bool IsWorthSweep => _hasCrowdedKey || _idleBytes >= options.RetireBytes;
+
     public void OnExecuted(ReplicaContext context, Place place, TimeSpan now)
     {
         if (!IsInspectionDue(place))
@@ -44,6 +57,7 @@ internal sealed class IdleSessions(WPaxosOptions options, ObjectStates states)
         }
 
         var retired = new List<KeyValuePair<ulong, long>>();
+        var idleCount = 0;
         foreach (var session in states.RemainsOf(place.Object).Sessions)
         {
             if (_retired.TryGetValue(session.Key, out var highest) && session.Value <= highest)
@@ -53,9 +67,11 @@ internal sealed class IdleSessions(WPaxosOptions options, ObjectStates states)
             else
             {
                 See(session.Key, session.Value, now);
+                idleCount += _seen.TryGetValue(session.Key, out var seen) && now - seen.Since >= IdleTime ? 1 : 0;
             }
         }
 
+        CountIdle(place.Object, idleCount);
         if (retired.Count >= MinCount && place.Ballot.Owner == context.Self)
         {
             context.Role(WPaxosRoles.Owners).Tell(new TrimSessions(place.Object, retired), ActorRefs.NoSender);
@@ -68,7 +84,7 @@ internal sealed class IdleSessions(WPaxosOptions options, ObjectStates states)
     /// </summary>
     public void RequestSweepIfDue(ReplicaContext context, TimeSpan now)
     {
-        if (_seen.Count < MinCount || now < _nextRequest)
+        if (!IsWorthSweep || _seen.Count < MinCount || now < _nextRequest)
         {
             return;
         }
@@ -88,6 +104,13 @@ internal sealed class IdleSessions(WPaxosOptions options, ObjectStates states)
     {
         var sessions = _seal?.Sweep == sweep ? _seal.Retired : [];
         _seal = null;
+        if (sessions.Count > 0)
+        {
+            _idleCounts.Clear();
+            _idleBytes = 0;
+            _hasCrowdedKey = false;
+        }
+
         if (_retired.Count + sessions.Count > MaxSessions)
         {
             _retired.Clear();
@@ -115,6 +138,22 @@ internal sealed class IdleSessions(WPaxosOptions options, ObjectStates states)
         var count = states.SessionCount(place.Object);
         var slots = Math.Clamp(BitOperations.RoundUpToPowerOf2((uint)count / 4), 1, MaxSlotsPerInspection);
         return count >= threshold && place.Slot % slots == 0;
+    }
+
+    private void CountIdle(ObjectKey key, int count)
+    {
+        if (IsWorthSweep)
+        {
+            return;
+        }
+
+        _idleCounts.Remove(key, out var before);
+        _idleBytes += (count - before) * RecordBytes;
+        if (count > 0)
+        {
+            _idleCounts.Add(key, count);
+            _hasCrowdedKey = count >= Math.Min(CrowdedCount, options.Sessions.MaxSessions / 4);
+        }
     }
 
     private void See(ulong session, long sequence, TimeSpan now)

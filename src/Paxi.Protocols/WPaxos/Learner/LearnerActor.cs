@@ -91,7 +91,6 @@ internal sealed class LearnerActor : RoleActor
         _checkpointer = new Checkpointer(context, options, _table, states, _ties, Self);
         _retained = new ObjectResults(context, options, states, _checkpointer, this, clock, retained?.Expiry);
         var dead = retained?.DeadKeys ?? new DeadKeys(options, states);
-        dead.RetiresSessions = SweepStamp.Of(context.Epoch.Generation) is not null;
         _idle = retained?.Idle ?? new IdleSessions(options, states);
         _sweep = new LearnerSweep(context, states, _table, _ties, dead, _idle);
         _catchUp = new LearnerCatchUp(options, _table, fetch, bulk, _comparer, this, Tick.Instance, clock);

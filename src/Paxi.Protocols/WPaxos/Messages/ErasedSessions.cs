@@ -5,15 +5,22 @@ namespace Paxi.Protocols.WPaxos.Messages;
 /// <summary>
 /// The highest sequence number that each session had in any erased key. Such a key no longer recognizes a late copy of
 /// a command, so no replica proposes a write at or below that number. Execution does not depend on this table, so it
-/// may differ between replicas. It also has the retired sessions of live keys. It is immutable.
+/// may differ between replicas. It also has the retired sessions of live keys, in a share of their own, so that they
+/// evict no session. It is immutable.
 /// <code>
 /// sessions := floor u64, count varint, (session u64, sequence varint, epoch varint){count}
 /// </code>
 /// </summary>
 internal sealed class ErasedSessions
 {
-    /// <summary>The table must fit into one message.</summary>
-    private const int MaxCount = 1 << 16;
+    /// <summary>
+    /// The table must fit into one message. The total has a margin, because a replica with a lower floor than a
+    /// sweep's driver stores more of the retired sessions.
+    /// </summary>
+    private const int MaxErased = 1 << 16, MaxRetired = 1 << 15, MaxTotal = 1 << 17;
+
+    /// <summary>The epoch of a retired session, which puts it last in the order of eviction.</summary>
+    private const long RetiredEpoch = long.MaxValue;
 
     private const int MinEntryBytes = 10;
 
@@ -50,6 +57,12 @@ internal sealed class ErasedSessions
     public long? HighestOf(ulong session) =>
         _sessions.TryGetValue(session, out var known) ? known.Sequence : session < Floor ? null : 0;
 
+    /// <summary>How many more sessions a sweep may retire.</summary>
+    public int RoomForRetired(int maxCount) => Math.Max(0, Math.Min(maxCount, MaxRetired) - CountRetired(_sessions));
+
+    public ErasedSessions WithRetired(IEnumerable<KeyValuePair<ulong, long>> retired) =>
+        With(retired, active: [], RetiredEpoch, MaxErased);
+
     /// <summary>The table after a sweep. It evicts the sessions that have been unused for the most sweeps.</summary>
     /// <param name="active">Sessions that must not fall below the floor, with their last finished commands.</param>
     public ErasedSessions With(
@@ -57,8 +70,8 @@ internal sealed class ErasedSessions
         int maxCount)
     {
         var (floor, sessions) = (Floor, new Dictionary<ulong, (long Sequence, long Epoch)>(_sessions));
-        maxCount = Math.Min(maxCount, MaxCount);
         Add(erased);
+        maxCount = Math.Min(Math.Min(maxCount, MaxErased) + CountRetired(sessions), MaxTotal);
         Add(sessions.Count > maxCount ? active : []);
         foreach (var (session, _) in sessions.OrderBy(static pair => (pair.Value.Epoch, pair.Value.Sequence, pair.Key))
             .Take(sessions.Count - maxCount).ToList())
@@ -74,7 +87,8 @@ internal sealed class ErasedSessions
             // An evicted session must not return, because it may have had a higher number.
             foreach (var (session, sequence) in numbers.Where(pair => HighestOf(pair.Key) is not null))
             {
-                sessions[session] = (Math.Max(sequence, sessions.GetValueOrDefault(session).Sequence), epoch);
+                var known = sessions.GetValueOrDefault(session);
+                sessions[session] = (Math.Max(sequence, known.Sequence), Math.Max(epoch, known.Epoch));
             }
         }
     }
@@ -90,4 +104,7 @@ internal sealed class ErasedSessions
             writer.VarInt(epoch);
         }
     }
+
+    private static int CountRetired(Dictionary<ulong, (long Sequence, long Epoch)> sessions) =>
+        sessions.Values.Count(static session => session.Epoch == RetiredEpoch);
 }

@@ -28,6 +28,7 @@ public sealed record WPaxosOptions : ProtocolOptions
         MaxOwners = Whole(paxi, "owners.max-active", 16, 1 << 22);
         ResultRetention = ResultExpiry.RetentionOf(paxi);
         SessionsPerKey = Whole(paxi, "sessions.per-key", 0, 1024);
+        RetireBytes = Size(paxi, "sessions.retire-bytes", 0, 1 << 30);
         Reclaims = paxi.GetBoolean("store.reclaim");
         ReclaimBytes = Size(paxi, "store.reclaim-bytes", 0, 1 << 30);
         ReclaimHistoryBytes = Size(paxi, "store.reclaim-history", 1, 1L << 40);
@@ -46,6 +47,9 @@ public sealed record WPaxosOptions : ProtocolOptions
 
     /// <summary>A key with this many sessions forgets the idle ones; 0 if keys never do.</summary>
     internal int SessionsPerKey { get; }
+
+    /// <summary>The space that idle sessions must take in keys before a sweep retires them.</summary>
+    internal long RetireBytes { get; }
 
     /// <summary>Whether a round goes only to a quorum at first, instead of whole zones.</summary>
     internal bool IsThrifty { get; }

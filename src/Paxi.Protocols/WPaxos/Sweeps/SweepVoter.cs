@@ -88,7 +88,6 @@ internal sealed class SweepVoter(ReplicaContext context, IActorRef self, ulong i
             Agree(last.Number, []);
         }
 
-        AddSessions(step.Retired);
         _state = new Freezing(step);
         FrozenLog[] logs = [.. step.Candidates.Select(static place => new FrozenLog(place.Object, 0, place.Slot))];
         TellRouter(new Freeze(step, step.Seals ? FreezeKind.Seal : FreezeKind.Add, [.. keys[true]], logs)
@@ -103,7 +102,12 @@ internal sealed class SweepVoter(ReplicaContext context, IActorRef self, ulong i
         if (_state is Freezing(var step) && ReferenceEquals(frozen.Token, step))
         {
             _state = new Storing(step, frozen);
-            var next = IsSealed ? erased.With(_sessions, frozen.Active, Next.SweptEpoch, maxSessions) : null;
+            var next = step switch
+            {
+                { Seals: false } => null,
+                { Retired.Count: > 0 } => erased.WithRetired(step.Retired),
+                _ => erased.With(_sessions, frozen.Active, Next.SweptEpoch, maxSessions),
+            };
             Persist(next is null ? [] : SweepJournal.Sealed(context.Epoch, id, next), frozen);
         }
     }

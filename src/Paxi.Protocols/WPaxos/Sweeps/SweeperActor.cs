@@ -275,11 +275,18 @@ internal sealed class SweeperActor : RoleActor
             return;
         }
 
-        var isEnabled = SweepStamp.Of(_context.Epoch.Generation) is not null || _context.TryEnableSessionTrims();
+        // An eviction would raise the floor, and so expire the sessions of quiet clients.
+        var retired = idle.Sessions.Take(_sessions.RoomForRetired(_options.Sessions.MaxSessions)).ToList();
+        if (retired.Count == 0)
+        {
+            return;
+        }
+
+        var isEnabled = SweepStamp.Of(_context.Epoch.Generation) is not null || _context.AllowsSessionTrims;
         if (isEnabled && _state is Idle && _conditions.MayDrive(Now))
         {
             var id = ChooseId() | SweepStamp.SweepIdBit;
-            Drive(new SweepDriver(_context, id, keys: [], minBytes: 0, Invited(), Now) { Retired = idle.Sessions });
+            Drive(new SweepDriver(_context, id, keys: [], minBytes: 0, Invited(), Now) { Retired = retired });
             ScheduleTick();
         }
     }
