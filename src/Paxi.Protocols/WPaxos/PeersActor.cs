@@ -13,7 +13,7 @@ namespace Paxi.Protocols.WPaxos;
 /// wrongly suspect a slow replica, which costs a steal but never affects safety.
 /// <para>
 /// Peers forward requests to a replica that sends heartbeats. A replica therefore sends <see cref="NoQuorum"/> instead,
-/// unless it hears a phase-2 quorum that also hears it, or <see cref="PartialBeat"/> if that depends on the key.
+/// unless it hears a phase-2 quorum that also hears it, or <see cref="PartialBeat"/> if it misses some members.
 /// </para>
 /// </summary>
 internal sealed class PeersActor : RoleActor
@@ -210,8 +210,9 @@ internal sealed class PeersActor : RoleActor
         }
     }
 
-    private bool AllowsDeferral(Peer? peer) =>
-        peer is null || (peer.IsReachable && peer.AnnouncedAt >= Now - _options.ElectionTimeout);
+    private bool AllowsDeferral(Peer? peer) => peer is null || (peer.IsReachable && HasAnnounced(peer));
+
+    private bool HasAnnounced(Peer peer) => peer.AnnouncedAt >= Now - _options.ElectionTimeout;
 
     /// <summary>
     /// Adds a tick at the moment when a peer that has deferred a heartbeat becomes late or silent. The deferral delays
@@ -305,9 +306,12 @@ internal sealed class PeersActor : RoleActor
         (_hearsQuorum, _reached) = (served == groups.Length, reached);
         var canVote = CanVote;
         var beat = new Beat(_context.Self, _ownTable.Objects, _ownTable.Digest);
-        IWireMessage heartbeat = _hearsQuorum ? beat : new PartialBeat(beat, reached);
+        IWireMessage withReach = reached == VoteSet.All(_peers.Length) ? beat : new PartialBeat(beat, reached);
         foreach (var peer in _peers.OfType<Peer>())
         {
+            // Releases up to 0.3.0 do not know PartialBeat, and never run with placement rules.
+            var heartbeat = _hearsQuorum && !HasAnnounced(peer) ? beat : withReach;
+
             // A silent peer may still hear this replica, and has no other way to learn that it is not heard.
             var hearsPeer = canVote && !IsSilent(peer);
             _context.Links.Send(peer.Id, served > 0 && hearsPeer ? heartbeat : new NoQuorum(_context.Self, hearsPeer));
@@ -415,7 +419,7 @@ internal sealed class PeersActor : RoleActor
         public bool IsSuspected { get; set; }
 
         /// <summary>
-        /// The members that the peer reaches. It is null until the peer reports that it lacks a quorum.
+        /// The members that the peer reaches. It is null until the peer reports that it misses one.
         /// </summary>
         public VoteSet? Reached { get; set; }
 

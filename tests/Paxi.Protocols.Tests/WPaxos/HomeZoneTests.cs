@@ -61,6 +61,15 @@ public sealed class HomeZoneTests
     }
 
     [Fact]
+    public void No_key_waits_for_a_home_without_voters()
+    {
+        using var cluster = new ThreeRegionCluster(Homes);
+        cluster.Create(Ohio, "eu/", 5);
+
+        Assert.Equal(0, cluster.Count(Ohio, "away-from-home"));
+    }
+
+    [Fact]
     public void Transactions_span_homes_undisturbed_and_give_the_key_back_afterwards()
     {
         using var cluster = new ThreeRegionCluster(Homes);

@@ -291,7 +291,8 @@ public sealed record Beat(ReplicaId From, long Objects, ulong Digest) : IWireMes
 public sealed record NoQuorum(ReplicaId From, bool HearsYou) : IWireMessage;
 
 /// <summary>
-/// Replaces the heartbeat when the sender has a phase-2 quorum under some placement rules, but not under all.
+/// Replaces the heartbeat when the sender misses some members, but has a phase-2 quorum for some keys. Releases up to
+/// 0.6.0 send it only if they lack that quorum for other keys.
 /// </summary>
 /// <param name="Reached">The members with which it exchanges messages.</param>
 internal sealed record PartialBeat(Beat Beat, VoteSet Reached) : IWireMessage

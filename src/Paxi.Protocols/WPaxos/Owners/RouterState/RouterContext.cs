@@ -70,9 +70,9 @@ internal sealed class RouterContext
 
     public KeyVoters VotersOf(ObjectKey key) => Neighbours.Groups[_keys.Of(key).Index];
 
-    /// <summary>A replica of the object's home zone that can own it; null if there is none, or no home zone.</summary>
+    /// <summary>A replica of the object's home zone that can take it; null if there is none, or no home.</summary>
     public ReplicaId? LiveHomeOf(ObjectKey key) =>
-        Options.Homes.ZoneOf(key.Span) is { } zone ? VotersOf(key).FirstLiveIn(zone) : null;
+        Options.Homes.ZoneOf(key.Span) is { } zone ? VotersOf(key).HeirIn(zone) : null;
 
     public void Tell(string role, object message) => Replica.Role(role).Tell(message, Actor);
 

@@ -15,7 +15,7 @@ namespace Paxi.Protocols.WPaxos.Owners.Routing;
 internal sealed class HomeReturns(
     RouterContext router, OwnerTable table, ObjectMoves moves, Func<ObjectKey, bool> isReserved)
 {
-    /// <summary>The objects examined in one tick. Each handover costs the home a phase 1 while it catches up.</summary>
+    /// <summary>The objects of one home examined in a tick. Each costs it a phase 1 while it catches up.</summary>
     private const int ObjectsPerTick = 32;
 
     /// <summary>A handover can be lost, and a home that has just started ignores it until it has a quorum.</summary>
@@ -23,15 +23,16 @@ internal sealed class HomeReturns(
 
     /// <summary>There are no more entries than known objects.</summary>
     private readonly Dictionary<ObjectKey, LinkedListNode<Return>> _entries = [];
-    private readonly LinkedList<Return> _queue = new();
+
+    /// <summary>Each home zone has its own queue, so that one that is down does not delay the others.</summary>
+    private readonly Dictionary<ushort, LinkedList<Return>> _queues = [];
 
     public int Count => _entries.Count;
 
     /// <summary>The least time that an object stays, which lets it serve the requests that brought it here.</summary>
     private TimeSpan Stay => router.Options.ElectionTimeout + (4 * router.Neighbours.EstimatedRoundTrip);
 
-    public ObjectKey[] ToArray() =>
-        [.. _queue.Select(static entry => entry.Key).Where(key => table[key].IsOwned)];
+    public ObjectKey[] ToArray() => [.. _entries.Keys.Where(key => table[key].IsOwned)];
 
     /// <summary>Call this for each request that is served here. A used object does not wait for its turn.</summary>
     public void OnUsed(ObjectKey key)
@@ -49,7 +50,8 @@ internal sealed class HomeReturns(
     /// <summary>Schedules the return of an object whose home is another zone, or delays it.</summary>
     public void Postpone(ObjectKey key)
     {
-        if (router.Options.Homes.ZoneOf(key.Span) is not { } zone || zone == router.Self.Zone)
+        if (router.Options.Homes.ZoneOf(key.Span) is not { } zone || zone == router.Self.Zone
+            || !router.VotersOf(key).HasVoterIn(zone))
         {
             return;
         }
@@ -60,18 +62,22 @@ internal sealed class HomeReturns(
         }
         else if (_entries.Count < table.Objects + table.Active)
         {
-            _entries.Add(key, _queue.AddLast(new Return(key, router.Now + Stay, Attempts: 0)));
+            var queue = _queues.GetValueOrDefault(zone) ?? (_queues[zone] = new());
+            _entries.Add(key, queue.AddLast(new Return(key, router.Now + Stay, Attempts: 0)));
         }
     }
 
     public void OnTick()
     {
-        for (var left = Math.Min(Count, ObjectsPerTick); left > 0; left--)
+        foreach (var queue in _queues.Values)
         {
-            var entry = _queue.First!;
-            _queue.Remove(entry);
-            _queue.AddLast(entry);
-            ReturnIfDue(entry);
+            for (var left = Math.Min(queue.Count, ObjectsPerTick); left > 0; left--)
+            {
+                var entry = queue.First!;
+                queue.Remove(entry);
+                queue.AddLast(entry);
+                ReturnIfDue(entry);
+            }
         }
     }
 
@@ -87,7 +93,7 @@ internal sealed class HomeReturns(
         if (ballot.IsZero || ballot.Owner != router.Self || attempts == MaxAttempts)
         {
             _entries.Remove(key);
-            _queue.Remove(entry);
+            entry.List!.Remove(entry);
         }
         else if (router.Now >= due && router.LiveHomeOf(key) is { } home && router.VotersOf(key).CanPrepare)
         {

@@ -1,5 +1,7 @@
 using Paxi.Actors;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Protocols.WPaxos.Messages;
 using Paxi.Protocols.WPaxos.Owners.RouterState;
 using Paxi.Protocols.WPaxos.Policies;
 
@@ -29,6 +31,9 @@ internal sealed class ObjectMoves(
 
     /// <summary>How long requests follow a handover that has not completed, in retransmit intervals.</summary>
     private const int MoveTimeout = 4;
+
+    /// <summary>How long requests go to a substitute that has not taken the object, in retransmit intervals.</summary>
+    private const int SubstituteTimeout = 8;
 
     /// <summary>Null if objects never move.</summary>
     private readonly Func<IStealPolicy>? _createPolicy = !hasFixedOwners && router.Options.IsAdaptive
@@ -73,9 +78,7 @@ internal sealed class ObjectMoves(
         var period = node.Value;
         if (asked != router.Self)
         {
-            period.RequestedAt = now;
-            _byAge.Remove(node);
-            _byAge.AddLast(node);
+            Extend(node);
         }
 
         var isWanted = false;
@@ -98,7 +101,7 @@ internal sealed class ObjectMoves(
     public void HandOver(ObjectKey key, ReplicaId to)
     {
         var voters = router.VotersOf(key);
-        if (voters.IsGone(to) || !voters.CanPrepare)
+        if (!voters.CanTakeOver(to) || !voters.CanPrepare)
         {
             return;
         }
@@ -121,9 +124,29 @@ internal sealed class ObjectMoves(
     /// <summary>The live replica that is taking the object over from this one; null if none is.</summary>
     public ReplicaId? TargetOf(ObjectKey key) =>
         _periods.Count > 0 && _periods.TryGetValue(key, out var node) && node.Value.Move is var (to, until)
-        && router.Now < until && node.Value.Ballot == table[key].Ballot && !router.VotersOf(key).IsGone(to)
+        && router.Now < until && node.Value.Ballot == table[key].Ballot && router.VotersOf(key).CanTakeOver(to)
             ? to
             : null;
+
+    /// <summary>
+    /// The <see cref="TargetOf"/>, if the request should follow the handover. A target that has ignored the handover
+    /// sends the request back, so a hop must remain for that.
+    /// </summary>
+    public ReplicaId? TargetFor(ObjectKey key, OwnedRequest request) =>
+        request.Hops + 1 < GatewayActor.MaxHops ? TargetOf(key) : null;
+
+    /// <summary>
+    /// Begins or continues to wait for another zone to take the object. Returns false once that has taken too long.
+    /// The substitute may be unable to, because releases up to 0.6.0 do not report every cut link.
+    /// </summary>
+    public bool TryAwaitSubstitute(ObjectKey key)
+    {
+        var ballot = table[key].Ballot;
+        var node = Find(key, ballot) ?? Begin(key, ballot);
+        Extend(node);
+        node.Value.SubstituteUntil ??= router.Now + (SubstituteTimeout * router.Options.RetransmitInterval);
+        return router.Now < node.Value.SubstituteUntil;
+    }
 
     public void EndIdlePeriods()
     {
@@ -147,13 +170,23 @@ internal sealed class ObjectMoves(
         return _periods[key] = _byAge.AddLast(new Period(key, ballot) { RequestedAt = router.Now });
     }
 
+    private void Extend(LinkedListNode<Period> node)
+    {
+        node.Value.RequestedAt = router.Now;
+        _byAge.Remove(node);
+        _byAge.AddLast(node);
+    }
+
     private void End(LinkedListNode<Period> node)
     {
         _periods.Remove(node.Value.Key);
         _byAge.Remove(node);
     }
 
-    /// <summary>A period in which other replicas keep requesting an object that this one owns in one ballot.</summary>
+    /// <summary>
+    /// A period within one ballot, in which other replicas keep requesting an object that this one owns, or in which
+    /// this one keeps requesting it from a substitute.
+    /// </summary>
     private sealed class Period(ObjectKey key, Ballot ballot)
     {
         public ReplicaStreak Replicas;
@@ -162,7 +195,7 @@ internal sealed class ObjectMoves(
 
         public Ballot Ballot => ballot;
 
-        /// <summary>When the last request from another replica came.</summary>
+        /// <summary>When the last such request came.</summary>
         public TimeSpan RequestedAt { get; set; }
 
         /// <summary>Whether this period has been counted as a use in the <see cref="ZoneStreak"/>.</summary>
@@ -173,5 +206,8 @@ internal sealed class ObjectMoves(
 
         /// <summary>The last handover. Until it times out, the requests go to its receiver.</summary>
         public (ReplicaId To, TimeSpan Until)? Move { get; set; }
+
+        /// <summary>When this replica stops waiting for a substitute; null if it has asked none.</summary>
+        public TimeSpan? SubstituteUntil { get; set; }
     }
 }

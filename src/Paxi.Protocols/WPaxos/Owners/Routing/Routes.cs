@@ -90,7 +90,7 @@ internal sealed class Routes(
         var row = owners.Table[key];
         var active = row.IsOwned ? null : owners.Table.Find(key);
         hasLost |= active is not null && router.Now < active.BackOffUntil;
-        if (mayForward && moves.TargetOf(key) is { } to)
+        if (moves.TargetFor(key, request) is { } to)
         {
             // A handover to that replica is in progress.
             Forward(to, request);
@@ -105,7 +105,7 @@ internal sealed class Routes(
             ServeOwned(key, row, request);
         }
         else if (active is not { IsPreparing: true } && mayForward
-            && MayServe(voters, row.Ballot, hasLost || StaysInZone(key, request) || IsNew(row)))
+            && MayServe(voters, row.Ballot, hasLost || StaysWithOwner(key, row, request) || IsNew(row)))
         {
             // The owner is irreplaceable or preferred. It is preferred if it has just won, or if the request must not
             // move the object.
@@ -135,10 +135,14 @@ internal sealed class Routes(
     public bool StaysInZone(ObjectKey key, OwnedRequest request) =>
         router.Options.IsAdaptive || request.KeepsOwner || router.LiveHomeOf(key) is not null;
 
+    /// <summary>An owner replies directly to the replica that was asked, so it needs a link to that replica.</summary>
+    public bool StaysWithOwner(ObjectKey key, OwnerRow row, OwnedRequest request) =>
+        StaysInZone(key, request) && !router.Neighbours.IsLinkCut(row.Ballot.Owner, request.Asked);
+
     /// <summary>Returns the <see cref="RemoteSubstitute"/>, to which the caller must forward the request.</summary>
     public ReplicaId? AppointSubstitute(ObjectKey key, OwnedRequest request)
     {
-        if (RemoteSubstitute(key, request) is not { } substitute)
+        if (RemoteSubstitute(key, request) is not { } substitute || !moves.TryAwaitSubstitute(key))
         {
             return null;
         }
@@ -173,7 +177,7 @@ internal sealed class Routes(
         }
 
         var substitute = router.LiveHomeOf(key)
-            ?? (ballot.IsZero ? null : router.VotersOf(key).FirstLiveIn(ballot.Owner.Zone));
+            ?? (ballot.IsZero ? null : router.VotersOf(key).HeirIn(ballot.Owner.Zone));
         return substitute?.Zone == router.Self.Zone ? null : substitute;
     }
 

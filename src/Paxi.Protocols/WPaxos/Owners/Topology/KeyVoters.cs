@@ -20,6 +20,9 @@ internal sealed class KeyVoters(ReplicaId self, KeyGroup group, Neighbours neigh
     /// <summary>The peers that report that they reach no phase-2 quorum of these voters.</summary>
     private VoteSet _withoutQuorum;
 
+    /// <summary>The peers that report that they reach no phase-1 quorum. They may still serve what they own.</summary>
+    private VoteSet _withoutPhase1;
+
     private bool _needsOtherZone;
     private bool _writesSpanZones;
 
@@ -86,31 +89,53 @@ internal sealed class KeyVoters(ReplicaId self, KeyGroup group, Neighbours neigh
     public bool IsGone(ReplicaId id) => (neighbours.IsStopping && id == self)
         || !group.NewVoters.Except(neighbours.Suspected).Except(_withoutQuorum).Contains(Quorums.IndexOf(id));
 
+    /// <summary>Whether that replica can become an owner, as far as it has reported.</summary>
+    public bool CanTakeOver(ReplicaId id) => !IsGone(id) && !_withoutPhase1.Contains(Quorums.IndexOf(id));
+
     /// <summary>
     /// The remaining replica that takes the object over. All replicas with the same suspicions choose the same one.
     /// Null if all are gone.
     /// </summary>
-    /// <param name="zone">The zone that keeps the object, unless all its replicas are gone.</param>
+    /// <param name="zone">The zone that keeps the object, if one of its replicas can take it.</param>
     public ReplicaId? FallbackOwner(ObjectKey key, ushort zone)
     {
+        if (HeirIn(zone) is { } heir)
+        {
+            return heir;
+        }
+
         ReplicaId[] remaining = [.. Quorums.Members.Where(member => !IsGone(member))];
-        var inZone = Array.FindAll(remaining, member => member.Zone == zone);
-        remaining = inZone.Length > 0 ? inZone : remaining;
         return remaining.Length == 0 ? null : remaining[StableHash.Of(key) % (ulong)remaining.Length];
     }
 
-    /// <summary>The first replica of the zone that is not gone; null if there is none.</summary>
-    public ReplicaId? FirstLiveIn(ushort zone)
+    /// <summary>
+    /// The first replica of the zone that can take objects; null if there is none. A single heir keeps the objects of
+    /// transactions together.
+    /// </summary>
+    public ReplicaId? HeirIn(ushort zone)
     {
         foreach (var member in Quorums.Members)
         {
-            if (member.Zone == zone && !IsGone(member))
+            if (member.Zone == zone && CanTakeOver(member))
             {
                 return member;
             }
         }
 
         return null;
+    }
+
+    public bool HasVoterIn(ushort zone)
+    {
+        foreach (var member in group.NewVoters)
+        {
+            if (Quorums.Members[member].Zone == zone)
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     /// <summary>
@@ -122,8 +147,11 @@ internal sealed class KeyVoters(ReplicaId self, KeyGroup group, Neighbours neigh
         && (isLeased ? (1.1 * _readDistance) + TimeSpan.TicksPerMillisecond : _readDistance) <= toOwner;
 
     /// <summary>Records the members with which a peer exchanges messages.</summary>
-    public void SetReach(int peer, VoteSet reached) =>
+    public void SetReach(int peer, VoteSet reached)
+    {
         _withoutQuorum = Quorums.IsPhase2Quorum(reached) ? _withoutQuorum.Without(peer) : _withoutQuorum.With(peer);
+        _withoutPhase1 = Quorums.IsPhase1Quorum(reached) ? _withoutPhase1.Without(peer) : _withoutPhase1.With(peer);
+    }
 
     /// <summary>
     /// The targets of the next small round. Only zones that are asked get measured, so while the quorum needs another

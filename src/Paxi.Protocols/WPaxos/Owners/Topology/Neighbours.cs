@@ -26,6 +26,9 @@ internal sealed class Neighbours
     private readonly long[] _estimates;
     private readonly TimeSpan _maxRoundTrip;
 
+    /// <summary>The members that each peer has last reported as unreachable.</summary>
+    private readonly Dictionary<ReplicaId, VoteSet> _missedBy = [];
+
     /// <param name="longest">
     /// The cap for a measurement. A slower answer indicates a paused replica, and backoffs last many round trips.
     /// </param>
@@ -103,8 +106,16 @@ internal sealed class Neighbours
     /// <summary>The change takes effect with the next <see cref="ChooseTargets"/>.</summary>
     public void RemoveSlow(int member) => Slow = Slow.Without(member);
 
-    public void SetReach(ReplicaId peer, VoteSet reached) =>
+    public void SetReach(ReplicaId peer, VoteSet reached)
+    {
+        _missedBy[peer] = All.Except(reached);
         Array.ForEach(Groups, voters => voters.SetReach(_quorums.IndexOf(peer), reached));
+    }
+
+    /// <summary>Whether the peer reports that it cannot reach a member that this replica reaches.</summary>
+    public bool IsLinkCut(ReplicaId peer, ReplicaId member) =>
+        _missedBy.GetValueOrDefault(peer).Except(Suspected) is { IsEmpty: false } missed
+        && _quorums.IndexOf(member) is >= 0 and var index && missed.Contains(index);
 
     /// <summary>
     /// Records a round-trip time to that replica. The order of the zones changes with the next

@@ -134,8 +134,8 @@ internal sealed class Coordinator(
     private void Route(ObjectKey[] objects, OwnedRequest request, string? refusal, int failures, TimeSpan since)
     {
         var voters = router.VotersOf(objects[0]);
-        var owner = routes.Successor(objects[0]) ?? routes.FixedOwnerOf(objects[0]) ?? moves.TargetOf(objects[0])
-            ?? OwnerFor(objects, request);
+        var owner = routes.Successor(objects[0]) ?? routes.FixedOwnerOf(objects[0])
+            ?? moves.TargetFor(objects[0], request) ?? OwnerFor(objects, request);
         if (owner != router.Self && request.Hops < GatewayActor.MaxHops
             && (!voters.IsGone(owner) || !voters.CanPrepare))
         {
@@ -166,7 +166,8 @@ internal sealed class Coordinator(
 
         // A new owner may be working on another attempt. Each retry that a client sends to a further replica would
         // otherwise undo the previous one.
-        return routes.MayServe(voters, row.Ballot, staysInZone || routes.IsNew(row, objects.Length))
+        var isPreferred = routes.StaysWithOwner(objects[0], row, request) || routes.IsNew(row, objects.Length);
+        return routes.MayServe(voters, row.Ballot, isPreferred)
             ? row.Ballot.Owner
             : routes.AppointSubstitute(objects[0], request) ?? router.Self;
     }
@@ -588,8 +589,8 @@ internal sealed class Coordinator(
     /// <summary>Forwards a waiting transaction whose first object is moving, and would be lost halfway.</summary>
     private bool TryFollowHandover(Transaction transaction)
     {
-        if (transaction is not ClientTransaction { Reserved: [], Request.Hops: < GatewayActor.MaxHops } client
-            || moves.TargetOf(client.Objects[0]) is not { } target)
+        if (transaction is not ClientTransaction { Reserved: [] } client
+            || moves.TargetFor(client.Objects[0], client.Request) is not { } target)
         {
             return false;
         }
@@ -616,6 +617,8 @@ internal sealed class Coordinator(
         {
             Unreserve(transaction, key);
         }
+
+        moves.OnEnded(transaction);
     }
 
     /// <summary>Fails the attempt that has reserved the lost object.</summary>

@@ -1,5 +1,6 @@
 using Paxi.Actors;
 using Paxi.Actors.StateMachines;
+using Paxi.Protocols.WPaxos.Messages;
 using Paxi.Protocols.WPaxos.Owners.RouterState;
 using Paxi.Protocols.WPaxos.Owners.Routing;
 
@@ -12,8 +13,17 @@ namespace Paxi.Protocols.WPaxos.Owners.Transactions;
 internal sealed class TransactionMoves(
     OwnerTable table, Reservations reservations, ObjectMoves moves, HomeReturns returns)
 {
-    /// <inheritdoc cref="ObjectMoves.TargetOf"/>
-    public ReplicaId? TargetOf(ObjectKey key) => moves.TargetOf(key);
+    /// <inheritdoc cref="ObjectMoves.TargetFor"/>
+    public ReplicaId? TargetFor(ObjectKey key, OwnedRequest request) => moves.TargetFor(key, request);
+
+    /// <summary>A failed attempt or a settlement may also have taken objects from their home zones.</summary>
+    public void OnEnded(Transaction transaction)
+    {
+        if (transaction is not ClientTransaction { IsComplete: true })
+        {
+            Array.ForEach(transaction.Objects, returns.Postpone);
+        }
+    }
 
     /// <summary>Call this when the first object is free, and before the next transaction reserves it.</summary>
     public void OnCompleted(ClientTransaction transaction)
