@@ -35,6 +35,7 @@ public sealed class PlacementVerbTests : CommandLineSpec
 
     [Theory]
     [InlineData("eu/", 2, "^$")]
+    [InlineData("eu/*", 2, "is not a wildcard")]
     [InlineData("eu/", 9, "zone 9 has no voters for these keys")]
     [InlineData("ca/x", 2, "zone 2 has no voters for these keys")]
     public async Task Homes_are_shown_with_a_warning_if_they_have_no_effect(string prefix, ushort zone, string warning)
@@ -42,7 +43,7 @@ public sealed class PlacementVerbTests : CommandLineSpec
         _status = _status with { Homes = new Dictionary<string, ushort> { [prefix] = zone } };
         var ran = await RunAsync("placement");
 
-        Assert.Matches($"{prefix} +{zone} +1.1, 1.2", ran.Out);
+        Assert.Matches($"{Regex.Escape(prefix)} +{zone} +1.1, 1.2", ran.Out);
         Assert.Matches(warning, ran.Error);
     }
 

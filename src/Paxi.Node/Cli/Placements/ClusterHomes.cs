@@ -57,7 +57,15 @@ internal sealed class ClusterHomes
         foreach (var (prefix, _) in _homes.CountBy(static home => home.Prefix).Where(static rows => rows.Value > 1))
         {
             yield return $"the replicas disagree about the home of \"{ValueText.Escape(prefix)}\", which can slow its "
-                + "requests; give all of them the same steal.homes, and restart them one at a time";
+                + "requests; give all of them the same steal.homes, and restart them one at a time, beginning in the "
+                + "new home zone";
+        }
+
+        foreach (var prefix in _homes.Select(static home => home.Prefix).Distinct()
+            .Where(static prefix => prefix.EndsWith('*')))
+        {
+            yield return $"the * in \"{ValueText.Escape(prefix)}\" is not a wildcard; remove it from steal.homes, "
+                + "unless the keys contain it";
         }
 
         var (voters, placement) = _placed.Read();
