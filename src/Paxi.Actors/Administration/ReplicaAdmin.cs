@@ -80,6 +80,11 @@ internal sealed class ReplicaAdmin(ReplicaStart start, IActorRef replica, Addres
         {
             return AdminWire.Failure(AdminOutcome.Refused, fault.Message);
         }
+        catch (NotSupportedException) when (request[0] == (byte)AdminOperation.Backup)
+        {
+            // The protocol records no transactions. The command would repeat a request that is only refused.
+            return AdminWire.Unsupported;
+        }
         catch (AskTimeoutException)
         {
             return AdminWire.Failure(AdminOutcome.Unknown, "the replica does not answer");
@@ -138,7 +143,7 @@ internal sealed class ReplicaAdmin(ReplicaStart start, IActorRef replica, Addres
             .AskRolesAsync(() => new KeysQuery(wantsKeys: false) { BackupRequest = request }, s_askTimeout)
             .ConfigureAwait(false);
         return query.BackupAnswer
-            ?? throw new IOException(query.Refusal ?? $"{start.Protocol.Name} does not record transactions");
+            ?? throw (query.Refusal is { } refusal ? new IOException(refusal) : (Exception)new NotSupportedException());
     }
 
     private async Task<object> ListKeysAsync(KeyNamesRequest request)

@@ -6,7 +6,9 @@ namespace Paxi.Actors.Backups;
 /// The steps of a <see cref="TransactionalBackup"/>. Every round asks all participants, so that their records do not
 /// accumulate.
 /// </summary>
-internal sealed class BackupAttempt(long id, BackupContents contents)
+/// <param name="suspects">The replicas that have failed in earlier attempts. This attempt updates the set.</param>
+/// <param name="maxBytes">The memory that the contents may take.</param>
+internal sealed class BackupAttempt(long id, BackupContents contents, HashSet<ReplicaId> suspects, long maxBytes)
 {
     /// <summary>In Base64, the keys of a request stay below the limit of an administration request.</summary>
     private const int RequestBytes = 40 << 10;
@@ -14,6 +16,10 @@ internal sealed class BackupAttempt(long id, BackupContents contents)
     /// <summary>The delays of these polls add up to about 30 s.</summary>
     private const int MaxPolls = 110;
 
+    private const int MaxRepeatedStarts = 3;
+    private const int MaxKeysShown = 3;
+
+    private static readonly TimeSpan s_startBackoff = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan s_pollBackoff = TimeSpan.FromMilliseconds(5);
 
     private readonly List<Participant> _participants = [];
@@ -23,9 +29,12 @@ internal sealed class BackupAttempt(long id, BackupContents contents)
 
     public IEnumerable<BackupRound> Rounds(IReadOnlyList<ReplicaId> replicas, TimeSpan delay)
     {
-        BackupCall[] starts = [.. replicas.Select(replica => new BackupCall(replica, Request(BackupStep.Start)))];
-        yield return new BackupRound(starts, delay);
-        ChooseParticipants(starts);
+        BackupCall[] starts = [.. replicas.Select(StartAt)];
+        yield return new BackupRound([.. starts], delay);
+        foreach (var round in ChooseParticipants(starts).Concat(OmitSuspects()))
+        {
+            yield return round;
+        }
 
         var steps = Wait().Concat(ListKeys()).Concat(ReadMissingValues()).Concat(Wait()).Concat(FetchRecords());
         foreach (var round in steps.TakeWhile(_ => Failure is null))
@@ -46,11 +55,42 @@ internal sealed class BackupAttempt(long id, BackupContents contents)
     }
 
     /// <summary>Positions are comparable only between replicas that have recorded the same sweeps.</summary>
-    private void ChooseParticipants(BackupCall[] starts)
+    private IEnumerable<BackupRound> ChooseParticipants(BackupCall[] starts)
     {
-        var newest = starts.Max(static call => call.Answer?.Epoch) ?? 0;
-        _absent = Array.FindAll(starts, call => call.Answer?.Epoch != newest);
+        // A healthy replica seems to lag if it has answered just before a sweep.
+        for (var repeats = 0; repeats < MaxRepeatedStarts && starts.Any(Lags); repeats++)
+        {
+            var lagging = Enumerable.Range(0, starts.Length).Where(index => Lags(starts[index])).ToList();
+            lagging.ForEach(index => starts[index] = StartAt(starts[index].Replica));
+            yield return new BackupRound([.. lagging.Select(index => starts[index])], repeats * s_startBackoff);
+        }
+
+        _absent = Array.FindAll(starts, call => call.Answer is null || Lags(call));
         _participants.AddRange(starts.Except(_absent).Select(static call => new Participant(call)));
+
+        bool Lags(BackupCall start) => start.Answer?.Epoch < starts.Max(static call => call.Answer?.Epoch);
+    }
+
+    /// <summary>A replica that answers a start and fails later would otherwise defeat every attempt.</summary>
+    private IEnumerable<BackupRound> OmitSuspects()
+    {
+        var others = _participants.ConvertAll(static one => one.Id).FindAll(one => !suspects.Contains(one));
+        if (others.Count == _participants.Count)
+        {
+            yield break;
+        }
+
+        var question = Request(BackupStep.Poll) with { Waits = [.. others.Select(one => new BackupWait(one, []))] };
+        BackupCall[] calls = [.. others.Select(one => new BackupCall(one, question))];
+        yield return new BackupRound(calls);
+        if (calls.Any(static call => call.Answer is { IsQuorum: true }))
+        {
+            _participants.RemoveAll(participant => suspects.Contains(participant.Id));
+        }
+        else
+        {
+            suspects.Clear();
+        }
     }
 
     private IEnumerable<BackupRound> Wait()
@@ -60,9 +100,12 @@ internal sealed class BackupAttempt(long id, BackupContents contents)
         if (!IsQuorum())
         {
             var reasons = _absent.Select(static call => $"{call.Replica}: {call.Failure?.Reason ?? "it lags behind"}");
+            var refusals = _absent.Count(static call => call.Failure is { IsFinal: true });
+
+            // If every replica that answers refuses, as in an old cluster, those that are down would refuse too.
             Failure ??= new BackupFailure(
                 string.Join("; ", reasons.Prepend("too few replicas take part")),
-                IsFinal: _absent.Any(static call => call.Failure is { IsFinal: true }));
+                IsFinal: refusals > 0 && (refusals == _absent.Length || _participants.Count == 0));
             yield break;
         }
 
@@ -78,10 +121,22 @@ internal sealed class BackupAttempt(long id, BackupContents contents)
             {
                 yield break;
             }
+
+            // One answer for each pause would not keep up with the transactions.
+            foreach (var round in FetchRecords())
+            {
+                yield return round;
+            }
         }
 
+        // With the omitted replicas, there may be a quorum that does not wait.
+        suspects.Clear();
+        var keys = waits.SelectMany(static wait => wait.Keys).Select(static key => $"'{new ObjectKey(key)}'");
+        var shown = string.Join(", ", keys.Distinct().Take(MaxKeysShown));
+        var advice = shown is "" ? "" : $", or write the affected keys, such as {shown}";
         var waiting = _participants.Where(static one => one.Last.Awaited is not []).Select(static one => one.Id);
-        Failure ??= new BackupFailure($"writes remain undecided at {string.Join(", ", waiting)}", IsFinal: true);
+        Failure ??= new BackupFailure(
+            $"writes remain undecided at {string.Join(", ", waiting)}; start all voters{advice}");
 
         bool IsQuorum() => _participants is [{ Last.IsQuorum: true }, ..];
     }
@@ -132,6 +187,7 @@ internal sealed class BackupAttempt(long id, BackupContents contents)
         if (call.Answer is not { } answer)
         {
             Failure ??= new BackupFailure($"{call.Replica}: {call.Failure!.Reason}");
+            suspects.Add(call.Replica);
             return;
         }
 
@@ -139,6 +195,7 @@ internal sealed class BackupAttempt(long id, BackupContents contents)
         foreach (var source in answer.Sources.Except(_participants.Select(static other => other.Id)))
         {
             Failure ??= new BackupFailure($"{call.Replica} has fetched keys from {source}, which does not take part");
+            suspects.Remove(source);
         }
 
         participant.Last = answer;
@@ -153,7 +210,16 @@ internal sealed class BackupAttempt(long id, BackupContents contents)
             contents.AddImage(image, participant.Id);
             participant.Unread.TryDequeue(out _);
         }
+
+        if (contents.EstimatedBytes > maxBytes)
+        {
+            Failure ??= new BackupFailure(
+                $"the key names and transactions need more than {maxBytes >> 20} MiB; give the command more memory",
+                IsFinal: true);
+        }
     }
+
+    private BackupCall StartAt(ReplicaId replica) => new(replica, Request(BackupStep.Start));
 
     private BackupRequest Request(BackupStep step) => new(id, step);
 

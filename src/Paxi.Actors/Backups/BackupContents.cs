@@ -7,14 +7,22 @@ namespace Paxi.Actors.Backups;
 /// <summary>Merges the images and the records of all participants into the keys of a backup.</summary>
 internal sealed class BackupContents : IDisposable
 {
+    // These allow for the growth of the tables, and for the indexes that complete the transactions.
+    private const int KeyOverhead = 256;
+    private const int RecordOverhead = 512;
+
     private readonly ValueSpool _values = new();
     private readonly Dictionary<ObjectKey, Entry> _keys = [];
     private readonly Dictionary<(UInt128 Transaction, ObjectKey Key), Entry> _records = [];
 
+    /// <summary>The memory that the keys and the records need, without their values.</summary>
+    public long EstimatedBytes { get; private set; }
+
     /// <summary>Keeps the image if it is the key's newest.</summary>
     public void AddImage(KeyImage image, ReplicaId from)
     {
-        ref var known = ref CollectionsMarshal.GetValueRefOrAddDefault(_keys, image.Key, out _);
+        ref var known = ref CollectionsMarshal.GetValueRefOrAddDefault(_keys, image.Key, out var exists);
+        EstimatedBytes += exists ? 0 : KeyOverhead + image.Key.Length;
         if (known.Position.IsBefore(image.Position)
             || (known.Position == image.Position && known.Kind == ImageKind.Name))
         {
@@ -28,6 +36,7 @@ internal sealed class BackupContents : IDisposable
         if (!_records.ContainsKey(id))
         {
             _records.Add(id, Store(record, from));
+            EstimatedBytes += RecordOverhead + record.Key.Length;
         }
     }
 

@@ -7,11 +7,15 @@ namespace Paxi.Actors.Backups;
 /// <param name="replicas">The first one that takes part sends the values.</param>
 internal sealed class TransactionalBackup(IReadOnlyList<ReplicaId> replicas, Random random) : IDisposable
 {
-    private const int MaxAttempts = 5;
+    /// <summary>The pauses double and add up to 38 s, which outlasts a restart and an abandoned recording.</summary>
+    private const int MaxAttempts = 7;
 
-    private static readonly TimeSpan s_backoff = TimeSpan.FromMilliseconds(400);
+    private static readonly TimeSpan s_backoff = TimeSpan.FromMilliseconds(600);
 
     private BackupContents _contents = new();
+
+    /// <summary>The limit of <see cref="BackupContents.EstimatedBytes"/>.</summary>
+    public long MaxBytes { get; init; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 2;
 
     /// <summary>After the last round, why there is no backup; null if there is one.</summary>
     public BackupFailure? Failure { get; private set; }
@@ -19,10 +23,12 @@ internal sealed class TransactionalBackup(IReadOnlyList<ReplicaId> replicas, Ran
     /// <exception cref="IOException">The temporary file for the values cannot be written.</exception>
     public IEnumerable<BackupRound> Rounds()
     {
+        var suspects = new HashSet<ReplicaId>();
         for (var failures = 0; failures < MaxAttempts; failures++)
         {
-            var attempt = new BackupAttempt(random.NextInt64(), _contents);
-            foreach (var round in attempt.Rounds(replicas, failures * s_backoff))
+            var attempt = new BackupAttempt(random.NextInt64(), _contents, suspects, MaxBytes);
+            var pause = failures == 0 ? TimeSpan.Zero : s_backoff * (1 << (failures - 1));
+            foreach (var round in attempt.Rounds(replicas, pause))
             {
                 yield return round;
             }

@@ -35,6 +35,7 @@ public sealed class BackupRecorder(
     private readonly KeyValueStore? _store = IWrappedMachine.StoreWithin(context.OwnStateMachine);
     private readonly Dictionary<long, Recording> _recordings = [];
     private readonly ReplicaId _self = context.Self;
+    private readonly long _memoryBytes = context.HeapBytes ?? GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
     private Epoch _epoch = context.Epoch;
     private KeyQuorums _quorums = context.KeyQuorums;
 
@@ -46,7 +47,10 @@ public sealed class BackupRecorder(
     {
         foreach (var recording in _recordings.Values)
         {
-            recording.Add(ImageOf(key, recording, wantsValue: true) with { Transaction = transaction });
+            if (recording.Failure is null)
+            {
+                recording.Add(ImageOf(key, recording, wantsValue: true) with { Transaction = transaction });
+            }
         }
     }
 
@@ -153,8 +157,8 @@ public sealed class BackupRecorder(
         // A repeated request starts anew, because the answer must have the epoch in which the recording began.
         _recordings.Remove(id);
 
-        // A start that was answered too late is never ended, and must not keep the next attempts out.
-        var unused = _recordings.Where(static one => !one.Value.IsInUse).ToList();
+        // A start that was answered too late is never ended. Like a failed recording, it must keep no attempt out.
+        var unused = _recordings.Where(static one => !one.Value.IsInUse || one.Value.Failure is not null).ToList();
         if (_recordings.Count == MaxRecordings && unused.Count > 0)
         {
             _recordings.Remove(unused.MinBy(static one => one.Value.LastRequestAt).Key);
@@ -174,7 +178,7 @@ public sealed class BackupRecorder(
         }
         else
         {
-            _recordings.Add(id, new Recording(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 8 / MaxRecordings));
+            _recordings.Add(id, new Recording(_memoryBytes / 8 / MaxRecordings));
         }
     }
 

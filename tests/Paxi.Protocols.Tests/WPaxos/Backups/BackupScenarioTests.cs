@@ -269,9 +269,116 @@ public sealed class BackupScenarioTests : SweepScenario
             PauseAt(Begin(Omission.None, "1.1 2.1"), IsSecondPage);
         }
 
-        Assert.EndsWith("already serving 4 backups", Finish(Begin(Omission.None, "1.1 2.1")), StringComparison.Ordinal);
-        Pass(30);
-        Assert.Equal("a=1 b=1", Finish(Begin(Omission.None, "1.1 2.1")));
+        var backup = Begin(Omission.None, "1.1 2.1");
+        Pass(25);
+        Assert.False(backup.HasEnded);
+        Assert.Equal("a=1 b=1", Finish(backup));
+    }
+
+    [Fact]
+    public void Failed_recordings_keep_no_backup_out()
+    {
+        Start();
+        Transfer("1");
+        for (var abandoned = 0; abandoned < 4; abandoned++)
+        {
+            PauseAt(Begin(Omission.None, "1.1 2.1 3.1"), IsSecondPage);
+        }
+
+        Join();
+        Pass(1);
+        var backup = Begin(Omission.None, "1.1 2.1 3.1 4.1");
+
+        Assert.Equal(("a=1 b=1", 1), (Finish(backup), backup.Attempts));
+    }
+
+    [Fact]
+    public void A_replica_that_fails_every_copy_is_omitted()
+    {
+        Start();
+        Transfer("1");
+        var backup = Begin(Omission.None, "3.1 1.1 2.1");
+        backup.Fails = static call => call is { Replica.Zone: 3, Request.Step: BackupStep.List } ? new("slow") : null;
+
+        Assert.Equal(("a=1 b=1", 2), (Finish(backup), backup.Attempts));
+    }
+
+    [Fact]
+    public void A_needed_replica_may_be_away_for_30_seconds_while_another_is_not_upgraded()
+    {
+        Start();
+        Transfer("1");
+        var back = Cluster.World.Now + TimeSpan.FromSeconds(30);
+        var backup = Begin(Omission.None, "1.1 2.1 3.1");
+        backup.Fails = call => call.Replica.Zone switch
+        {
+            3 => new("old", IsFinal: true),
+            2 when Cluster.World.Now < back && (backup.Attempts > 1 || IsSecondPage(call.Request)) => new("down"),
+            _ => null,
+        };
+
+        Assert.Equal("a=1 b=1", Finish(backup));
+    }
+
+    [Fact]
+    public void An_old_cluster_is_asked_once_even_if_a_replica_is_down()
+    {
+        Start();
+        Cluster.Node("3.1").Crash();
+        var backup = Begin(Omission.None, "1.1 2.1 3.1");
+        backup.Fails = static _ => new("old", IsFinal: true);
+
+        Assert.StartsWith("too few replicas", Finish(backup), StringComparison.Ordinal);
+        Assert.Equal(1, backup.Attempts);
+    }
+
+    [Fact]
+    public void A_sweep_between_the_starts_excludes_no_replica()
+    {
+        Start();
+        Transfer("1");
+        var backup = Begin(Omission.None, "1.1 2.1 3.1");
+        backup.IsHeld = static call => call.Replica.Zone == 3;
+        BuryAndSweep("b");
+        backup.IsHeld = static _ => false;
+
+        Assert.Equal(("a=1", 1), (Finish(backup), backup.Attempts));
+    }
+
+    [Fact]
+    public void Keys_that_exceed_the_memory_of_the_command_end_the_backup()
+    {
+        Start();
+        Transfer("1");
+        var backup = new SimulatedBackup(Cluster, [.. Cluster.Replicas], _random, Omission.None);
+        backup.StartWithMemory(300);
+
+        Assert.EndsWith("give the command more memory", Finish(backup), StringComparison.Ordinal);
+        Assert.Equal((1, 0L), (backup.Attempts, Figure("1.1", WPaxosRoles.Learner, "backups")));
+    }
+
+    [Fact]
+    public void A_long_wait_keeps_up_with_the_records()
+    {
+        var backup = BeginWithUndecidedVote();
+        Pass(15);
+        PauseAt(backup, static _ => true);
+        Enumerable.Range(1, 40).ToList().ForEach(number => Transfer($"{number}"));
+        backup.MaySend = static _ => true;
+        Pass(2);
+
+        Assert.Equal((false, 0L), (backup.HasEnded, backup.Backlog));
+    }
+
+    [Fact]
+    public void A_wait_that_times_out_is_repeated_and_names_its_keys()
+    {
+        var backup = BeginWithUndecidedVote();
+
+        Assert.Equal(
+            "writes remain undecided at 3.1; start all voters, or write the affected keys, such as 'cold'",
+            Finish(backup));
+        Assert.True(backup.Attempts > 1);
     }
 
     private static Set Write(string key, string value) => new(key, Encoding.UTF8.GetBytes(value));
@@ -292,6 +399,18 @@ public sealed class BackupScenarioTests : SweepScenario
         return backup;
     }
 
+    private SimulatedBackup BeginWithUndecidedVote()
+    {
+        Start();
+        Transfer("0");
+        Do("3.1", Write("cold", "1"));
+        Pass(1);
+        Isolate("3.1");
+        Cluster.ClientAt("3.1").Send(Write("cold", "lost"), static _ => { });
+        Pass(0.05);
+        return Begin(Omission.None, "1.1 3.1");
+    }
+
     private SimulatedBackup PauseAt(SimulatedBackup backup, Func<BackupRequest, bool> isReached)
     {
         backup.MaySend = request => !isReached(request);
@@ -302,7 +421,8 @@ public sealed class BackupScenarioTests : SweepScenario
     private string Finish(SimulatedBackup backup)
     {
         backup.MaySend = static _ => true;
-        Until(() => backup.HasEnded);
+        Cluster.World.Run(() => backup.HasEnded, TimeSpan.FromMinutes(5));
+        Assert.True(backup.HasEnded);
         return backup.Failure ?? string.Join(' ', backup.Saved!.Select(static key => $"{key.Key}={key.Value}"));
     }
 }

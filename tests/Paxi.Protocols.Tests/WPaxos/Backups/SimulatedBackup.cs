@@ -14,6 +14,7 @@ internal sealed class SimulatedBackup(SimulatedCluster cluster, ReplicaId[] repl
     private const int RecordsInAnswer = 8;
 
     private int _marks;
+    private long? _attemptId;
 
     /// <summary>The longest time that a request is under way, in milliseconds.</summary>
     public int MaxDelay { get; init; } = 1;
@@ -22,6 +23,15 @@ internal sealed class SimulatedBackup(SimulatedCluster cluster, ReplicaId[] repl
 
     /// <summary>The backup pauses before a round while this is false.</summary>
     public Func<BackupRequest, bool> MaySend { get; set; } = static _ => true;
+
+    /// <summary>Returns the failure that replaces a call's answer, or null.</summary>
+    public Func<BackupCall, BackupFailure?> Fails { get; set; } = static _ => null;
+
+    /// <summary>A call is not delivered while this is true.</summary>
+    public Func<BackupCall, bool> IsHeld { get; set; } = static _ => false;
+
+    /// <summary>The number of records that were not received before the first participant's last answer.</summary>
+    public long Backlog { get; private set; }
 
     public bool IsPaused { get; private set; }
 
@@ -33,9 +43,13 @@ internal sealed class SimulatedBackup(SimulatedCluster cluster, ReplicaId[] repl
 
     public bool HasEnded => Saved is not null || Failure is not null;
 
-    public void Start(Action? ended = null)
+    public void Start(Action? ended = null) => Start(new TransactionalBackup(replicas, random), ended);
+
+    public void StartWithMemory(long bytes) =>
+        Start(new TransactionalBackup(replicas, random) { MaxBytes = bytes }, ended: null);
+
+    private void Start(TransactionalBackup backup, Action? ended)
     {
-        var backup = new TransactionalBackup(replicas, random);
         var rounds = backup.Rounds().Where(static round => round.Calls.Length > 0).GetEnumerator();
         Continue();
 
@@ -72,8 +86,9 @@ internal sealed class SimulatedBackup(SimulatedCluster cluster, ReplicaId[] repl
             return;
         }
 
-        if (first.Request.Step == BackupStep.Start)
+        if (first.Request.Id != _attemptId)
         {
+            _attemptId = first.Request.Id;
             Attempts++;
             _marks = 0;
         }
@@ -82,8 +97,19 @@ internal sealed class SimulatedBackup(SimulatedCluster cluster, ReplicaId[] repl
         foreach (var call in round.Calls)
         {
             var delay = round.Delay + TimeSpan.FromMilliseconds(random.NextDouble() * MaxDelay);
-            cluster.World.ScheduleOnce(delay, () => Send(call));
-            cluster.World.ScheduleOnce(delay + TimeSpan.FromSeconds(0.5), () => End(call, null, "no answer"));
+            cluster.World.ScheduleOnce(delay, () => Begin(call));
+        }
+
+        void Begin(BackupCall call)
+        {
+            if (IsHeld(call))
+            {
+                cluster.World.ScheduleOnce(TimeSpan.FromMilliseconds(10), () => Begin(call));
+                return;
+            }
+
+            cluster.World.ScheduleOnce(TimeSpan.FromSeconds(0.5), () => End(call, null, "no answer"));
+            Send(call);
         }
 
         void Send(BackupCall call)
@@ -112,8 +138,13 @@ internal sealed class SimulatedBackup(SimulatedCluster cluster, ReplicaId[] repl
         {
             if (IsOpen(call))
             {
-                call.Answer = answer is null ? null : Distort(answer, call.Request.Step, isFirst: call == first);
-                call.Failure = failure is null ? null : new BackupFailure(failure);
+                call.Failure = failure is null ? Fails(call) : new BackupFailure(failure);
+                if (answer is not null && call.Failure is null)
+                {
+                    call.Answer = Distort(answer, call.Request.Step, isFirst: call == first);
+                    Backlog = call == first ? answer.Recorded - call.Request.Received : Backlog;
+                }
+
                 if (!round.Calls.Any(IsOpen))
                 {
                     then();
