@@ -131,6 +131,18 @@ public sealed class BackupTests
 
         Assert.Matches("\"keys\":1,.*\"whole_transactions\":false", Encoding.UTF8.GetString(output.ToArray()));
         Assert.Matches("consistent only for each key.*their own addresses", error.ToString());
+
+        await File.WriteAllTextAsync(file, "earlier");
+        Assert.Equal(1, await PaxiCommandLine.RunAsync(["backup", file, "--consistency", "transactions"], context));
+        Assert.Matches("not written: transactions cannot be kept whole.*their own addresses", error.ToString());
+        Assert.Equal("earlier", await File.ReadAllTextAsync(file));
+
+        Assert.Matches("^0 .*with whole", await DirectlyAsync("transactions"));
+        Assert.Matches("^0 .*each as it was", await DirectlyAsync("per-key"));
+        Assert.Matches("^2 .*from a quorum", await DirectlyAsync("per-key", "--read", "any"));
+
+        Task<string> DirectlyAsync(params string[] options) =>
+            RunAsync(cluster, ["backup", file, "--consistency", .. options, "--id", "1.1"]);
     }
 
     [Fact]

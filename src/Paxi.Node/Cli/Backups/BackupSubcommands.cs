@@ -21,6 +21,8 @@ internal static class BackupSubcommands
 {
     private const int WritesAtOnce = 256;
     private const int BytesAtOnce = 4 << 20;
+    private const string Transactions = "transactions";
+    private const string PerKey = "per-key";
 
     public static Subcommand Backup(CliContext context)
     {
@@ -29,6 +31,10 @@ internal static class BackupSubcommands
         var read = Inputs.Word("--read", "any", "save the data of one running replica; this needs no quorum");
         var data = Inputs.Word(
             "--data", "DIR", "save the data of a stopped replica from its directory, which is not changed");
+        var consistency = Inputs.Choice(
+            "--consistency", "C",
+            "transactions: fail unless they are whole; per-key: do not try to keep them whole, which needs less memory",
+            Transactions, PerKey);
         var common = new CommonOptions();
         var subcommand = new Subcommand(
             "backup", HelpGroup.Run, "Back up all keys of a running cluster", "paxi backup keys.backup")
@@ -47,11 +53,13 @@ internal static class BackupSubcommands
             ],
         };
         subcommand.Add(file);
-        common.AddTo(subcommand, read, data);
+        common.AddTo(subcommand, consistency, read, data);
         subcommand.RunsOnCluster(
             context, common.Config, (parsed, cluster, cancellation) => parsed.GetValue(read) is null
                 ? StoreCall.RunAsync(context, common, parsed, cluster,
-                    call => BackupAsync(context, call, cluster, common.IdOf(parsed), Target(parsed), cancellation),
+                    call => BackupAsync(
+                        context, call, cluster, common.IdOf(parsed), parsed.GetValue(consistency), Target(parsed),
+                        cancellation),
                     cancellation)
                 : OfReplica(parsed, cancellation).FromRunningAsync(cluster, common.FirstOf(parsed, cluster)));
         var onCluster = (AsynchronousCommandLineAction)subcommand.Action!;
@@ -71,6 +79,8 @@ internal static class BackupSubcommands
 
             return (parsed.GetValue(read), parsed.GetValue(data)) switch
             {
+                not (null, null) when parsed.GetValue(consistency) is not null => throw new UsageException(
+                    "--consistency is for a backup from a quorum; do not use it with --read or --data"),
                 (null or "any", null) => onCluster.InvokeAsync(parsed, cancellation),
                 (null, { } directory) =>
                     OfReplica(parsed, cancellation).FromDirectoryAsync(directory, common.IdOf(parsed)),
@@ -223,15 +233,22 @@ internal static class BackupSubcommands
     }
 
     private static async Task<int> BackupAsync(
-        CliContext context, StoreCall call, IClusterAccess cluster, ReplicaId? first, BackupFile target,
-        CancellationToken cancellation)
+        CliContext context, StoreCall call, IClusterAccess cluster, ReplicaId? first, string? consistency,
+        BackupFile target, CancellationToken cancellation)
     {
         var hasQuorum = false;
+        string? obstacle = null;
         try
         {
             var perKey = await PerKeyReaderAsync(call, cluster, cancellation);
             hasQuorum = perKey is null;
-            var summary = await (perKey is null ? SaveRevisionAsync() : SaveKeysAsync(perKey));
+            var summary = perKey is null ? await SaveRevisionAsync() : await SaveKeysAsync(perKey);
+            if (summary is null)
+            {
+                return call.NotDone(Outcome.Failed, "not written", "transactions cannot be kept whole: "
+                    + (obstacle ?? "the store has no revisions; omit --consistency for a per-key backup"));
+            }
+
             var when = summary switch
             {
                 _ when perKey is null => $"all at revision {summary.Revision}",
@@ -267,20 +284,26 @@ internal static class BackupSubcommands
                 .WriteAsync(new Scan(KeyRange.All) { Timeout = call.Timeout }, cancellation), cancellation);
         }
 
-        async Task<ExportSummary> SaveKeysAsync(PerKeyReader perKey)
+        // Returns null if the required consistency is not available.
+        async Task<ExportSummary?> SaveKeysAsync(PerKeyReader perKey)
         {
             // A client's configuration may omit the protocol, and then names the default, which has a total order.
             var protocol = KnownProtocols.Named(cluster.Settings.Algorithm);
-            string? obstacle = null;
-            if (protocol is WPaxosProtocol || (perKey.HasScans && protocol is { Promises.OneLog: true }))
+            var mayRecord = protocol is WPaxosProtocol || (perKey.HasScans && protocol is { Promises.OneLog: true });
+            if (mayRecord && consistency != PerKey)
             {
-                using var whole = new TransactionalDownload(cluster, call.Client, first);
+                using var whole = new TransactionalDownload(cluster, call.Client, first, call.Timeout);
                 obstacle = await whole.FetchAsync(cancellation);
                 if (obstacle is null)
                 {
                     return await target.WriteAsync(
                         file => whole.WriteAsync(file, OriginAsync, cancellation), cancellation);
                 }
+            }
+
+            if (consistency == Transactions)
+            {
+                return null;
             }
 
             var summary = await target.WriteAsync(file => ExportFile.WriteAsync(

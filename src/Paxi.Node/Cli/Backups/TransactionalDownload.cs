@@ -14,10 +14,14 @@ namespace Paxi.Node.Cli.Backups;
 /// <summary>Runs a <see cref="TransactionalBackup"/> over Akka.Remote, which every replica serves.</summary>
 /// <param name="client">Connected already. Only the replicas of its cluster take part.</param>
 /// <param name="first">The replica that should send the values; null for the nearest.</param>
-internal sealed class TransactionalDownload(IClusterAccess cluster, IPaxiClient client, ReplicaId? first) : IDisposable
+/// <param name="timeout">Extends the timeouts for a connection and for an answer.</param>
+internal sealed class TransactionalDownload(
+    IClusterAccess cluster, IPaxiClient client, ReplicaId? first, TimeSpan? timeout) : IDisposable
 {
     /// <summary>A silent replica delays the start of an attempt by this time.</summary>
     private static readonly TimeSpan s_connectTimeout = TimeSpan.FromSeconds(3);
+
+    private static readonly TimeSpan s_abandonTimeout = TimeSpan.FromSeconds(1);
 
     private readonly ConcurrentDictionary<ReplicaId, AdminConnection> _connections = [];
     private readonly TransactionalBackup _backup = new(
@@ -31,11 +35,13 @@ internal sealed class TransactionalDownload(IClusterAccess cluster, IPaxiClient 
             return "the command cannot reach the replicas at their own addresses";
         }
 
+        BackupCall[] lastCalls = [];
         try
         {
             foreach (var round in _backup.Rounds())
             {
                 await Task.Delay(round.Delay, cancellation);
+                lastCalls = round.Calls;
                 await Task.WhenAll(round.Calls.Select(call => CallAsync(channel, call, cancellation)));
             }
 
@@ -48,6 +54,10 @@ internal sealed class TransactionalDownload(IClusterAccess cluster, IPaxiClient 
         catch (Exception problem) when (Files.IsOfThePath(problem))
         {
             return $"the values cannot be stored in {Path.GetTempPath()}: {Files.Reason(problem)}; set TMPDIR";
+        }
+        finally
+        {
+            await AbandonAsync(channel, lastCalls.Where(static call => call.Request.Step != BackupStep.End));
         }
     }
 
@@ -69,6 +79,24 @@ internal sealed class TransactionalDownload(IClusterAccess cluster, IPaxiClient 
 
     public void Dispose() => _backup.Dispose();
 
+    /// <summary>Ends the recordings of an interrupted attempt, because a replica serves only a few at once.</summary>
+    private async Task AbandonAsync(AdminChannel channel, IEnumerable<BackupCall> calls)
+    {
+        using var limit = new CancellationTokenSource(s_abandonTimeout);
+        try
+        {
+            await Task.WhenAll(calls.Select(call => CallAsync(
+                channel, new BackupCall(call.Replica, new BackupRequest(call.Request.Id, BackupStep.End)),
+                limit.Token)));
+        }
+        catch (Exception problem) when (problem is OperationCanceledException or WireFormatException)
+        {
+            // The remaining recordings expire.
+        }
+    }
+
+    private TimeSpan AtLeast(TimeSpan minimum) => timeout > minimum ? timeout.Value : minimum;
+
     private async Task CallAsync(AdminChannel channel, BackupCall call, CancellationToken cancellation)
     {
         try
@@ -78,13 +106,13 @@ internal sealed class TransactionalDownload(IClusterAccess cluster, IPaxiClient 
                 ? open
                 : await ConnectAsync(channel, call.Replica, cancellation);
             call.Answer = await connection.AskAsync<BackupAnswer>(
-                AdminOperation.Backup, call.Request, AdminChannel.DefaultTimeout, cancellation);
+                AdminOperation.Backup, call.Request, AtLeast(AdminChannel.DefaultTimeout), cancellation);
             _connections[call.Replica] = connection;
         }
         catch (AdminException problem)
         {
             call.Failure = problem.Outcome == AdminOutcome.Unsupported
-                ? new BackupFailure("its release cannot record transactions; upgrade it", IsFinal: true)
+                ? new BackupFailure("recording transactions needs wpaxos and a release after 0.6.0", IsFinal: true)
                 : new BackupFailure(problem.Message, IsFinal: problem.Outcome == AdminOutcome.Denied);
         }
     }
@@ -92,7 +120,7 @@ internal sealed class TransactionalDownload(IClusterAccess cluster, IPaxiClient 
     private async Task<AdminConnection> ConnectAsync(AdminChannel channel, ReplicaId id, CancellationToken cancellation)
     {
         var connection = await channel.ConnectAsync(
-            cluster.Settings.Find(id), s_connectTimeout, isForBackup: true, cancellation);
+            cluster.Settings.Find(id), AtLeast(s_connectTimeout), isForBackup: true, cancellation);
         var found = DeploymentIdentity.Show(connection.Info.Deployment);
         return found == ((client as PaxiClient)?.ClusterId ?? found)
             ? connection
