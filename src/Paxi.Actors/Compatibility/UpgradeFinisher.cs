@@ -2,18 +2,22 @@ using Akka.Actor;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Epochs.Peers;
 using Paxi.Actors.Epochs.State;
+using Paxi.Actors.Roles;
 
 namespace Paxi.Actors.Compatibility;
 
-/// <summary>Requests the newest <see cref="Epoch.Level"/>. The sender gets a <see cref="ChangeEnded"/>.</summary>
+/// <summary>Requests the formats of this release. The sender gets a <see cref="ChangeEnded"/>.</summary>
 internal sealed record FinishUpgrade : INoSerializationVerificationNeeded
 {
     public static readonly FinishUpgrade Instance = new();
 }
 
-/// <summary>Raises the format version (<see cref="Epoch.Level"/>) on request, once every voter supports it.</summary>
+/// <summary>
+/// Raises the format version (<see cref="Epoch.Level"/>) on request, once every voter supports it, and then has the
+/// gateway enable the store's write limits.
+/// </summary>
 /// <remarks>
-/// Only a <c>wpaxos</c> cluster that release 0.4.0 or earlier has bootstrapped needs this.
+/// Only a <c>wpaxos</c> cluster that release 0.4.0 or earlier has bootstrapped needs the first step.
 /// Only answers after the request count, because a voter may have been rolled back. One epoch is enough, because the
 /// quorums stay the same.
 /// </remarks>
@@ -28,15 +32,15 @@ internal sealed class UpgradeFinisher(
 
     private Request? _request;
 
-    private bool IsFinished => state.Durable?.Level >= options.SupportedLevel;
+    private bool HasLevel => state.Durable?.Level >= options.SupportedLevel;
 
     private TimeSpan NextDeadline => host.Now + (TimeoutIntervals * options.BeatInterval);
 
     public void OnRequest(Action<object> reply)
     {
         var epoch = state.Current;
-        var answer = IsFinished ? ChangeEnded.Done(epoch)
-            : _request is not null ? ChangeEnded.Unknown(epoch, "an earlier request is still running")
+        var answer = _request is not null ? ChangeEnded.Unknown(epoch, "an earlier request is still running")
+            : HasLevel ? null
             : epoch.IsJoint ? ChangeEnded.Refused(epoch, Busy)
             : !state.IsVoter ? ChangeEnded.Refused(epoch, $"{state.Self} has no vote; ask a voter")
             : null;
@@ -58,9 +62,9 @@ internal sealed class UpgradeFinisher(
         }
 
         var (epoch, unconfirmed) = (state.Current, Unconfirmed(request).ToList());
-        if (IsFinished)
+        if (HasLevel)
         {
-            End(request, ChangeEnded.Done(epoch));
+            Enable(request as Enabling ?? new Enabling(request.Reply, request.Since, NextDeadline));
         }
         else if (request is Asking && IsConfirmed(request))
         {
@@ -77,11 +81,33 @@ internal sealed class UpgradeFinisher(
         }
     }
 
+    public void OnDecided(WriteLimitsDecided decided)
+    {
+        if (_request is Enabling request)
+        {
+            var epoch = state.Current;
+            End(request, decided.Obstacle is { } reason ? ChangeEnded.Refused(epoch, reason) : ChangeEnded.Done(epoch));
+        }
+    }
+
     /// <summary>Null unless the level is to be raised now. The voters may have changed since they confirmed.</summary>
     public Epoch? NextEpoch() =>
         _request is Proposing request && state.Current.Level < options.SupportedLevel && IsConfirmed(request)
             ? state.Current.Next(state.Current.Voters) with { Level = options.SupportedLevel }
             : null;
+
+    private void Enable(Enabling request)
+    {
+        _request = request;
+        if (host.Now < request.Deadline + (TimeoutIntervals * options.BeatInterval))
+        {
+            host.TellReplica(new EnableWriteLimits(GivesUp: host.Now >= request.Deadline));
+        }
+        else
+        {
+            End(request, ChangeEnded.Unknown(state.Current, $"the roles of {state.Self} are not running"));
+        }
+    }
 
     private bool IsConfirmed(Request request) =>
         state is { IsNew: false, IsVoter: true, Current: { IsJoint: false, Identity: not null } }
@@ -114,5 +140,9 @@ internal sealed class UpgradeFinisher(
         : Request(Reply, Since, Deadline);
 
     private sealed record Proposing(Action<object> Reply, TimeSpan Since, TimeSpan Deadline)
+        : Request(Reply, Since, Deadline);
+
+    /// <summary>The epoch has its level, and the gateway asks the voters.</summary>
+    private sealed record Enabling(Action<object> Reply, TimeSpan Since, TimeSpan Deadline)
         : Request(Reply, Since, Deadline);
 }

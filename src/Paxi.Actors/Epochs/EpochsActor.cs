@@ -11,6 +11,7 @@ using Paxi.Actors.Epochs.Synod;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Roles;
 using Paxi.Actors.Wire;
 using Paxi.Shared;
 
@@ -96,6 +97,9 @@ public sealed class EpochsActor : UntypedActor, IWithTimers
                 break;
             case FinishUpgrade:
                 _parts.Upgrade.OnRequest(ReplyToSender());
+                break;
+            case WriteLimitsDecided decided:
+                _parts.Upgrade.OnDecided(decided);
                 break;
             case LeaseWanted wanted:
                 _parts.Leases.Acquire(wanted.Number, ReplyToSender());

@@ -160,6 +160,7 @@ internal sealed class ClusterQuota
         // A peer with a smaller quota stores the versions of this replica's keys too.
         _context.StoreMonitor?.QuotaShare = VersionBudget.ShareOf(
             Math.Min(QuotaBytes, Fullest.QuotaBytes), Own.UsedBytes - _context.Usage.OldVersionBytes);
+        _context.StoreMonitor?.IsNearlyFull = Fullest.IsNearlyFull;
         var isHalfFull = Counted.IsHalfFull || _reports.NeedsAll;
         if (isHalfFull || _wasHalfFull || (_change.Version > 0 && _tick % RepeatEvery == 1))
         {

@@ -29,7 +29,7 @@ internal sealed class CommandAdmission(
     private readonly ImmutableArray<ReplicaId> _peers = context.Epoch.Members.Remove(context.Self);
 
     /// <summary>Answers other gateways that this replica has no key-value store.</summary>
-    private readonly FeatureNegotiation _consent = new(context, actor.Self, agrees: false);
+    private readonly FeatureNegotiation _consent = new(context, actor.Self, agrees: false, actor.System.Scheduler);
 
     public override void Take(IncomingBatch batch)
     {

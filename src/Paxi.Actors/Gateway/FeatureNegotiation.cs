@@ -25,7 +25,8 @@ namespace Paxi.Actors.Gateway;
 // a voter object: the consent counts as given by all when a majority agrees and no other voter objects in time.
 //
 // The levels above revisions need every voter. A replica of a lower level that joins or returns afterwards
-// takes no part, because the links add the agreed level to the fingerprint of their envelopes.
+// takes no part, because the links add the agreed level to the fingerprint of their envelopes. Until all have agreed,
+// a voter may be rolled back, so its consent to such a level counts only briefly, and only while the gateway asks.
 
 /// <summary>Whether a replica agrees to the commands of a <see cref="FeatureLevel"/>.</summary>
 internal enum Consent : byte
@@ -82,7 +83,7 @@ internal sealed record LevelNote(ReplicaId From, Consent Consent, bool Asks, Fea
 /// <summary>One gateway's part in the negotiation of feature levels among the voters.</summary>
 /// <param name="gateway">Gets <see cref="Persisted"/>.</param>
 /// <param name="agrees">Whether this replica agrees.</param>
-internal sealed class FeatureNegotiation(ReplicaContext context, IActorRef gateway, bool agrees)
+internal sealed class FeatureNegotiation(ReplicaContext context, IActorRef gateway, bool agrees, ITimeProvider time)
 {
     private const byte KernelTable = 0;
 
@@ -92,10 +93,13 @@ internal sealed class FeatureNegotiation(ReplicaContext context, IActorRef gatew
     /// </summary>
     private const int RoundsToObject = 2;
 
+    private static readonly TimeSpan ConsentLifetime = TimeSpan.FromSeconds(2);
     private static readonly byte[] Key = "store-consent"u8.ToArray();
 
     private readonly ImmutableArray<ReplicaId> _peers = context.Epoch.Members.Remove(context.Self);
-    private readonly Dictionary<(FeatureLevel, ReplicaId), Consent> _heard = [];
+
+    /// <summary>The last note of each peer. The entry of this replica records when it last asked.</summary>
+    private readonly Dictionary<(FeatureLevel, ReplicaId), (Consent Consent, TimeSpan At)> _heard = [];
 
     /// <summary>The agreed level that is stored in the journal; null until it has been read.</summary>
     private FeatureLevel? _storedLevel;
@@ -146,7 +150,7 @@ internal sealed class FeatureNegotiation(ReplicaContext context, IActorRef gatew
             : "they have not yet agreed on a cluster ID, which follows their upgrade; retry");
     }
 
-    /// <summary>Asks the voters that have not agreed.</summary>
+    /// <summary>Asks the voters whose consent is missing or can expire.</summary>
     public void Ask(FeatureLevel level)
     {
         if (level == FeatureLevel.Revisions)
@@ -154,15 +158,19 @@ internal sealed class FeatureNegotiation(ReplicaContext context, IActorRef gatew
             _roundsWithMajority = IsMajorityEnough(level) && HasMajority ? _roundsWithMajority + 1 : 0;
         }
 
+        _heard[(level, context.Self)] = (Consent.Given, time.MonotonicClock);
         Count(level);
         foreach (var peer in IsGiven(level) ? [] : _peers)
         {
-            if (Heard(level, peer) != Consent.Given)
+            if (Expires(level) || Heard(level, peer) != Consent.Given)
             {
                 context.Links.Send(peer, Note(level, asks: true));
             }
         }
     }
+
+    /// <summary>Keeps late answers from enabling a level above revisions.</summary>
+    public void StopAsking(FeatureLevel level) => _heard.Remove((level, context.Self));
 
     public void Take(ConsentNote note)
     {
@@ -180,7 +188,7 @@ internal sealed class FeatureNegotiation(ReplicaContext context, IActorRef gatew
         }
         else if (_peers.Contains(note.From))
         {
-            _heard[(note.Level, note.From)] = note.Consent;
+            _heard[(note.Level, note.From)] = (note.Consent, time.MonotonicClock);
             Count(note.Level);
         }
 
@@ -190,17 +198,27 @@ internal sealed class FeatureNegotiation(ReplicaContext context, IActorRef gatew
         }
     }
 
+    private static bool Expires(FeatureLevel level) => level > FeatureLevel.Revisions;
+
     private bool IsMajorityEnough(FeatureLevel level) =>
         level == FeatureLevel.Revisions && context.Epoch.Identity is { Since: 1 };
 
     private Consent? Heard(FeatureLevel level, ReplicaId peer) =>
-        _heard.TryGetValue((level, peer), out var consent) ? consent : null;
+        _heard.TryGetValue((level, peer), out var note)
+        && (!Expires(level) || time.MonotonicClock < note.At + ConsentLifetime)
+            ? note.Consent
+            : null;
 
     private ConsentNote Note(FeatureLevel level, bool asks) => ConsentNote.Of(
         level, context.Self, IsGiven(level) ? Consent.GivenByAll : agrees ? Consent.Given : Consent.Withheld, asks);
 
     private void Count(FeatureLevel level)
     {
+        if (Expires(level) && Heard(level, context.Self) is null)
+        {
+            return;
+        }
+
         var isEnough = _peers.All(peer => Heard(level, peer) == Consent.Given)
             || (IsMajorityEnough(level) && _roundsWithMajority >= RoundsToObject);
         if (!IsGiven(level) && agrees && context.Epoch.Identity is not null && isEnough)

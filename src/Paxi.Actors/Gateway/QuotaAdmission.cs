@@ -218,8 +218,9 @@ internal sealed class QuotaAdmission : AdmissionFilter
         }
 
         return monitor.AllowsWriteLimits
-            ? $"; {parts}; the owners of the keys are dropping old versions"
-            : $"; {parts}; old versions are dropped once every voter is upgraded, is running and allows revisions";
+            ? $"; {parts}; old versions are being dropped where that frees space"
+            : $"; {parts}; to drop old versions, run `paxi upgrade finish` once every voter is upgraded and allows "
+                + "revisions";
     }
 
     private string Explain(ReplicaFill fullest, long pending, string detail = "")

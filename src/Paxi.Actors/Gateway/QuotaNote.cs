@@ -43,6 +43,8 @@ internal readonly record struct ReplicaFill(ReplicaId Replica, long UsedBytes, l
 
     public bool IsHalfFull => UsedBytes >= FreeBytes;
 
+    public bool IsNearlyFull => FreeBytes < QuotaBytes / 10;
+
     /// <summary>Whether more than 95 % of the quota is used, and a value of the largest size no longer fits.</summary>
     public bool IsFull => FreeBytes < Math.Min(QuotaBytes / 20, KeyValueStore.MaxValueBytes);
 }

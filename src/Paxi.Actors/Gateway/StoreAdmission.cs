@@ -25,7 +25,7 @@ internal sealed class StoreAdmission(
 {
     private static readonly TimeSpan AskInterval = TimeSpan.FromMilliseconds(100);
 
-    private readonly StoreFeatures _features = new(context, protocol, actor.Self);
+    private readonly StoreFeatures _features = new(context, protocol, actor.Self, actor.System.Scheduler);
     private readonly bool _hasTotalOrder = protocol.Promises.OneLog;
     private readonly bool _hasKeyLogs = protocol.Promises.HasKeyLogs;
 
@@ -39,6 +39,11 @@ internal sealed class StoreAdmission(
             if (context.StoreMonitor is { HasRevisions: true } monitor)
             {
                 yield return new(StatusKeys.Revision, monitor.Revision.ToString(CultureInfo.InvariantCulture));
+            }
+
+            if (_features.SupportsWriteLimits)
+            {
+                yield return new(StatusKeys.WriteLimits, context.StoreMonitor!.AllowsWriteLimits ? "yes" : "no");
             }
 
             if (Maintenance.IsTicking)
@@ -98,6 +103,10 @@ internal sealed class StoreAdmission(
                 Release(TimeSpan.MaxValue);
                 Maintenance.ResumeTrimming();
             }
+        }
+        else if (message is EnableWriteLimits request)
+        {
+            Maintenance.Take(request, actor.Sender);
         }
         else if (message is TrimsWanted trims)
         {
@@ -225,6 +234,12 @@ internal sealed class StoreAdmission(
         if (batch.Mode == ReadMode.Any && code == StoreCode.GetRetention)
         {
             return new(Route.ReadHere, Admitted(body));
+        }
+
+        if (code == StoreCode.GetRetention && level == FeatureLevel.WriteLimits)
+        {
+            return new(Route.Refuse, StoreRefusals.Body(
+                StoreFault.NotBegun, "read the retention in the mode `any`, or run `paxi upgrade finish` first"));
         }
 
         // A large read must not prevent it either. It cannot report the key as absent, because this replica may only

@@ -9,7 +9,7 @@ namespace Paxi.Actors.Gateway;
 /// Which features of the store a gateway may use, and how it encodes commands for them. The commands of clients and
 /// the gateway's own follow the same rules.
 /// </summary>
-internal sealed class StoreFeatures(ReplicaContext context, IProtocol protocol, IActorRef gateway)
+internal sealed class StoreFeatures(ReplicaContext context, IProtocol protocol, IActorRef gateway, ITimeProvider time)
 {
     private readonly string _revisions = context.Settings.GetString("store.revisions");
     private readonly bool _hasKeyLogs = protocol.Promises.HasKeyLogs;
@@ -22,7 +22,10 @@ internal sealed class StoreFeatures(ReplicaContext context, IProtocol protocol, 
 
     public bool Agrees => !AreOff && IsStore;
 
-    public FeatureNegotiation Consent => field ??= new FeatureNegotiation(context, gateway, Agrees);
+    public FeatureNegotiation Consent => field ??= new FeatureNegotiation(context, gateway, Agrees, time);
+
+    /// <summary>Whether this replica uses <see cref="FeatureLevel.WriteLimits"/> once the voters agree.</summary>
+    public bool SupportsWriteLimits => protocol.Promises.LimitsVersions && Agrees;
 
     /// <summary>Whether plain writes are wrapped too, so that every key that is written has a revision.</summary>
     public bool CountsKeys => _hasKeyLogs && context.StoreMonitor?.Level >= FeatureLevel.PerKey && IsStore;

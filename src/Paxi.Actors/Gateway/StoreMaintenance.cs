@@ -108,6 +108,23 @@ internal sealed class StoreMaintenance(
         return StoreBodies.Keyed(command.WrittenSpan);
     })]);
 
+    public void Take(EnableWriteLimits request, IActorRef sender)
+    {
+        if (!features.SupportsWriteLimits || Consent.IsGiven(FeatureLevel.WriteLimits))
+        {
+            sender.Tell(new WriteLimitsDecided(null), self);
+        }
+        else if (request.GivesUp)
+        {
+            Consent.StopAsking(FeatureLevel.WriteLimits);
+            sender.Tell(new WriteLimitsDecided(Consent.Obstacle(FeatureLevel.WriteLimits)), self);
+        }
+        else
+        {
+            AskForWriteLimits();
+        }
+    }
+
     public void Follow(ReplicaId? leader)
     {
         if (leader == context.Self && _leader != leader)
@@ -135,10 +152,17 @@ internal sealed class StoreMaintenance(
         }
 
         if (protocol.Promises.LimitsVersions && context.StoreMonitor is { AllowsWriteLimits: false } monitor
-            && (monitor.NeedsWriteLimits || monitor.VersionBudget.ExcessBytes > 0))
+            && IsFillingWithVersions(monitor))
         {
             AskForWriteLimits();
         }
+    }
+
+    /// <summary>Enabling the limits ends the rollback, which is justified only if it keeps writes possible.</summary>
+    private bool IsFillingWithVersions(StoreMonitor monitor)
+    {
+        var fill = new ReplicaFill(context.Self, context.Usage.Bytes, _quotaBytes);
+        return fill.IsNearlyFull && monitor.OldVersionBytes > Math.Max(fill.FreeBytes, fill.QuotaBytes / 100);
     }
 
     private void AskForWriteLimits()

@@ -52,6 +52,12 @@ internal sealed class AdminRequests(
             case ChangeMembers or FinishUpgrade or ChangePlacement or RemoveLostZone or LossQuery:
                 OnChangeRequest(message, phase, epoch);
                 break;
+            case EnableWriteLimits when !protocol.Promises.LimitsVersions || roles?.MachineMonitor is not null:
+                actor.Sender.Tell(new WriteLimitsDecided(null));
+                break;
+            case EnableWriteLimits:
+                roles?.FindRole(KernelRoles.Gateway)?.Forward(message);
+                break;
             case RaiseFloors:
                 (phase as WithEpochs)?.Epochs.Forward(message);
                 break;

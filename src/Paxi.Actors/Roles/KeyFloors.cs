@@ -44,7 +44,10 @@ public sealed class KeyFloors(ReplicaContext context, IStateMachine machine)
     public byte[]? Stamp(ReadOnlySpan<byte> command)
     {
         var carried = StoreBodies.VersionLimitOf(command);
-        var limit = _monitor is { AllowsWriteLimits: true } ? _monitor.VersionBudget.ForNextWrite : carried;
+        var own = _monitor is { AllowsWriteLimits: true } ? _monitor.VersionBudget.ForNextWrite : default;
+
+        // A replica without a limit may not have learned of the operator's yet.
+        var limit = own.Count is null ? carried : own;
         var hasFloors = _creationFloors == default || IsStamped(command);
         if ((hasFloors && limit == carried) || _machine.IsReadOnly(command))
         {

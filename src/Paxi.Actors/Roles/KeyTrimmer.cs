@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using Akka.Actor;
+using Paxi.Actors.Quorums;
 using Paxi.Actors.Roles;
 using Paxi.Actors.Sessions;
 using Paxi.Actors.StateMachines;
@@ -11,7 +12,8 @@ namespace Paxi.Actors.Replicas;
 /// <summary>
 /// Drops the excess versions of keys that nobody writes, for a protocol that promises
 /// <see cref="ProtocolPromises.LimitsVersions"/>. It passes over all keys in small steps, and has the gateway propose a
-/// trim for those that this replica owns. The keys of a replica that is down wait for it, so trimming moves no key.
+/// trim for those that this replica owns. The keys of a replica that is down wait for it unless the store is nearly
+/// full, because trimming them moves them.
 /// </summary>
 /// <param name="context">The context of the role that executes commands.</param>
 /// <param name="lastSlot">Returns a key's last executed slot, and the replica that proposed it.</param>
@@ -37,7 +39,8 @@ public sealed class KeyTrimmer(ReplicaContext context, Func<ObjectKey, (long Slo
 
     /// <summary>Takes the next step if one is needed. Call it periodically once the replica has caught up.</summary>
     /// <param name="now">The monotonic clock of the actor system.</param>
-    public void Step(TimeSpan now)
+    /// <param name="reached">The members with which this replica exchanges messages, including itself.</param>
+    public void Step(TimeSpan now, VoteSet reached)
     {
         if (_store is null || context.StoreMonitor is not { AllowsWriteLimits: true } monitor)
         {
@@ -54,7 +57,8 @@ public sealed class KeyTrimmer(ReplicaContext context, Func<ObjectKey, (long Slo
         monitor.TrimPass = pass;
         if (budget.IsExceeded)
         {
-            _store.KeyRetention.Reached = null;
+            // Versions that are too small to trim can exceed the budget permanently.
+            _store.KeyRetention.Reached = now < pass.DueAt && !pass.HasFoundExcess ? budget.Limits : null;
         }
         else if (budget.Limits.MaxVersions is null || now < pass.DueAt)
         {
@@ -62,7 +66,10 @@ public sealed class KeyTrimmer(ReplicaContext context, Func<ObjectKey, (long Slo
             return;
         }
 
-        var trims = Continue(pass, budget, _store);
+        var takesOver = budget.IsExceeded && monitor.IsNearlyFull && context.Quorums.IsPhase1Quorum(reached);
+        ReplicaId[] proposers =
+            [.. context.Members.Where(member => !takesOver || reached.Contains(context.Quorums.IndexOf(member)))];
+        var trims = Continue(pass, budget, _store, proposers);
         if (pass.From is null)
         {
             monitor.TrimPass = new(budget.Limits) { DueAt = pass.HasFoundExcess ? now : now + CheckInterval };
@@ -76,7 +83,12 @@ public sealed class KeyTrimmer(ReplicaContext context, Func<ObjectKey, (long Slo
         }
     }
 
-    private List<TrimKey> Continue(TrimPass pass, VersionBudget budget, KeyValueStore store)
+    /// <summary>One member stands in for an absent owner. It takes the key over, or forwards the trim.</summary>
+    private static ReplicaId ProposerFor(ReplicaId owner, ReplicaId[] proposers) => proposers.Contains(owner)
+        ? owner
+        : proposers.FirstOrDefault(member => member.Zone == owner.Zone, proposers[0]);
+
+    private List<TrimKey> Continue(TrimPass pass, VersionBudget budget, KeyValueStore store, ReplicaId[] proposers)
     {
         // All voters trim at the same time, so each frees only its part of the excess in one step.
         var bytesToFree = budget.IsExceeded ? (budget.ExcessBytes / context.Members.Length) + 1 : 0;
@@ -93,9 +105,9 @@ public sealed class KeyTrimmer(ReplicaContext context, Func<ObjectKey, (long Slo
             }
 
             var versions = store.VersionsOf(key);
-            pass.HasFoundExcess |= versions.Count > budget.Limits.MaxVersions;
-            var limit = budget.IsExceeded ? 1 : budget.Limits.MaxVersions;
-            if (versions.Count > limit && ProposerFor(lastSlot(key).Owner) == context.Self)
+            var limit = budget.ForTrim(versions.OldSize);
+            pass.HasFoundExcess |= versions.Count > limit;
+            if (versions.Count > limit && ProposerFor(lastSlot(key).Owner, proposers) == context.Self)
             {
                 trims.Add(new TrimKey(key, limit.Value));
                 bytesToFree -= versions.OldSize;
@@ -105,11 +117,6 @@ public sealed class KeyTrimmer(ReplicaContext context, Func<ObjectKey, (long Slo
         pass.From = null;
         return trims;
     }
-
-    /// <summary>If the owner has left, one member stands in for it, and forwards the trim to the new owner.</summary>
-    private ReplicaId ProposerFor(ReplicaId owner) => context.Quorums.IndexOf(owner) >= 0
-        ? owner
-        : context.Members.FirstOrDefault(member => member.Zone == owner.Zone, context.Members[0]);
 }
 
 /// <summary>The progress of a <see cref="KeyTrimmer"/>. It outlives an epoch, because sweeps may end many.</summary>
@@ -122,7 +129,7 @@ internal sealed class TrimPass(KeyRetentionLimits limits)
     /// <summary>The next key to visit; null at the start and at the end.</summary>
     public ObjectKey? From { get; set; }
 
-    /// <summary>Whether a key of any owner had more versions than the operator allows.</summary>
+    /// <summary>Whether a key of any owner needed a trim.</summary>
     public bool HasFoundExcess { get; set; }
 }
 

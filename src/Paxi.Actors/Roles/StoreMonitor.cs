@@ -64,8 +64,8 @@ internal sealed class StoreMonitor
     /// <summary>Whether the voters have agreed on <see cref="FeatureLevel.WriteLimits"/>.</summary>
     public bool AllowsWriteLimits => _level >= FeatureLevel.WriteLimits && IsStore == true;
 
-    /// <summary>Set by any role to make the gateway ask the voters for that level. It ends the rollback.</summary>
-    public bool NeedsWriteLimits { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+    /// <summary>Whether any replica has nearly reached its quota. The gateway sets it.</summary>
+    public bool IsNearlyFull { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>The bytes of the quota that old versions may use. The gateway sets it.</summary>
     public long QuotaShare { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); } =

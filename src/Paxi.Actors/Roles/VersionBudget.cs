@@ -14,6 +14,9 @@ internal readonly record struct VersionBudget(long UsedBytes, long QuotaShare, K
     /// <summary>Old versions may use at most 1/Share of the quota, with any protocol.</summary>
     public const int Share = 4;
 
+    /// <summary>A trim adds its session to the key, so it must drop this much to free any space.</summary>
+    private const int MinTrimBytes = 32;
+
     /// <summary>Whether keys must be trimmed without waiting for their next writes.</summary>
     public bool IsExceeded => UsedBytes > MaxBytes;
 
@@ -33,4 +36,8 @@ internal readonly record struct VersionBudget(long UsedBytes, long QuotaShare, K
     /// </summary>
     public static long ShareOf(long quotaBytes, long otherBytes) =>
         Math.Clamp((quotaBytes - otherBytes) / 2, 0, quotaBytes / Share);
+
+    /// <summary>How many versions a trim leaves to a key whose old versions have this size; null for all.</summary>
+    public int? ForTrim(long oldBytes) =>
+        UsedBytes > Limits.MaxOldVersionBytes || (IsExceeded && oldBytes >= MinTrimBytes) ? 1 : Limits.MaxVersions;
 }

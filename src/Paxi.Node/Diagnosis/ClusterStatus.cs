@@ -42,9 +42,17 @@ internal sealed record ClusterStatus(
     public ReplicaId[] UpgradedVoters =>
         [.. Replicas.Where(line => line.Epoch.Level is not null && !LacksVote(line)).Select(static line => line.Id)];
 
+    /// <summary>The voters that support the store's write limits, but have not enabled them.</summary>
+    public ReplicaId[] VotersWithoutWriteLimits =>
+    [
+        .. Replicas.Where(line => line.Parsed.Gateway.HasWriteLimits == false && !LacksVote(line))
+            .Select(static line => line.Id),
+    ];
+
     /// <summary>Whether all voters are upgraded, but the cluster still uses only the earlier formats.</summary>
-    public bool CanFinishUpgrade => NewestEpoch?.Epoch is { Level: < Epoch.NewestLevel, IsJoint: false } newest
-        && UpgradedVoters.Length == newest.Voters.Length;
+    public bool CanFinishUpgrade => NewestEpoch?.Epoch is { IsJoint: false, Voters.Length: > 0 and var voters } newest
+        && (VotersWithoutWriteLimits.Length == voters
+            || (newest.Level < Epoch.NewestLevel && UpgradedVoters.Length == voters));
 
     public int Answering => Replicas.Count(replica => replica.Status is not null);
 

@@ -4,6 +4,7 @@ using Xunit;
 namespace Paxi.Node.Tests.Cli;
 
 /// <summary>The levels have a character for each replica, where "-" stands for one that reports none.</summary>
+/// <remarks>"n" and "y" stand for level 5 without and with the write limits of the store.</remarks>
 public sealed class UpgradeVerbTests : CommandLineSpec
 {
     [Theory]
@@ -11,6 +12,9 @@ public sealed class UpgradeVerbTests : CommandLineSpec
     [InlineData("00-", false)]
     [InlineData("555", false)]
     [InlineData("---", false)]
+    [InlineData("nnn", true)]
+    [InlineData("nn5", false)]
+    [InlineData("yyy", false)]
     public async Task The_status_suggests_it_when_every_voter_is_upgraded(string levels, bool suggests)
     {
         Answer("wpaxos", levels);
@@ -37,6 +41,9 @@ public sealed class UpgradeVerbTests : CommandLineSpec
     [InlineData("upgrade finish", "wpaxos", "555", 0)]
     [InlineData("upgrade finish", "wpaxos", "---", 1)]
     [InlineData("upgrade", "wpaxos", "000", 1)]
+    [InlineData("upgrade", "wpaxos", "5nn", 1)]
+    [InlineData("upgrade", "kpaxos", "nnn", 1)]
+    [InlineData("upgrade finish", "wpaxos", "yyy", 0)]
     [InlineData("upgrade start", "wpaxos", "000", 2)]
     public async Task Other_cases_request_no_change(string command, string algorithm, string levels, int status)
     {
@@ -48,11 +55,16 @@ public sealed class UpgradeVerbTests : CommandLineSpec
 
     private static bool IsChange(string request) => request.Contains("upgrade=finish", StringComparison.Ordinal);
 
+    private static string Roles(char level) => $$"""
+        "epochs": { "epoch": "1", "voters": "1.1 1.2 1.3", "level": "{{(char.IsLetter(level) ? '5' : level)}}" }
+        """
+        + (char.IsLetter(level) ? $$""", "gateway": { "write_limits": "{{(level == 'y' ? "yes" : "no")}}" }""" : "");
+
     private void Answer(string algorithm, string levels, HttpStatusCode code = HttpStatusCode.OK) =>
         Cluster.Replica = (port, path) => path != "/status" ? (code, "the reason") : (HttpStatusCode.OK, $$"""
             {
               "id": "1.{{port - 8180}}", "algorithm": "{{algorithm}}", "state": "running", "reason": "", "members": [],
-              "roles": { "epochs": { "epoch": "1", "voters": "1.1 1.2 1.3", "level": "{{levels[port - 8181]}}" } }
+              "roles": { {{Roles(levels[port - 8181])}} }
             }
             """);
 }

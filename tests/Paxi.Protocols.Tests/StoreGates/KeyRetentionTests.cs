@@ -3,8 +3,12 @@ using Akka.Configuration;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Compatibility;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Quotas;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Roles;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Core.Commands;
 using Paxi.TestKit.Simulation;
@@ -33,7 +37,7 @@ public sealed class KeyRetentionTests
     [InlineData("kpaxos", 10)]
     public void Overwrites_do_not_fill_the_store(string algorithm, int keys)
     {
-        using var store = new StoreCluster(algorithm, s_upgraded);
+        using var store = new StoreCluster(algorithm, s_new);
         for (var round = 0; round < 220 / keys; round++)
         {
             Overwrite(store.Client, keys);
@@ -42,6 +46,135 @@ public sealed class KeyRetentionTests
         }
 
         store.AssertSound();
+    }
+
+    [Fact]
+    public void An_upgraded_cluster_limits_versions_by_itself_only_when_they_nearly_fill_it()
+    {
+        using var store = new StoreCluster("wpaxos", s_upgraded);
+        Overwrite(store.Client, keys: 10, times: 7);
+        store.Advance(3);
+        Assert.Equal(60 * (ValueBytes + 2), OldBytes(store).Min());
+
+        Overwrite(store.Client, keys: 10, times: 7);
+        store.Advance(3);
+        Assert.InRange(OldBytes(store).Max(), 0, Quota / 4);
+    }
+
+    [Fact]
+    public void Neither_a_store_full_of_current_values_nor_a_read_raises_the_level()
+    {
+        using var store = new StoreCluster("wpaxos", s_upgraded);
+        store.Client.Execute(new Put("small", new byte[100]));
+        store.Client.Execute(new Put("small", new byte[101]));
+        Overwrite(store.Client, keys: 20);
+        SetQuota(store, 20 * ValueBytes);
+        store.Refused(new GetRetention(), StoreFault.NotBegun);
+    }
+
+    [Theory]
+    [InlineData("wpaxos", false)]
+    [InlineData("wpaxos", true)]
+    [InlineData("kpaxos", false)]
+    public void Finishing_the_upgrade_needs_every_voter_and_limits_versions(string algorithm, bool hasOldEpochs)
+    {
+        using var store = new StoreCluster(algorithm, s_upgraded with { StartsAtLevelZero = hasOldEpochs });
+        Overwrite(store.Client, keys: 5, times: 8);
+        store.Cluster.Node("1.3").Crash();
+        var refusal = Finish(store);
+        Assert.Equal(ChangeOutcome.Refused, refusal.Outcome);
+        Assert.Matches(@"(^|replica )1\.3 (has|does) not answer", refusal.Reason);
+        store.Cluster.Node("1.3").Start();
+        store.Advance(3);
+        Assert.Equal(35 * (ValueBytes + 2), OldBytes(store).Max());
+        Assert.Equal("no", store.Cluster.StatusOf(store.First)!.Find(KernelRoles.Gateway, "write_limits"));
+
+        Assert.Null(Finish(store).Error);
+        store.Advance(3);
+        Assert.InRange(OldBytes(store).Max(), 0, Quota / 4);
+    }
+
+    [Theory]
+    [InlineData("paxos", "")]
+    [InlineData("wpaxos", "store.revisions = off")]
+    public void Finishing_succeeds_where_the_level_has_no_use(string algorithm, string settings)
+    {
+        using var store = new StoreCluster(algorithm, new() { Settings = settings, IsNew = true });
+        Assert.Null(Finish(store).Error);
+    }
+
+    [Fact]
+    public void The_earlier_consent_of_a_voter_that_may_be_rolled_back_does_not_count()
+    {
+        using var store = new StoreCluster("wpaxos", s_upgraded);
+        var client = store.Cluster.AddClient([store.First]);
+        store.Cluster.Node("1.3").Crash();
+        Assert.Matches(@"1\.3 has not answered", client.Execute(s_twoVersions).Error);
+        store.Cluster.Node("1.2").Crash();
+        store.Advance(3);
+        store.Cluster.Node("1.3").Start();
+        store.Advance(3);
+        Assert.Matches(@"1\.2 has not answered", client.Execute(s_twoVersions).Error);
+    }
+
+    [Fact]
+    public void Tiny_versions_are_trimmed_only_for_the_operator_because_that_frees_no_space()
+    {
+        using var store = new StoreCluster("wpaxos", s_new);
+        for (byte write = 0; write < 40; write++)
+        {
+            store.Do<PutResult>(new Put($"k{write / 2}", new[] { write }));
+        }
+
+        store.Advance(1);
+        var used = Figures(store, "quota_used").Max();
+        SetQuota(store, used);
+        Assert.InRange(Figures(store, "quota_used").Max(), 0, used);
+        Assert.False(Retention(store).IsTrimming);
+
+        store.Do<RetentionResult>(new SetRetention { MaxOldVersionBytes = 0 });
+        store.Advance(5);
+        Assert.Equal(0, OldBytes(store).Max());
+    }
+
+    [Theory]
+    [InlineData(2, 3, "grid.fz = 0")]
+    [InlineData(3, 1, "grid.fz = 1")]
+    public void A_full_store_recovers_while_the_owner_of_the_versions_is_down(int zones, int nodes, string settings)
+    {
+        var owner = new ReplicaId(2, 1);
+        using var store = new StoreCluster(
+            "wpaxos", s_new with { Zones = zones, Nodes = nodes, Settings = $"{s_new.Settings}, {settings}" });
+        Overwrite(store.Cluster.AddClient([owner], zone: 2), keys: 4, times: 10);
+        store.Advance(1);
+        store.Cluster.Node(owner).Crash();
+        SetQuota(store, 30 * ValueBytes);
+        store.Advance(5);
+        store.Do<PutResult>(new Put("new", Value()));
+
+        store.Cluster.Node(owner).Start();
+        store.AssertSound();
+    }
+
+    [Fact]
+    public void A_proposer_that_has_not_learned_the_limit_keeps_the_one_that_a_write_carries()
+    {
+        var context = new ReplicaContext
+        {
+            Self = new(1, 1),
+            Quorums = null!,
+            Links = null!,
+            Store = null!,
+            Journal = null!,
+            Settings = Config.Empty,
+            StateMachine = static () => new KeyValueStore(),
+            Random = null!,
+            StoreMonitor = new(),
+        };
+        context.StoreMonitor.RaiseLevel(FeatureLevel.WriteLimits);
+        var floors = new KeyFloors(context, context.StoreMonitor.Attach(new KeyValueStore()));
+
+        Assert.Null(floors.Stamp(StoreBodies.Keyed([(byte)KeyValueOperation.Delete, 1, 107], limit: new(1000))));
     }
 
     [Fact]
@@ -186,8 +319,27 @@ public sealed class KeyRetentionTests
     private static int Versions(StoreCluster store, string key) =>
         store.Client.Execute(new GetHistory(key)).Versions!.Count;
 
-    private static IEnumerable<long> OldBytes(StoreCluster store) => store.Cluster.Replicas.Select(id => long.Parse(
-        store.Cluster.StatusOf(id)!.Find(KernelRoles.Gateway, "old_version_bytes")!, CultureInfo.InvariantCulture));
+    private static IEnumerable<long> OldBytes(StoreCluster store) => Figures(store, "old_version_bytes");
+
+    private static IEnumerable<long> Figures(StoreCluster store, string name) => store.Cluster.Replicas.Select(id =>
+        long.Parse(store.Cluster.StatusOf(id)!.Find(KernelRoles.Gateway, name)!, CultureInfo.InvariantCulture));
+
+    private static void SetQuota(StoreCluster store, long bytes)
+    {
+        Assert.Null(Ask<QuotaChanged>(store, new ChangeQuota(1, bytes)).Error);
+        store.Advance(4);
+    }
+
+    private static ChangeEnded Finish(StoreCluster store) => Ask<ChangeEnded>(store, FinishUpgrade.Instance);
+
+    private static T Ask<T>(StoreCluster store, object request)
+    {
+        object? answer = null;
+        store.Cluster.World.Adopt();
+        store.Cluster.Tell(store.First, request, reply => answer = reply);
+        store.Cluster.World.Run(() => answer is not null, TimeSpan.FromSeconds(30));
+        return Assert.IsType<T>(answer);
+    }
 
     private void RunWithFaults(int seed)
     {

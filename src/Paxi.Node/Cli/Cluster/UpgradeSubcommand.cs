@@ -20,7 +20,7 @@ internal static class UpgradeSubcommand
         {
             Notes =
             [
-                "An upgraded wpaxos cluster keeps the formats of the earlier release until you finish the upgrade. "
+                "An upgraded cluster of wpaxos, m2paxos or kpaxos keeps the earlier formats until you finish. "
                 + "Every voter must be running this release. Afterwards, no replica can be rolled back. "
                 + "Other protocols have nothing to finish.",
                 "Run it on a voter's machine, unless the cluster sets paxi.epochs.changes = on or paxi.admin = on.",
@@ -50,12 +50,14 @@ internal static class UpgradeSubcommand
     {
         var status = await ClusterStatus.ReadAsync(cluster.Settings, cluster.Rest, cancellation);
         var finished = new ChangeResult(ChangeOutcome.Done, "The upgrade is finished.");
-        if (status.NewestEpoch?.Epoch.Level >= Epoch.NewestLevel)
+        var unfinished = status.VotersWithoutWriteLimits;
+        if (unfinished is [] && status.NewestEpoch?.Epoch.Level >= Epoch.NewestLevel)
         {
             return finished;
         }
 
-        if (status.UpgradedVoters is not [_, ..] drivers)
+        var drivers = unfinished is [] ? status.UpgradedVoters : unfinished;
+        if (drivers is [])
         {
             var hasLevels = KnownProtocols.Named(status.Algorithm) is { Promises.PlacementRules: true };
             return status.Answering > 0 && !hasLevels

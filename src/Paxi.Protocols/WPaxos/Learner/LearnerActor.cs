@@ -175,7 +175,7 @@ internal sealed class LearnerActor : RoleActor
                 Sender.Tell(_readiness.Summary() with { Reached = query.Reached }, Self);
                 if (_readiness.HasCaughtUp)
                 {
-                    _trimmer.Step(Now);
+                    _trimmer.Step(Now, query.Reached);
                 }
 
                 break;
