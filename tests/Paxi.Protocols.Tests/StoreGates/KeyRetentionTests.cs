@@ -145,10 +145,11 @@ public sealed class KeyRetentionTests
         var owner = new ReplicaId(2, 1);
         using var store = new StoreCluster(
             "wpaxos", s_new with { Zones = zones, Nodes = nodes, Settings = $"{s_new.Settings}, {settings}" });
-        Overwrite(store.Cluster.AddClient([owner], zone: 2), keys: 4, times: 10);
+        Overwrite(store.Cluster.AddClient([owner], zone: 2), keys: 1, times: 16);
+        Assert.Equal(owner, store.Cluster.LeaderOf("k0"));
         store.Advance(1);
         store.Cluster.Node(owner).Crash();
-        SetQuota(store, 30 * ValueBytes);
+        SetQuota(store, 10 * ValueBytes);
         store.Advance(5);
         store.Do<PutResult>(new Put("new", Value()));
 
