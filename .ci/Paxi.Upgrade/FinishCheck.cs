@@ -1,10 +1,10 @@
 namespace Paxi.Upgrade;
 
 /// <summary>
-/// In wpaxos, <c>paxi upgrade finish</c> is suggested and succeeds only if all voters are upgraded. In a cluster that
-/// began with the current formats, it is never suggested and always succeeds.
+/// In wpaxos, <c>paxi upgrade finish</c> is suggested and succeeds only if all voters are upgraded.
 /// </summary>
-internal sealed class FinishCheck(Replicas replicas, string after, Progress progress, bool isNeeded)
+/// <param name="refusal">What the command says about a voter that runs the old program.</param>
+internal sealed class FinishCheck(Replicas replicas, string after, Progress progress, string refusal)
 {
     /// <summary>Call this while all replicas run the old program.</summary>
     /// <returns>Null for a protocol other than wpaxos.</returns>
@@ -15,18 +15,16 @@ internal sealed class FinishCheck(Replicas replicas, string after, Progress prog
             return null;
         }
 
-        // Release 0.5.0 added both this subcommand and the current formats.
-        var isNeeded = (await replicas.CallAsync(before, "upgrade")).Status != 0;
-        Console.WriteLine(isNeeded ? "      with an upgrade to finish" : "      with nothing to finish");
-        return new FinishCheck(replicas, after, progress, isNeeded);
+        // Release 0.5.0 added both this subcommand and the current epoch format. From there on, only the feature level
+        // is missing, and an old voter ignores the question about it.
+        var hasEpochFormat = (await replicas.CallAsync(before, "upgrade")).Status == 0;
+        return new FinishCheck(replicas, after, progress, hasEpochFormat ? "has not answered" : "is not upgraded");
     }
 
     public async Task TryInMixedClusterAsync(int outdated)
     {
         var (status, output) = await replicas.CallAsync(after, "upgrade", "finish");
-        var isRefused =
-            status == 1 && output.Contains($"{Replicas.Id(outdated)} is not upgraded", StringComparison.Ordinal);
-        if (isNeeded ? !isRefused : status != 0)
+        if (status != 1 || !output.Contains($"{Replicas.Id(outdated)} {refusal}", StringComparison.Ordinal))
         {
             progress.Problem($"in a mixed cluster, paxi upgrade finish exited with {status}: {output}");
         }
@@ -34,15 +32,7 @@ internal sealed class FinishCheck(Replicas replicas, string after, Progress prog
 
     public async Task FinishAsync()
     {
-        if (isNeeded)
-        {
-            await Replicas.UntilAsync("paxi status suggests paxi upgrade finish", IsSuggestedAsync);
-        }
-        else if (await IsSuggestedAsync())
-        {
-            progress.Problem("paxi status suggests paxi upgrade finish, although nothing is left to finish");
-        }
-
+        await Replicas.UntilAsync("paxi status suggests paxi upgrade finish", IsSuggestedAsync);
         if (await replicas.CallAsync(after, "upgrade", "finish") is (not 0 and var status, var output))
         {
             progress.Problem($"paxi upgrade finish exited with {status}: {output}");
