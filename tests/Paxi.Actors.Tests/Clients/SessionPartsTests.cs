@@ -30,7 +30,7 @@ public sealed class SessionPartsTests
         queue.Prepend([retried]);
         queue.MoveTo(window, new BlockSender(ReadMode.Log, Settings, _sink));
         Assert.Equal([retried, next], window.InFlight);
-        queue.Expire(last.Deadline);
+        queue.Expire(command => command.Deadline <= last.Deadline);
         Assert.Equal((0, 2L * next.Body.Length), (queue.Count, ledger.Bytes));
         Assert.Equal([Outcome.Failed, Outcome.Failed], _sink.Outcomes);
     }
