@@ -15,8 +15,8 @@ internal static class PeriodicMessages
     private const int MaxSteps = 2_000_000;
 
     /// <summary>
-    /// Returns the names of the message types that a cluster keeps sending without clients or faults. That cluster is
-    /// a separate one, so the filmed run is not affected.
+    /// Returns the names of the message types that a cluster keeps sending without clients. That cluster is a separate
+    /// one, so the filmed run is not affected.
     /// </summary>
     public static HashSet<string> FindTypes(IProtocol protocol, RunReport run)
     {
@@ -30,17 +30,28 @@ internal static class PeriodicMessages
         cluster.Tolerates = Tolerated.Everything;
         cluster.Start();
         var startup = TimeSpan.FromSeconds(1) + (4 * cluster.Settings.GetTimeSpan("election-timeout"));
-        cluster.World.Run(within: startup, stepLimit: MaxSteps);
-
         HashSet<string> types = [];
-        cluster.Network.Moved = (_, delivery) =>
-            types.UnionWith(FilmRecorder.MessagesOf(delivery).Select(MessageText.NameOf));
 
         // A longer run can contain messages with longer periods.
-        var window = TimeSpan.FromSeconds(Math.Clamp(run.Virtual.TotalSeconds, 1, 30));
-        cluster.World.Run(within: window, stepLimit: MaxSteps);
-        cluster.Network.Moved = null;
+        Observe(TimeSpan.FromSeconds(Math.Clamp(run.Virtual.TotalSeconds, 1, 30)));
+
+        // Heartbeats can have another type while a member is missing. A smaller cluster would lose its quorum.
+        if (cluster.Replicas.Length >= 3)
+        {
+            cluster.Node(cluster.Replicas[^1]).Crash();
+            Observe(TimeSpan.FromSeconds(1));
+        }
+
         return types;
+
+        void Observe(TimeSpan window)
+        {
+            cluster.World.Run(within: startup, stepLimit: MaxSteps);
+            cluster.Network.Moved = (_, delivery) =>
+                types.UnionWith(FilmRecorder.MessagesOf(delivery).Select(MessageText.NameOf));
+            cluster.World.Run(within: window, stepLimit: MaxSteps);
+            cluster.Network.Moved = null;
+        }
     }
 
     /// <summary>
