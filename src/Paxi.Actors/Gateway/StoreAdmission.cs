@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Akka.Actor;
+using Akka.Event;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
@@ -56,7 +57,7 @@ internal sealed class StoreAdmission(
     private FeatureNegotiation Consent => _features.Consent;
 
     private StoreMaintenance Maintenance =>
-        field ??= new StoreMaintenance(context, protocol, _features, gateway, actor.Self, Time, Pass);
+        field ??= new(context, protocol, _features, gateway, actor.Self, Time, actor.GetLogger(), Pass);
 
     public override void Start()
     {

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Akka.Event;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Compatibility;
 using Paxi.Actors.Replicas;
@@ -16,7 +17,7 @@ namespace Paxi.Actors.Gateway;
 /// <param name="pass">Receives a block on its way to the log.</param>
 internal sealed class StoreMaintenance(
     ReplicaContext context, IProtocol protocol, StoreFeatures features, IWithTimers gateway, IActorRef self,
-    ITimeProvider time, Action<IncomingBatch> pass)
+    ITimeProvider time, ILoggingAdapter log, Action<IncomingBatch> pass)
 {
     private static readonly TimeSpan BeginDelay = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan BeginInterval = TimeSpan.FromSeconds(1);
@@ -28,6 +29,7 @@ internal sealed class StoreMaintenance(
     private long _quotaBytes = long.MaxValue;
     private ReplicaId? _leader;
     private TimeSpan _nextAsk;
+    private bool _hasWarnedOfLevel;
 
     public bool IsTicking => _clock is { IsTicking: true };
 
@@ -154,6 +156,7 @@ internal sealed class StoreMaintenance(
         if (protocol.Promises.LimitsVersions && context.StoreMonitor is { AllowsWriteLimits: false } monitor
             && IsFillingWithVersions(monitor))
         {
+            WarnOfLevelOnce();
             AskForWriteLimits();
         }
     }
@@ -163,6 +166,16 @@ internal sealed class StoreMaintenance(
     {
         var fill = new ReplicaFill(context.Self, context.Usage.Bytes, _quotaBytes);
         return fill.IsNearlyFull && monitor.OldVersionBytes > Math.Max(fill.FreeBytes, fill.QuotaBytes / 100);
+    }
+
+    private void WarnOfLevelOnce()
+    {
+        if (!_hasWarnedOfLevel && features.Agrees)
+        {
+            _hasWarnedOfLevel = true;
+            log.Warning("Old versions have nearly filled the store. To drop them, the cluster enables feature level 5 "
+                + "as soon as every voter is upgraded. After that, you cannot roll back the upgrade.");
+        }
     }
 
     private void AskForWriteLimits()

@@ -36,7 +36,8 @@ internal static class StoreQuota
     /// <summary>Says what takes the space of a replica.</summary>
     public static string DescribeUsage(ReplicaId replica, long usedBytes, long liveBytes, long oldVersionBytes) =>
         $"on {replica}, keys and values take {Format(liveBytes)}, old versions {Format(oldVersionBytes)}, and overhead "
-        + $"such as sessions and deleted keys {Format(Math.Max(0, usedBytes - liveBytes - oldVersionBytes))}";
+        + "such as sessions, deleted keys and the temporary results of recent writes "
+        + Format(Math.Max(0, usedBytes - liveBytes - oldVersionBytes));
 
     /// <summary>Whether the section <c>paxi</c> gives a size.</summary>
     public static bool IsConfigured(Config settings) =>

@@ -39,15 +39,15 @@ public sealed class RetirementTests(ITestOutputHelper output) : SweepScenario
     public void A_client_continues_in_its_first_session_whatever_the_clocks_say()
     {
         Start(AnyGain);
-        var (idle, stranger) = (Cluster.ClientAt("3.1"), Cluster.ClientAt("2.1"));
+        var (idle, other) = (Cluster.ClientAt("3.1"), Cluster.ClientAt("2.1"));
         Done(idle.Execute(new Set("k", Value())));
-        Done(stranger.Execute(new Set("other", Value())));
+        Done(other.Execute(new Set("other", Value())));
         Cluster.Node("1.1").System.StepClock(TimeSpan.FromDays(3650));
         WriteAsNewClients(24);
 
         Assert.InRange(Sweeps, 1, 24);
         Done(idle.Execute(new Set("k", Value())));
-        Done(stranger.Execute(new Set("k", Value())));
+        Done(other.Execute(new Set("k", Value())));
     }
 
     [Fact]

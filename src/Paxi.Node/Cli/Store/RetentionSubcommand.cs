@@ -69,7 +69,7 @@ internal static class RetentionSubcommand
                 + "run `paxi retention` to follow the trimming";
         }
 
-        var otherwise = hasKeyLogs ? ", limited by the quota" : ", no limit set";
+        var otherwise = hasKeyLogs ? ", limited by the quota unless an upgrade is unfinished" : ", no limit set";
         var limit = result.MaxOldVersionBytes is { } max ? $" of {StoreQuota.Format(max)}" : otherwise;
         return settings + StoreQuota.Format(size) + limit + (result.IsTrimming ? ", being trimmed" : "");
     }
