@@ -22,12 +22,14 @@ internal static class QuorumReadBugs
             "the answer of the reader's own acceptor counts for all",
             "a follower that reads locally because it knows of nothing newer",
             Owners(static (right, context) => Props.Create(() => new SelfConfirmer(right, context)))),
-        InSwarm("quorum read of a held key",
-            "a key is read from the quorum while a transaction holds it, which may have committed elsewhere",
-            "a read that ignores a prepared write of a two-phase commit",
-            Learner(static (right, context) => Props.Create(() => new TieHider(right, context))),
-            needsTransactions: true),
     ];
+
+    /// <summary>
+    /// Reads a key although a transaction holds it. The swarm rarely delays a release for long enough, so
+    /// <c>QuorumReadTests</c> has a schedule for this bug.
+    /// </summary>
+    public static Plants IgnoresHolds =>
+        Learner(static (right, context) => Props.Create(() => new TieHider(right, context)));
 
     /// <summary>Changes the slot from which the acceptors are asked to know nothing.</summary>
     public static Plants Asks(Func<long, long> change) => Owners(Seams.Hands(context => context.Sending((_, message) =>
@@ -37,17 +39,16 @@ internal static class QuorumReadBugs
 
     private static bool IsQuorumRead(Confirm confirm) => confirm.Places is [{ Ballot.IsZero: true, Slot: > 1 }, ..];
 
-    private static PlantedBug InSwarm(
-        string name, string what, string origin, Plants plants, bool needsTransactions = false) =>
+    private static PlantedBug InSwarm(string name, string what, string origin, Plants plants) =>
         new(name, what, origin)
         {
             Checks = [Monotonic, Linearizability, Acknowledged],
             Protocol = WPaxosProtocol.WPaxos,
             Options = Runs.Three with { Zones = 3, Nodes = 1, Operations = 600 },
-            Seeds = needsTransactions ? 2000 : 60,
+            Seeds = 60,
             Plans = new PlanChange(
-                $"one zone may fail, and keys stay{(needsTransactions ? "; seeds with many transactions" : "")}",
-                plan => (needsTransactions ? ManyTransactions.Change(plan) : plan) is null ? null : plan with
+                "one zone may fail, and keys stay",
+                static plan => plan with
                 {
                     Settings = $"{plan.Settings}grid.fz = 1\ngrid.fn = -1\ngrid.rows = off\n"
                         + "steal.adaptive = on\nsteal.policy = null\n",

@@ -1,7 +1,11 @@
 using Paxi.Actors;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Store;
 using Paxi.Protocols.Tests.Planted;
 using Paxi.Protocols.WPaxos;
+using Paxi.Simulation.Cluster;
 using Xunit;
 using static Paxi.Protocols.Tests.WPaxos.ThreeRegionCluster;
 
@@ -100,10 +104,40 @@ public sealed class QuorumReadTests
         Assert.Equal(2, cluster.Count(Virginia, "quorum-reads-failed"));
     }
 
-    /// <summary>The first read goes to the owner, and measures the distances.</summary>
-    private static ThreeRegionCluster Start(int owner, int reader, string settings = "", int nodes = 1)
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_key_that_a_committed_transaction_holds_is_stale_only_with_the_planted_bug(bool isPlanted)
     {
-        var cluster = new ThreeRegionCluster($"{NoMoves}\n{settings}", WPaxosProtocol.WPaxos, nodes);
+        Predicate<object> isLost = static _ => false;
+        var plants = WPaxosBugs.Owners(
+            Seams.Hands(context => context.Sending((_, message) => isLost(message) ? null : message)));
+        plants = isPlanted ? plants.AddRange(QuorumReadBugs.IgnoresHolds) : plants;
+        var protocol = new PlantedProtocol(QuorumReadBugs.All[0] with { Plants = plants });
+        using var cluster = Start(California, Virginia, "read = log", protocol: protocol);
+        cluster.Simulated.Tolerates = isPlanted ? Tolerated.Everything : default;
+        cluster.Do(California, Write("a"));
+        cluster.Do(California, new Put("k", new byte[] { 1 }));
+        cluster.Advance(1);
+
+        // The first proposal for the key is the hold, and the next one is the release.
+        long? hold = null;
+        isLost = message => message is Accepts accepts && accepts.Proposals.Any(
+            one => one.Place.Object.Span.SequenceEqual("k"u8) && one.Place.Slot > (hold ??= one.Place.Slot));
+        var transaction = new Conditional([], [new Put("a", new byte[] { 2 }), new Put("k", new byte[] { 2 })], []);
+        cluster.ClientIn(California).Send(transaction, static _ => { });
+        cluster.Advance(1);
+        Assert.Equal([2], cluster.Do(California, new Get("a") { Mode = ReadMode.Any }).Value!.Value.ToArray());
+
+        isLost = static _ => false;
+        Assert.Equal(isPlanted ? 1 : 2, cluster.Do(Virginia, s_read).Value!.Value.Span[0]);
+    }
+
+    /// <summary>The first read goes to the owner, and measures the distances.</summary>
+    private static ThreeRegionCluster Start(
+        int owner, int reader, string settings = "", int nodes = 1, IProtocol? protocol = null)
+    {
+        var cluster = new ThreeRegionCluster($"{NoMoves}\n{settings}", protocol ?? WPaxosProtocol.WPaxos, nodes);
         cluster.Do(owner, Write("k"));
         cluster.Advance(1);
         for (var read = 0; read < 2; read++)
