@@ -9,7 +9,6 @@ namespace Paxi.Actors.Tests.Configuration;
 public sealed class SettingsPageTests
 {
     private const string Heading = "| key | default | meaning |\n";
-    private const int Width = 156;
 
     [Fact]
     public void The_page_lists_every_setting_as_the_reference_has_it()
@@ -81,21 +80,12 @@ public sealed class SettingsPageTests
         values is null or "a string" or "on or off" or "a whole number of at least 1" or "a duration from 1ms to 1h"
             or "a size from 1 byte to 1g";
 
-    /// <summary>A long meaning goes on in further rows.</summary>
     private static void Row(StringBuilder table, string key, string standard, List<string> meaning)
     {
-        var row = $"| {key} | {standard} |";
-        foreach (var word in string.Join(' ', meaning).Replace("|", "\\|", StringComparison.Ordinal).Split(' ', StringSplitOptions.RemoveEmptyEntries))
-        {
-            if (row.Length + word.Length >= Width)
-            {
-                table.Append(row).Append(" |\n");
-                row = "| | |";
-            }
-
-            row += " " + word;
-        }
-
-        table.Append(row).Append(" |\n");
+        var words = string.Join(' ', meaning)
+            .Replace("|", "\\|", StringComparison.Ordinal)
+            .Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        string[] row = ["|", key, "|", standard, "|", .. words, "|"];
+        table.AppendJoin(' ', row).Append('\n');
     }
 }
