@@ -10,7 +10,11 @@ public sealed partial class ManualTests
     private static readonly string Root = ReadmeTests.Root();
     private static readonly string Docs = Path.Combine(Root, "docs");
     private static readonly string[] Pages =
-        [.. Directory.GetFiles(Root, "*.md"), .. Directory.GetFiles(Docs, "*.md", SearchOption.AllDirectories)];
+    [
+        .. Directory.GetFiles(Root, "*.md"),
+        .. Directory.GetFiles(Docs, "*.md", SearchOption.AllDirectories),
+        Path.Combine(Root, "samples", "README.md"),
+    ];
 
     [Fact]
     public void EveryLinkLeadsToAFileAndEveryAnchorToAHeading()
