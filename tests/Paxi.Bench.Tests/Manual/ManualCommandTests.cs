@@ -19,6 +19,7 @@ public sealed class ManualCommandTests
         var root = Path.GetFullPath(Path.Combine(AppContext.BaseDirectory, "../../../../.."));
         var commands = Directory.GetFiles(Path.Combine(root, "docs"), "*.md", SearchOption.AllDirectories)
             .Append(Path.Combine(root, "README.md"))
+            .Append(Path.Combine(root, "samples", "README.md"))
             .SelectMany(page => PageCommands.Find(Path.GetRelativePath(root, page), File.ReadAllLines(page)))
             .ToArray();
         Assert.InRange(commands.Count(static command => command.Program == PageCommands.Store), 80, int.MaxValue);

@@ -45,7 +45,7 @@ internal static partial class PageCommands
     }
 
     /// <summary>The lines that a reader types, without the prompt and with continuation lines joined.</summary>
-    private static IEnumerable<(int Number, string Text)> ShellLines(IEnumerable<string> lines)
+    public static IEnumerable<(int Number, string Text)> ShellLines(IEnumerable<string> lines)
     {
         string? language = null;
         var (start, pending, inLoop) = (0, "", false);
@@ -56,7 +56,7 @@ internal static partial class PageCommands
             {
                 (language, pending, inLoop) = (language is null ? line[3..] : null, "", false);
             }
-            else if (language is not null && (language == "sh" || hasPrompt || inLoop || pending.Length > 0))
+            else if (language is not null && (IsScript(language) || hasPrompt || inLoop || pending.Length > 0))
             {
                 start = pending.Length == 0 ? index + 1 : start;
                 pending += hasPrompt ? line[2..] : line;
@@ -72,6 +72,8 @@ internal static partial class PageCommands
             }
         }
     }
+
+    private static bool IsScript(string language) => language is "sh" or "bash" or "zsh" or "shell";
 
     /// <summary>The words of each command of a list or pipeline, without comments and redirections.</summary>
     private static string[][] Split(string line, string place)
