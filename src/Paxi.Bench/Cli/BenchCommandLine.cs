@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.CommandLine.Help;
 using System.CommandLine.Parsing;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Journal;
@@ -93,6 +94,12 @@ internal static class BenchCommandLine
 
         try
         {
+            if (parsed.Action is HelpAction && parsed.CommandResult.Command is RootCommand root)
+            {
+                BenchOverview.Print(output, root);
+                return ExitStatus.Good;
+            }
+
             return await BenchHelp.WithoutGeneratedDefaults(parsed).InvokeAsync(
                 new InvocationConfiguration { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = Termination, Output = output });
         }

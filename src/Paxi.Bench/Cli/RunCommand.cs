@@ -20,7 +20,7 @@ internal static class RunCommand
         var config = BenchOptions.Text("--config", "F", "the cluster's configuration file (default: cluster.hocon)");
         var at = AtOption.Create();
         var id = Inputs.Id("the replica that every client asks first (default: the clients are spread over the zones)");
-        var command = new Command("run", "Benchmark a running cluster") { config, at, id };
+        var command = new Command("run", "Benchmark a running cluster, overwriting some keys") { config, at, id };
         var credentials = new CredentialOptions();
         Array.ForEach(credentials.All, command.Add);
         access.AddTo(command, hasSettings: false);

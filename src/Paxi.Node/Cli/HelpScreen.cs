@@ -81,19 +81,26 @@ internal static class HelpScreen
         context.Out.WriteLine($"Example: {Styled.Text(context, context.NameOf(command.Example["paxi ".Length..]), "green")}");
     }
 
+    /// <summary>Prints one entry in the overview of either program. A long example gets a line of its own.</summary>
+    public static void PrintExample(TextWriter output, int width, string label, int labelWidth, string description)
+    {
+        var blanks = ExampleWidth - labelWidth;
+        if (blanks < 2)
+        {
+            output.WriteLine(label);
+            (label, blanks) = ("", ExampleWidth);
+        }
+
+        PrintWrapped(output, width, label + new string(' ', blanks), ExampleWidth, description, ExampleWidth);
+    }
+
     /// <summary>The overview shows a working example. The subcommand's own help has the full syntax.</summary>
     private static void PrintExample(CliContext context, Subcommand command)
     {
         var rest = command.Example["paxi ".Length..][command.Name.Length..];
         var label = $"  {(context.InShell ? "" : "paxi ")}{Styled.Text(context, command.Name, "bold aqua")}{rest}";
-        var blanks = ExampleWidth - context.NameOf(command.Name + rest).Length - 2;
-        if (blanks < 2)
-        {
-            context.Out.WriteLine(label);
-            (label, blanks) = ("", ExampleWidth);
-        }
-
-        PrintWrapped(context, label + new string(' ', blanks), ExampleWidth, command.Description ?? "", ExampleWidth);
+        var labelWidth = context.NameOf(command.Name + rest).Length + 2;
+        PrintExample(context.Out, context.Width, label, labelWidth, command.Description ?? "");
     }
 
     private static string Usage(CliContext context, Subcommand command)
@@ -121,9 +128,12 @@ internal static class HelpScreen
     /// <param name="headWidth">Its width in cells, without the styles.</param>
     /// <param name="text">The text to wrap.</param>
     /// <param name="indent">The indentation of the following lines.</param>
-    private static void PrintWrapped(CliContext context, string head, int headWidth, string text, int indent)
+    private static void PrintWrapped(CliContext context, string head, int headWidth, string text, int indent) =>
+        PrintWrapped(context.Out, context.Width, head, headWidth, text, indent);
+
+    private static void PrintWrapped(TextWriter output, int width, string head, int headWidth, string text, int indent)
     {
-        var max = Math.Min(context.Width, 100);
+        var max = Math.Min(width, 100);
         var line = head;
         var used = headWidth;
         var first = true;
@@ -131,7 +141,7 @@ internal static class HelpScreen
         {
             if (!first && used + 1 + word.GetCellWidth() > max)
             {
-                context.Out.WriteLine(line);
+                output.WriteLine(line);
                 (line, used, first) = (new string(' ', indent), indent, true);
             }
 
@@ -140,6 +150,6 @@ internal static class HelpScreen
             first = false;
         }
 
-        context.Out.WriteLine(line);
+        output.WriteLine(line);
     }
 }

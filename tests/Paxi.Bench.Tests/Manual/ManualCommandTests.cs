@@ -29,6 +29,25 @@ public sealed class ManualCommandTests
         Assert.True(errors.Length == 0, errors);
     }
 
+    [Fact]
+    public async Task The_help_of_paxi_bench_has_an_accepted_example_of_every_command()
+    {
+        var root = BenchCommandLine.Create();
+        using var help = new StringWriter { NewLine = "\n" };
+        Assert.Equal(ExitStatus.Good, await BenchCommandLine.RunAsync(root, ["--help"], TextWriter.Null, help));
+
+        // At least two spaces separate an example from its description.
+        var examples = help.ToString().Split('\n')
+            .Where(static line => line.StartsWith("  paxi-bench ", StringComparison.Ordinal))
+            .Select(static line => line.Trim().Split("  ")[0]);
+        var commands = PageCommands.Find("help", ["```sh", .. examples, "```"]).ToArray();
+
+        var names = root.Subcommands.Where(static command => !command.Hidden).Select(static command => command.Name);
+        var shown = commands.Select(static command => command.Arguments[0]);
+        Assert.Equal(names.Order(StringComparer.Ordinal), shown.Order(StringComparer.Ordinal));
+        Assert.Equal("", await ErrorsAsync(commands));
+    }
+
     [Theory]
     [InlineData("paxi putt key value", "there is no command 'putt'")]
     [InlineData("paxi put key --jsn", "there is no option '--jsn'")]
