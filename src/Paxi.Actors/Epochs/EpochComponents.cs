@@ -56,9 +56,9 @@ internal sealed class EpochComponents
         Support = new(host, state, options);
         Losses = new(host, state, context.Settings, quorumsOf, Peers);
         Timeout = new(host, state, options, rules);
-        Changer = new(
-            host, state, options, Journals, InSync, rules, probe, Support, Losses, Proposer, Removal, Timeout,
-            context.ExpectedVoters);
+        var readiness = new ChangeReadiness(
+            host, state, options, Journals, rules, probe, Support, context.ExpectedVoters);
+        Changer = new(host, state, options, InSync, rules, readiness, Losses, Proposer, Removal, Timeout);
         Replacement = new(host, state, options, changesMembers, Journal, report, roles, Changer, Heartbeats);
         Eviction = new(host, state, options, Journals, Liveness, rules, context.Observer);
 
@@ -66,13 +66,13 @@ internal sealed class EpochComponents
         Sweep = new(state);
         Floors = new(host, state, new QuorumProbe(host, state, options, Journals, rules));
         Upgrade = new(host, state, options, Journals, Heartbeats, Peers);
-        Planner = new(
-            state, options, acceptor, Proposer, Journals, Liveness, InSync, Changer, Replacement, Bootstrap, Sweep,
-            Upgrade, Floors);
+        var maintenance = new EpochMaintenance(state, options, acceptor, Journals, Liveness, InSync);
+        Planner = new(state, Proposer, Changer, Replacement, Bootstrap, Sweep, Upgrade, Floors, maintenance);
         Missed = new(host, state, options, store, roles);
+        Activator = new(host, state, Peers, Heartbeats, roles, Conflicts, Removal, Changer, Missed);
+        var adopter = new EpochAdopter(host, state, acceptor, Proposer, Liveness, Leases, roles, Conflicts, Activator);
         Learner = new(
-            host, state, store, changesMembers, Journal, Peers, acceptor, Proposer, Liveness, Leases, Heartbeats, roles,
-            Conflicts, Removal, Changer, Replacement, Missed);
+            host, state, store, changesMembers, Journal, Proposer, roles, Conflicts, Replacement, Missed, adopter);
     }
 
     public IEpochState State { get; }
@@ -124,6 +124,8 @@ internal sealed class EpochComponents
     public EpochPlanner Planner { get; }
 
     public MissedSweeps Missed { get; }
+
+    public EpochActivator Activator { get; }
 
     public EpochLearner Learner { get; }
 }

@@ -1,7 +1,5 @@
-using Akka.Event;
 using Paxi.Actors.Epochs.Bootstrap;
 using Paxi.Actors.Epochs.Changes;
-using Paxi.Actors.Epochs.InSync;
 using Paxi.Actors.Epochs.KeyGenerations;
 using Paxi.Actors.Epochs.Peers;
 using Paxi.Actors.Epochs.State;
@@ -11,20 +9,13 @@ using Paxi.Core.Status;
 
 namespace Paxi.Actors.Epochs;
 
-/// <summary>The Paxos learner (see EpochMessages.cs): it adopts and stores epochs, and starts the roles.</summary>
+/// <summary>The Paxos learner (see EpochMessages.cs): it checks whether this replica may adopt an epoch.</summary>
 /// <param name="changesMembers">Whether the protocol supports membership changes.</param>
 internal sealed class EpochLearner(
     IEpochHost host, EpochState state, IJournalStore store, bool changesMembers, LocalJournal journal,
-    EpochPeers peers, EpochAcceptor acceptor, EpochProposer proposer, VoterLiveness liveness, ReadLeases leases,
-    EpochHeartbeats heartbeats, RoleControl roles, ClusterIdConflicts conflicts, PendingRemoval removal,
-    MembershipChanger changer, VoterReplacement replacement, MissedSweeps missed)
+    EpochProposer proposer, RoleControl roles, ClusterIdConflicts conflicts, VoterReplacement replacement,
+    MissedSweeps missed, EpochAdopter adopter)
 {
-    /// <summary>Whether this replica's proposal was decided, so that it must announce the epoch.</summary>
-    private bool _mustAnnounce;
-
-    /// <summary>The last epoch in which the roles have reported that they are synced.</summary>
-    private long _rolesSyncedIn;
-
     /// <summary>Stores the configured epoch if the replica starts in it. Later starts use the stored one.</summary>
     public void Start()
     {
@@ -81,92 +72,7 @@ internal sealed class EpochLearner(
             return;
         }
 
-        _mustAnnounce = true;
-        Adopt(epoch);
-    }
-
-    /// <summary>Puts an adopted epoch into effect, now that it is on disk.</summary>
-    /// <returns>False if a newer epoch has been adopted in the meantime.</returns>
-    public bool TryActivate(Epoch epoch)
-    {
-        if (epoch != state.Current)
-        {
-            return false;
-        }
-
-        var before = state.Durable;
-        state.MarkDurable();
-
-        // A sweep (the erasure of deleted keys) is already logged by the replica that drives it.
-        var isSweep = epoch.Generation.SweptEpoch == epoch.Number && before?.Number == epoch.Number - 1;
-        host.Log.Log(isSweep ? LogLevel.DebugLevel : LogLevel.InfoLevel, $"{epoch} begins at {state.Self}");
-        if (before?.Level < epoch.Level && before.Identity is not null)
-        {
-            host.Log.Warning("The upgrade is finished, so earlier releases can no longer run replica {0}.", state.Self);
-        }
-
-        removal.Begin(before, epoch);
-        if (before?.Members.Contains(state.Self) == true && !epoch.Members.Contains(state.Self))
-        {
-            // A node exits when its roles start without a vote.
-            removal.WhenConfirmed(() => StartRoles(epoch));
-        }
-        else
-        {
-            StartRoles(epoch);
-        }
-
-        if (changer.IsActive || _mustAnnounce)
-        {
-            // A member that misses this notice asks for the epoch when it sees it in a heartbeat.
-            host.Send(epoch.Members, new EpochNotice(state.Self, epoch));
-            _mustAnnounce = false;
-        }
-
-        changer.OnEpochDurable();
-        heartbeats.Broadcast(withIdentity: true);
-        foreach (var removed in before?.Members.Except(epoch.Members).Where(other => other != state.Self) ?? [])
-        {
-            heartbeats.Send(removed, withIdentity: false);
-        }
-
-        removal.Check(peers);
-        return true;
-    }
-
-    /// <summary>
-    /// Reports at once that the roles are synced. The joint epoch waits for that, and the shorter it lasts, the fewer
-    /// requests are interrupted twice.
-    /// </summary>
-    public void OnSynced(long number)
-    {
-        _rolesSyncedIn = number;
-        missed.FetchToJoin();
-        ReportIfSynced();
-    }
-
-    /// <summary>Called when the key lists of the missed sweeps are on disk (see MissedSweeps.cs).</summary>
-    public void OnListsCopied(ReplicaId from, Epoch epoch)
-    {
-        Learn(from, epoch);
-        ReportIfSynced();
-    }
-
-    /// <summary>Asks the voters that have yet to confirm an epoch that removes others.</summary>
-    public void QueryUnconfirmed()
-    {
-        foreach (var voter in removal.ToAsk(peers))
-        {
-            heartbeats.Query(voter);
-        }
-    }
-
-    private void ReportIfSynced()
-    {
-        if (!missed.AreNeededToJoin && state.TryMarkSynced(_rolesSyncedIn))
-        {
-            heartbeats.Broadcast(withIdentity: false);
-        }
+        adopter.Adopt(epoch, isOwnProposal: true);
     }
 
     /// <summary>A replica of a lost zone enters neither epoch of its removal. A rollback lets it continue.</summary>
@@ -238,35 +144,7 @@ internal sealed class EpochLearner(
         }
         else
         {
-            Adopt(epoch);
-        }
-    }
-
-    private void Adopt(Epoch epoch)
-    {
-        if (state.IsNew)
-        {
-            conflicts.Reset();
-        }
-
-        state.Adopt(epoch);
-        if (!conflicts.IsSuspended)
-        {
-            roles.ClearDenial();
-        }
-
-        liveness.Reset();
-        leases.OnNewEpoch();
-        acceptor.ResetAfter(epoch);
-        proposer.OnNewEpoch();
-        host.Persist([EpochJournal.Decided(epoch)], epoch);
-    }
-
-    private void StartRoles(Epoch epoch)
-    {
-        if (!conflicts.IsSuspended)
-        {
-            roles.StartRoles(epoch);
+            adopter.Adopt(epoch, isOwnProposal: false);
         }
     }
 }

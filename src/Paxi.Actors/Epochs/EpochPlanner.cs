@@ -1,9 +1,7 @@
 using Paxi.Actors.Compatibility;
 using Paxi.Actors.Epochs.Bootstrap;
 using Paxi.Actors.Epochs.Changes;
-using Paxi.Actors.Epochs.InSync;
 using Paxi.Actors.Epochs.KeyGenerations;
-using Paxi.Actors.Epochs.Peers;
 using Paxi.Actors.Epochs.State;
 using Paxi.Actors.Epochs.Synod;
 
@@ -14,18 +12,10 @@ namespace Paxi.Actors.Epochs;
 /// For each kind of epoch, one replica proposes at once. The others propose after a delay, in case that one has failed.
 /// </remarks>
 internal sealed class EpochPlanner(
-    IEpochState state, EpochOptions options, EpochAcceptor acceptor, EpochProposer proposer, MemberJournals journals,
-    VoterLiveness liveness, InSyncSet inSync, MembershipChanger changer, VoterReplacement replacement,
-    ClusterBootstrap bootstrap, SweepEnding sweep, UpgradeFinisher upgrade, FloorRaising floors)
+    IEpochState state, EpochProposer proposer, MembershipChanger changer, VoterReplacement replacement,
+    ClusterBootstrap bootstrap, SweepEnding sweep, UpgradeFinisher upgrade, FloorRaising floors,
+    EpochMaintenance maintenance)
 {
-    /// <summary>
-    /// An accepted epoch that must not stay undecided. A replica that has accepted one grants no leases to the replicas
-    /// that it drops. And a sweep could complete a forgotten change of the placement or the level days later.
-    /// </summary>
-    private Epoch? Undecided =>
-        options.HasInSyncSet || acceptor.Vote.Epoch?.Placement is not null
-        || acceptor.Vote.Epoch?.Level > state.Current.Level ? acceptor.Vote.Epoch : null;
-
     /// <summary>Starts or schedules a proposal if one is needed. Call it after anything has changed.</summary>
     public void Advance()
     {
@@ -54,17 +44,9 @@ internal sealed class EpochPlanner(
         {
             Propose();
         }
-        else if (journals.NextEpoch() is not null)
+        else if (maintenance.IsDue(out var firstProposer))
         {
-            ProposeOrSchedule(isFirst: epoch.Voters.First(voter => journals.JournalOf(voter) != 0) == state.Self);
-        }
-        else if (inSync.NextEpoch() is not null)
-        {
-            ProposeOrSchedule(isFirst: liveness.RecentVoters()[0] == state.Self);
-        }
-        else if (Undecided is not null)
-        {
-            proposer.Schedule();
+            ProposeOrSchedule(isFirst: firstProposer == state.Self);
         }
     }
 
@@ -101,8 +83,18 @@ internal sealed class EpochPlanner(
         }
     }
 
-    private Epoch? NextEpoch() =>
-        state.IsNew ? bootstrap.FirstEpoch()
-        : state.Current.IsJoint || changer.IsActive ? changer.NextEpoch()
-        : floors.NextEpoch() ?? upgrade.NextEpoch() ?? journals.NextEpoch() ?? inSync.NextEpoch() ?? Undecided;
+    private Epoch? NextEpoch()
+    {
+        if (state.IsNew)
+        {
+            return bootstrap.FirstEpoch();
+        }
+
+        if (state.Current.IsJoint || changer.IsActive)
+        {
+            return changer.NextEpoch();
+        }
+
+        return floors.NextEpoch() ?? upgrade.NextEpoch() ?? maintenance.NextEpoch();
+    }
 }

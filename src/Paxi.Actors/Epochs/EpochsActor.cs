@@ -81,7 +81,7 @@ public sealed class EpochsActor : UntypedActor, IWithTimers
                 OnPersisted(persisted.Token);
                 break;
             case Synced synced:
-                _parts.Learner.OnSynced(synced.Number);
+                _parts.Activator.OnSynced(synced.Number);
                 _parts.Planner.Advance();
                 break;
             case SyncAdvanced progress:
@@ -229,7 +229,7 @@ public sealed class EpochsActor : UntypedActor, IWithTimers
         _parts.Liveness.OnInterval();
         _parts.Timeout.OnInterval();
         _parts.Heartbeats.OnInterval(isChanging: _parts.Changer.IsActive);
-        _parts.Learner.QueryUnconfirmed();
+        _parts.Activator.QueryUnconfirmed();
         _parts.Missed.FetchToJoin();
         _parts.Conflicts.QueryNeverJoined();
         _parts.Replacement.OnInterval();
@@ -281,10 +281,11 @@ public sealed class EpochsActor : UntypedActor, IWithTimers
                 _context.Links.Send(to, answer);
                 break;
             case Epoch epoch:
-                AdvanceIf(_parts.Learner.TryActivate(epoch));
+                AdvanceIf(_parts.Activator.TryActivate(epoch));
                 break;
             case HistoryPage page when _parts.Missed.OnStored(page) is { } epoch:
-                _parts.Learner.OnListsCopied(page.From, epoch);
+                _parts.Learner.Learn(page.From, epoch);
+                _parts.Activator.OnListsCopied();
                 break;
             case LocalJournal.IdStored:
                 _parts.Journal.MarkDurable();

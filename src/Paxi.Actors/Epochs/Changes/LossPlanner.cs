@@ -130,22 +130,49 @@ internal sealed class LossPlanner(
         var zoneFaults = Math.Min(placement.ZoneFaults, zones.Length - 1);
         return new Placement(zoneFaults, placement.NodeFaults, placement.Rules.Select(Reduce));
 
-        PlacementRule Reduce(PlacementRule rule) =>
-            !rule.Includes(lost) ? rule
-            : zones.Count(rule.Includes) is > 0 and var left
+        PlacementRule Reduce(PlacementRule rule)
+        {
+            if (!rule.Includes(lost))
+            {
+                return rule;
+            }
+
+            var left = zones.Count(rule.Includes);
+            return left > 0
                 ? new(rule.Prefix, rule.Zones.Remove(lost), Math.Min(rule.ZoneFaults, left - 1))
-            : new(rule.Prefix, [], zoneFaults);
+                : new(rule.Prefix, [], zoneFaults);
+        }
     }
 
-    private string? FindObstacle(ushort zone, ImmutableArray<ReplicaId> survivors) =>
-        Base.IsJoint ? $"another change is in progress in epoch {Base.Number}; one change at a time"
-        : survivors.Length == Base.Voters.Length ? $"zone {zone} has no voter"
-        : !survivors.Contains(state.Self) ? $"{state.Self} is no voter outside zone {zone}; ask another replica"
-        : 2 * survivors.Length <= Base.Voters.Length
-            ? $"the voters outside zone {zone} are no majority; restore a backup into a new cluster"
-        : Base.Identity is null || settings.GetBoolean("grid.rows")
-            ? "removing a lost zone needs a cluster ID and grid.rows = off; restore a backup into a new cluster"
-        : null;
+    private string? FindObstacle(ushort zone, ImmutableArray<ReplicaId> survivors)
+    {
+        if (Base.IsJoint)
+        {
+            return $"another change is in progress in epoch {Base.Number}; one change at a time";
+        }
+
+        if (survivors.Length == Base.Voters.Length)
+        {
+            return $"zone {zone} has no voter";
+        }
+
+        if (!survivors.Contains(state.Self))
+        {
+            return $"{state.Self} is no voter outside zone {zone}; ask another replica";
+        }
+
+        if (2 * survivors.Length <= Base.Voters.Length)
+        {
+            return $"the voters outside zone {zone} are no majority; restore a backup into a new cluster";
+        }
+
+        if (Base.Identity is null || settings.GetBoolean("grid.rows"))
+        {
+            return "removing a lost zone needs a cluster ID and grid.rows = off; restore a backup into a new cluster";
+        }
+
+        return null;
+    }
 
     /// <summary>The quorums of an epoch without a placement. The rules in the file do not apply to it.</summary>
     private Placement Configured() =>
@@ -161,13 +188,30 @@ internal sealed class LossPlanner(
     private string Describe(KeyGroup group, Epoch joint)
     {
         var before = (joint.PlacementBefore ?? Configured()).RuleOf(group.Prefix);
-        var keys = group.Prefix.Length > 0 ? $"\"{group.Prefix}\""
-            : joint.Placement!.Rules.IsEmpty ? "All keys"
-            : "Keys without a rule";
-        var effect = MayLose(group, joint.Voters)
-                ? "MAY LOSE the writes that only this zone has; unavailable during the removal."
-            : group.Old.HasBothQuorums(joint.Voters) ? "no loss; available."
-            : "no loss; unavailable until the removal is complete.";
+        var keys = DescribeKeys(group, joint);
+        var effect = DescribeEffect(group, joint);
         return $"  {keys}: {effect}{(group.Rule == before ? "" : $" New rule: {group.Rule!.Terms}.")}";
+    }
+
+    private static string DescribeKeys(KeyGroup group, Epoch joint)
+    {
+        if (group.Prefix.Length > 0)
+        {
+            return $"\"{group.Prefix}\"";
+        }
+
+        return joint.Placement!.Rules.IsEmpty ? "All keys" : "Keys without a rule";
+    }
+
+    private static string DescribeEffect(KeyGroup group, Epoch joint)
+    {
+        if (MayLose(group, joint.Voters))
+        {
+            return "MAY LOSE the writes that only this zone has; unavailable during the removal.";
+        }
+
+        return group.Old.HasBothQuorums(joint.Voters)
+            ? "no loss; available."
+            : "no loss; unavailable until the removal is complete.";
     }
 }

@@ -37,14 +37,30 @@ internal sealed class LostJournalReport(
                 + $"and restore it into a new cluster. {BootstrapAdvice}";
         }
 
-        return !changesMembers ? "its protocol cannot change its members, so it can vote again only with that journal"
-            : refusal is not null ? refusal
-            : EpochJournal.Find(store) is not null ? "its current journal is from before the replica was replaced. "
+        if (!changesMembers)
+        {
+            return "its protocol cannot change its members, so it can vote again only with that journal";
+        }
+
+        if (refusal is not null)
+        {
+            return refusal;
+        }
+
+        if (EpochJournal.Find(store) is not null)
+        {
+            return "its current journal is from before the replica was replaced. "
                 + "To vote again, stop it, move its data directory aside, "
-                + "and start it with --join ADDRESS of another replica"
-            : state.FirstStart!.Asks ? "it is asking the other voters to let it vote with its empty journal. "
+                + "and start it with --join ADDRESS of another replica";
+        }
+
+        if (state.FirstStart!.Asks)
+        {
+            return "it is asking the other voters to let it vote with its empty journal. "
                 + $"Most of {string.Join(", ", left)} must answer it, and must no longer reach another process with "
-                + $"the ID {state.Self}. If they serve and this lasts, run `paxi remove {state.Self}`"
-            : "to let it vote with an empty journal, start it with --join ADDRESS of another replica";
+                + $"the ID {state.Self}. If they serve and this lasts, run `paxi remove {state.Self}`";
+        }
+
+        return "to let it vote with an empty journal, start it with --join ADDRESS of another replica";
     }
 }

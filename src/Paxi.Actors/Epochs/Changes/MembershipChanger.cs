@@ -1,13 +1,10 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Akka.Actor;
-using Paxi.Actors.Compatibility;
 using Paxi.Actors.Epochs.InSync;
 using Paxi.Actors.Epochs.Messages;
-using Paxi.Actors.Epochs.Peers;
 using Paxi.Actors.Epochs.State;
 using Paxi.Actors.Epochs.Synod;
-using Paxi.Actors.Roles;
 using static Paxi.Actors.Epochs.Changes.ChangePhase;
 
 namespace Paxi.Actors.Epochs.Changes;
@@ -35,14 +32,10 @@ namespace Paxi.Actors.Epochs.Changes;
 /// A member that drives no change also ends a joint epoch, when it is complete or after <see cref="JointTimeout"/>.
 /// </remarks>
 internal sealed class MembershipChanger(
-    IEpochHost host, IEpochState state, EpochOptions options, MemberJournals journals, InSyncSet inSync,
-    MembershipRules rules, QuorumProbe probe, VoterSupport support, LossPlanner losses, EpochProposer proposer,
-    PendingRemoval removal, JointTimeout timeout, ExpectedVoters expected)
+    IEpochHost host, IEpochState state, EpochOptions options, InSyncSet inSync, MembershipRules rules,
+    ChangeReadiness readiness, LossPlanner losses, EpochProposer proposer, PendingRemoval removal, JointTimeout timeout)
 {
     private const string Timer = "change-timeout";
-
-    /// <summary>The heartbeat intervals within which every voter must confirm that it supports a placement.</summary>
-    private const int SupportIntervals = 8;
 
     /// <summary>How long a request waits for a rollback to be decided.</summary>
     private static readonly TimeSpan s_rollbackTimeout = TimeSpan.FromSeconds(10);
@@ -83,8 +76,7 @@ internal sealed class MembershipChanger(
             return true;
         }
 
-        if (IsActive || !state.IsVoter || placement != epoch.Placement || placement == epoch.PlacementBefore
-            || epoch.Generation.PendingLoss is not null)
+        if (IsActive || !state.IsVoter || !IsAppliedBy(epoch, placement))
         {
             return TryBegin(epoch.Voters, placement, reply);
         }
@@ -115,7 +107,8 @@ internal sealed class MembershipChanger(
         }
 
         var isMember = epoch.Members.Any(member => member.Zone == request.Zone);
-        if (isMember && epoch.IsJoint && pending is null && (IsActive || epoch.Before.Contains(state.Self)))
+        var isInOtherChange = epoch.IsJoint && pending is null;
+        if (isMember && isInOtherChange && CanRollBack(epoch))
         {
             // That change may wait for the lost zone until its timeout.
             var other = Await(ended => _ = ended.Outcome == ChangeOutcome.Unknown
@@ -150,7 +143,7 @@ internal sealed class MembershipChanger(
     /// <returns>Whether the notice may answer a probe for which the change waits.</returns>
     public bool OnNotice(EpochNotice notice)
     {
-        probe.OnNotice(notice);
+        readiness.OnNotice(notice);
         return IsActive && notice.Epoch.Number == state.Current.Number && !state.Current.IsJoint;
     }
 
@@ -170,11 +163,7 @@ internal sealed class MembershipChanger(
         var epoch = state.Current;
         if (epoch.IsJoint)
         {
-            // The in-sync set cannot change in a joint epoch, so a change that waits for a repair is rolled back.
-            return _change?.Phase is RollingBack ? epoch.ToAborted()
-                : !rules.CanLeaveJointEpoch() ? (timeout.HasExpired ? epoch.ToAborted() : null)
-                : inSync.LacksIntactCopy(epoch.Voters) ? epoch.ToAborted()
-                : epoch.ToFinal();
+            return EpochAfterJoint(epoch);
         }
 
         // Another change may have come first. It ends this one as soon as its epoch is on disk.
@@ -289,6 +278,42 @@ internal sealed class MembershipChanger(
 
     private static string Seconds(TimeSpan time) => time.TotalSeconds.ToString(CultureInfo.InvariantCulture);
 
+    /// <summary>Whether the epoch has that placement already, or is the joint epoch of a request for it.</summary>
+    private static bool IsAppliedBy(Epoch epoch, Placement placement)
+    {
+        if (placement != epoch.Placement)
+        {
+            return false;
+        }
+
+        // A joint epoch that keeps the placement belongs to a change of the voters.
+        if (placement == epoch.PlacementBefore)
+        {
+            return false;
+        }
+
+        // The removal of a lost zone may change the placement too, but it is another request.
+        return epoch.Generation.PendingLoss is null;
+    }
+
+    private bool CanRollBack(Epoch joint) => IsActive || joint.Before.Contains(state.Self);
+
+    private Epoch? EpochAfterJoint(Epoch joint)
+    {
+        if (_change?.Phase is RollingBack)
+        {
+            return joint.ToAborted();
+        }
+
+        if (!rules.CanLeaveJointEpoch())
+        {
+            return timeout.HasExpired ? joint.ToAborted() : null;
+        }
+
+        // The in-sync set cannot change in a joint epoch, so a change that waits for a repair is rolled back.
+        return inSync.LacksIntactCopy(joint.Voters) ? joint.ToAborted() : joint.ToFinal();
+    }
+
     private bool Refuse(Action<ChangeEnded> reply, string reason)
     {
         reply(ChangeEnded.Refused(state.Current, reason));
@@ -299,11 +324,22 @@ internal sealed class MembershipChanger(
     {
         var epoch = state.Current;
         var change = new RunningChange(reply, epoch, voters, placement);
-        var error = IsActive || epoch.IsJoint ? $"{ChangeEnded.Busy} ({epoch}); one change at a time"
-            : !state.IsVoter ? $"replica {state.Self} is no voter; ask one of {string.Join(", ", epoch.Voters)}"
-            : voters.IsEmpty ? "an epoch needs at least one voter"
-            : rules.Validate(JointEpoch(change));
-        if (error is not null)
+        if (IsActive || epoch.IsJoint)
+        {
+            return Refuse(reply, $"{ChangeEnded.Busy} ({epoch}); one change at a time");
+        }
+
+        if (!state.IsVoter)
+        {
+            return Refuse(reply, $"replica {state.Self} is no voter; ask one of {string.Join(", ", epoch.Voters)}");
+        }
+
+        if (voters.IsEmpty)
+        {
+            return Refuse(reply, "an epoch needs at least one voter");
+        }
+
+        if (rules.Validate(change.JointAfter(epoch)) is { } error)
         {
             return Refuse(reply, error);
         }
@@ -373,62 +409,23 @@ internal sealed class MembershipChanger(
     }
 
     /// <param name="other">The outcome of the change that was to be rolled back.</param>
-    private ChangeEnded OutcomeOfRollback(ChangeEnded other, Placement wanted) =>
-        other.Outcome == ChangeOutcome.Unknown ? other
-        : !state.Current.IsJoint && state.Current.Placement == wanted ? ChangeEnded.Done(state.Current)
-        : ChangeEnded.Refused(state.Current, "the change in progress was completed first; apply the rules again");
-
-    private Epoch JointEpoch(RunningChange change) => state.Current.ToJoint(change.Voters) with
+    private ChangeEnded OutcomeOfRollback(ChangeEnded other, Placement wanted)
     {
-        Placement = change.Placement,
-        Generation = state.Current.Generation with { PendingLoss = change.Loss },
-    };
-
-    /// <summary>Ends the change if a voter does not confirm in time that it can enter its epochs.</summary>
-    private bool IsSupported(RunningChange change)
-    {
-        var unconfirmed = change.Placement is null ? [] : support.AskUnconfirmed(change.Since);
-        unconfirmed = Array.FindAll(unconfirmed, voter => voter.Zone != change.Loss?.Zone);
-        if (unconfirmed.Length > 0 && host.Now - change.Since > SupportIntervals * options.BeatInterval)
+        if (other.Outcome == ChangeOutcome.Unknown)
         {
-            var needs = change.Loss is null
-                ? "the first placement needs the agreement of every voter"
-                : "the removal needs the agreement of every survivor";
-            Fail(change, $"{needs}, and there is none from "
-                + $"{string.Join(", ", unconfirmed)} (down, unreachable, or of release 0.3.0 or earlier); "
-                + "start or upgrade those replicas, and try again");
+            return other;
         }
 
-        return unconfirmed.Length == 0;
+        return !state.Current.IsJoint && state.Current.Placement == wanted
+            ? ChangeEnded.Done(state.Current)
+            : ChangeEnded.Refused(state.Current, "the change in progress was completed first; apply the rules again");
     }
 
     /// <returns>The joint epoch if it may be proposed now.</returns>
     private Epoch? Prepare(RunningChange change)
     {
-        if (change.Voters.Any(rules.IsCatchingUp))
+        if (readiness.Check(change, out var error))
         {
-            // A new voter that was ready may have restarted, perhaps with another journal.
-            change.Phase = new CatchingUp();
-        }
-        else if (change.Phase is CatchingUp)
-        {
-            var identity = state.Current.Identity is { } cluster ? journals.WithJournals(cluster, change.Voters) : null;
-            (change.Phase, change.Since) = (new Probing(identity), host.Now);
-        }
-
-        if (!IsSupported(change))
-        {
-            return null;
-        }
-
-        if (probe.Check(JointEpoch(change), change.Since, out var error))
-        {
-            if (change.Voters.Except(state.Current.Voters).ToArray() is [_, ..] added
-                && rules.AreHeardSince(added, change.Since))
-            {
-                expected.Record(added, host.Now);
-            }
-
             return change.Phase is Probing probing && !inSync.LacksIntactCopy(change.Voters)
                 ? Proposal(change, probing.Identity)
                 : null;
@@ -436,7 +433,7 @@ internal sealed class MembershipChanger(
 
         if (error is not null)
         {
-            Fail(change, $"{error}; {change.Unchanged}");
+            Fail(change, error);
         }
 
         return null;
@@ -456,7 +453,11 @@ internal sealed class MembershipChanger(
             return null;
         }
 
-        return JointEpoch(change) with { Identity = identity, Lineup = options.HasInSyncSet ? inSync.Updated : null };
+        return change.JointAfter(state.Current) with
+        {
+            Identity = identity,
+            Lineup = options.HasInSyncSet ? inSync.Updated : null,
+        };
     }
 
     private void Complete(RunningChange change)
@@ -477,7 +478,7 @@ internal sealed class MembershipChanger(
         _change = null;
         host.CancelTimer(Timer);
         proposer.Abandon();
-        probe.Stop();
+        readiness.Stop();
     }
 
     public sealed record ChangeTimedOut : INoSerializationVerificationNeeded

@@ -61,10 +61,13 @@ internal sealed class MembershipRules(
 
         if (joint.Generation.PendingLoss is { } loss)
         {
-            return reachable.Except(joint.Voters).ToArray() is [_, ..] alive
-                    ? $"zone {loss.Zone} still answers ({string.Join(", ", alive)}); stop all its replicas first"
-                : joint.Voters.Except(reachable).ToArray() is [_, ..] silent
-                    ? $"the removal needs every survivor; start {string.Join(", ", silent.Select(Show))} first"
+            if (reachable.Except(joint.Voters).ToArray() is [_, ..] alive)
+            {
+                return $"zone {loss.Zone} still answers ({string.Join(", ", alive)}); stop all its replicas first";
+            }
+
+            return joint.Voters.Except(reachable).ToArray() is [_, ..] silent
+                ? $"the removal needs every survivor; start {string.Join(", ", silent.Select(Show))} first"
                 : null;
         }
 

@@ -90,7 +90,20 @@ internal sealed class QuorumProbe(
         host.CancelTimer(Timer);
     }
 
-    private bool HasAnswered(ReplicaId member, TimeSpan since) => member == state.Self
-        || (!journals.HasLost(member) && _answeredAt.TryGetValue(member, out var at)
-            && at >= since && host.Now - at < Attempts * Interval);
+    private bool HasAnswered(ReplicaId member, TimeSpan since)
+    {
+        if (member == state.Self)
+        {
+            return true;
+        }
+
+        // A member that has lost its journal cannot vote.
+        if (journals.HasLost(member))
+        {
+            return false;
+        }
+
+        // The sender of an old answer may have died since.
+        return _answeredAt.TryGetValue(member, out var at) && at >= since && host.Now - at < Attempts * Interval;
+    }
 }

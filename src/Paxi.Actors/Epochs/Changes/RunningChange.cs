@@ -32,6 +32,13 @@ internal class RunningChange(
 
     private ImmutableArray<ReplicaId> OldVoters => before.IsJoint ? before.Before : before.Voters;
 
+    /// <summary>The joint epoch with which the change would follow that epoch.</summary>
+    public Epoch JointAfter(Epoch epoch) => epoch.ToJoint(voters) with
+    {
+        Placement = placement,
+        Generation = epoch.Generation with { PendingLoss = Loss },
+    };
+
     /// <summary>Whether this is the joint or the final epoch of the change.</summary>
     public bool LeadsTo(Epoch epoch) => epoch.Voters.SequenceEqual(voters) && epoch.Placement == placement;
 

@@ -67,8 +67,30 @@ internal sealed class VoterReplacement(
     public void OnInterval()
     {
         var epoch = state.IsNew ? state.Past : state.Current;
-        if (!IsRequesting || epoch is null || epoch.IsJoint || epoch.Identity is null || !journal.IsDurable
-            || ++_intervals % RequestIntervals != 1)
+        if (!IsRequesting || epoch is null)
+        {
+            return;
+        }
+
+        // The voters ignore a request during another change.
+        if (epoch.IsJoint)
+        {
+            return;
+        }
+
+        // Only an epoch with a cluster ID lists the journals of its voters.
+        if (epoch.Identity is null)
+        {
+            return;
+        }
+
+        // The vote is given to the journal's ID, which must survive a restart.
+        if (!journal.IsDurable)
+        {
+            return;
+        }
+
+        if (++_intervals % RequestIntervals != 1)
         {
             return;
         }

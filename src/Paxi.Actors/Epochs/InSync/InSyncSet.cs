@@ -42,7 +42,24 @@ internal sealed class InSyncSet(
     public Epoch? NextEpoch()
     {
         var epoch = state.Current;
-        if (!options.HasInSyncSet || state.IsNew || epoch.IsJoint || epoch.Identity is null || !state.IsVoter)
+        if (!options.HasInSyncSet || state.IsNew)
+        {
+            return null;
+        }
+
+        // A joint epoch can only be completed or rolled back.
+        if (epoch.IsJoint)
+        {
+            return null;
+        }
+
+        // Only an epoch with a cluster ID can store an in-sync set.
+        if (epoch.Identity is null)
+        {
+            return null;
+        }
+
+        if (!state.IsVoter)
         {
             return null;
         }
@@ -133,12 +150,22 @@ internal sealed class InSyncSet(
 
     /// <summary>
     /// Each must reach the other. Otherwise the voter would be dropped again, and all would wait for it until then.
-    /// A broken link has been reported once the epoch is older than the timeout.
     /// </summary>
-    private bool AreConnected(ReplicaId member, ReplicaId voter) =>
-        liveness.ObservedFor >= options.LeavesOutAfter + (2 * options.BeatInterval)
-        && HasReported(member) && HasReported(voter)
-        && !liveness.CannotReach(member, voter) && !liveness.CannotReach(voter, member);
+    private bool AreConnected(ReplicaId member, ReplicaId voter)
+    {
+        // A broken link has been reported only once the epoch is older than the timeout.
+        if (liveness.ObservedFor < options.LeavesOutAfter + (2 * options.BeatInterval))
+        {
+            return false;
+        }
+
+        if (!HasReported(member) || !HasReported(voter))
+        {
+            return false;
+        }
+
+        return !liveness.CannotReach(member, voter) && !liveness.CannotReach(voter, member);
+    }
 
     private bool HasReported(ReplicaId voter) =>
         voter == state.Self || (liveness.HasReported(voter) && peers.NumberOf(voter) == state.Number);

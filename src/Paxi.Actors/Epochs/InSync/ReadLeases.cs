@@ -75,10 +75,7 @@ internal sealed class ReadLeases(IEpochHost host, IEpochState state, EpochOption
     /// <param name="votedFor">The next epoch, if this replica has voted for one.</param>
     public void OnQuery(LeaseQuery query, Epoch? votedFor)
     {
-        // An epoch that is not on disk might be forgotten in a restart.
-        if (!IsEnabled || state.IsNew || state.Durable != state.Current || query.Number != state.Number
-            || state.Majority.IndexOf(state.Self) < 0 || !state.Current.Involves(query.From)
-            || votedFor?.Involves(query.From) == false || Deferred?.Epoch.Involves(query.From) == false)
+        if (!IsEnabled || !CanGrantIn(query.Number) || !MayHold(query.From, votedFor))
         {
             return;
         }
@@ -137,6 +134,48 @@ internal sealed class ReadLeases(IEpochHost host, IEpochState state, EpochOption
     {
         Deferred = null;
         _received.Clear();
+    }
+
+    private bool CanGrantIn(long epoch)
+    {
+        // A new replica takes part in no epoch.
+        if (state.IsNew)
+        {
+            return false;
+        }
+
+        // An epoch that is not on disk might be forgotten in a restart.
+        if (state.Durable != state.Current)
+        {
+            return false;
+        }
+
+        // A lease is a promise about the vote for the epoch that follows the holder's.
+        if (epoch != state.Number)
+        {
+            return false;
+        }
+
+        // Only a replica that has such a vote can promise that.
+        return state.Majority.IndexOf(state.Self) >= 0;
+    }
+
+    private bool MayHold(ReplicaId holder, Epoch? votedFor)
+    {
+        // Writes do not wait for a replica outside the in-sync set, so its state may be stale.
+        if (!state.Current.Involves(holder))
+        {
+            return false;
+        }
+
+        // The next epoch may already be decided, and a lease must not outlast it for a replica that it removes.
+        if (votedFor is not null && !votedFor.Involves(holder))
+        {
+            return false;
+        }
+
+        // A vote that waits for the holder's lease to expire would wait forever if the lease were renewed.
+        return Deferred is null || Deferred.Epoch.Involves(holder);
     }
 
     private bool IsGrantedByMajority(long round)

@@ -49,8 +49,13 @@ internal sealed class FloorRaising(IEpochHost host, IEpochState state, QuorumPro
     public Epoch? NextEpoch()
     {
         var epoch = state.Current;
-        if (_request is not var (floors, until) || host.Now > until
-            || !state.IsVoter || epoch.IsJoint || !RaiseFloors.IsPossibleIn(epoch))
+        if (_request is not var (floors, until) || host.Now > until)
+        {
+            return null;
+        }
+
+        var mayPropose = state.IsVoter && !epoch.IsJoint;
+        if (!mayPropose || !RaiseFloors.IsPossibleIn(epoch))
         {
             return null;
         }

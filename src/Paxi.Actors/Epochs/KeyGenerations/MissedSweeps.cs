@@ -30,11 +30,29 @@ internal sealed class MissedSweeps(
     private bool IsMember => !state.IsNew && state.Current.Members.Contains(state.Self);
 
     /// <summary>Whether lists must be copied before the epoch is adopted.</summary>
-    public bool AreNeededFor(Epoch epoch) =>
-        epoch.Generation is { SweepId: not 0, SweptEpoch: var swept } && epoch.Members.Contains(state.Self)
-        && !(IsMember
+    public bool AreNeededFor(Epoch epoch)
+    {
+        // Without an ID, there was no sweep, or every voter had to take part in it.
+        if (epoch.Generation is not { SweepId: not 0, SweptEpoch: var swept })
+        {
+            return false;
+        }
+
+        // A non-member copies the lists after it has adopted the epoch (FetchToJoin).
+        if (!epoch.Members.Contains(state.Self))
+        {
+            return false;
+        }
+
+        // A member has the list if its own epoch includes that sweep, or if it has taken part in the sweep.
+        if (IsMember
             && (state.Current.Generation.SweptEpoch == swept || SweepRecords.HasSealOf(store, epoch.Generation)))
-        && SweepRecords.ReadFetched(store).Epoch < swept;
+        {
+            return false;
+        }
+
+        return SweepRecords.ReadFetched(store).Epoch < swept;
+    }
 
     /// <summary>Begins or retries the copy of a non-member. If a voter is silent, it asks the next one.</summary>
     public void FetchToJoin()
@@ -70,11 +88,25 @@ internal sealed class MissedSweeps(
 
     public void OnRequest(HistoryRequest request)
     {
+        var hasLists = IsMember && state.Current.Generation.SweepId != 0;
+        if (!hasLists)
+        {
+            return;
+        }
+
+        // This replica must have applied the sweep that the peer needs, and those that the peer has already.
+        var swept = SweepRecords.ReadSwept(store);
+        if (swept < Math.Max(request.Needed, request.After))
+        {
+            return;
+        }
+
         // The sessions are read last. Those of a later sweep include all earlier ones.
-        if (!IsMember || state.Current.Generation.SweepId == 0
-            || (SweepRecords.ReadSwept(store) is var swept && swept < Math.Max(request.Needed, request.After))
-            || SweepRecords.Find(store, SweepRecords.SessionsKey, static (ref reader) => reader.Raw(reader.Remaining))
-                is not { IsEmpty: false } sessions)
+        var sessions =
+            SweepRecords.Find(store, SweepRecords.SessionsKey, static (ref reader) => reader.Raw(reader.Remaining));
+
+        // The peer recognizes the last page by its sessions.
+        if (sessions.IsEmpty)
         {
             return;
         }

@@ -23,13 +23,15 @@ internal sealed class EpochHeartbeats(
     /// The epoch that heartbeats report. Changes of the voters and of the level rely on it, so it must be on disk.
     /// </summary>
     private long ReportedNumber =>
-        !state.IsNew && state.Durable is { } durable
-        && (durable.IsJoint || state.Current.IsJoint || !durable.Voters.SequenceEqual(state.Current.Voters)
-            || durable.Generation != state.Current.Generation)
-            ? durable.Number
-            : state.Number;
+        !state.IsNew && state.Durable is { } durable && IsChangedSince(durable) ? durable.Number : state.Number;
 
     private bool HasVote => !state.IsNew && state.IsVoter;
+
+    /// <summary>Whether a voter whose heartbeats are missing loses its vote, or its place in the in-sync set.</summary>
+    private bool DetectsFailures => options.RemovesUnreachable || options.HasInSyncSet;
+
+    /// <summary>The end of a joint epoch waits for what heartbeats report, and so does a new vote.</summary>
+    private bool IsReportAwaited => state.Current.IsJoint || !HasVote;
 
     public void Start() => host.StartPeriodicTimer(Timer, HeartbeatDue.Instance, options.BeatInterval);
 
@@ -38,8 +40,7 @@ internal sealed class EpochHeartbeats(
     public void OnInterval(bool isChanging)
     {
         var isIdleRound = ++_intervals % EpochOptions.IdleHeartbeatIntervals == 0;
-        if (isIdleRound || isChanging || options.RemovesUnreachable || options.HasInSyncSet || state.Current.IsJoint
-            || !HasVote)
+        if (isIdleRound || isChanging || DetectsFailures || IsReportAwaited)
         {
             Broadcast(withIdentity: isIdleRound);
         }
@@ -98,6 +99,13 @@ internal sealed class EpochHeartbeats(
     /// <summary>Used only for the status. It tolerates the loss of one idle heartbeat.</summary>
     public bool WasHeardRecently(ReplicaId voter) => voter == state.Self
         || peers.IsHeardSince(voter, host.Now - options.MaxSilence);
+
+    private bool IsChangedSince(Epoch durable)
+    {
+        var current = state.Current;
+        var changesQuorums = durable.IsJoint || current.IsJoint || !durable.Voters.SequenceEqual(current.Voters);
+        return changesQuorums || durable.Generation != current.Generation;
+    }
 
     private bool TryNotify(ReplicaId peer, long number) =>
         peers.TryNotify(peer, number, host.Now, options.BeatInterval / NoticesPerInterval);

@@ -33,10 +33,15 @@ internal sealed class MemberJournals(
     }
 
     /// <summary>The level in a replica's last report; null if it has sent none since that time.</summary>
-    public int? LevelOf(ReplicaId replica, TimeSpan since) =>
-        replica == state.Self ? options.SupportedLevel
-        : _reports.TryGetValue(replica, out var report) && report.At >= since ? report.Level
-        : null;
+    public int? LevelOf(ReplicaId replica, TimeSpan since)
+    {
+        if (replica == state.Self)
+        {
+            return options.SupportedLevel;
+        }
+
+        return _reports.TryGetValue(replica, out var report) && report.At >= since ? report.Level : null;
+    }
 
     /// <summary>Whether a replica without a vote runs a release that cannot read the current epoch.</summary>
     /// <remarks>Such a replica reports in every interval. An older report may be from before its upgrade.</remarks>
@@ -95,7 +100,20 @@ internal sealed class MemberJournals(
     public Epoch? NextEpoch()
     {
         var epoch = state.Current;
-        if (state.IsNew || epoch.IsJoint || !own.IsDurable || !state.IsVoter || !epoch.Seats(state.Self, own.Id))
+        // A bootstrap or a membership change must end first.
+        if (state.IsNew || epoch.IsJoint)
+        {
+            return null;
+        }
+
+        // The epoch lists this journal's ID, which must survive a restart.
+        if (!own.IsDurable)
+        {
+            return null;
+        }
+
+        var votesWithThisJournal = state.IsVoter && epoch.Seats(state.Self, own.Id);
+        if (!votesWithThisJournal)
         {
             return null;
         }

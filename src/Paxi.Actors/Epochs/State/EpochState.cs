@@ -3,7 +3,10 @@ using Paxi.Actors.Roles;
 
 namespace Paxi.Actors.Epochs.State;
 
-/// <summary>This replica's epoch (membership configuration). Only <see cref="EpochLearner"/> changes it.</summary>
+/// <summary>
+/// This replica's epoch (membership configuration). Only <see cref="EpochLearner"/>, <see cref="EpochAdopter"/> and
+/// <see cref="EpochActivator"/> change it.
+/// </summary>
 internal sealed class EpochState : IEpochState
 {
     private readonly RepairFlag _repair;
@@ -34,7 +37,18 @@ internal sealed class EpochState : IEpochState
 
     public Epoch? Past { get; private set; }
 
-    public Epoch? Held => !_holdsEpoch ? null : Current.Identity is null ? Past ?? Current : Current;
+    public Epoch? Held
+    {
+        get
+        {
+            if (!_holdsEpoch)
+            {
+                return null;
+            }
+
+            return Current.Identity is null ? Past ?? Current : Current;
+        }
+    }
 
     public bool IsNew => FirstStart is not null;
 

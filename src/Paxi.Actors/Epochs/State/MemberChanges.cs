@@ -74,11 +74,26 @@ public static class MemberChanges
     /// anywhere unless changes are off.
     /// </summary>
     /// <param name="own">The address of the replica.</param>
-    internal static bool Permits(this MemberChangeAccess access, object change, IActorRef sender, Address own) =>
-        access == MemberChangeAccess.On
-        || (access == MemberChangeAccess.Local && change is ChangeMembers { Remove.Count: 0 })
-        || (!sender.IsNobody() && sender is not DeadLetterActorRef
-            && access.Allows(sender.Path.Address.Host, own.Host));
+    internal static bool Permits(this MemberChangeAccess access, object change, IActorRef sender, Address own)
+    {
+        if (access == MemberChangeAccess.On)
+        {
+            return true;
+        }
+
+        if (access == MemberChangeAccess.Local && change is ChangeMembers { Remove.Count: 0 })
+        {
+            return true;
+        }
+
+        // A remote message without a sender would appear to be local.
+        if (sender.IsNobody() || sender is DeadLetterActorRef)
+        {
+            return false;
+        }
+
+        return access.Allows(sender.Path.Address.Host, own.Host);
+    }
 
     /// <summary>Names are never resolved, because that would block, and would let a DNS server decide.</summary>
     private static bool IsOfThisMachine(string host, string? ownHost) =>

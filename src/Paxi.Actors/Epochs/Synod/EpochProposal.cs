@@ -46,7 +46,14 @@ internal sealed class EpochProposal(Ballot ballot, Epoch wanted, QuorumSystem ma
     public bool Accepted(EpochAccepted accepted)
     {
         var member = majority.IndexOf(accepted.From);
-        if (member < 0 || !IsAccepting || accepted.Number != Number || accepted.Ballot != ballot || majority.IsPhase2Quorum(_votes))
+        var answersThisProposal = IsAccepting && accepted.Number == Number && accepted.Ballot == ballot;
+        if (member < 0 || !answersThisProposal)
+        {
+            return false;
+        }
+
+        // The decision is reported only once.
+        if (majority.IsPhase2Quorum(_votes))
         {
             return false;
         }

@@ -57,7 +57,7 @@ public abstract class EpochComponentSpec
     internal void Enter(Epoch epoch)
     {
         Parts.Learner.Learn(B, epoch);
-        Assert.True(Parts.Learner.TryActivate(epoch));
+        Assert.True(Parts.Activator.TryActivate(epoch));
     }
 
     internal string LastDenial() => Assert.IsType<VoteDenied>(Host.ToReplica[^1]).Reason;

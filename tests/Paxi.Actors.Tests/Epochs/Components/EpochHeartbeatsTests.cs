@@ -42,7 +42,7 @@ public sealed class EpochHeartbeatsTests : EpochComponentSpec
         Parts.Heartbeats.Send(B, withIdentity: false);
         Assert.Equal(1, Host.SentOf<EpochBeat>()[^1].Number);
 
-        Parts.Learner.TryActivate(Current);
+        Parts.Activator.TryActivate(Current);
         Assert.Equal(2, Host.SentOf<EpochBeat>()[^1].Number);
     }
 

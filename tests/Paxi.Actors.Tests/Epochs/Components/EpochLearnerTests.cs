@@ -12,10 +12,10 @@ public sealed class EpochLearnerTests : EpochComponentSpec
         var (second, third) = (EpochOf(2, [A, B, C]), EpochOf(3, [A, B, C]));
         Parts.Learner.Learn(B, second);
         Parts.Learner.Learn(B, third);
-        Assert.False(Parts.Learner.TryActivate(second));
+        Assert.False(Parts.Activator.TryActivate(second));
         Assert.Empty(Host.ToReplica);
 
-        Assert.True(Parts.Learner.TryActivate(third));
+        Assert.True(Parts.Activator.TryActivate(third));
         Assert.Equal(third, Assert.IsType<EpochChanged>(Assert.Single(Host.ToReplica)).Epoch);
     }
 
