@@ -18,10 +18,15 @@ internal sealed class RangeSnapshotCursors(RangeSnapshotReader store)
     public async Task<RangeSnapshotChunk> ReadAsync(RangeSnapshotRequest request)
     {
         var range = new KeyRange(request.Start, request.End);
-        var pages = request.Cursor is not { } cursor
-            ? store.ReadAsync(range, Math.Max(1, request.MinRevision), default).GetAsyncEnumerator()
-            : _open.TryRemove((cursor, range), out var open) ? open
-            : throw new IOException("it has closed the frozen state, because the next page was requested too late");
+        IAsyncEnumerator<RangeSnapshotPage>? pages;
+        if (request.Cursor is not { } cursor)
+        {
+            pages = store.ReadAsync(range, Math.Max(1, request.MinRevision), default).GetAsyncEnumerator();
+        }
+        else if (!_open.TryRemove((cursor, range), out pages))
+        {
+            throw new IOException("it has closed the frozen state, because the next page was requested too late");
+        }
 
         // An enumerator that ends or throws has released the range.
         if (!await pages.MoveNextAsync().ConfigureAwait(false))

@@ -22,7 +22,20 @@ internal sealed class AddressGuess
     {
         var reports = stamp?.Has(StampFlags.ReportsContact) == true;
         var isConfirmed = reports ? stamp!.Has(StampFlags.Hears) : members.Contains(current);
-        _unconfirmedSince = isConfirmed ? null : reports && wasSilent ? now : _unconfirmedSince ?? now;
+        if (isConfirmed)
+        {
+            _unconfirmedSince = null;
+        }
+        else if (reports && wasSilent)
+        {
+            // The peer's silence does not count against the current address.
+            _unconfirmedSince = now;
+        }
+        else
+        {
+            _unconfirmedSince ??= now;
+        }
+
         return current is null || now >= _unconfirmedSince + timeout
             ? Array.Find(candidates, candidate => reports || members.Contains(candidate))
             : null;

@@ -38,13 +38,7 @@ internal sealed class UpgradeFinisher(
 
     public void OnRequest(Action<object> reply)
     {
-        var epoch = state.Current;
-        var answer = _request is not null ? ChangeEnded.Unknown(epoch, "an earlier request is still running")
-            : HasLevel ? null
-            : epoch.IsJoint ? ChangeEnded.Refused(epoch, Busy)
-            : !state.IsVoter ? ChangeEnded.Refused(epoch, $"{state.Self} has no vote; ask a voter")
-            : null;
-        if (answer is not null)
+        if (FindObstacle(state.Current) is { } answer)
         {
             reply(answer);
             return;
@@ -95,6 +89,28 @@ internal sealed class UpgradeFinisher(
         _request is Proposing request && state.Current.Level < options.SupportedLevel && IsConfirmed(request)
             ? state.Current.Next(state.Current.Voters) with { Level = options.SupportedLevel }
             : null;
+
+    /// <summary>The answer to a request that cannot begin; null if it can.</summary>
+    private ChangeEnded? FindObstacle(Epoch epoch)
+    {
+        if (_request is not null)
+        {
+            return ChangeEnded.Unknown(epoch, "an earlier request is still running");
+        }
+
+        // The checks below apply only if an epoch must be proposed.
+        if (HasLevel)
+        {
+            return null;
+        }
+
+        if (epoch.IsJoint)
+        {
+            return ChangeEnded.Refused(epoch, Busy);
+        }
+
+        return state.IsVoter ? null : ChangeEnded.Refused(epoch, $"{state.Self} has no vote; ask a voter");
+    }
 
     private void Enable(Enabling request)
     {

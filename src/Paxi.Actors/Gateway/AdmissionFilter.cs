@@ -118,9 +118,12 @@ internal abstract class AdmissionFilter(
             }
             else
             {
-                var part = route == Route.Pass ? passed ??= new(batch.Count)
-                    : route == Route.ReadHere ? local ??= []
-                    : waiting ??= [];
+                var part = route switch
+                {
+                    Route.Pass => passed ??= new(batch.Count),
+                    Route.ReadHere => local ??= [],
+                    _ => waiting ??= [],
+                };
                 part.Add((reader.Sequence, bytes));
             }
         }

@@ -104,13 +104,23 @@ internal sealed class ClusterQuota
 
     public QuotaChanged Change(ChangeQuota change)
     {
-        var error = !HasClusterId ? "the cluster has no ID yet; finish the upgrade of all voters and retry"
-            : change is { Version: <= 0 } or { Bytes: < 0 } ? "the version and the size must be positive"
-            : change.Version - _change.Version > MaxVersionStep
-                ? $"the version is too high; use one above the current version, which is {_change.Version}"
-            : change != _change && !Adopt(change) ? "the quota was changed at the same time; check it and retry"
-            : null;
-        return new QuotaChanged(error);
+        if (!HasClusterId)
+        {
+            return new("the cluster has no ID yet; finish the upgrade of all voters and retry");
+        }
+
+        if (change is { Version: <= 0 } or { Bytes: < 0 })
+        {
+            return new("the version and the size must be positive");
+        }
+
+        if (change.Version - _change.Version > MaxVersionStep)
+        {
+            return new($"the version is too high; use one above the current version, which is {_change.Version}");
+        }
+
+        var isInEffect = change == _change || Adopt(change);
+        return new(isInEffect ? null : "the quota was changed at the same time; check it and retry");
     }
 
     public void OnNote(QuotaNote note)

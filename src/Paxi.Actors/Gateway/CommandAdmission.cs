@@ -181,15 +181,24 @@ internal sealed class CommandAdmission(
         }
 
         var needed = Math.Max(1, monitor.VersionOf(command, out var fault));
-        var refusal =
-            fault is not null ? $"version {monitor.Version} of the state machine on replica "
-                + $"{context.Self} says: {fault}"
-                : needed > monitor.Version
-                    ? $"the command needs a later version of the state machine than {monitor.Version}, "
-                        + $"which replica {context.Self} has"
-                : isPassedOn ? needed > 1 ? Lacks(needed, batch.Origin.Gateway, "does not know it") : null
-                : WhoLacks(needed) ?? monitor.WhyNoRoom(command);
-        return (needed, refusal);
+        if (fault is not null)
+        {
+            return (needed, $"version {monitor.Version} of the state machine on replica {context.Self} says: {fault}");
+        }
+
+        if (needed > monitor.Version)
+        {
+            return (needed, $"the command needs a later version of the state machine than {monitor.Version}, "
+                + $"which replica {context.Self} has");
+        }
+
+        // The first gateway would have stamped the command if it knew that version.
+        if (isPassedOn)
+        {
+            return (needed, needed > 1 ? Lacks(needed, batch.Origin.Gateway, "does not know it") : null);
+        }
+
+        return (needed, WhoLacks(needed) ?? monitor.WhyNoRoom(command));
     }
 
     private string? WhoLacks(int needed)

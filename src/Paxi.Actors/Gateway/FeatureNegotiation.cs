@@ -144,10 +144,15 @@ internal sealed class FeatureNegotiation(ReplicaContext context, IActorRef gatew
                     + $"{silent} has not answered: down or out of reach";
         }
 
-        return "the first use of this command needs every voter, and " + (
-            against.Length > 0 ? $"replica {against[0]} has paxi.store.revisions = off"
-            : silent.Length > 0 ? $"replica {silent} has not answered: down, out of reach, or of an earlier Paxi"
-            : "they have not yet agreed on a cluster ID, which follows their upgrade; retry");
+        const string NeedsAll = "the first use of this command needs every voter";
+        if (against.Length > 0)
+        {
+            return $"{NeedsAll}, and replica {against[0]} has paxi.store.revisions = off";
+        }
+
+        return silent.Length > 0
+            ? $"{NeedsAll}, and replica {silent} has not answered: down, out of reach, or of an earlier Paxi"
+            : $"{NeedsAll}, and they have not yet agreed on a cluster ID, which follows their upgrade; retry";
     }
 
     /// <summary>Asks the voters whose consent is missing or can expire.</summary>
@@ -209,8 +214,11 @@ internal sealed class FeatureNegotiation(ReplicaContext context, IActorRef gatew
             ? note.Consent
             : null;
 
-    private ConsentNote Note(FeatureLevel level, bool asks) => ConsentNote.Of(
-        level, context.Self, IsGiven(level) ? Consent.GivenByAll : agrees ? Consent.Given : Consent.Withheld, asks);
+    private ConsentNote Note(FeatureLevel level, bool asks)
+    {
+        var own = agrees ? Consent.Given : Consent.Withheld;
+        return ConsentNote.Of(level, context.Self, IsGiven(level) ? Consent.GivenByAll : own, asks);
+    }
 
     private void Count(FeatureLevel level)
     {

@@ -301,14 +301,34 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
         }
     }
 
-    /// <summary>
-    /// Only the log mode carries writes. A client in this process is exempt, because a refusal would pause all the HTTP
-    /// and etcd callers that share it, and their ports have budgets of their own.
-    /// </summary>
-    private bool FitsBudget(IncomingBatch batch) =>
-        _largeRequests is null || !LargeRequestBudget.IsLarge(batch) || batch.Mode != ReadMode.Log || batch.Hops > 0
-        || batch.Origin.Client is not { } client || client.Path.Address == Self.Path.Address
-        || _largeRequests.TryAdmit(batch, batch.Request, client);
+    private bool FitsBudget(IncomingBatch batch)
+    {
+        if (_largeRequests is null || !LargeRequestBudget.IsLarge(batch))
+        {
+            return true;
+        }
+
+        // Only the log mode carries writes.
+        if (batch.Mode != ReadMode.Log)
+        {
+            return true;
+        }
+
+        // The budget applies at the gateway that the client has contacted.
+        if (batch.Hops > 0 || batch.Origin.Client is not { } client)
+        {
+            return true;
+        }
+
+        // A client in this process is exempt, because a refusal would pause all the HTTP and etcd callers that share
+        // it, and their ports have budgets of their own.
+        if (client.Path.Address == Self.Path.Address)
+        {
+            return true;
+        }
+
+        return _largeRequests.TryAdmit(batch, batch.Request, client);
+    }
 
     private void ScheduleBudgetTick()
     {

@@ -53,14 +53,25 @@ internal sealed class HeldWatches(
     private long _lastReadAt;
 
     /// <summary>The fields that it adds to the status of the gateway.</summary>
-    public IEnumerable<KeyValuePair<string, string>> Status =>
-        _feed is null ? []
-        : !hasOneLog ? [Field(StatusKeys.WatchReads, _held.Count)]
-        : [
-            Field(StatusKeys.WatchReads, _held.Count),
-            Field(StatusKeys.WatchRevision,
-                _answered.Values.Select(static read => read.From).Append(_feed.Recent.End).Min() - 1),
-        ];
+    public IEnumerable<KeyValuePair<string, string>> Status
+    {
+        get
+        {
+            if (_feed is null)
+            {
+                return [];
+            }
+
+            var reads = Field(StatusKeys.WatchReads, _held.Count);
+            if (!hasOneLog)
+            {
+                return [reads];
+            }
+
+            var revision = _answered.Values.Select(static read => read.From).Append(_feed.Recent.End).Min() - 1;
+            return [reads, Field(StatusKeys.WatchRevision, revision)];
+        }
+    }
 
     private Random Random => field ??= context.Random("watches");
 

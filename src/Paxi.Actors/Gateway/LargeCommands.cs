@@ -80,8 +80,9 @@ internal sealed class LargeCommands(LinkSaturation saturation, ITimeProvider clo
             var known = _sessions.GetValueOrDefault(reader.Session);
             while (reader.NextCommand())
             {
-                if (known is null || !known.TryGetValue(reader.Sequence, out var entry)
-                    || (isFromPeer && entry.To is not null) || !saturation.MayBeQueued(entry.SentAt, now, entry.To))
+                var isRetry = known is not null && known.TryGetValue(reader.Sequence, out var entry)
+                    && StillWaits(entry, isFromPeer, now);
+                if (!isRetry)
                 {
                     blocks[^1].Commands.Add((reader.Sequence, reader.Body));
                 }
@@ -89,8 +90,13 @@ internal sealed class LargeCommands(LinkSaturation saturation, ITimeProvider clo
         }
 
         blocks.RemoveAll(static block => block.Commands.Count == 0);
-        return blocks.Sum(static block => block.Commands.Count) == batch.Count ? batch
-            : blocks.Count == 0 ? Batch.NoOp
+        if (blocks.Sum(static block => block.Commands.Count) == batch.Count)
+        {
+            return batch;
+        }
+
+        return blocks.Count == 0
+            ? Batch.NoOp
             : batch.Part(BatchWriter.Join(
                 blocks.ConvertAll(static block => BatchWriter.Block(block.Session, block.Lowest, block.Commands))));
     }
@@ -178,6 +184,12 @@ internal sealed class LargeCommands(LinkSaturation saturation, ITimeProvider clo
     {
         _sessions.Clear();
         _count = 0;
+    }
+
+    private bool StillWaits(Entry earlier, bool isFromPeer, TimeSpan now)
+    {
+        var hasComeBack = isFromPeer && earlier.To is not null;
+        return !hasComeBack && saturation.MayBeQueued(earlier.SentAt, now, earlier.To);
     }
 
     private void Remove(ulong session, Dictionary<long, Entry> commands, long sequence)

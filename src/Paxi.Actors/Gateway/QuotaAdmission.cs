@@ -225,17 +225,7 @@ internal sealed class QuotaAdmission : AdmissionFilter
 
     private string Explain(ReplicaFill fullest, long pending, string detail = "")
     {
-        var line = Cluster.Disks.RoomBytes < RoomInMemory(fullest)
-            ? $"{StoreQuota.Refusal}: the disk of replica {Cluster.Disks.Limiting} has no room for more writes, "
-                + $"and too few other voters have room{detail}; delete keys, {DiskSpace.Advice}"
-                + (_hasTotalOrder ? "; deleted values take space up to the limit `paxi retention --history`" : "")
-            : Cluster.RoomBelowLimit < fullest.FreeBytes
-            ? $"{StoreQuota.Refusal}: it has reached its maximum size, which no quota raises{detail}; delete keys"
-            : $"{StoreQuota.Refusal}: replica {fullest.Replica} uses {StoreQuota.Format(fullest.UsedBytes)} "
-                + $"of its quota of {StoreQuota.Format(fullest.QuotaBytes)}"
-                + (pending > 0 ? $", and {StoreQuota.Format(pending)} are being written" : "")
-                + $"{detail}{DescribeUsage()}; delete keys, or raise the quota with `paxi quota SIZE`"
-                + (_context.Usage.ReclaimingWaitsFor is { } wait ? $"; reclaiming deleted keys waits for {wait}" : "");
+        var line = DescribeLimit(fullest, pending, detail);
         if (Time.MonotonicClock >= _nextWarning)
         {
             _nextWarning = Time.MonotonicClock + WarningInterval;
@@ -243,5 +233,26 @@ internal sealed class QuotaAdmission : AdmissionFilter
         }
 
         return line;
+    }
+
+    private string DescribeLimit(ReplicaFill fullest, long pending, string detail)
+    {
+        if (Cluster.Disks.RoomBytes < RoomInMemory(fullest))
+        {
+            return $"{StoreQuota.Refusal}: the disk of replica {Cluster.Disks.Limiting} has no room for more writes, "
+                + $"and too few other voters have room{detail}; delete keys, {DiskSpace.Advice}"
+                + (_hasTotalOrder ? "; deleted values take space up to the limit `paxi retention --history`" : "");
+        }
+
+        if (Cluster.RoomBelowLimit < fullest.FreeBytes)
+        {
+            return $"{StoreQuota.Refusal}: it has reached its maximum size, which no quota raises{detail}; delete keys";
+        }
+
+        return $"{StoreQuota.Refusal}: replica {fullest.Replica} uses {StoreQuota.Format(fullest.UsedBytes)} "
+            + $"of its quota of {StoreQuota.Format(fullest.QuotaBytes)}"
+            + (pending > 0 ? $", and {StoreQuota.Format(pending)} are being written" : "")
+            + $"{detail}{DescribeUsage()}; delete keys, or raise the quota with `paxi quota SIZE`"
+            + (_context.Usage.ReclaimingWaitsFor is { } wait ? $"; reclaiming deleted keys waits for {wait}" : "");
     }
 }

@@ -85,13 +85,27 @@ internal sealed class RequestRouter
     /// <summary>The number of answers that refused a block or some of its commands.</summary>
     public long Refusals { get; private set; }
 
-    /// <summary>
-    /// Whether another replica can serve this one's clients while it stops. The others would send a client back to a
-    /// leader that has not handed over. Without a session table, a write that is resent to another replica has an
-    /// unknown outcome.
-    /// </summary>
-    public bool CanRedirect => _deduplicator is null && (_protocol.ProposesAnywhere || Leader != _context.Self)
-        && (!_isVoter || _context.Members.Length > 1);
+    /// <summary>Whether another replica can serve this one's clients while it stops.</summary>
+    public bool CanRedirect
+    {
+        get
+        {
+            // Without a session table, a write that is resent to another replica has an unknown outcome.
+            if (_deduplicator is not null)
+            {
+                return false;
+            }
+
+            // The others would send a client back to a leader that has not handed over.
+            if (!_protocol.ProposesAnywhere && Leader == _context.Self)
+            {
+                return false;
+            }
+
+            // There must be another voter.
+            return !_isVoter || _context.Members.Length > 1;
+        }
+    }
 
     /// <summary>Routes a client's block that has been admitted.</summary>
     public void Route(IncomingBatch admitted)

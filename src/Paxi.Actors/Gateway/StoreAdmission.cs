@@ -222,10 +222,7 @@ internal sealed class StoreAdmission(
             return new(Route.Scan, body[^command.Length..]);
         }
 
-        var level = IsKeyRetention(code) ? FeatureLevel.WriteLimits
-            : StoreBodies.HasScope(command) ? FeatureLevel.LeaseScopes
-            : _hasKeyLogs && !StoreBodies.IsOnSingleKeys(command) ? FeatureLevel.PerKey
-            : StoreBodies.LevelOf(code);
+        var level = LevelNeededBy(code, command);
         if (Consent.IsGiven(level))
         {
             return new(Route.Pass, Admitted(body));
@@ -263,6 +260,21 @@ internal sealed class StoreAdmission(
         return batch.Mode == ReadMode.Any && code == StoreCode.Status
             ? new(Route.ReadHere, Admitted(body))
             : new(Route.Refuse, StoreRefusals.Body(StoreFault.NotBegun, Consent.Obstacle(level)));
+    }
+
+    private FeatureLevel LevelNeededBy(StoreCode code, ReadOnlySpan<byte> command)
+    {
+        if (IsKeyRetention(code))
+        {
+            return FeatureLevel.WriteLimits;
+        }
+
+        if (StoreBodies.HasScope(command))
+        {
+            return FeatureLevel.LeaseScopes;
+        }
+
+        return _hasKeyLogs && !StoreBodies.IsOnSingleKeys(command) ? FeatureLevel.PerKey : StoreBodies.LevelOf(code);
     }
 
     /// <summary>The reason why every gateway refuses the command permanently; null if there is none.</summary>
@@ -337,9 +349,17 @@ internal sealed class StoreAdmission(
         }
 
         var command = StoreRequest.CommandOf(body);
-        return StoreBodies.CodeOf(command.Span) == StoreCode.Begin ? _features.MarkedBegin()
-            : _hasTotalOrder ? command
-            : IsKeyRetention(StoreBodies.CodeOf(command.Span)) ? StoreBodies.Keyed(command.Span)
-            : _features.OnSingleKeys(command);
+        var code = StoreBodies.CodeOf(command.Span);
+        if (code == StoreCode.Begin)
+        {
+            return _features.MarkedBegin();
+        }
+
+        if (_hasTotalOrder)
+        {
+            return command;
+        }
+
+        return IsKeyRetention(code) ? StoreBodies.Keyed(command.Span) : _features.OnSingleKeys(command);
     }
 }

@@ -128,7 +128,12 @@ internal sealed class WriteDeduplicator(ReplicaId self, IStateMachine machine, R
             }
         }
 
-        return count == 0 ? Batch.NoOp : count == batch.Count ? batch : batch.Part(BatchWriter.Join(blocks));
+        if (count == 0)
+        {
+            return Batch.NoOp;
+        }
+
+        return count == batch.Count ? batch : batch.Part(BatchWriter.Join(blocks));
     }
 
     private void Open(in BatchReader command, ResultBlocks answers)

@@ -103,22 +103,45 @@ public sealed class LeaderHandover
         // The host may cancel all timers when its role changes.
         if ((_transfer is not null || _stoppers.Count > 0) && !_host.Timers.IsTimerActive(TransferDue.Instance))
         {
-            var due = _transfer is not { } transfer ? _stopRequestedAt + s_stopStepTimeout
-                : transfer.Deadline < transfer.ResendAt ? transfer.Deadline
-                : transfer.ResendAt;
+            var due = NextTimeout();
             var delay = TimeSpan.FromTicks(Math.Max((due - Now).Ticks, TimeSpan.TicksPerMillisecond));
             _host.Timers.StartSingleTimer(TransferDue.Instance, TransferDue.Instance, delay);
         }
     }
 
+    private TimeSpan NextTimeout()
+    {
+        if (_transfer is not { } transfer)
+        {
+            return _stopRequestedAt + s_stopStepTimeout;
+        }
+
+        return transfer.Deadline < transfer.ResendAt ? transfer.Deadline : transfer.ResendAt;
+    }
+
+    private TransferOutcome? FindRefusal(ReplicaId? target)
+    {
+        if (target is { } voter && !IsVoter(voter))
+        {
+            return TransferOutcome.InvalidTarget;
+        }
+
+        if (_transfer is not null)
+        {
+            return TransferOutcome.InProgress;
+        }
+
+        if (!IsLeader)
+        {
+            return TransferOutcome.NotLeader;
+        }
+
+        return target == _context.Self ? TransferOutcome.AlreadyLeader : null;
+    }
+
     private void OnRequest(ReplicaId? target, IActorRef requester)
     {
-        TransferOutcome? refusal = target is { } voter && !IsVoter(voter) ? TransferOutcome.InvalidTarget
-            : _transfer is not null ? TransferOutcome.InProgress
-            : !IsLeader ? TransferOutcome.NotLeader
-            : target == _context.Self ? TransferOutcome.AlreadyLeader
-            : null;
-        if (refusal is { } outcome)
+        if (FindRefusal(target) is { } outcome)
         {
             requester.Tell(new TransferResult(outcome, Leader), _actor.Self);
         }

@@ -91,10 +91,10 @@ internal sealed class VoteRequest(ActorSystem system, PaxiSettings settings, Rep
         var lastError = "";
         for (var turn = 0; !HasVote(epoch(), self); turn++)
         {
-            if (voters().ToArray() is [_, ..] known
-                && await AddAsync(known[turn % known.Length], newcomers(), cancellation).ConfigureAwait(false)
-                    is { Error: { } error } answer
-                && error != lastError && !HasVote(epoch(), self) && !answer.Epoch.Voters.Contains(self))
+            var answer = voters().ToArray() is [_, ..] known
+                ? await AddAsync(known[turn % known.Length], newcomers(), cancellation).ConfigureAwait(false)
+                : null;
+            if (answer is { Error: { } error } && error != lastError && !IsAddedDespite(answer))
             {
                 refused(lastError = error);
             }
@@ -129,6 +129,9 @@ internal sealed class VoteRequest(ActorSystem system, PaxiSettings settings, Rep
             return null;
         }
     }
+
+    /// <summary>An earlier request, or that of another newcomer, may have added this replica.</summary>
+    private bool IsAddedDespite(ChangeEnded refusal) => HasVote(epoch(), self) || refusal.Epoch.Voters.Contains(self);
 
     /// <summary>A change may take long, so a quick request first checks that the voter is up.</summary>
     private async Task<ChangeEnded?> AddAsync(Address voter, ReplicaId[] newcomers, CancellationToken cancellation)

@@ -91,8 +91,13 @@ internal static class EpochJournal
     {
         foreach (var (key, value) in store.Read(Table, wanted))
         {
-            return !key.AsSpan().SequenceEqual(wanted) ? 0
-                : value.Length == sizeof(ulong) ? new WireReader(value).UInt64()
+            if (!key.AsSpan().SequenceEqual(wanted))
+            {
+                return 0;
+            }
+
+            return value.Length == sizeof(ulong)
+                ? new WireReader(value).UInt64()
                 : throw new JournalException($"the {name} of the journal cannot be read");
         }
 

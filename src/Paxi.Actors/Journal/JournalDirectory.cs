@@ -211,9 +211,12 @@ internal sealed class JournalDirectory : IDisposable
     /// Whether the error is EWOULDBLOCK (Linux, macOS) or a sharing violation (Windows), and not a full or read-only
     /// disk.
     /// </summary>
-    internal static bool IsLockedByAnother(IOException cause) =>
-        cause.HResult == (OperatingSystem.IsWindows() ? unchecked((int)0x80070020)
-            : OperatingSystem.IsLinux() ? 11 : 35);
+    internal static bool IsLockedByAnother(IOException cause)
+    {
+        const int SharingViolation = unchecked((int)0x80070020);
+        var wouldBlock = OperatingSystem.IsLinux() ? 11 : 35;
+        return cause.HResult == (OperatingSystem.IsWindows() ? SharingViolation : wouldBlock);
+    }
 
     private void Claim(JournalIdentity identity, bool isNew)
     {

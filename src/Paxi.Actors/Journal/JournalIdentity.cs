@@ -53,11 +53,23 @@ public sealed record JournalIdentity(ReplicaId Replica, string Algorithm, string
         identity = null;
         format = 0;
         var parts = text.TrimEnd('\n').Split(' ');
-        if (parts.Length < 4 || parts[0] != Header
-            || !TryValue(parts[1], "format=", out var number)
-            || !int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out format)
-            || !TryValue(parts[2], "replica=", out var name) || !ReplicaId.TryParse(name, out var replica)
-            || !TryValue(parts[3], "algorithm=", out var algorithm) || algorithm.Length == 0)
+        if (parts.Length < 4 || parts[0] != Header)
+        {
+            return false;
+        }
+
+        if (!TryValue(parts[1], "format=", out var number)
+            || !int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out format))
+        {
+            return false;
+        }
+
+        if (!TryValue(parts[2], "replica=", out var name) || !ReplicaId.TryParse(name, out var replica))
+        {
+            return false;
+        }
+
+        if (!TryValue(parts[3], "algorithm=", out var algorithm) || algorithm.Length == 0)
         {
             return false;
         }

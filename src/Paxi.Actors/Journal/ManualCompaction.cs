@@ -52,9 +52,13 @@ internal sealed class ManualCompaction(RocksDb database, DiskGauge gauge) : IDis
                 return "the journal is closed";
             }
 
-            return lacking > 0 ? DiskSpace.Lacks(lacking, "a compaction")
-                : database.Number("rocksdb.background-errors") > errors
-                    ? "RocksDB could not rewrite its tables; check the disk's free space"
+            if (lacking > 0)
+            {
+                return DiskSpace.Lacks(lacking, "a compaction");
+            }
+
+            return database.Number("rocksdb.background-errors") > errors
+                ? "RocksDB could not rewrite its tables; check the disk's free space"
                 : null;
         }
     }

@@ -137,9 +137,24 @@ internal sealed class EnvelopeFilter(
         // is safe, because RoleRouter delivers its messages only to the epochs actor and the gateway, and checks the
         // fingerprint of any message that it holds for a later epoch. Neither receiver relies on the settings: epochs
         // are decided by majorities whatever the protocol's quorums are, and a gateway passes on commands and results.
-        if (envelope.Epoch != local.Epoch || local.Fingerprint == LevelFingerprint.Any
-            || LevelFingerprint.Matches(local.Fingerprint, envelope.Settings)
-            || (local.Epoch == 0 && LevelFingerprint.Matches(LevelFingerprint.Any, envelope.Settings)))
+        if (envelope.Epoch != local.Epoch)
+        {
+            return true;
+        }
+
+        // This replica has no roles yet, and postpones the comparison.
+        if (local.Fingerprint == LevelFingerprint.Any)
+        {
+            return true;
+        }
+
+        if (LevelFingerprint.Matches(local.Fingerprint, envelope.Settings))
+        {
+            return true;
+        }
+
+        // The peer may postpone it too, but only outside an epoch.
+        if (local.Epoch == 0 && LevelFingerprint.Matches(LevelFingerprint.Any, envelope.Settings))
         {
             return true;
         }

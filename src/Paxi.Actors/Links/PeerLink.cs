@@ -88,7 +88,15 @@ internal sealed class PeerLink
         now < _dropUntil || (now < _flakyUntil && random.NextDouble() < _loss);
 
     /// <summary>The probability that a fault drops an envelope that is sent now.</summary>
-    public double LossAt(TimeSpan now) => now < _dropUntil ? 1 : now < _flakyUntil ? _loss : 0;
+    public double LossAt(TimeSpan now)
+    {
+        if (now < _dropUntil)
+        {
+            return 1;
+        }
+
+        return now < _flakyUntil ? _loss : 0;
+    }
 
     /// <summary>The delay that a fault adds to an envelope that is sent now.</summary>
     public TimeSpan DelayAt(TimeSpan now) => now < _slowUntil ? _delay : TimeSpan.Zero;

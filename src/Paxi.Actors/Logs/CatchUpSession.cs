@@ -62,11 +62,24 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
     public SnapshotDownload? Download { get; private set; }
 
     /// <summary>Describes the catch-up for the status.</summary>
-    public string State => !IsActive ? StatusValues.None
-        : Download is { } download
-            ? $"{StatusValues.Snapshot} {download.Slot} from {Peer}, {download.Taken} of {download.Length} bytes"
-        : _wantsSnapshot ? $"{StatusValues.Snapshot} from {Peer}"
-        : $"log from {Peer}";
+    public string State
+    {
+        get
+        {
+            if (!IsActive)
+            {
+                return StatusValues.None;
+            }
+
+            if (Download is { } download)
+            {
+                return $"{StatusValues.Snapshot} {download.Slot} from {Peer}, "
+                    + $"{download.Taken} of {download.Length} bytes";
+            }
+
+            return _wantsSnapshot ? $"{StatusValues.Snapshot} from {Peer}" : $"log from {Peer}";
+        }
+    }
 
     /// <summary>The replica that is asked.</summary>
     public ReplicaId Peer => context.Members[_peer];
@@ -200,8 +213,19 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
     /// </summary>
     public bool TryRetrySender(SnapshotChunk chunk)
     {
-        if (Download is not { Taken: >= MinBytesToResume } download || download.Includes(chunk) || chunk.From != Peer
-            || _sender is not { } sender || sender == chunk.From)
+        if (Download is not { Taken: >= MinBytesToResume } download)
+        {
+            return false;
+        }
+
+        // Only a different snapshot from the peer that was asked would restart the download.
+        if (download.Includes(chunk) || chunk.From != Peer)
+        {
+            return false;
+        }
+
+        // The original sender has been retried already, or it offers the different snapshot itself.
+        if (_sender is not { } sender || sender == chunk.From)
         {
             return false;
         }

@@ -109,8 +109,14 @@ internal sealed class LearnerSnapshots : IDisposable
 
     public void OnRetry(RetryDue retry)
     {
-        if (retry.DurableSlot == Store.DurableSlot && _applied.Slot > Store.DurableSlot && !Store.IsWriting
-            && MayWrite && !HasLostState)
+        // A snapshot has succeeded since the timer was started.
+        if (retry.DurableSlot != Store.DurableSlot)
+        {
+            return;
+        }
+
+        var isNeeded = _applied.Slot > Store.DurableSlot && !Store.IsWriting;
+        if (isNeeded && MayWrite && !HasLostState)
         {
             WriteWhenItFits();
         }

@@ -99,8 +99,20 @@ public sealed class LogKeeper : LogStore
     /// </returns>
     public bool Write(LogEntry entry)
     {
-        if (entry.Slot <= Decided || !CanHold(entry.Slot) || IsDiskBehind
-            || (TryGet(entry.Slot, out var present) && present.Ballot == entry.Ballot))
+        // A decided slot never changes.
+        if (entry.Slot <= Decided)
+        {
+            return false;
+        }
+
+        var hasRoom = CanHold(entry.Slot) && !IsDiskBehind;
+        if (!hasRoom)
+        {
+            return false;
+        }
+
+        // A ballot proposes one entry for each slot, so this is a retransmission.
+        if (TryGet(entry.Slot, out var present) && present.Ballot == entry.Ballot)
         {
             return false;
         }

@@ -144,8 +144,7 @@ public class LogStore
     /// vote always fit, so the log can still advance.
     /// </summary>
     public bool HasRoomFor(long slot) =>
-        CanHold(slot) && (_undecidedBytes < MostUndecidedBytes || slot <= Decided + 1
-            || (_votes.Contains(slot) && _votes[slot].Exists));
+        CanHold(slot) && (_undecidedBytes < MostUndecidedBytes || IsExemptFromByteLimit(slot));
 
     /// <summary>Gets the entry in a slot. Returns false if the slot is empty or truncated.</summary>
     public bool TryGet(long slot, out LogEntry entry)
@@ -200,8 +199,15 @@ public class LogStore
     }
 
     /// <summary>The ballot of the slot's vote, without reading the journal; zero if there is no vote.</summary>
-    internal Ballot BallotAt(long slot) =>
-        _votes.Contains(slot) ? _votes[slot].Ballot : slot == _damaged.Slot ? _damaged.Ballot : Ballot.Zero;
+    internal Ballot BallotAt(long slot)
+    {
+        if (_votes.Contains(slot))
+        {
+            return _votes[slot].Ballot;
+        }
+
+        return slot == _damaged.Slot ? _damaged.Ballot : Ballot.Zero;
+    }
 
     /// <summary>Forgets the votes from this undecided slot on. The caller deletes them from the journal.</summary>
     internal void DropFrom(long slot)
@@ -297,6 +303,9 @@ public class LogStore
         stored.Dispose();
         return entries;
     }
+
+    private bool IsExemptFromByteLimit(long slot) =>
+        slot <= Decided + 1 || (_votes.Contains(slot) && _votes[slot].Exists);
 
     /// <summary>On true, the log is truncated up to the damaged decided entry. On false, the read throws.</summary>
     private protected virtual bool TryRequestRepair(long slot, JournalException damage) => false;

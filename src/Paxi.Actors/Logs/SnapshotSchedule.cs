@@ -112,11 +112,19 @@ internal sealed class SnapshotSchedule(LogOptions options, int place, int member
     /// </summary>
     private bool IsPostponed(long length, long stateBytes)
     {
+        // A log in memory must stay short, and a small snapshot costs little.
+        if (!isOnDisk || stateBytes < CostlyBytes)
+        {
+            return false;
+        }
+
         // The limits of the replicas differ by up to a fifth, so that they do not all write at the same time.
         var scale = (SizeRatio + _firstFactor) / (SizeRatio + 1);
-        return isOnDisk && stateBytes >= CostlyBytes
-            && _log.Writes < FewCommands * scale
-            && _log.Bytes < Math.Min(MaxPostponement * options.SnapshotEveryBytes, MaxLongLogBytes) * scale
-            && length + _log.Bytes < (stateBytes + (stateBytes / SizeRatio)) * scale;
+
+        // A restart executes the whole log.
+        var isReplayFast = _log.Writes < FewCommands * scale
+            && _log.Bytes < Math.Min(MaxPostponement * options.SnapshotEveryBytes, MaxLongLogBytes) * scale;
+        var freesLittle = length + _log.Bytes < (stateBytes + (stateBytes / SizeRatio)) * scale;
+        return isReplayFast && freesLittle;
     }
 }

@@ -116,6 +116,19 @@ internal sealed class AddressBook
 
         _current = next with { Replicas = [.. _replicas.Values.Where(replica => Rank(replica.Id) < int.MaxValue)] };
 
-        int Rank(ReplicaId id) => id == next.From ? 0 : next.HasVote(id) ? 1 : _running.Contains(id) ? 2 : int.MaxValue;
+        int Rank(ReplicaId id)
+        {
+            if (id == next.From)
+            {
+                return 0;
+            }
+
+            if (next.HasVote(id))
+            {
+                return 1;
+            }
+
+            return _running.Contains(id) ? 2 : int.MaxValue;
+        }
     }
 }

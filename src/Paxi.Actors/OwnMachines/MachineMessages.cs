@@ -25,10 +25,19 @@ namespace Paxi.Actors.OwnMachines;
 internal readonly record struct HashPoint(bool IsObject, string Name, long Number, ulong Digest)
 {
     /// <summary>A readable description of what is compared.</summary>
-    public string Subject => IsObject ? $"object '{Name}'" : Name.Length == 0 ? "the state" : $"the state of {Name}";
+    public string Subject => this switch
+    {
+        { IsObject: true } => $"object '{Name}'",
+        { Name.Length: 0 } => "the state",
+        _ => $"the state of {Name}",
+    };
 
-    public override string ToString() =>
-        IsObject ? Subject : Digest == 0 ? $"{Subject} at slot {Number}" : $"{Subject} after {Number} instances";
+    public override string ToString() => this switch
+    {
+        { IsObject: true } => Subject,
+        { Digest: 0 } => $"{Subject} at slot {Number}",
+        _ => $"{Subject} after {Number} instances",
+    };
 }
 
 /// <summary>The hash of a replica's state at one position.</summary>

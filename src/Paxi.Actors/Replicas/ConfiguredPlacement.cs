@@ -51,13 +51,24 @@ internal static class ConfiguredPlacement
 
         var configured = PlacementSettings.Read(settings);
         var used = epoch.Placement ?? new Placement(configured.ZoneFaults, configured.NodeFaults, []);
-        var difference = configured.ZoneFaults != used.ZoneFaults
-            ? $"grid.fz = {configured.ZoneFaults}, but the cluster uses {used.ZoneFaults}"
-            : configured.NodeFaults != used.NodeFaults
-                ? $"grid.fn = {configured.NodeFaults ?? -1}, but the cluster uses {used.NodeFaults ?? -1}"
-                : !configured.Rules.IsEmpty && configured != used ? "other placement rules than the cluster" : null;
+        var difference = DescribeDifference(configured, used);
         return difference is null ? null
             : $"The configuration has {difference}. The cluster's placement takes precedence. "
                 + "Update the file from `paxi placement`, or run `paxi placement apply FILE`.";
+    }
+
+    private static string? DescribeDifference(Placement configured, Placement used)
+    {
+        if (configured.ZoneFaults != used.ZoneFaults)
+        {
+            return $"grid.fz = {configured.ZoneFaults}, but the cluster uses {used.ZoneFaults}";
+        }
+
+        if (configured.NodeFaults != used.NodeFaults)
+        {
+            return $"grid.fn = {configured.NodeFaults ?? -1}, but the cluster uses {used.NodeFaults ?? -1}";
+        }
+
+        return !configured.Rules.IsEmpty && configured != used ? "other placement rules than the cluster" : null;
     }
 }

@@ -7,10 +7,20 @@ namespace Paxi.Actors.Replicas;
 /// <summary>Classifies the exception of a role. The kind decides whether the replica restarts its roles.</summary>
 internal abstract record RoleFailure : INoSerializationVerificationNeeded
 {
-    public static RoleFailure Of(Exception failure, IActorRef role) =>
-        failure.GetBaseException() is OutdatedMachineException outdated ? new MachineOutdated(outdated.Message)
-        : InvariantViolationException.FindIn(failure) is { } cause ? new InvariantViolated(role.Path.Name, cause)
-        : new Restartable(CauseOf(failure));
+    public static RoleFailure Of(Exception failure, IActorRef role)
+    {
+        if (failure.GetBaseException() is OutdatedMachineException outdated)
+        {
+            return new MachineOutdated(outdated.Message);
+        }
+
+        if (InvariantViolationException.FindIn(failure) is { } cause)
+        {
+            return new InvariantViolated(role.Path.Name, cause);
+        }
+
+        return new Restartable(CauseOf(failure));
+    }
 
     /// <summary>Akka wraps what a role throws while it starts. The journal's own message names the file.</summary>
     private static string CauseOf(Exception failure) =>

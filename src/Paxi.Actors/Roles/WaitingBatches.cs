@@ -51,9 +51,17 @@ public sealed class WaitingBatches(int maxWaiting, TimeSpan maxWait, int maxComm
     public Batch TakeJoined()
     {
         var (count, bytes) = (0, 0L);
-        while (!IsEmpty && _queue.Peek() is var next
-            && (_taken.Count == 0 || (count + next.Count <= maxCommands && bytes + next.Payload.Length <= maxBytes)))
+        while (!IsEmpty)
         {
+            var next = _queue.Peek();
+            var fits = count + next.Count <= maxCommands && bytes + next.Payload.Length <= maxBytes;
+
+            // The first batch is taken whatever its size, because it would otherwise block the queue.
+            if (_taken.Count > 0 && !fits)
+            {
+                break;
+            }
+
             _taken.Add(Take());
             (count, bytes) = (count + next.Count, bytes + next.Payload.Length);
         }

@@ -89,7 +89,11 @@ internal static class ObjectResults
             next++;
         }
 
-        return mark.CoversAll ? long.MaxValue
-            : next < covered.Length && covered[next].Session == session ? covered[next].Sequence : -1;
+        if (mark.CoversAll)
+        {
+            return long.MaxValue;
+        }
+
+        return next < covered.Length && covered[next].Session == session ? covered[next].Sequence : -1;
     }
 }

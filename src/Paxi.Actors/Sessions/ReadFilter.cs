@@ -18,7 +18,12 @@ public sealed class ReadFilter(IStateMachine machine)
     public Batch WithoutReads(Batch batch)
     {
         var writes = CountWrites(batch);
-        return writes == 0 ? Batch.NoOp : writes == batch.Count ? batch : Filter(batch, writes, reads: false);
+        if (writes == 0)
+        {
+            return Batch.NoOp;
+        }
+
+        return writes == batch.Count ? batch : Filter(batch, writes, reads: false);
     }
 
     /// <summary>Whether it has read-only commands alone.</summary>
@@ -45,9 +50,18 @@ public sealed class ReadFilter(IStateMachine machine)
     public (Batch Reads, Batch Writes) Split(Batch block)
     {
         var writes = CountWrites(block);
-        return writes == 0 ? (block, Batch.NoOp) : writes == block.Count ? (Batch.NoOp, block)
-            : (block.Part(Filter(block, block.Count - writes, reads: true)),
-                block.Part(Filter(block, writes, reads: false)));
+        if (writes == 0)
+        {
+            return (block, Batch.NoOp);
+        }
+
+        if (writes == block.Count)
+        {
+            return (Batch.NoOp, block);
+        }
+
+        return (block.Part(Filter(block, block.Count - writes, reads: true)),
+            block.Part(Filter(block, writes, reads: false)));
     }
 
     private Batch Filter(Batch batch, int count, bool reads)

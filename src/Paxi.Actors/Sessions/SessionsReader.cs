@@ -28,10 +28,7 @@ internal sealed class SessionsReader(SessionLimits limits)
         while (_sessionsLeft != 0 || _entriesLeft > 0)
         {
             var start = reader.Position;
-            var isRead = _sessionsLeft is null ? TryHead(reader)
-                : _entriesLeft > 0 ? TryEntry(reader)
-                : TrySession(reader);
-            if (!isRead)
+            if (!TryNext(reader))
             {
                 reader.Position = start;
                 return false;
@@ -40,6 +37,16 @@ internal sealed class SessionsReader(SessionLimits limits)
 
         Table.RaiseFloor(_floor);
         return true;
+    }
+
+    private bool TryNext(PartReader reader)
+    {
+        if (_sessionsLeft is null)
+        {
+            return TryHead(reader);
+        }
+
+        return _entriesLeft > 0 ? TryEntry(reader) : TrySession(reader);
     }
 
     private bool TryHead(PartReader reader)

@@ -40,9 +40,15 @@ internal sealed class SnapshotPrefix
         {
             _bytes[_read++] = content.Span[0];
             var magic = _bytes.AsSpan(0, Math.Min(_read, Plain.Length));
-            Version = magic.SequenceEqual(Plain) ? 1
-                : _read == _bytes.Length ? BinaryPrimitives.ReadInt32LittleEndian(_bytes.AsSpan(Versioned.Length))
-                : null;
+            if (magic.SequenceEqual(Plain))
+            {
+                Version = 1;
+            }
+            else if (_read == _bytes.Length)
+            {
+                Version = BinaryPrimitives.ReadInt32LittleEndian(_bytes.AsSpan(Versioned.Length));
+            }
+
             if (Version < 1 || !(Plain.StartsWith(magic) || Versioned.StartsWith(magic)))
             {
                 throw new WireFormatException("the bytes are not a snapshot, or have another format");

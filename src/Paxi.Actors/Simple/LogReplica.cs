@@ -68,8 +68,12 @@ public abstract class LogReplica<TState> : SimpleReplica, ILogReplica
     /// <summary>The setting <c>paxi.batch.pipeline</c>: how many entries may be uncommitted at a time.</summary>
     protected int Pipeline => Options.Pipeline;
 
-    private bool CanPropose => IsLeader && !_queues.Proposals.IsEmpty && Log.Last - Log.Committed < Pipeline
-        && Log.HasRoom && !Outbox.IsFull && _handover?.IsDraining != true;
+    private bool CanPropose => IsLeader && !_queues.Proposals.IsEmpty && HasRoomForEntry && !IsHandingOver;
+
+    private bool HasRoomForEntry => Log.Last - Log.Committed < Pipeline && Log.HasRoom && !Outbox.IsFull;
+
+    /// <summary>New requests wait meanwhile, so that the next leader can catch up.</summary>
+    private bool IsHandingOver => _handover is { IsDraining: true };
 
     private Ballot LeaderBallot => Leader is { } known ? new Ballot((uint)Term, known) : Ballot.Zero;
 

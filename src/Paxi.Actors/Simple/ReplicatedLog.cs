@@ -63,12 +63,25 @@ public sealed class ReplicatedLog
 
     /// <summary>The term of a slot's entry. Slot 0 has term 0, and a snapshot keeps its last entry's term.</summary>
     /// <returns>Null if the slot is after <see cref="Last"/>, or if its entry was discarded after a snapshot.</returns>
-    public long? TermAt(long slot) =>
-        slot < _keeper.Truncated ? null
-        : slot == 0 ? 0
-        : slot == _snapshot.Slot ? _snapshot.Term
-        : _keeper.BallotAt(slot) is { IsZero: false } ballot ? ballot.Counter
-        : null;
+    public long? TermAt(long slot)
+    {
+        if (slot < _keeper.Truncated)
+        {
+            return null;
+        }
+
+        if (slot == 0)
+        {
+            return 0;
+        }
+
+        if (slot == _snapshot.Slot)
+        {
+            return _snapshot.Term;
+        }
+
+        return _keeper.BallotAt(slot) is { IsZero: false } ballot ? ballot.Counter : null;
+    }
 
     /// <summary>Reads consecutive entries for one message: at most 512 KiB of them, or a single larger one.</summary>
     /// <param name="first">The slot of the first entry.</param>

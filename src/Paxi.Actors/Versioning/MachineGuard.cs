@@ -68,7 +68,13 @@ internal sealed class MachineGuard(IPartedStateMachine? bounded, MachineMonitor?
     /// </summary>
     public void AfterChange()
     {
-        if (!hasTotalOrder && monitor is not null && IsFull is var isFull && (isFull || _wasFull))
+        if (hasTotalOrder || monitor is null)
+        {
+            return;
+        }
+
+        var isFull = IsFull;
+        if (isFull || _wasFull)
         {
             monitor.NoteFull(this, isFull ? Bound : null);
             _wasFull = isFull;

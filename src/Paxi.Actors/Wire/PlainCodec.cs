@@ -80,13 +80,25 @@ internal sealed record PlainCodec(Action<object?, WireWriter> Write, PlainCodec.
             return Optional(Create(inner, null, path, outer));
         }
 
-        var codec = s_leaves.GetValueOrDefault(type)
-            ?? (Type.GetTypeCode(type) is >= TypeCode.SByte and <= TypeCode.Int64 ? Integer(type)
-            : ControlMessageTypes.ElementOf(type) is { } element ? List(type, element, declared, path, outer)
-            : Record(type, path, outer));
-        return type.IsValueType || declared is null ? codec
-            : declared.ReadState == NullabilityState.NotNull ? Required(codec, path)
-            : Optional(codec);
+        var codec = s_leaves.GetValueOrDefault(type) ?? Derive(type, declared, path, outer);
+        if (type.IsValueType || declared is null)
+        {
+            return codec;
+        }
+
+        return declared.ReadState == NullabilityState.NotNull ? Required(codec, path) : Optional(codec);
+    }
+
+    private static PlainCodec Derive(Type type, NullabilityInfo? declared, string path, Type[] outer)
+    {
+        if (Type.GetTypeCode(type) is >= TypeCode.SByte and <= TypeCode.Int64)
+        {
+            return Integer(type);
+        }
+
+        return ControlMessageTypes.ElementOf(type) is { } element
+            ? List(type, element, declared, path, outer)
+            : Record(type, path, outer);
     }
 
     private static PlainCodec Optional(PlainCodec codec) => new(

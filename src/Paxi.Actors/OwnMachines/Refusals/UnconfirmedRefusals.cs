@@ -98,8 +98,15 @@ internal sealed class UnconfirmedRefusals(MachineMonitor monitor, long begin, Re
     {
         foreach (var peer in Diverged is null ? context.Members : [])
         {
-            if (peer != context.Self && !monitor.NeverReports(peer, context.Epoch) && StateOf(peer) is var peerState
-                && peerState.ComparedTo < History.Last && (peerState.AskedAt is not { } at || now - at >= timeout))
+            if (peer == context.Self || monitor.NeverReports(peer, context.Epoch))
+            {
+                continue;
+            }
+
+            var peerState = StateOf(peer);
+            var isReportMissing = peerState.ComparedTo < History.Last;
+            var wasAskedRecently = peerState.AskedAt is { } at && now - at < timeout;
+            if (isReportMissing && !wasAskedRecently)
             {
                 (peerState.AskedAt, peerState.AskedTo) = (now, History.Last);
                 var query = new RefusalQuery(context.Self, context.LogName, peerState.ComparedTo, History.Last);
