@@ -80,9 +80,12 @@ public sealed partial class PaxiClient
         // The client cannot verify that a command of a custom state machine only reads.
         var changesNothing = reply.Outcome == Outcome.Failed
             || (command is not Invoke && KeyValueCodec.IsReadOnly(command));
-        PaxiException fault = reply.Outcome == Outcome.Failed ? new PaxiFailedException(reply)
-            : changesNothing ? PaxiUnknownOutcomeException.OfRead(reply)
-            : new PaxiUnknownOutcomeException(reply);
+        PaxiException fault = reply.Outcome switch
+        {
+            Outcome.Failed => new PaxiFailedException(reply),
+            _ when changesNothing => PaxiUnknownOutcomeException.OfRead(reply),
+            _ => new PaxiUnknownOutcomeException(reply),
+        };
         throw cancellation.IsCancellationRequested && changesNothing
             ? new OperationCanceledException(reply.Error, fault, cancellation)
             : fault;

@@ -13,9 +13,14 @@ namespace Paxi.Client.Compatibility;
 internal static class UnknownCommands
 {
     public static bool IsRefusalOf(Command? command, ReadOnlySpan<byte> refusal) =>
-        refusal.SequenceEqual(StoreRequest.Unknown)
-        || (command is GetRetention or SetRetention or BumpRevision or ScanKeys or RestoreEntries
-            && StoreRefusals.IsUnknown(Encoding.UTF8.GetString(refusal)))
-        || refusal.SequenceEqual("31 is not a command of the key-value store"u8)
+        refusal.SequenceEqual(StoreRequest.Unknown) || RefusesLaterCommand(command, refusal)
+        || RefusesEncoding(refusal);
+
+    private static bool RefusesLaterCommand(Command? command, ReadOnlySpan<byte> refusal) =>
+        command is GetRetention or SetRetention or BumpRevision or ScanKeys or RestoreEntries
+        && StoreRefusals.IsUnknown(Encoding.UTF8.GetString(refusal));
+
+    private static bool RefusesEncoding(ReadOnlySpan<byte> refusal) =>
+        refusal.SequenceEqual("31 is not a command of the key-value store"u8)
         || refusal.SequenceEqual("33 is not a command of the key-value store"u8);
 }

@@ -78,7 +78,11 @@ internal sealed class StatusProbe(Func<Task<ReplicaStatus?>> ask, TimeProvider t
 
     private sealed record Request(Task<ReplicaStatus?> Answer, long SentAt, TimeSpan Wait, ReplicaStatus? Previous)
     {
-        public ReplicaStatus? Latest =>
-            !Answer.IsCompleted ? Previous : Answer.IsCompletedSuccessfully ? Answer.Result : null;
+        public ReplicaStatus? Latest => Answer switch
+        {
+            { IsCompleted: false } => Previous,
+            { IsCompletedSuccessfully: true } => Answer.Result,
+            _ => null,
+        };
     }
 }

@@ -71,14 +71,23 @@ internal sealed class LeaderReader(LockView view)
                 yield return step;
             }
 
-            if (view.Record is { IsHeld: true } record
-                && !(record.IsSameTenure(known) && record.Version == known!.Version
-                    && (Leader is not null || record.IsSameWrite(known))))
+            if (view.Record is { IsHeld: true } record && ShowsChange(record, known))
             {
                 Leader = record;
                 yield break;
             }
         }
+    }
+
+    private bool ShowsChange(LockRecord held, LockRecord? known)
+    {
+        if (!held.IsSameTenure(known) || held.Version != known!.Version)
+        {
+            return true;
+        }
+
+        // A renewal is a change only if the holder was reported as expired.
+        return Leader is null && !held.IsSameWrite(known);
     }
 
     /// <summary>Polls the nearest replica until the record changes, or the condition ends.</summary>

@@ -120,11 +120,7 @@ internal sealed class LockAcquisition(
             yield return step;
         }
 
-        var confirmation = Tenure is not null || wait == LockWait.Never ? []
-            : !IsAvailable ? view.AskAboutExpiry()
-            : _turn.IsAnothers ? _turn.Confirm()
-            : [];
-        foreach (var step in confirmation)
+        foreach (var step in ConfirmObstacle())
         {
             yield return step;
         }
@@ -150,6 +146,22 @@ internal sealed class LockAcquisition(
         }
 
         bool IsUnchanged() => confirmed?.IsSameWrite(view.Record) ?? view.Record is null;
+    }
+
+    /// <summary>The steps that check the holder or the claim that keeps this contender from the lock.</summary>
+    private IEnumerable<LockStep> ConfirmObstacle()
+    {
+        if (Tenure is not null || wait == LockWait.Never)
+        {
+            return [];
+        }
+
+        if (!IsAvailable)
+        {
+            return view.AskAboutExpiry();
+        }
+
+        return _turn.IsAnothers ? _turn.Confirm() : [];
     }
 
     private IEnumerable<LockStep> Look()

@@ -39,7 +39,9 @@ internal static class LockExpiry
 
     /// <summary>Whether a valid encoded command is an expiry. It is decoded only if it has the mark.</summary>
     public static bool IsOne(ReadOnlySpan<byte> body) =>
+        HasMark(body) && StoreBodies.IsOnSingleKeys(body) && IsOne(StoreCommandReader.Read(body.ToArray()));
+
+    private static bool HasMark(ReadOnlySpan<byte> body) =>
         StoreBodies.CodeOf(body) == StoreCode.MarkedConditional
-        && body.Length > TailBytes && body[^TailBytes..].IndexOf(Mark) >= 0
-        && StoreBodies.IsOnSingleKeys(body) && IsOne(StoreCommandReader.Read(body.ToArray()));
+        && body.Length > TailBytes && body[^TailBytes..].IndexOf(Mark) >= 0;
 }

@@ -35,9 +35,26 @@ internal sealed class LockTurn(LockView view, long id, bool waits)
     private (LockRecord? Record, long Since)? _deferring;
 
     /// <summary>Whether a free lock must be left to another waiter.</summary>
-    public bool IsAnothers =>
-        _claim is { } claim && !IsOwn && !IsVoid(claim.Span) && (waits || !SeemsLapsed)
-        && !(DeferringSince is { } since && view.Clock.Now - since >= ClaimTimeout.Ticks);
+    public bool IsAnothers
+    {
+        get
+        {
+            var hasRivalClaim = _claim is { } claim && !IsOwn && !IsVoid(claim.Span);
+            if (!hasRivalClaim)
+            {
+                return false;
+            }
+
+            // A contender that cannot wait for the timeout has to rely on the wall clocks.
+            if (!waits && SeemsLapsed)
+            {
+                return false;
+            }
+
+            var hasTimedOut = DeferringSince is { } since && view.Clock.Now - since >= ClaimTimeout.Ticks;
+            return !hasTimedOut;
+        }
+    }
 
     public bool IsOwn => _claim is { } claim && _own is not null && Ascii.Equals(claim.Span, _own);
 

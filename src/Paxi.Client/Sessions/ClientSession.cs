@@ -298,8 +298,10 @@ internal sealed class ClientSession
     /// Whether queued commands wait only for a few overdue ones, such as those for keys without a quorum. With a total
     /// order, a command cannot stay undecided for long while later ones are answered.
     /// </summary>
-    public bool IsBlocked(long now) => Waiting > 0 && IsOpen && _sender.Replicas.HasNoLeader
-        && _window.Blocker is { } oldest && now - oldest.SentAt >= _settings.RetryInterval.Ticks;
+    public bool IsBlocked(long now) => Waiting > 0 && IsOpen && _sender.Replicas.HasNoLeader && IsBlockerOverdue(now);
+
+    private bool IsBlockerOverdue(long now) =>
+        _window.Blocker is { } oldest && now - oldest.SentAt >= _settings.RetryInterval.Ticks;
 
     /// <summary>
     /// Moves the queued commands to another session. They have no sequence number, so no attempt of a write among them

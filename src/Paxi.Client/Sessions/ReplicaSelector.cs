@@ -246,10 +246,15 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
     public void PingHome(long now) => home.Ping(now);
 
     /// <summary>The local replica to probe now, if a probe is due and one has answered a ping.</summary>
-    public int? FindProbeTarget(long now) =>
-        MayBeCutOff ? home.FindReachableNow(_probeTarget, now)
-        : now < _probeAt ? null
-        : home.FindReachable(_probeTarget, _triedAt);
+    public int? FindProbeTarget(long now)
+    {
+        if (MayBeCutOff)
+        {
+            return home.FindReachableNow(_probeTarget, now);
+        }
+
+        return now < _probeAt ? null : home.FindReachable(_probeTarget, _triedAt);
+    }
 
     public void StartProbe(int replica, long request, long now)
     {

@@ -104,10 +104,28 @@ internal sealed class KeyCursor
     public void Abandon() => _keys.Clear();
 
     /// <summary>Whether <see cref="Take"/> can continue after this failure.</summary>
-    public bool Survives(StoreCommand command, Reply reply) =>
-        IsConfirming || reply.Store is StoreRefusal { Fault: StoreFault.Compacted }
-        || (command is ReadChanges && reply.Store is StoreRefusal { Fault: StoreFault.NoOrder })
-        || IsRefusedScan(command, reply);
+    public bool Survives(StoreCommand command, Reply reply)
+    {
+        // The confirming scan is repeated after further reads of the feed.
+        if (IsConfirming)
+        {
+            return true;
+        }
+
+        // The position is lost, so the cursor opens a feed again.
+        if (reply.Store is StoreRefusal { Fault: StoreFault.Compacted })
+        {
+            return true;
+        }
+
+        // The replica has no feed, so the cursor falls back to scans.
+        if (command is ReadChanges && reply.Store is StoreRefusal { Fault: StoreFault.NoOrder })
+        {
+            return true;
+        }
+
+        return IsRefusedScan(command, reply);
+    }
 
     /// <summary>Whether a scan cannot be served now. The cursor then decides itself when to scan again.</summary>
     public static bool IsRefusedScan(StoreCommand command, Reply reply) =>
@@ -163,9 +181,15 @@ internal sealed class KeyCursor
             return null;
         }
 
+        if (reply.Outcome != Outcome.Done || _phase == Phase.Enabling)
+        {
+            _phase = Phase.Opening;
+            return null;
+        }
+
         // The state of another replica may be older than the position.
-        if (reply.Outcome != Outcome.Done || _phase == Phase.Enabling
-            || (_phase != Phase.Opening && !Polls && reply.Leader != _replica))
+        var hasFeed = _phase != Phase.Opening && !Polls;
+        if (hasFeed && reply.Leader != _replica)
         {
             _phase = Phase.Opening;
             return null;

@@ -44,10 +44,14 @@ internal sealed class RangeReader(StoreClient store)
     private static void Check(Scan scan)
     {
         var bounds = scan.MinModRevision | scan.MaxModRevision | scan.MinCreateRevision | scan.MaxCreateRevision;
-        var unsupported = scan.Revision != 0 ? "read a past revision"
-            : bounds != 0 ? "filter by revision"
-            : scan.SortBy != EntryField.Key ? "be sorted by anything but the key"
-            : scan.Descending ? "be sorted in descending order" : null;
+        var unsupported = scan switch
+        {
+            { Revision: not 0 } => "read a past revision",
+            _ when bounds != 0 => "filter by revision",
+            { SortBy: not EntryField.Key } => "be sorted by anything but the key",
+            { Descending: true } => "be sorted in descending order",
+            _ => null,
+        };
         if (unsupported is not null)
         {
             throw StoreRefusedException.Of(StoreFault.NoOrder,

@@ -106,9 +106,7 @@ internal sealed class StoreClient
             _hasSeenRevisions = true;
         }
 
-        // A replica that is cut off still answers a local read of changes that it is not asked to hold.
-        if (reply.Outcome == Outcome.Done && (command is ScanKeys { WantsDeleted: true }
-            || (command is ReadChanges read && (read.Mode != ReadMode.Any || WatchHold.ChannelOf(read) is not null))))
+        if (reply.Outcome == Outcome.Done && ShowsThatWatchesAreServed(command))
         {
             Volatile.Write(ref _watchAnsweredAt, Now);
         }
@@ -120,6 +118,16 @@ internal sealed class StoreClient
 
         return reply;
     }
+
+    private static bool ShowsThatWatchesAreServed(StoreCommand answered) => answered switch
+    {
+        // The scans of a watch ask for deleted keys.
+        ScanKeys scan => scan.WantsDeleted,
+
+        // A replica that is cut off still answers a local read of changes that it is not asked to hold.
+        ReadChanges read => read.Mode != ReadMode.Any || WatchHold.ChannelOf(read) is not null,
+        _ => false,
+    };
 
     /// <summary>Sends a command once, and throws unless it succeeds.</summary>
     public async Task<T> DoAsync<T>(StoreCommand command, CancellationToken cancellation)
@@ -289,10 +297,15 @@ internal sealed class StoreClient
     {
         if (_kind == StoreKind.Plain)
         {
-            _kind = await OffersAsync(new GetStoreStatus(), cancellation).ConfigureAwait(false) ? StoreKind.OneLog
-                : await OffersAsync(ClientProbes.Revisions, cancellation)
-                    .ConfigureAwait(false) ? StoreKind.PerKey
-                : StoreKind.Plain;
+            if (await OffersAsync(new GetStoreStatus(), cancellation).ConfigureAwait(false))
+            {
+                _kind = StoreKind.OneLog;
+            }
+            else
+            {
+                var hasRevisions = await OffersAsync(ClientProbes.Revisions, cancellation).ConfigureAwait(false);
+                _kind = hasRevisions ? StoreKind.PerKey : StoreKind.Plain;
+            }
         }
 
         return _kind;

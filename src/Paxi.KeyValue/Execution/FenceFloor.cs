@@ -11,14 +11,27 @@ namespace Paxi.KeyValue.Execution;
 internal static class FenceFloor
 {
     /// <summary>The released record to insert before the command if its key is absent; null for none.</summary>
-    /// <remarks>
-    /// A lock write with one condition expects an absent key. One with two expects a record and fails anyway, but its
-    /// answer should show the floor. A release or an expiry has no else branch, and never creates the key.
-    /// </remarks>
-    public static byte[]? RecordBefore(StoreCommand command, long floor) =>
-        floor > 0 && command is Conditional { When: var conditions, Then: [Put put], Else: [_] }
-        && put.Key.EndsWith(LockWrites.StateSuffix, StringComparison.Ordinal)
-        && LockRecord.Parse(put.Value) is { } record && (record.Fence <= floor || conditions.Count > 1)
-            ? LockRecord.AtFloor(floor).ToBytes()
-            : null;
+    public static byte[]? RecordBefore(StoreCommand command, long floor)
+    {
+        if (floor <= 0)
+        {
+            return null;
+        }
+
+        // A release or an expiry has no else branch, and never creates the key.
+        if (command is not Conditional { When: var conditions, Then: [Put put], Else: [_] })
+        {
+            return null;
+        }
+
+        var isLockKey = put.Key.EndsWith(LockWrites.StateSuffix, StringComparison.Ordinal);
+        if (!isLockKey || LockRecord.Parse(put.Value) is not { } record)
+        {
+            return null;
+        }
+
+        // A lock write with one condition expects an absent key. One with two expects a record and fails anyway, but
+        // its answer should show the floor.
+        return record.Fence <= floor || conditions.Count > 1 ? LockRecord.AtFloor(floor).ToBytes() : null;
+    }
 }

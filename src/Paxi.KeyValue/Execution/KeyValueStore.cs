@@ -225,8 +225,13 @@ public sealed partial class KeyValueStore : IBuiltInStore
     {
         var added = BufferWriting.SizeOfBytes(valueBytes) + (before.IsAbsent ? BufferWriting.SizeOfBytes(keyBytes) : 0);
         var room = _maxContentBytes - ContentBytes;
-        return added <= room && Retention.HasRoomFor(in before, _keys) ? _versionLimit.Count ?? MaxVersions
-            : added - before.Size <= Math.Max(room, 0) ? 1 : 0;
+        if (added <= room && Retention.HasRoomFor(in before, _keys))
+        {
+            return _versionLimit.Count ?? MaxVersions;
+        }
+
+        // The write replaces all versions. If that does not grow the store, it is allowed even above the limit.
+        return added - before.Size <= Math.Max(room, 0) ? 1 : 0;
     }
 
     private static bool IsRead(KeyValueOperation operation) =>

@@ -45,9 +45,11 @@ internal sealed class RangeScanner(MvccStore store, WorkBudget budget)
     public void ClearIndexes() => _indexes.Clear();
 
     private static bool Passes(Scan scan, in KeyMetadata metadata) =>
-        metadata.Mod >= scan.MinModRevision && (scan.MaxModRevision == 0 || metadata.Mod <= scan.MaxModRevision)
-        && metadata.Create >= scan.MinCreateRevision
-        && (scan.MaxCreateRevision == 0 || metadata.Create <= scan.MaxCreateRevision);
+        IsWithin(metadata.Mod, scan.MinModRevision, scan.MaxModRevision)
+        && IsWithin(metadata.Create, scan.MinCreateRevision, scan.MaxCreateRevision);
+
+    /// <summary>A maximum of 0 means that there is none.</summary>
+    private static bool IsWithin(long revision, long min, long max) => revision >= min && (max == 0 || revision <= max);
 
     private long RevisionOf(Scan scan)
     {
@@ -57,13 +59,19 @@ internal sealed class RangeScanner(MvccStore store, WorkBudget budget)
             return revision != 0 && store.IsWritten ? revision : RangeWalk.Now;
         }
 
-        return revision > store.Revision
-            ? throw store.Refusal(
-                StoreFault.FutureRevision, $"revision {revision} has not come; the store is at {store.Revision}")
-            : revision < oldest
-            ? throw store.Refusal(
-                StoreFault.Compacted, $"revision {revision} is compacted; the history begins at {oldest}")
-            : revision;
+        if (revision > store.Revision)
+        {
+            throw store.Refusal(
+                StoreFault.FutureRevision, $"revision {revision} has not come; the store is at {store.Revision}");
+        }
+
+        if (revision < oldest)
+        {
+            throw store.Refusal(
+                StoreFault.Compacted, $"revision {revision} is compacted; the history begins at {oldest}");
+        }
+
+        return revision;
     }
 
     private long Count(KeyRange range, long revision)
@@ -144,7 +152,12 @@ internal sealed class RangeScanner(MvccStore store, WorkBudget budget)
             var order = scan.SortBy == EntryField.Value
                 ? ValueAt(left).SequenceCompareTo(ValueAt(right))
                 : left.Number.CompareTo(right.Number);
-            return order == 0 ? left.Place - right.Place : scan.Descending ? -order : order;
+            if (order == 0)
+            {
+                return left.Place - right.Place;
+            }
+
+            return scan.Descending ? -order : order;
         }));
         for (var written = 0; heap.TryDequeue(out var found, out _); written++)
         {

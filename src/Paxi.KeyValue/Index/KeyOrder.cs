@@ -130,10 +130,24 @@ internal sealed class KeyOrder(KeyTable table)
     }
 
     /// <summary>Whether a key that is below the last key belongs at the given position, which may be invalid.</summary>
-    private bool Belongs(ReadOnlySpan<byte> key, int index, int place) =>
-        index < _count && _blocks[index] is var block && place > 0 && place <= block.Count
-        && Compare(block.Numbers[place - 1], key) < 0
-        && Compare(place < block.Count ? block.Numbers[place] : _blocks[index + 1].Numbers[0], key) > 0;
+    private bool Belongs(ReadOnlySpan<byte> key, int index, int place)
+    {
+        if (index >= _count)
+        {
+            return false;
+        }
+
+        var block = _blocks[index];
+        var hasPrevious = place > 0 && place <= block.Count;
+        if (!hasPrevious || Compare(block.Numbers[place - 1], key) >= 0)
+        {
+            return false;
+        }
+
+        // The key is above the previous one and below the last one, so there is a next one.
+        var next = place < block.Count ? block.Numbers[place] : _blocks[index + 1].Numbers[0];
+        return Compare(next, key) > 0;
+    }
 
     /// <summary>Appends a key, so that keys added in ascending order fill their blocks completely.</summary>
     private void Append(int number)

@@ -90,8 +90,15 @@ internal sealed class KeyRevisions
     }
 
     /// <summary>A deleted key has version 0 and the revision of its delete.</summary>
-    public KeyMetadata Of(ReadOnlySpan<byte> key, bool isPresent) =>
-        RecordOf(key).Metadata is { Mod: > 0 } metadata ? metadata : isPresent ? Uncounted : default;
+    public KeyMetadata Of(ReadOnlySpan<byte> key, bool isPresent)
+    {
+        if (RecordOf(key).Metadata is { Mod: > 0 } metadata)
+        {
+            return metadata;
+        }
+
+        return isPresent ? Uncounted : default;
+    }
 
     /// <summary>All 0 for a key that is not counted.</summary>
     public KeyRecord RecordOf(ReadOnlySpan<byte> key) =>
@@ -205,8 +212,13 @@ internal sealed class KeyRevisions
     {
         CheckPresence(metadata, isPresent);
         var first = Math.Max(Floor, 1);
-        return metadata.Mod > 0 ? metadata
-            : isPresent ? new KeyMetadata(first, first, 1, 0)
+        if (metadata.Mod > 0)
+        {
+            return metadata;
+        }
+
+        return isPresent
+            ? new KeyMetadata(first, first, 1, 0)
             : new KeyMetadata(0, Math.Max(first, CreationFloor), 0, 0);
     }
 

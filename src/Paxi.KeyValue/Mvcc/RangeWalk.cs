@@ -45,9 +45,15 @@ internal struct RangeWalk
     }
 
     /// <summary>How many keys the range has now.</summary>
-    public static int Count(StoredKeys keys, KeyRange range) => range.IsSingle
-        ? (keys.Find(range.Start.Span, out _) < 0 ? 0 : 1)
-        : keys.Between(range.Start.Span, range.End.Span, range.IsEndless).Count;
+    public static int Count(StoredKeys keys, KeyRange range)
+    {
+        if (range.IsSingle)
+        {
+            return keys.Find(range.Start.Span, out _) < 0 ? 0 : 1;
+        }
+
+        return keys.Between(range.Start.Span, range.End.Span, range.IsEndless).Count;
+    }
 
     public bool TryNext(out Found found)
     {

@@ -44,12 +44,15 @@ internal sealed class MvccSnapshotReader(int maxVersions, EntryLimits limits)
             return TryVersions(reader);
         }
 
-        var isRead = _store is null ? TryHead(reader)
-            : _leases is null ? TryCount(reader, out _leases)
-            : _leases > 0 ? TryLease(reader)
-            : _keys is null ? TryCount(reader, out _keys)
-            : _keys > 0 ? TryKey(reader)
-            : TryChange(reader);
+        var isRead = this switch
+        {
+            { _store: null } => TryHead(reader),
+            { _leases: null } => TryCount(reader, out _leases),
+            { _leases: > 0 } => TryLease(reader),
+            { _keys: null } => TryCount(reader, out _keys),
+            { _keys: > 0 } => TryKey(reader),
+            _ => TryChange(reader),
+        };
         reader.Position = isRead ? reader.Position : start;
         return isRead;
     }
@@ -97,10 +100,13 @@ internal sealed class MvccSnapshotReader(int maxVersions, EntryLimits limits)
             return false;
         }
 
-        Require(revision is >= 1 and <= MaxNumber && oldest >= 1 && oldest <= revision + 1
-            && historyBytes <= StoreLimits.MaxHistoryBytes && tick <= MaxNumber && clock <= MaxClock
-            && idCounter <= MaxNumber,
-            "the numbers of the head are within their ranges");
+        const string InRange = "the numbers of the head are within their ranges";
+        Require(revision is >= 1 and <= MaxNumber, InRange);
+        Require(oldest >= 1 && oldest <= revision + 1, InRange);
+        Require(historyBytes <= StoreLimits.MaxHistoryBytes, InRange);
+        Require(tick <= MaxNumber, InRange);
+        Require(clock <= MaxClock, InRange);
+        Require(idCounter <= MaxNumber, InRange);
         _store = new MvccStore(new StoredKeys(), revision, new History(historyBytes, oldest));
         _store.History.HidesVersions = hidesVersions;
         (_store.Leases.LastTick, _store.Leases.Clock, _store.Leases.IdCounter) = (tick, clock, idCounter);

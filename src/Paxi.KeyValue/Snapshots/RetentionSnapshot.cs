@@ -66,8 +66,12 @@ internal sealed class RetentionSnapshot : ISnapshotParts
             return null;
         }
 
-        if (level < (long)FeatureLevel.Retention || versions > StoreLimits.MaxVersions
-            || bytes - 1 > StoreLimits.MaxOldVersionBytes || isTrimming > 1 || (isTrimming == 0 && !key.IsEmpty))
+        // The limit for the bytes is stored plus one, because 0 means that it is not set.
+        var exceedsLimits = versions > StoreLimits.MaxVersions || bytes - 1 > StoreLimits.MaxOldVersionBytes;
+
+        // The flag is 0 or 1, and only a store that is trimming has a key from which to continue.
+        var hasInvalidTrim = isTrimming > 1 || (isTrimming == 0 && !key.IsEmpty);
+        if (level < (long)FeatureLevel.Retention || exceedsLimits || hasInvalidTrim)
         {
             throw new WireFormatException("in a snapshot of the store a retention setting is out of range");
         }

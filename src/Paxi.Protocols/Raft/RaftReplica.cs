@@ -77,11 +77,25 @@ public class RaftReplica() : LogReplica<RaftState>(new RaftState(0, null)), ITra
         ElectionTimeout * (1 + (Random.NextDouble() * Math.Clamp(_electionsWithoutLeader, 1, 8)));
 
     /// <summary>While the leader's heartbeats wait on a saturated link, the time since that link moved bytes.</summary>
-    private TimeSpan? LeaderDelay =>
-        !IsLeader && Leader is { } leader && HeartbeatTimeoutStart(_leaderHeardAt, leader) is var start
-        && start > _leaderHeardAt && Now - start is var delay && delay < ElectionTimeout
-            ? delay
-            : null;
+    private TimeSpan? LeaderDelay
+    {
+        get
+        {
+            if (IsLeader || Leader is not { } leader)
+            {
+                return null;
+            }
+
+            var start = HeartbeatTimeoutStart(_leaderHeardAt, leader);
+            if (start <= _leaderHeardAt)
+            {
+                return null;
+            }
+
+            var delay = Now - start;
+            return delay < ElectionTimeout ? delay : null;
+        }
+    }
 
     private bool Answers(ReplicaId follower) =>
         Now - ReplyTimeoutStart(_followers[follower].HeardAt, follower) < ElectionTimeout;
@@ -114,10 +128,14 @@ public class RaftReplica() : LogReplica<RaftState>(new RaftState(0, null)), ITra
     private bool IsUpToDate(long lastSlot, long lastTerm) =>
         lastTerm > Log.LastTerm || (lastTerm == Log.LastTerm && lastSlot >= Log.Last);
 
+    /// <summary>A delayed leader counts as live, unless its own candidacy shows that it no longer leads.</summary>
+    private bool HasLiveLeader(ReplicaId candidate) =>
+        IsLeader || Now < _leaderTrustedUntil || (LeaderDelay is not null && candidate != Leader);
+
     internal void On(PreVote request)
     {
-        var granted = Observe(request.Term) && !IsLeader && Now >= _leaderTrustedUntil
-            && (LeaderDelay is null || request.From == Leader) && IsUpToDate(request.LastSlot, request.LastTerm);
+        var granted = Observe(request.Term) && !HasLiveLeader(request.From)
+            && IsUpToDate(request.LastSlot, request.LastTerm);
         Send(request.From, new PreVoteReply(Term, granted));
     }
 

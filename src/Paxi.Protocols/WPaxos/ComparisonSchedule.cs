@@ -152,10 +152,7 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
         // Replicas that have restarted together may hear each other first, and have all missed the same writes.
         _connectedBy ??= now + (ConnectTimeouts * options.ElectionTimeout);
         _isConnected = now >= _connectedBy || Array.TrueForAll(_peers, static peer => peer.Table is not null);
-        HasCompared |= _peers.Length == 0 || (
-            (Array.Exists(_peers, peer => peer.IsCompared && (_isConnected || peer.HasCaughtUp))
-                || (_decidesAlone && _isConnected))
-            && !Array.Exists(_peers, static peer => peer.IsAwaited));
+        HasCompared |= AreComparisonsEnough();
         if (_running is { Peer: { IsReachable: false } lost })
         {
             (_running, lost.IsWanted) = (null, true);
@@ -168,6 +165,19 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
             Count++;
             context.Role(WPaxosRoles.Learner).Tell(new CompareTables(next.Id), ActorRefs.NoSender);
         }
+    }
+
+    private bool AreComparisonsEnough()
+    {
+        if (_peers.Length == 0)
+        {
+            return true;
+        }
+
+        // The table of a peer that has not caught up counts only once the other peers have had time to connect.
+        var hasSource = Array.Exists(_peers, peer => peer.IsCompared && (_isConnected || peer.HasCaughtUp));
+        var needsNoSource = _decidesAlone && _isConnected;
+        return (hasSource || needsNoSource) && !Array.Exists(_peers, static peer => peer.IsAwaited);
     }
 
     private Peer Find(ReplicaId id) => Array.Find(_peers, peer => peer.Id == id)!;

@@ -28,7 +28,12 @@ internal sealed class HeartbeatPace(WPaxosOptions options)
     public Step OnTick(TimeSpan now)
     {
         var isIdle = now >= _idleFrom && options.ElectionTimeout >= MinIntervalsPerTimeout * options.HeartbeatInterval;
-        _last = !isIdle ? Step.Send : _last == Step.SendAndDeferNext ? Step.Omit : Step.SendAndDeferNext;
+        _last = (isIdle, _last) switch
+        {
+            (false, _) => Step.Send,
+            (true, Step.SendAndDeferNext) => Step.Omit,
+            (true, _) => Step.SendAndDeferNext,
+        };
         return _last;
     }
 }

@@ -142,9 +142,12 @@ internal sealed class LossJournal
         var (hasPromise, hasState) = (promises.MoveNext(), states.MoveNext());
         while (hasPromise || hasState)
         {
-            var order = !hasState ? -1
-                : !hasPromise ? 1
-                : promises.Current.Object.CompareTo(states.Current.Place.Object);
+            var order = (hasPromise, hasState) switch
+            {
+                (_, false) => -1,
+                (false, _) => 1,
+                _ => promises.Current.Object.CompareTo(states.Current.Place.Object),
+            };
             yield return order < 0 ? (promises.Current.Object, null) : (states.Current.Place.Object, states.Current);
             hasPromise = order <= 0 ? promises.MoveNext() : hasPromise;
             hasState = order >= 0 ? states.MoveNext() : hasState;

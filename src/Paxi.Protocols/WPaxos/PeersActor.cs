@@ -55,12 +55,7 @@ internal sealed class PeersActor : RoleActor
         _pace = new HeartbeatPace(options);
         _hasCaughtUp = TableKnown.HadCaughtUp(context);
         _isComplete = _hasCaughtUp && retained is not { IsComplete: false };
-
-        // At level 0, a peer may run release 0.4.0, which forgets its recent slots with each epoch. A voter that has
-        // skipped an epoch or is still fetching has missed more than the recent slots.
-        _continuesRepairs = _isResumed && _isComplete && context.Epoch.Level > 0
-            && context.Epoch.Number == retained!.Epoch + 1
-            && context.KeptFromLastEpoch<TableKnown>(nameof(TableKnown)) is { IsFetching: false };
+        _continuesRepairs = _isResumed && _isComplete && AreRecentSlotsEnough(context, retained!.Epoch);
         _comparisons = _continuesRepairs ? retained!.Comparisons : new ComparisonSchedule(context, options);
         _gaps = _continuesRepairs ? retained!.Gaps : new GapRepair(context, options, _comparisons);
         if (_continuesRepairs)
@@ -267,8 +262,28 @@ internal sealed class PeersActor : RoleActor
         }
 
         (_ownTable, _hasCaughtUp) = (known, known.HasCaughtUp);
-        _isComplete = known.HasCaughtUp
-            && (_isComplete || (known.HasSettled && known.Reached == _reached && _comparisons.CoversQuorum(Now)));
+        _isComplete = known.HasCaughtUp && (_isComplete || HasWritesOfQuorum(known));
+    }
+
+    private bool HasWritesOfQuorum(TableKnown known)
+    {
+        // With other members than the learner was told of, votes that it has given up may be decidable.
+        var hasSettled = known.HasSettled && known.Reached == _reached;
+        return hasSettled && _comparisons.CoversQuorum(Now);
+    }
+
+    /// <summary>Whether the peers' recent slots can repair what this replica missed in the last epoch.</summary>
+    private static bool AreRecentSlotsEnough(ReplicaContext context, long lastEpoch)
+    {
+        // At level 0, a peer may run release 0.4.0, which forgets its recent slots with each epoch.
+        if (context.Epoch.Level <= 0)
+        {
+            return false;
+        }
+
+        // A voter that has skipped an epoch or is still fetching has missed more than the recent slots.
+        return context.Epoch.Number == lastEpoch + 1
+            && context.KeptFromLastEpoch<TableKnown>(nameof(TableKnown)) is { IsFetching: false };
     }
 
     /// <summary>Watchers wait for the comparisons after a start, so those do not wait for the next tick.</summary>
@@ -347,7 +362,8 @@ internal sealed class PeersActor : RoleActor
         SetLate(peer, false);
         Suspect(peer, !hearsUs);
         _comparisons.SetReachable(peer.Id, peer.IsReachable);
-        if (_context.Quorums.IndexOf(_context.Self) >= 0 && (wasSilent || (wasSuspected && hearsUs && !_hearsQuorum)))
+        var mayRestoreQuorum = wasSuspected && hearsUs && !_hearsQuorum;
+        if (_context.Quorums.IndexOf(_context.Self) >= 0 && (wasSilent || mayRestoreQuorum))
         {
             // If this waited for the next tick, the peers would take this replica's objects in the meantime.
             SendHeartbeat();
@@ -379,13 +395,22 @@ internal sealed class PeersActor : RoleActor
         _context.FindRole(WPaxosRoles.Sweeper)?.Tell(report, Self);
     }
 
-    /// <summary>
-    /// This is true while the replica serves no watches, or copies many keys that it has missed. A zone that has
-    /// started alone is ready for its own keys, and catches up when it reaches the others.
-    /// </summary>
-    private bool IsCatchingUp() => _context.Quorums.IndexOf(_context.Self) >= 0
-        && (!_hasCaughtUp || _ownTable.IsFarBehind
-            || (!_isComplete && _context.KeyQuorums.Groups[0].Quorums.IsPhase2Quorum(_reached)));
+    private bool IsCatchingUp()
+    {
+        if (_context.Quorums.IndexOf(_context.Self) < 0)
+        {
+            return false;
+        }
+
+        // The replica serves no watches yet, or copies many keys that it has missed.
+        if (!_hasCaughtUp || _ownTable.IsFarBehind)
+        {
+            return true;
+        }
+
+        // A zone that has started alone is ready for its own keys, and catches up when it reaches the others.
+        return !_isComplete && _context.KeyQuorums.Groups[0].Quorums.IsPhase2Quorum(_reached);
+    }
 
     protected override RoleStatus Status() => StatusOf(WPaxosRoles.Peers,
         ("suspected", string.Join(",",

@@ -152,9 +152,7 @@ internal sealed class Checkpointer(
 
     public void WriteIfDue()
     {
-        var isDue = _slotsSince >= options.SnapshotEverySlots || _bytesSince >= options.SnapshotEveryBytes
-            || ((_isWanted || _awaitedSlots.Count > 0) && _dirty.Count > 0)
-            || (DirtyBytes >= MaxSliceBytes && !context.DiskBudget.Fits(DiskShare * DirtyBytes));
+        var isDue = IsDue();
         if (_writing is null && isDue)
         {
             (_slotsSince, _bytesSince, _leftToWrite, _isWanted, _rewriteAt) = (0, 0, _dirty.Count, false, null);
@@ -164,6 +162,23 @@ internal sealed class Checkpointer(
         {
             WriteSlice();
         }
+    }
+
+    private bool IsDue()
+    {
+        if (_slotsSince >= options.SnapshotEverySlots || _bytesSince >= options.SnapshotEveryBytes)
+        {
+            return true;
+        }
+
+        var isAwaited = _isWanted || _awaitedSlots.Count > 0;
+        if (isAwaited && _dirty.Count > 0)
+        {
+            return true;
+        }
+
+        // The disk must keep room to write the uncovered votes again after a restart.
+        return DirtyBytes >= MaxSliceBytes && !context.DiskBudget.Fits(DiskShare * DirtyBytes);
     }
 
     public void OnPersisted(object token)

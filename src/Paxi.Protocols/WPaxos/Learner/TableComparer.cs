@@ -100,10 +100,19 @@ internal sealed class TableComparer(
 
     public void OnEntries(TableEntries entries)
     {
+        if (_comparison is not { } comparison || entries.From != comparison.Peer)
+        {
+            return;
+        }
+
         // A repeated request may be answered twice.
-        if (_comparison is not { } comparison || entries.From != comparison.Peer
-            || !comparison.Asked.TryGetValue(entries.Bucket, out var after)
-            || (after.Length > 0 && entries.Places is [var first, ..] && first.Object <= after))
+        if (!comparison.Asked.TryGetValue(entries.Bucket, out var after))
+        {
+            return;
+        }
+
+        // The second answer may also arrive after the bucket's next page was requested.
+        if (after.Length > 0 && entries.Places is [var first, ..] && first.Object <= after)
         {
             return;
         }

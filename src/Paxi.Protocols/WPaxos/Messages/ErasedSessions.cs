@@ -54,8 +54,15 @@ internal sealed class ErasedSessions
     /// <summary>
     /// The session's highest erased sequence number: 0 if it has none, and null if it may be evicted.
     /// </summary>
-    public long? HighestOf(ulong session) =>
-        _sessions.TryGetValue(session, out var known) ? known.Sequence : session < Floor ? null : 0;
+    public long? HighestOf(ulong session)
+    {
+        if (_sessions.TryGetValue(session, out var known))
+        {
+            return known.Sequence;
+        }
+
+        return session < Floor ? null : 0;
+    }
 
     /// <summary>How many more sessions a sweep may retire.</summary>
     public int RoomForRetired(int maxCount) => Math.Max(0, Math.Min(maxCount, MaxRetired) - CountRetired(_sessions));

@@ -55,9 +55,21 @@ internal static class Validation
         return holdings is { NextIndex: >= 0, NextAfter: >= 0 };
     }
 
-    public static bool IsProposal(Proposal proposal, ReplicaId from) =>
-        IsPlace(proposal.Place, from) && proposal.Decided >= 0 && proposal.Decided < proposal.Place.Slot
-            && (proposal.Share is not { } share || IsShare(share, proposal));
+    public static bool IsProposal(Proposal proposal, ReplicaId from)
+    {
+        if (!IsPlace(proposal.Place, from))
+        {
+            return false;
+        }
+
+        // A proposal can report only earlier slots as decided.
+        if (proposal.Decided < 0 || proposal.Decided >= proposal.Place.Slot)
+        {
+            return false;
+        }
+
+        return proposal.Share is not { } share || IsShare(share, proposal);
+    }
 
     private static bool IsShare(Share share, Proposal proposal)
     {

@@ -66,11 +66,24 @@ internal static class SweepJournal
         epoch.Generation.SweptEpoch == 0 ? ErasedSessions.None : Find(store, SessionsKey, ErasedSessions.Read);
 
     /// <summary>The keys that <see cref="Prepare"/> will erase; null if it erases all, or too many to list.</summary>
-    public static List<FrozenLog>? ErasedBy(IJournalStore store, KeyGeneration next) =>
-        ReadSwept(store) is var applied && applied == next.SweptEpoch ? []
-        : HasSealOf(store, next) ? [.. ReadList(store)]
-        : MissedBytes(store, applied, next.SweptEpoch) <= MaxLoadedBytes ? [.. Missed(store, applied, next.SweptEpoch)]
-        : null;
+    public static List<FrozenLog>? ErasedBy(IJournalStore store, KeyGeneration next)
+    {
+        var applied = ReadSwept(store);
+        if (applied == next.SweptEpoch)
+        {
+            return [];
+        }
+
+        // This replica took part in the sweep, so it has the list.
+        if (HasSealOf(store, next))
+        {
+            return [.. ReadList(store)];
+        }
+
+        return MissedBytes(store, applied, next.SweptEpoch) <= MaxLoadedBytes
+            ? [.. Missed(store, applied, next.SweptEpoch)]
+            : null;
+    }
 
     /// <summary>The next writes that bring the journal to the epoch's last sweep; none if it is there.</summary>
     public static IReadOnlyList<JournalWrite> Prepare(IJournalStore store, Epoch epoch)

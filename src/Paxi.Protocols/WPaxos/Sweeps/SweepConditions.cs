@@ -26,42 +26,126 @@ internal sealed class SweepConditions(
     /// <summary>
     /// The missing precondition for any sweep in this epoch, as text for the user; null if there is none.
     /// </summary>
-    public string? Obstacle =>
-        !options.Reclaims ? "store.reclaim = on"
-        : options.HasRows && !context.Epoch.HasPlacement ? "a restore into a cluster with grid.rows = off"
-        : !context.Epoch.HasPlacement && context.Epoch.Level == 0 ? "`paxi upgrade finish`"
-        : context.Epoch.IsJoint ? $"the end of the membership change to {string.Join(", ", context.Epoch.Voters)}"
-        : context.Quorums.IndexOf(context.Self) < 0 ? $"a vote for {context.Self}"
-        : null;
+    public string? Obstacle
+    {
+        get
+        {
+            if (!options.Reclaims)
+            {
+                return "store.reclaim = on";
+            }
+
+            if (options.HasRows && !context.Epoch.HasPlacement)
+            {
+                return "a restore into a cluster with grid.rows = off";
+            }
+
+            if (!context.Epoch.HasPlacement && context.Epoch.Level == 0)
+            {
+                return "`paxi upgrade finish`";
+            }
+
+            if (context.Epoch.IsJoint)
+            {
+                return $"the end of the membership change to {string.Join(", ", context.Epoch.Voters)}";
+            }
+
+            return context.Quorums.IndexOf(context.Self) < 0 ? $"a vote for {context.Self}" : null;
+        }
+    }
 
     public VoteSet Reached => VoteSet.All(context.Members.Length).Except(Suspected);
 
     /// <summary>Null if the voter may join a sweep.</summary>
-    public SweepObjection? ObjectionAt(TimeSpan now) =>
-        Obstacle is not null || AwaitedCopies(now).Any() || IsHistoryFull ? SweepObjection.Veto
-        : Dead.IsCatchingUp || now < CopiesUntil || IsDiskFull ? SweepObjection.CatchingUp
-        : null;
+    public SweepObjection? ObjectionAt(TimeSpan now)
+    {
+        if (Obstacle is not null || AwaitedCopies(now).Any() || IsHistoryFull)
+        {
+            return SweepObjection.Veto;
+        }
+
+        return Dead.IsCatchingUp || now < CopiesUntil || IsDiskFull ? SweepObjection.CatchingUp : null;
+    }
 
     public bool MayDrive(TimeSpan now) => ObjectionAt(now) is null && SweepQuorums.MaySweep(context, Reached);
 
-    public bool IsBlocked(TimeSpan now) => Trigger.Wanted != DeadKeyAge.None
-        && (!MayDrive(now) || !Blocking.IsEmpty || (Trigger.IsUrgent && !Suspected.IsEmpty));
+    public bool IsBlocked(TimeSpan now)
+    {
+        if (Trigger.Wanted == DeadKeyAge.None)
+        {
+            return false;
+        }
+
+        // A sweep cannot begin, or the last one has failed.
+        if (!MayDrive(now) || !Blocking.IsEmpty)
+        {
+            return true;
+        }
+
+        // A sweep omits the keys whose quorums need a suspected voter, which matters once room is short.
+        return Trigger.IsUrgent && !Suspected.IsEmpty;
+    }
 
     /// <summary>Describes for the user what reclaiming waits for; null if it waits for nothing.</summary>
-    public string? WaitsFor(TimeSpan now) => Obstacle ?? (
-        Dead.Bytes == 0 ? null
-        : Trigger.Wanted == DeadKeyAge.None ? FormattableString.Invariant(
-            $"more of them: they take {Dead.Bytes} bytes, and a sweep begins at {Trigger.Threshold}")
-        : IsHistoryFull ? $"the return or removal of {Show(history.Awaited)}, or a larger store.reclaim-history"
-        : Names(AwaitedCopies(now)) is { } joining ? $"{joining} to copy the keys and get a vote"
-        : IsDiskFull ? $"space on the disk of {context.Self}"
-        : ObjectionAt(now) is not null ? $"{context.Self} to catch up"
-        : !MayDrive(now) ? $"{Show(Suspected)} (down or unreachable)"
-        : !Blocking.IsEmpty ? $"{Show(Blocking)} (down, unreachable, catching up, "
-            + $"waiting for the copy of {Names(copies.Copying(now)) ?? "a new replica"}, "
-            + "out of disk space, at its store.reclaim-history, or with store.reclaim = off)"
-        : Suspected.IsEmpty ? "the next sweep, which is due"
-        : $"the next sweep, which omits the keys whose quorums need {Show(Suspected)}");
+    public string? WaitsFor(TimeSpan now)
+    {
+        if (Obstacle is { } obstacle)
+        {
+            return obstacle;
+        }
+
+        if (Dead.Bytes == 0)
+        {
+            return null;
+        }
+
+        if (Trigger.Wanted == DeadKeyAge.None)
+        {
+            return FormattableString.Invariant(
+                $"more of them: they take {Dead.Bytes} bytes, and a sweep begins at {Trigger.Threshold}");
+        }
+
+        return DescribeObjection(now) ?? DescribeWaitForVoters(now);
+    }
+
+    private string? DescribeObjection(TimeSpan now)
+    {
+        if (IsHistoryFull)
+        {
+            return $"the return or removal of {Show(history.Awaited)}, or a larger store.reclaim-history";
+        }
+
+        if (Names(AwaitedCopies(now)) is { } joining)
+        {
+            return $"{joining} to copy the keys and get a vote";
+        }
+
+        if (IsDiskFull)
+        {
+            return $"space on the disk of {context.Self}";
+        }
+
+        return ObjectionAt(now) is not null ? $"{context.Self} to catch up" : null;
+    }
+
+    private string DescribeWaitForVoters(TimeSpan now)
+    {
+        if (!MayDrive(now))
+        {
+            return $"{Show(Suspected)} (down or unreachable)";
+        }
+
+        if (!Blocking.IsEmpty)
+        {
+            return $"{Show(Blocking)} (down, unreachable, catching up, "
+                + $"waiting for the copy of {Names(copies.Copying(now)) ?? "a new replica"}, "
+                + "out of disk space, at its store.reclaim-history, or with store.reclaim = off)";
+        }
+
+        return Suspected.IsEmpty
+            ? "the next sweep, which is due"
+            : $"the next sweep, which omits the keys whose quorums need {Show(Suspected)}";
+    }
 
     private bool IsHistoryFull => history.Bytes >= options.ReclaimHistoryBytes;
 

@@ -13,11 +13,27 @@ internal static class SweepQuorums
 
     public static bool AllowsAbsence(Epoch epoch) => epoch.Level >= AbsenceLevel;
 
-    public static bool MaySweep(ReplicaContext context, VoteSet voters) =>
-        voters.Count == context.Members.Length
-        || (AllowsAbsence(context.Epoch) && 2 * voters.Count > context.Members.Length
-            && voters.Contains(context.Quorums.IndexOf(context.Self))
-            && context.KeyQuorums.Groups.Any(group => HaveBothQuorums(group, voters)));
+    public static bool MaySweep(ReplicaContext context, VoteSet voters)
+    {
+        if (voters.Count == context.Members.Length)
+        {
+            return true;
+        }
+
+        if (!AllowsAbsence(context.Epoch))
+        {
+            return false;
+        }
+
+        var isMajority = 2 * voters.Count > context.Members.Length;
+        if (!isMajority || !voters.Contains(context.Quorums.IndexOf(context.Self)))
+        {
+            return false;
+        }
+
+        // Otherwise these voters could erase no key.
+        return context.KeyQuorums.Groups.Any(group => HaveBothQuorums(group, voters));
+    }
 
     /// <summary>Selects the keys for which every quorum includes one of these voters.</summary>
     public static Func<ObjectKey, bool> KeysOf(ReplicaContext context, VoteSet voters)

@@ -19,17 +19,29 @@ internal readonly record struct SweepTrigger(long Dead, long Used, long? Quota, 
     private const long LargeBytes = 8 << 20;
 
     /// <summary>The size of the dead keys at which a sweep begins.</summary>
-    public long Threshold => Configured > 0 ? Configured
-        : Quota is not { } quota ? long.MaxValue
-        : Math.Clamp(Math.Max((quota - Live) / 4, quota / MaxSweepsPerQuota), 1, LargeBytes);
+    public long Threshold => this switch
+    {
+        { Configured: > 0 } => Configured,
+        { Quota: { } quota } => Math.Clamp(Math.Max((quota - Live) / 4, quota / MaxSweepsPerQuota), 1, LargeBytes),
+        _ => long.MaxValue,
+    };
 
     /// <summary>Whether dead keys take half of the room that the live keys leave.</summary>
     public bool IsUrgent => Dead >= Quota - Used;
 
     /// <summary>Which dead keys to erase. Young ones count only if the store fills faster than they age.</summary>
-    public DeadKeyAge Wanted => Dead < Threshold ? DeadKeyAge.None
-        : Dead / 2 >= Threshold || IsUrgent ? DeadKeyAge.Acknowledged
-        : DeadKeyAge.Old;
+    public DeadKeyAge Wanted
+    {
+        get
+        {
+            if (Dead < Threshold)
+            {
+                return DeadKeyAge.None;
+            }
+
+            return Dead / 2 >= Threshold || IsUrgent ? DeadKeyAge.Acknowledged : DeadKeyAge.Old;
+        }
+    }
 
     /// <summary>A sweep that would free less is cancelled.</summary>
     public long MinBytes => (Threshold / 2) + 1;

@@ -70,9 +70,7 @@ internal sealed class SweeperActor : RoleActor
             : 0;
         var sessions = SweepJournal.ReadSessions(context.Store, context.Epoch);
         _sessions = sessions ?? ErasedSessions.None;
-        _state = sessions is null ? new Joining()
-            : SweepRecords.ReadSeal(context.Store) is not { Epoch: > 0 } seal ? Paused()
-            : new Following(new SweepVoter(context, Self, seal.Sweep) { HeardAt = Now });
+        _state = sessions is null ? new Joining() : RecoverState();
         _copies = context.KeptFromLastEpoch<CopyWait>(nameof(CopyWait)) ?? new CopyWait(
             DriverTimeout * options.ElectionTimeout, context.Settings.GetTimeSpan("epochs.change-timeout"));
         _copies.Begin(context, Now);
@@ -150,11 +148,16 @@ internal sealed class SweeperActor : RoleActor
 
     protected override RoleStatus Status() => StatusOf(WPaxosRoles.Sweeper,
         ("dead_bytes", _conditions.Dead.Bytes),
-        ("sweep", Voter is null ? "none" : Voter.IsSealed ? "sealed" : "freezing"),
+        ("sweep", Voter switch { null => "none", { IsSealed: true } => "sealed", _ => "freezing" }),
         ("swept_epoch", _context.Epoch.Generation.SweptEpoch),
         ("silent", _context.Quorums.Show(_conditions.Blocking.Union(_conditions.Suspected))),
         ("history_bytes", _history.Bytes),
         ("blocked_by", _conditions.IsBlocked(Now) ? _conditions.WaitsFor(Now)! : "nothing"));
+
+    /// <summary>A voter that has sealed a sweep stays in it after a restart.</summary>
+    private State RecoverState() => SweepRecords.ReadSeal(_context.Store) is { Epoch: > 0 } seal
+        ? new Following(new SweepVoter(_context, Self, seal.Sweep) { HeardAt = Now })
+        : Paused();
 
     private bool IsVoter(ReplicaId replica) => _context.Quorums.IndexOf(replica) >= 0;
 
@@ -380,10 +383,8 @@ internal sealed class SweeperActor : RoleActor
 
     private void OnStep(SweepStep step, VoteSet absent)
     {
-        // A voter may join if it is idle, if a lower ID displaces an unsealed sweep, or if its driver begins again.
-        if (step is { Number: 0, Candidates: [] } && IsVoter(step.From) && step.From != _context.Self
-            && (_state is Idle || (Voter is { IsSealed: false, Driver: { } other } && step.From < other)
-                || (Voter is { HasFrozenKeys: false } waiting && waiting.Driver == step.From)))
+        var isFirstStep = step is { Number: 0, Candidates: [] };
+        if (isFirstStep && MayFollow(step.From))
         {
             JoinOrRefuse(step);
         }
@@ -393,6 +394,28 @@ internal sealed class SweeperActor : RoleActor
             voter.HeardAt = voter.Driver is null ? voter.HeardAt : Now;
             voter.OnStep(step, absent);
         }
+    }
+
+    private bool MayFollow(ReplicaId driver)
+    {
+        if (!IsVoter(driver) || driver == _context.Self)
+        {
+            return false;
+        }
+
+        if (_state is Idle)
+        {
+            return true;
+        }
+
+        // A driver with a lower ID displaces a sweep that is not sealed.
+        if (Voter is { IsSealed: false, Driver: { } other } && driver < other)
+        {
+            return true;
+        }
+
+        // The same driver begins again.
+        return Voter is { HasFrozenKeys: false } waiting && waiting.Driver == driver;
     }
 
     private void JoinOrRefuse(SweepStep first)

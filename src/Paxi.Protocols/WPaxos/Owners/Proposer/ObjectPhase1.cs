@@ -183,9 +183,20 @@ internal sealed class ObjectPhase1
         var (last, highest) = (promise.FirstSlot - 1, Math.Max(_covered, promise.Truncated) + MaxWindow);
         foreach (var vote in promise.Votes)
         {
-            if (vote.Place is var place
-                && (place.Object != promise.Object || place.Slot <= last || place.Slot > highest
-                    || place.Ballot > Ballot))
+            var place = vote.Place;
+            if (place.Object != promise.Object)
+            {
+                return false;
+            }
+
+            // The slots must ascend, and stay within the window after the last checkpoint.
+            if (place.Slot <= last || place.Slot > highest)
+            {
+                return false;
+            }
+
+            // An acceptor that has voted in a higher ballot cannot promise this one.
+            if (place.Ballot > Ballot)
             {
                 return false;
             }

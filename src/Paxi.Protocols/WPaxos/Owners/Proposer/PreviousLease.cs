@@ -52,9 +52,24 @@ internal sealed class PreviousLease(IOwnerHost host, Ballot ballot)
         }
 
         var previous = Ballot.Max(_highestVote, executed);
-        return !previous.IsZero && Quorums.IndexOf(previous.Owner) is var member && _listed.Contains(member)
-            && !_promised.Contains(member) && Remaining > TimeSpan.Zero
-            ? previous.Owner
-            : null;
+        if (previous.IsZero)
+        {
+            return null;
+        }
+
+        // If it had a lease, some acceptor of the phase-1 quorum would have listed it.
+        var member = Quorums.IndexOf(previous.Owner);
+        if (!_listed.Contains(member))
+        {
+            return null;
+        }
+
+        // An owner stops reading under its lease when its own acceptor promises a higher ballot.
+        if (_promised.Contains(member))
+        {
+            return null;
+        }
+
+        return Remaining > TimeSpan.Zero ? previous.Owner : null;
     }
 }

@@ -38,11 +38,22 @@ internal sealed class Retransmissions<T>(RouterContext router, OpenRounds<T> rou
     public List<T> TakeDue(Func<T, TimeSpan>? pauseOf = null)
     {
         var (now, interval) = (router.Now, router.Options.RetransmitInterval);
-        var due = rounds.All.Where((round, index) => now - round.SentAt >= (pauseOf?.Invoke(round) ?? interval)
-            && (round.Number > _lastRepeated || index >= rounds.Count - Probes || IsOvertaken(round)
-                || now - round.SentAt >= MaxIntervals * interval)).ToList();
+        var due = rounds.All.Where(IsDue).ToList();
         due.ForEach(round => (round.SentAt, _lastRepeated) = (now, Math.Max(_lastRepeated, round.Number)));
         return due;
+
+        bool IsDue(T round, int index)
+        {
+            var waited = now - round.SentAt;
+            if (waited < (pauseOf?.Invoke(round) ?? interval))
+            {
+                return false;
+            }
+
+            var isFirstRetransmission = round.Number > _lastRepeated;
+            var isProbe = index >= rounds.Count - Probes;
+            return isFirstRetransmission || isProbe || IsOvertaken(round) || waited >= MaxIntervals * interval;
+        }
     }
 
     /// <summary>Sends the rounds that are due to all members that have not answered.</summary>

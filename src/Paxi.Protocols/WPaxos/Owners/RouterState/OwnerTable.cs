@@ -235,10 +235,16 @@ internal sealed class OwnerTable
 
     /// <summary>The actor to evict if there are too many; otherwise null.</summary>
     /// <param name="max">The limit for all actors. The limit for those used once is a sixteenth of it.</param>
-    public ActiveOwner? NextToEvict(int max) =>
-        _usedOnce.Count > max / OnceShare ? _usedOnce.First!.Value
-        : _usedAgain.Count > max - (max / OnceShare) ? _usedAgain.First!.Value
-        : null;
+    public ActiveOwner? NextToEvict(int max)
+    {
+        var maxUsedOnce = max / OnceShare;
+        if (_usedOnce.Count > maxUsedOnce)
+        {
+            return _usedOnce.First!.Value;
+        }
+
+        return _usedAgain.Count > max - maxUsedOnce ? _usedAgain.First!.Value : null;
+    }
 
     /// <summary>Records another request for the actor.</summary>
     public void Use(ActiveOwner owner, TimeSpan now)

@@ -82,7 +82,7 @@ internal sealed class ObjectMoves(
         }
 
         var isWanted = false;
-        if (isForeign && !period.IsInStreak && (isTransaction || (period.Policy is null && !hasHolder(key))))
+        if (isForeign && !period.IsInStreak && CountsAsUse(key, period, isTransaction))
         {
             period.IsInStreak = true;
             isWanted = streak.Extend(asked.Zone);
@@ -94,6 +94,19 @@ internal sealed class ObjectMoves(
             : period.Policy?.Hit(asked, now) == true;
         var isStreak = period.Replicas.Hit(asked, now, ReplicaStreakLength * router.Options.ElectionTimeout);
         return isForeign ? isWanted && router.LiveHomeOf(key) is null : isStreak && asked != router.Self;
+    }
+
+    /// <summary>Whether a request from another zone makes its period count for the <see cref="ZoneStreak"/>.</summary>
+    private bool CountsAsUse(ObjectKey key, Period period, bool isTransaction)
+    {
+        if (isTransaction)
+        {
+            return true;
+        }
+
+        // Requests for an object with a holder may be attempts that fail.
+        var isFirstFromOtherZone = period.Policy is null;
+        return isFirstFromOtherZone && !hasHolder(key);
     }
 
     /// <summary>Asks that replica to take the object, unless it cannot, or a handover is in progress.</summary>
@@ -122,11 +135,27 @@ internal sealed class ObjectMoves(
     }
 
     /// <summary>The live replica that is taking the object over from this one; null if none is.</summary>
-    public ReplicaId? TargetOf(ObjectKey key) =>
-        _periods.Count > 0 && _periods.TryGetValue(key, out var node) && node.Value.Move is var (to, until)
-        && router.Now < until && node.Value.Ballot == table[key].Ballot && router.VotersOf(key).CanTakeOver(to)
-            ? to
-            : null;
+    public ReplicaId? TargetOf(ObjectKey key)
+    {
+        if (_periods.Count == 0 || !_periods.TryGetValue(key, out var node))
+        {
+            return null;
+        }
+
+        // No handover has begun, or it has timed out.
+        if (node.Value.Move is not var (to, until) || router.Now >= until)
+        {
+            return null;
+        }
+
+        // Some replica has run phase 1 since, so the handover is over.
+        if (node.Value.Ballot != table[key].Ballot)
+        {
+            return null;
+        }
+
+        return router.VotersOf(key).CanTakeOver(to) ? to : null;
+    }
 
     /// <summary>
     /// The <see cref="TargetOf"/>, if the request should follow the handover. A target that has ignored the handover

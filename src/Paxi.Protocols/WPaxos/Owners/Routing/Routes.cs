@@ -193,9 +193,25 @@ internal sealed class Routes(
         // the reads, or it would never move to its readers.
         var isServedElsewhere = MayServe(voters, ballot, isPreferred: true)
             || (router.Quorums.IndexOf(ballot.Owner) >= 0 && RemoteSubstitute(key, request) is not null);
-        return map is null && router.Options.IsAdaptive && !router.Neighbours.IsStopping
-            && isServedElsewhere && owners.Table.Find(key) is not { IsPreparing: true }
-            && reads.Quorum.TryAdd(key, request, ballot.Owner);
+        var movesByPolicy = map is null && router.Options.IsAdaptive;
+        if (!movesByPolicy)
+        {
+            return false;
+        }
+
+        // A stopping replica leaves its requests to its successor.
+        if (router.Neighbours.IsStopping)
+        {
+            return false;
+        }
+
+        // This replica is about to take the object, or is already taking it.
+        if (!isServedElsewhere || owners.Table.Find(key) is { IsPreparing: true })
+        {
+            return false;
+        }
+
+        return reads.Quorum.TryAdd(key, request, ballot.Owner);
     }
 
     private void ServeOwned(ObjectKey key, OwnerRow row, OwnedRequest request)
@@ -221,10 +237,32 @@ internal sealed class Routes(
     /// <param name="to">The replica to which the request is forwarded.</param>
     public void CorrectRoute(ObjectKey key, ReplicaId to, OwnedRequest request)
     {
-        if (request.Hops > 0 && owners.Table[key] is var row && row.Ballot.Owner == to && request.Asked != to
-            && request.Asked != router.Self
-            && router.Now - row.SeenAt > StaleAfter * router.Options.ElectionTimeout
-            && router.Quorums.IndexOf(request.Asked) >= 0)
+        // A request that was not forwarded here has taken no detour.
+        if (request.Hops == 0)
+        {
+            return;
+        }
+
+        // The ballot would not lead to the replica that gets the request.
+        var row = owners.Table[key];
+        if (row.Ballot.Owner != to)
+        {
+            return;
+        }
+
+        // The owner and this replica know the ballot.
+        if (request.Asked == to || request.Asked == router.Self)
+        {
+            return;
+        }
+
+        // A recent ballot may still be on its way to that replica.
+        if (router.Now - row.SeenAt <= StaleAfter * router.Options.ElectionTimeout)
+        {
+            return;
+        }
+
+        if (router.Quorums.IndexOf(request.Asked) >= 0)
         {
             router.Replica.Links.Send(request.Asked, new Reject(router.Self, key, row.Ballot, row.Ballot));
         }
@@ -307,9 +345,7 @@ internal sealed class Routes(
         router.Flusher.Queue();
         foreach (var forward in _forwards)
         {
-            if (forward.To == to && forward.Asked == request.Asked && forward.Hops == request.Hops
-                && forward.Mode == request.Mode
-                && forward.Bytes + request.Batch.Payload.Length <= ObjectSplitter.MaxForwardedBytes)
+            if (forward.Matches(to, request) && forward.HasRoomFor(request.Batch))
             {
                 forward.Add(request.Batch);
                 return;
@@ -341,6 +377,11 @@ internal sealed class Routes(
         public List<Batch> Batches { get; } = [];
 
         public long Bytes { get; private set; }
+
+        public bool Matches(ReplicaId to, OwnedRequest request) =>
+            To == to && Asked == request.Asked && Hops == request.Hops && Mode == request.Mode;
+
+        public bool HasRoomFor(Batch batch) => Bytes + batch.Payload.Length <= ObjectSplitter.MaxForwardedBytes;
 
         public void Add(Batch batch)
         {

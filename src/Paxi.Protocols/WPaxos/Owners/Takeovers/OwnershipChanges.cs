@@ -191,13 +191,39 @@ internal sealed class OwnershipChanges(
             // The sender, which may be stopping too, must choose another replica.
             stop.Announce();
         }
-        else if (router.IsFromMember(handover.From) && (row.IsOwned || voters.CanPrepare)
-            && (row.IsOwned
-                || (row.Ballot <= handover.Ballot && !voters.ExcludesSelf
-                    && (routes.FixedOwnerOf(handover.Object) ?? router.Self) == router.Self)))
+        else if (router.IsFromMember(handover.From) && Accepts(handover, row, voters))
         {
             owners.TakeOver(handover.Object);
         }
+    }
+
+    private bool Accepts(Handover handover, OwnerRow row, KeyVoters voters)
+    {
+        // No phase 1 is needed. The sender may want an unfinished transaction on the object to be settled.
+        if (row.IsOwned)
+        {
+            return true;
+        }
+
+        // Phase 1 without a quorum would take the object from its owner, and leave it without one.
+        if (!voters.CanPrepare)
+        {
+            return false;
+        }
+
+        // The handover is outdated, because a replica has run phase 1 in a ballot that the sender did not know.
+        if (row.Ballot > handover.Ballot)
+        {
+            return false;
+        }
+
+        // This replica has no vote on the object, or is about to lose it.
+        if (voters.ExcludesSelf)
+        {
+            return false;
+        }
+
+        return routes.FixedOwnerOf(handover.Object) is not { } fixedOwner || fixedOwner == router.Self;
     }
 
     /// <summary>
@@ -221,9 +247,9 @@ internal sealed class OwnershipChanges(
 
             // Every acceptor detects this. If each took the object, they would steal it from each other forever over
             // slow links.
-            if (routes.Resolver(key, ballot) is var resolver
-                && (resolver == router.Self || unsettled.AreOverlooked
-                    || (draws-- > 0 && router.Random.Next(TakeOverOdds) == 0)))
+            var resolver = routes.Resolver(key, ballot);
+            var mustSettleHere = resolver == router.Self || unsettled.AreOverlooked;
+            if (mustSettleHere || IsChosenAtRandom())
             {
                 owners.TakeOver(key);
             }
@@ -232,5 +258,7 @@ internal sealed class OwnershipChanges(
                 router.Replica.Links.Send(resolver, new Handover(router.Self, key, ballot));
             }
         }
+
+        bool IsChosenAtRandom() => draws-- > 0 && router.Random.Next(TakeOverOdds) == 0;
     }
 }

@@ -180,9 +180,12 @@ internal sealed class KeyVoters(ReplicaId self, KeyGroup group, Neighbours neigh
 
         _needsOtherZone = count > 1;
         CanCommit = Quorums.IsPhase2Quorum(targets);
-        Targets = !CanCommit ? All
-            : isThrifty ? SmallestQuorumIn(targets.Except(slow)).Union(targets.Intersect(slow))
-            : targets;
+        Targets = (CanCommit, isThrifty) switch
+        {
+            (CanCommit: false, _) => All,
+            (_, isThrifty: true) => SmallestQuorumIn(targets.Except(slow)).Union(targets.Intersect(slow)),
+            _ => targets,
+        };
         HasQuorums = CanCommit && Quorums.IsPhase1Quorum(Alive);
         ChooseReadTargets(zones);
     }

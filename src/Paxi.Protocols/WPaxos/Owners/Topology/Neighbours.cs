@@ -201,7 +201,12 @@ internal sealed class Neighbours
     private VoteSet Set(VoteSet set, ReplicaId peer, bool isIn)
     {
         var member = _quorums.IndexOf(peer);
-        return member < 0 || peer == _self ? set : isIn ? set.With(member) : set.Without(member);
+        if (member < 0 || peer == _self)
+        {
+            return set;
+        }
+
+        return isIn ? set.With(member) : set.Without(member);
     }
 
     private VoteSet MembersOf(ushort zone)
