@@ -50,6 +50,7 @@ internal static class StatusKeys
     public const string QuotaFull = "quota_full";
     public const string WritesRefusedBy = "writes_refused_by";
     public const string DiskNeeded = "disk_needed";
+    public const string DiskLow = "disk_low";
 
     // The journal and a custom state machine.
     public const string SyncAge = "sync_age_ms";

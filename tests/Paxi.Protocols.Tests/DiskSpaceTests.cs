@@ -1,6 +1,8 @@
 using Paxi.Actors;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Gateway;
 using Paxi.Actors.Journal;
+using Paxi.Actors.Links;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
@@ -8,6 +10,7 @@ using Paxi.Core.Status;
 using Paxi.Protocols.WPaxos.Shared;
 using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Simulation;
+using Paxi.TestKit.World;
 using Xunit;
 
 namespace Paxi.Protocols.Tests;
@@ -59,6 +62,118 @@ public sealed class DiskSpaceTests
         cluster.Node(s_two).Crash();
         Settle(cluster);
         Assert.Contains("replica 1.3", AssertRefused(cluster, s_one), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Only_the_voter_with_a_tight_disk_reports_it_also_just_after_a_restart()
+    {
+        using var cluster = Start("paxos");
+        SetSpace(cluster, s_sufficient, s_one);
+        SetSpace(cluster, s_onlyForVotes, s_three);
+        Assert.Equal([s_three], cluster.Replicas.Where(IsLow));
+
+        cluster.Node(s_three).Restart();
+        cluster.World.Advance(TimeSpan.FromSeconds(1));
+        Assert.True(IsLow(s_three));
+
+        SetSpace(cluster, s_sufficient, s_three);
+        Assert.False(IsLow(s_three));
+
+        bool IsLow(ReplicaId id) => StatusParser.Parse(cluster.StatusOf(id)!).Quota.IsDiskLow;
+    }
+
+    [Theory]
+    [InlineData("paxos")]
+    [InlineData("raft")]
+    public void A_cut_between_followers_refuses_writes_only_if_the_leader_lacks_a_quorum_with_space(string name)
+    {
+        using var cluster = Start(name);
+        var (leader, tight, other) = RolesOf(cluster);
+        Cut(cluster, tight, other);
+        SetSpace(cluster, s_onlyForVotes, tight);
+        Write(cluster, tight);
+
+        SetSpace(cluster, s_onlyForVotes, other);
+        Assert.All(cluster.Replicas, replica => AssertRefused(cluster, replica));
+
+        SetSpace(cluster, s_sufficient with { FreeBytes = 1 << 30 }, tight, other);
+        Assert.All(cluster.Replicas, replica => Write(cluster, replica));
+        Assert.Equal(leader, cluster.Leader);
+    }
+
+    [Theory]
+    [InlineData("paxos")]
+    [InlineData("raft")]
+    public void A_follower_does_not_count_on_a_voter_that_the_leader_cannot_reach(string name)
+    {
+        using var cluster = Start(name);
+        var (leader, tight, other) = RolesOf(cluster);
+        Cut(cluster, leader, other);
+        SetSpace(cluster, s_onlyForVotes, tight);
+        Assert.Contains($"replica {tight}", AssertRefused(cluster, tight), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [MemberData(nameof(Names))]
+    public void A_replica_that_has_just_restarted_counts_the_voters_with_space(string name)
+    {
+        using var cluster = Start(name);
+        var (leader, tight, restarted) = RolesOf(cluster);
+        cluster.Node(restarted).Crash();
+        Write(cluster, leader, count: 70, bytes: 2000);
+        SetSpace(cluster, s_onlyForVotes, tight);
+
+        // The delay prolongs the catch-up.
+        foreach (var peer in new[] { leader, tight })
+        {
+            cluster.Network.Link(restarted, peer).Delay = DelayDistribution.Constant(TimeSpan.FromMilliseconds(30));
+        }
+
+        cluster.Node(restarted).Restart();
+        if (cluster.Protocol.NeedsLeader)
+        {
+            // The leader's limit from the outage lasts until its next check of the links and its next note.
+            cluster.World.Advance(PeerContacts.CheckInterval + ClusterQuota.Interval);
+        }
+
+        for (var attempt = 0; attempt < 10; attempt++)
+        {
+            cluster.World.Advance(TimeSpan.FromMilliseconds(150));
+            Write(cluster, restarted);
+        }
+    }
+
+    [Fact]
+    public void A_zone_keeps_the_space_for_its_quorum_while_another_zone_is_down()
+    {
+        using var cluster = Start("wpaxos", zones: 3);
+        Write(cluster, s_one);
+        foreach (var node in cluster.Nodes.Where(static node => node.Id.Zone == 3))
+        {
+            node.Crash();
+        }
+
+        SetSpace(cluster, s_onlyForVotes, s_three, new ReplicaId(2, 3));
+        Write(cluster, s_one);
+
+        SetSpace(cluster, s_onlyForVotes, s_two);
+        AssertRefused(cluster, s_one, key: "k0");
+        AssertRefused(cluster, new ReplicaId(2, 1), key: "k0");
+        Assert.Equal(Outcome.Done, cluster.AddClient([s_one]).Execute(new Delete("k0")).Outcome);
+    }
+
+    [Fact]
+    public void A_leader_keeps_the_space_for_its_votes_while_no_other_can_be_elected()
+    {
+        using var cluster = Start("paxos", settings: "quorum { q1 = 3, q2 = 1 }");
+        var (leader, follower, missing) = RolesOf(cluster);
+        cluster.Node(missing).Crash();
+        SetSpace(cluster, s_onlyForVotes, follower);
+        Write(cluster, follower);
+
+        SetSpace(cluster, s_sufficient, follower);
+        SetSpace(cluster, s_onlyForVotes, leader);
+        AssertRefused(cluster, follower);
     }
 
     [Theory]
@@ -218,11 +333,14 @@ public sealed class DiskSpaceTests
         Assert.InRange(runs, 10, 16);
     }
 
-    private static SimulatedCluster Start(string name, Tolerated tolerates = default)
+    private static SimulatedCluster Start(
+        string name, Tolerated tolerates = default, int zones = 1, string settings = "")
     {
         var options = new ClusterOptions
         {
-            Settings = "store.quota = 1g, snapshot { every-slots = 60, retain-slots = 0, chunk-bytes = 1k }",
+            Zones = zones,
+            Settings = "store.quota = 1g, snapshot { every-slots = 60, retain-slots = 0, chunk-bytes = 1k }\n"
+                + settings,
         };
         var cluster = new SimulatedCluster(ProtocolList.Find(name), options)
         {
@@ -232,6 +350,20 @@ public sealed class DiskSpaceTests
         cluster.Start();
         Settle(cluster);
         return cluster;
+    }
+
+    /// <summary>The leader, if the protocol has one, and the two other replicas.</summary>
+    private static (ReplicaId Leader, ReplicaId First, ReplicaId Second) RolesOf(SimulatedCluster cluster)
+    {
+        var leader = cluster.Leader ?? s_one;
+        var others = cluster.Replicas.Remove(leader);
+        return (leader, others[0], others[1]);
+    }
+
+    private static void Cut(SimulatedCluster cluster, ReplicaId one, ReplicaId other)
+    {
+        cluster.Network.Link(one, other).IsCut = true;
+        cluster.Network.Link(other, one).IsCut = true;
     }
 
     private static DiskSpace WithRoomForWrites(long bytes) =>
@@ -254,9 +386,9 @@ public sealed class DiskSpaceTests
         }
     }
 
-    private static string AssertRefused(SimulatedCluster cluster, ReplicaId at)
+    private static string AssertRefused(SimulatedCluster cluster, ReplicaId at, string key = "refused")
     {
-        var reply = cluster.AddClient([at]).Execute(new Set("refused", new byte[100]));
+        var reply = cluster.AddClient([at]).Execute(new Set(key, new byte[100]));
         Assert.Equal(Outcome.Failed, reply.Outcome);
         Assert.Matches($"the store is full: the disk of .*{DiskSpace.Advice}", reply.Error);
         Assert.Equal(WriteLimit.Disk, StatusParser.Parse(cluster.StatusOf(at)!).Quota.RefusedBy);

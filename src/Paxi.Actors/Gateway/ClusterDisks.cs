@@ -8,15 +8,30 @@ using Paxi.Shared;
 namespace Paxi.Actors.Gateway;
 
 /// <summary>
-/// Says how many more bytes of writes the sender's disk can take. A replica sends it only while that is little.
-/// Releases up to 0.6.0 skip the message.
+/// Says how many more bytes of writes the sender's disk can take. A replica sends it only while that is little, and
+/// a leader also while another voter has little. Releases up to 0.6.0 skip the message.
 /// </summary>
 internal sealed record DiskNote(ReplicaId From, long RoomBytes) : IWireMessage, IAdmissionMessage
 {
-    public static void Register(WireRegistry registry) => registry.Register<DiskNote>(
-        RangeWire.FreeTag(registry), KernelRoles.Gateway,
-        static (note, writer) => writer.VarInt(note.RoomBytes),
-        static (ref WireReader reader, ReplicaId from) => new DiskNote(from, reader.VarInt()));
+    /// <summary>From a leader, the voter with the fullest disk that its quorums need, and that disk's room.</summary>
+    public (ReplicaId Replica, long RoomBytes)? Limit { get; init; }
+
+    public static void Register(WireRegistry registry) =>
+        registry.Register<DiskNote>(RangeWire.FreeTag(registry), KernelRoles.Gateway, Write, Read);
+
+    private static void Write(DiskNote note, WireWriter writer)
+    {
+        writer.VarInt(note.RoomBytes);
+        writer.Bool(note.Limit is not null);
+        if (note.Limit is { } limit)
+        {
+            writer.Replica(limit.Replica);
+            writer.VarInt(limit.RoomBytes);
+        }
+    }
+
+    private static DiskNote Read(ref WireReader reader, ReplicaId from) =>
+        new(from, reader.VarInt()) { Limit = reader.Bool() ? (reader.Replica(), reader.VarInt()) : null };
 }
 
 /// <summary>
@@ -40,12 +55,20 @@ internal sealed class ClusterDisks
     /// <summary>The report of the fullest disk that a quorum needs; null if those all have ample room.</summary>
     private Report? _limiting;
     private TimeSpan _fullFor;
+    private bool _wasSending;
+
+    /// <summary>Null if no leader is known, or if any replica may propose.</summary>
+    private ReplicaId? _leader;
+
+    /// <summary>The recent note of the leader, if that is another replica.</summary>
+    private Report? _ofLeader;
 
     public ClusterDisks(ReplicaContext context)
     {
         _context = context;
         _reports = context.KeptFromLastEpoch<Dictionary<ReplicaId, Report>>(nameof(ClusterDisks)) ?? [];
         context.KeepForNextEpoch(nameof(ClusterDisks), _reports);
+        _wasSending = HasNote;
         Update(Measure());
     }
 
@@ -58,6 +81,13 @@ internal sealed class ClusterDisks
     /// <summary>Whether there has been no room for longer than a compaction explains.</summary>
     public bool StaysFull => _fullFor > s_compactionTime;
 
+    /// <summary>Whether this voter's disk has no room, so that writes are refused once a quorum needs it.</summary>
+    public bool IsLow => _reports.TryGetValue(_context.Self, out var own) && own.Note.RoomBytes < MinRoomBytes;
+
+    private bool IsLeader => _leader == _context.Self;
+
+    private bool HasNote => IsLeader ? _reports.Count > 0 : _reports.ContainsKey(_context.Self);
+
     private long WrittenBytes => _context.DiskBudget.Space?.WrittenBytes ?? 0;
 
     /// <summary>Describes the local disk, also for a custom state machine, whose writes are not limited.</summary>
@@ -66,6 +96,15 @@ internal sealed class ClusterDisks
         if (context.DiskBudget.Space?.NeededFor(context.Usage.SavedBytes) is { } needed)
         {
             yield return new(StatusKeys.DiskNeeded, needed.ToString(CultureInfo.InvariantCulture));
+        }
+    }
+
+    public void Follow(ReplicaId? leader)
+    {
+        if (leader != _leader)
+        {
+            _leader = leader;
+            _ofLeader = null;
         }
     }
 
@@ -80,7 +119,13 @@ internal sealed class ClusterDisks
             _reports.Remove(note.From);
         }
 
-        _limiting = _reports.Count == 0 ? null : FindLimiting();
+        if (note.From == _leader && !IsLeader)
+        {
+            _ofLeader = new Report(note, WrittenBytes);
+        }
+
+        // The leader collects the votes, so the links of a follower do not show which disks are needed.
+        _limiting = _ofLeader is null ? FindLimiting() : _ofLeader.Limit;
     }
 
     /// <summary>Called once in each <see cref="ClusterQuota.Interval"/>. Returns the note to send, if any.</summary>
@@ -94,19 +139,47 @@ internal sealed class ClusterDisks
             }
         }
 
-        var wasReported = _reports.ContainsKey(_context.Self);
+        if (_ofLeader is not null && ++_ofLeader.Age > UsageReports.Lifetime)
+        {
+            _ofLeader = null;
+        }
+
         var own = Measure();
         Update(own);
         _fullFor = RoomBytes < MinRoomBytes ? _fullFor + ClusterQuota.Interval : TimeSpan.Zero;
-        return wasReported || _reports.ContainsKey(_context.Self) ? own : null;
+        if (IsLeader && Limiting is { } limiting)
+        {
+            own = own with { Limit = (limiting, Math.Max(0, RoomBytes)) };
+        }
+
+        // One more note says that the shortage has ended.
+        var isDue = HasNote || _wasSending;
+        _wasSending = HasNote;
+        return isDue ? own : null;
     }
 
-    private static bool LosesQuorum(QuorumSystem quorums, IEnumerable<ReplicaId> available, List<ReplicaId> full)
+    private bool LosesQuorum(QuorumSystem quorums, List<ReplicaId> available, List<ReplicaId> full)
     {
-        var before = quorums.SetOf(available);
-        var after = before.Except(quorums.SetOf(full));
-        return quorums.IsPhase1Quorum(before) != quorums.IsPhase1Quorum(after)
-            || quorums.IsPhase2Quorum(before) != quorums.IsPhase2Quorum(after);
+        if (Loses(quorums.IsPhase2Quorum, available))
+        {
+            return true;
+        }
+
+        if (quorums.IsPhase1Quorum(quorums.SetOf(available)))
+        {
+            return Loses(quorums.IsPhase1Quorum, available);
+        }
+
+        // Without phase 1, nobody can take over from the leader, or from a zone that commits its keys alone.
+        return _leader is { } leader
+            ? full.Contains(leader) && quorums.IsPhase2Quorum(quorums.SetOf(available))
+            : available.GroupBy(static id => id.Zone).Any(zone => Loses(quorums.IsPhase2Quorum, zone));
+
+        bool Loses(Func<VoteSet, bool> isQuorum, IEnumerable<ReplicaId> voters)
+        {
+            var before = quorums.SetOf(voters);
+            return isQuorum(before) && !isQuorum(before.Except(quorums.SetOf(full)));
+        }
     }
 
     /// <summary>Deleting keys frees nothing unless the tables can be rewritten, so writes leave that room.</summary>
@@ -120,9 +193,12 @@ internal sealed class ClusterDisks
     /// <summary>Takes the replicas away in the order in which their disks fill, until a quorum is lost.</summary>
     private Report? FindLimiting()
     {
-        // A replica without a vote does not know which voters are up.
-        var reached = _context.Contact.Reached is { Count: > 0 } known ? known : _context.Members;
-        var available = reached.Union(_reports.Keys).ToList();
+        if (_reports.Count == 0)
+        {
+            return null;
+        }
+
+        var available = _context.Members.Except(_context.Contact.Missing).Union(_reports.Keys).ToList();
         List<ReplicaId> full = [];
         foreach (var report in _reports.Values.OrderBy(RoomOf))
         {
@@ -140,5 +216,9 @@ internal sealed class ClusterDisks
     private sealed record Report(DiskNote Note, long WrittenBytes)
     {
         public int Age { get; set; }
+
+        /// <summary>The note's limit, as if the limiting replica had reported it.</summary>
+        public Report? Limit =>
+            Note.Limit is { } limit ? new Report(new DiskNote(limit.Replica, limit.RoomBytes), WrittenBytes) : null;
     }
 }

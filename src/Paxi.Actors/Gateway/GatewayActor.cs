@@ -417,6 +417,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
         _context.ReportTerm(changed.Ballot.Counter);
         _router.SetLeader(changed.Leader, changed.Ballot);
         _admission.Follow(changed.Leader);
+        _quota?.Cluster.Disks.Follow(_protocol.ProposesAnywhere ? null : changed.Leader);
         _router.ReleaseHeld();
     }
 

@@ -127,6 +127,11 @@ internal sealed class QuotaAdmission : AdmissionFilter
 
     private IEnumerable<KeyValuePair<string, string>> LimitStatus()
     {
+        if (Cluster.Disks.IsLow)
+        {
+            yield return new(StatusKeys.DiskLow, StatusValues.Yes);
+        }
+
         var fullest = Cluster.Fullest;
         int? refused = _lastRefused is var (cost, at) && Time.MonotonicClock - at < WarningInterval ? cost : null;
         if (Cluster.Disks.RoomBytes < refused || Cluster.Disks.StaysFull)

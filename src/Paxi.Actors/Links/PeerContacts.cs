@@ -67,10 +67,16 @@ internal sealed class PeerContacts(
         && logs.All.Any(log => log.Name == first.Log && log.Hash.Latest.Slot < first.Hash.Slot)) == true;
 
     /// <summary>Updates the <see cref="QuorumContact"/>. A replica without a vote is sent no decisions.</summary>
-    public void Publish(ReplicaId self, IReadOnlyList<ReplicaId> voters, TimeSpan now) => published.Update(
-        voters.Contains(self)
+    public void Publish(ReplicaId self, IReadOnlyList<ReplicaId> voters, TimeSpan now)
+    {
+        var isVoter = voters.Contains(self);
+        published.Update(isVoter
             ? [.. voters.Where(id => id == self || (StateOf(id, now) == ContactState.Connected && !IsBehind(id, now)))]
             : []);
+        published.Missing = isVoter ? [.. voters.Where(id => id != self && HasFailed(id))] : [];
+
+        bool HasFailed(ReplicaId id) => StateOf(id, now) is not (ContactState.Connected or ContactState.Awaited);
+    }
 
     public bool NeedsKeepalive(ReplicaId id, TimeSpan now) => now >= PeerOf(id).NextKeepalive;
 

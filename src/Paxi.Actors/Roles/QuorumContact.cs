@@ -15,15 +15,14 @@ internal sealed class QuorumContact
     /// <summary>Null while the replica reaches a quorum for every key.</summary>
     private volatile Outage? _outage;
 
-    /// <summary>The voters of the last <see cref="Update"/>.</summary>
-    public IReadOnlyList<ReplicaId> Reached { get; private set; } = [];
+    /// <summary>The voters whose links have failed. A replica without a vote knows of none.</summary>
+    public IReadOnlyList<ReplicaId> Missing { get; set; } = [];
 
     public void OnEpoch(KeyQuorums quorums) => _quorums = quorums;
 
     /// <param name="reached">This replica, and the connected voters that it has caught up with.</param>
     public void Update(IReadOnlyList<ReplicaId> reached)
     {
-        Reached = reached;
         _outage = _quorums is { } keys
             && !keys.Groups.All(group => group.Quorums.IsPhase1Quorum(group.Quorums.SetOf(reached)))
                 ? new Outage(keys, reached)

@@ -95,6 +95,7 @@ internal static class StatusParser
             _ => WriteLimit.Quota,
         },
         DiskNeeded: gateway.Get<long>(StatusKeys.DiskNeeded),
+        IsDiskLow: gateway.IsSet(StatusKeys.DiskLow),
         Live: gateway.Get<long>(StatusKeys.LiveBytes),
         OldVersions: gateway.Get<long>(StatusKeys.OldVersionBytes));
 

@@ -46,10 +46,11 @@ internal sealed record GatewayStatus(
 /// <param name="FullReplica">A replica of the cluster that has reached its quota, or whose disk stops writes.</param>
 /// <param name="RefusedBy">The limit that a recently refused write would still exceed.</param>
 /// <param name="DiskNeeded">The free disk space that the replica needs to compact its journal.</param>
+/// <param name="IsDiskLow">Whether the replica is a voter whose disk has no room for writes.</param>
 /// <param name="Live">The size of the keys and their current values; null before release 0.7.0.</param>
 internal sealed record QuotaStatus(
     long? Limit, long? Used, long Default, bool IsConfigured, long Set, long Version, ReplicaId? FullReplica,
-    WriteLimit? RefusedBy, long? DiskNeeded, long? Live, long? OldVersions)
+    WriteLimit? RefusedBy, long? DiskNeeded, bool IsDiskLow, long? Live, long? OldVersions)
 {
     public bool RefusesWrites => FullReplica is not null || RefusedBy is not null;
 }

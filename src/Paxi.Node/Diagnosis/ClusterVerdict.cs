@@ -77,6 +77,9 @@ internal sealed record ClusterVerdict(Severity Severity, string Title, string Ca
                     ? "Wait until it votes before you stop another replica. If it was removed, stop it."
                     : "Do not stop another replica until it is ready."),
             { Missing.Count: 0 } when OfAccessRules(status) is { Severity: Severity.Warning } access => access,
+            { Missing.Count: 0, LowDisks.Count: > 0 } => new(
+                Severity.Warning, "Disk low", $"there is no room for writes at {string.Join(", ", quorum.LowDisks)}",
+                "Delete keys, free some disk space or enlarge the disk before you stop another voter."),
             { Missing.Count: 0 } => new(Severity.Healthy, "Healthy", cause, ""),
             { Critical.Count: 0 } => new(Severity.Warning, "Degraded", cause, repair),
             _ => new(Severity.Warning, "No fault tolerance left", cause, repair),

@@ -10,6 +10,9 @@ namespace Paxi.Node.Diagnosis;
 /// <param name="HasQuorum">Null if the answers of the replicas do not determine it.</param>
 internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
 {
+    private const string LowDisk = "its disk has no room for writes, so they may be refused while another voter is "
+        + "stopped; delete keys, free some space on that disk or enlarge it";
+
     /// <summary>The key prefixes whose placement rules lack a quorum. The default rule's prefix is empty.</summary>
     public IReadOnlyList<string> Prefixes { get; init; } = [];
 
@@ -28,6 +31,9 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
     /// <summary>The running voters that are not connected to the quorum, or else to the largest group.</summary>
     public IReadOnlyList<ReplicaId> CutOff { get; init; } = [];
 
+    /// <summary>If there is a quorum and no disk stops writes yet, the voters that have no room for writes.</summary>
+    public IReadOnlyList<ReplicaId> LowDisks { get; init; } = [];
+
     /// <summary>Whether every prefix has a quorum, but not on the same side of a partition.</summary>
     public bool IsSplit { get; init; }
 
@@ -42,6 +48,7 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
     /// <summary>Why a rolling restart must not rely on this replica; null if it may.</summary>
     /// <remarks>A replica is ready while it can commit any key, but the restart needs its vote for all keys.</remarks>
     public string? WhyUnhealthy(ReplicaLine replica) => replica.Health?.Message
+        ?? (LowDisks.Contains(replica.Id) ? LowDisk : null)
         ?? (CutOff.Contains(replica.Id) ? "it is cut off from other voters" : DescribeCutLinks(replica.Id));
 
     public string Describe((ReplicaId From, ReplicaId To) link) => CutLinks.Contains((link.To, link.From))
@@ -124,6 +131,7 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
                 Missing = [.. voters.Except(quorum)],
                 CutLinks = cutLinks,
                 CutOff = cutOff,
+                LowDisks = FindLowDisks(running),
                 Critical = [.. voters.Where(voter => quorum.Contains(voter) && !quorums.SurvivesLossOf(voter, quorum))],
                 PrefixesAtRisk = atRisk.Length < quorums.Rules.Length ? atRisk : [],
             };
@@ -160,6 +168,12 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
             IsSplit = true,
         };
     }
+
+    /// <summary>Once writes are refused, a restart does no more harm, and enlarging the disks may need one.</summary>
+    private static ReplicaId[] FindLowDisks(ReplicaLine[] voters) =>
+        voters.Any(static voter => voter.Parsed.Quota.RefusedBy == WriteLimit.Disk)
+            ? []
+            : [.. voters.Where(static voter => voter.Parsed.Quota.IsDiskLow).Select(static voter => voter.Id)];
 
     private static bool IsCut(ReplicaLine from, ReplicaLine to) =>
         from.Id != to.Id && !Hears(to, from) && ((from.HasKeepalives && to.HasKeepalives) || !Hears(from, to));

@@ -188,6 +188,24 @@ public sealed class QuorumCheckTests : CommandLineSpec
     }
 
     [Fact]
+    public async Task A_low_disk_permits_only_the_restart_of_its_own_replica_unless_writes_already_fail()
+    {
+        var low = new Recorded { Gateway = """ "disk_low": "yes", """ };
+        Answer(new(), new(), low);
+        var ran = await RunAsync("status --check --id 1.3");
+        Assert.Equal(1, ran.Status);
+        Assert.Contains("1.3 is not healthy: its disk has no room", ran.Error);
+        Assert.Contains("Disk low: there is no room for writes at 1.3", ran.Out);
+        Assert.Equal(0, (await RunAsync("status --check --id 1.2")).Status);
+        Assert.Equal(0, await CheckAsync());
+
+        Answer(new() { Gateway = """ "writes_refused_by": "disk", "quota_full": "1.3", """ }, low, low);
+        ran = await RunAsync("status --check --id 1.3");
+        Assert.Equal(0, ran.Status);
+        Assert.Contains("Disk full: ", ran.Out);
+    }
+
+    [Fact]
     public async Task A_cut_link_permits_only_the_restart_of_its_other_end()
     {
         Answer(new() { Hears = Three }, new() { Hears = "1.1 1.2" }, new() { Hears = "1.1 1.3" });
@@ -400,6 +418,9 @@ public sealed class QuorumCheckTests : CommandLineSpec
 
         public string Placement { get; init; } = "null";
 
+        /// <summary>More fields of the gateway's status, each followed by a comma.</summary>
+        public string Gateway { get; init; } = "";
+
         public bool IsFull { get; init; }
 
         public bool IsJoint { get; init; }
@@ -417,7 +438,9 @@ public sealed class QuorumCheckTests : CommandLineSpec
               "id": "{{id}}", "algorithm": "{{Algorithm}}", "state": "{{State}}", "reason": "{{Reason}}",
               "members": [], "leader": "1.1", "ballot": "{{Ballot}}", "placement": {{Placement}},
               "roles": {
-                "gateway": { {{(IsFull ? "\"quota_full\": \"1.1\"," : "")}} "quota": "100", "quota_used": "99" },
+                "gateway": {
+                  {{Gateway}} {{(IsFull ? "\"quota_full\": \"1.1\"," : "")}} "quota": "100", "quota_used": "99"
+                },
                 "access": { {{Access}} },
                 "learner": { "catch_up": "{{CatchUp}}" },
                 "links": {

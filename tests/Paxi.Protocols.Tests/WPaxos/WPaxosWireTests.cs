@@ -174,6 +174,7 @@ public sealed class WPaxosWireTests : IDisposable
             new HistoryPage(s_from, 3, 9, [new(9, 3, new byte[] { 1, 2 })], new byte[] { 4 }),
             new Demand(s_from, PerSecond: 70_000),
             new DiskNote(s_from, 1L << 28),
+            new DiskNote(s_from, 1L << 29) { Limit = (new ReplicaId(2, 3), 5000) },
             new LockUsageNote(s_from, 1L << 40),
             new RangeQuestion(s_from, ulong.MaxValue, new ScanKeys(KeyRange.Prefix("x")) { Limit = 7, KeysOnly = true }),
             new RangeAnswer(s_from, ulong.MaxValue, 3, [new(key, 0, null), new(other, 2, [4]) { Digest = 5 }], other),
