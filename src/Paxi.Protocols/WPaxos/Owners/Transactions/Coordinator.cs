@@ -43,6 +43,7 @@ internal sealed class Coordinator(
     /// <summary>The round trips from asking a replica to settle a transaction until its last object is free.</summary>
     private const int RoundTrips = 6;
 
+    private readonly TransactionRoutes _routing = new(router, owners, routes, moves);
     private readonly SortedDictionary<long, Transaction> _running = [];
 
     /// <summary>The failed attempts that wait for a retry, with at most one settlement for each tied object.</summary>
@@ -113,36 +114,19 @@ internal sealed class Coordinator(
         if (!_commands.Contains(CommandOf(request)))
         {
             // A refusal needs only the home, even if the other objects have no quorum.
-            var refusal = ExplainMixedRules(objects);
+            var refusal = _routing.ExplainMixedRules(objects);
             Route(refusal is null ? objects : objects[..1], request, refusal, failures: 0, router.Now);
         }
     }
 
-    /// <summary>
-    /// The error message for objects under different placement rules; null if they have the same rule.
-    /// </summary>
-    private string? ExplainMixedRules(ObjectKey[] objects)
-    {
-        var first = router.VotersOf(objects[0]).Group.Rule;
-        return objects.Select(key => router.VotersOf(key).Group.Rule).FirstOrDefault(rule => rule != first) is { } other
-            ? $"a transaction cannot span placement rules, and this one has keys under {first} and under {other}; "
-                + "use keys under one rule, or separate transactions"
-            : null;
-    }
-
-    /// <summary>A transaction is served by the current or future owner of its first object.</summary>
     private void Route(ObjectKey[] objects, OwnedRequest request, string? refusal, int failures, TimeSpan since)
     {
-        var voters = router.VotersOf(objects[0]);
-        var owner = routes.Successor(objects[0]) ?? routes.FixedOwnerOf(objects[0])
-            ?? moves.TargetFor(objects[0], request) ?? OwnerFor(objects, request);
-        if (owner != router.Self && request.Hops < GatewayActor.MaxHops
-            && (!voters.IsGone(owner) || !voters.CanPrepare))
+        if (_routing.TryForward(objects, request))
         {
-            routes.Forward(owner, request);
-            routes.CorrectRoute(objects[0], owner, request);
+            return;
         }
-        else if (_running.Count >= MaxTransactions || !MayReserve(objects))
+
+        if (_running.Count >= MaxTransactions || !_routing.MayReserve(objects))
         {
             router.Drop(request);
         }
@@ -154,24 +138,6 @@ internal sealed class Coordinator(
         }
     }
 
-    private ReplicaId OwnerFor(ObjectKey[] objects, OwnedRequest request)
-    {
-        // The last owner may have handed the object over, and would send the request back.
-        var (row, voters) = (owners.Table[objects[0]], router.VotersOf(objects[0]));
-        var staysInZone = routes.StaysInZone(objects[0], request);
-        if (staysInZone && voters.CanPrepare && owners.Table.Find(objects[0]) is { IsPreparing: true })
-        {
-            return router.Self;
-        }
-
-        // A new owner may be working on another attempt. Each retry that a client sends to a further replica would
-        // otherwise undo the previous one.
-        var isPreferred = routes.StaysWithOwner(objects[0], row, request) || routes.IsNew(row, objects.Length);
-        return routes.MayServe(voters, row.Ballot, isPreferred)
-            ? row.Ballot.Owner
-            : routes.AppointSubstitute(objects[0], request) ?? router.Self;
-    }
-
     private static (ulong Session, long Sequence) CommandOf(OwnedRequest request)
     {
         var reader = new BatchReader(request.Batch);
@@ -180,17 +146,6 @@ internal sealed class Coordinator(
     }
 
     // Reserving.
-
-    /// <summary>
-    /// Phase 1 without a quorum would take objects from owners that can still commit, and the reserved objects would
-    /// wait for it in vain.
-    /// </summary>
-    private bool MayReserve(ObjectKey[] objects) => Array.TrueForAll(objects, key =>
-    {
-        var (row, voters) = (owners.Table[key], router.VotersOf(key));
-        return voters.CanPrepare || row.IsOwned
-            || (voters.HasQuorums && (row.Ballot.IsZero || row.Ballot.Owner == router.Self));
-    });
 
     private void Begin(Transaction transaction)
     {
@@ -212,7 +167,7 @@ internal sealed class Coordinator(
         }
 
         ObjectKey[] foreign = [.. transaction.Objects.Skip(next).Where(key => !owners.Table[key].IsOwned)];
-        if (MayReserve(foreign))
+        if (_routing.MayReserve(foreign))
         {
             transaction.ParallelObjects = foreign.Length;
             _parallelObjects += foreign.Length;
@@ -474,7 +429,7 @@ internal sealed class Coordinator(
             return;
         }
 
-        var mayReserve = MayReserve(tie.Objects());
+        var mayReserve = _routing.MayReserve(tie.Objects());
         var settlement = new Settlement(++_lastNumber, found, tie, mayReserve ? failures : 0);
         if (failures == 0 && routes.Resolver(tie.Home.Object, tie.Home.Ballot) is var resolver
             && resolver != router.Self)
