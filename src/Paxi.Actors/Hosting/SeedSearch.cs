@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Event;
@@ -21,6 +22,10 @@ internal sealed class SeedSearch(ActorSystem system, ReplicaId self, ImmutableAr
 
     /// <summary>The last line that was logged about the search; null if there is none.</summary>
     public string? Progress => _reported;
+
+    /// <summary>For how many rounds Akka.Remote drops the messages to a node after a failed connection.</summary>
+    private int GatedRounds => (int)Math.Ceiling(
+        system.Settings.Config.GetTimeSpan("akka.remote.retry-gate-closed-for") / BootstrapSearch.Round);
 
     /// <summary>Asks each seed node once.</summary>
     public Task<SeedAnswer[]> AskSeedsAsync(CancellationToken cancellation) =>
@@ -70,11 +75,10 @@ internal sealed class SeedSearch(ActorSystem system, ReplicaId self, ImmutableAr
     /// <inheritdoc cref="BootstrapSearch.RunAsync"/>
     public async Task<ClusterInfo?> FindExistingAsync(string directory, CancellationToken cancellation)
     {
-        // After a failed connection, the application's other nodes do not try again for this long.
-        var gate = system.Settings.Config.GetTimeSpan("akka.remote.retry-gate-closed-for");
         var search = new BootstrapSearch(self, directory, Inform, Warn)
         {
-            Rounds = BootstrapSearch.QuietRounds + (int)(gate / BootstrapSearch.Round),
+            // The application's other nodes may have failed to connect to this one just before it started.
+            Rounds = BootstrapSearch.QuietRounds + GatedRounds,
             HowToSkip = $"let {self} list itself in PaxiOptions.Addresses",
         };
         var callers = new Callers(((ExtendedActorSystem)system).Provider);
@@ -109,22 +113,33 @@ internal sealed class SeedSearch(ActorSystem system, ReplicaId self, ImmutableAr
     {
         try
         {
-            // A missing actor and a failed connection look alike, so an actor that always exists is asked first.
-            var guardian = await system.ActorSelection($"{node}/user")
-                .Ask<object>(new Identify(null), s_askTimeout, cancellation).ConfigureAwait(false);
-            if (guardian is ActorIdentity { Subject: not null })
+            for (var round = 0; !await IsConnectedAsync(node, cancellation).ConfigureAwait(false); round++)
             {
-                return await AskReplicaAsync(node, cancellation).ConfigureAwait(false);
+                var port = await PortProbe.ConnectAsync(node).ConfigureAwait(false);
+                if (port != SocketError.Success || round > GatedRounds)
+                {
+                    return Unreachable(node, port);
+                }
+
+                // The node listens, so Akka.Remote may have dropped the question because of an earlier failure.
+                await Task.Delay(BootstrapSearch.Round, cancellation).ConfigureAwait(false);
             }
+
+            return await AskReplicaAsync(node, cancellation).ConfigureAwait(false);
         }
         catch (AskTimeoutException)
         {
-            // The port shows whether the node is down.
+            return Unreachable(node, await PortProbe.ConnectAsync(node).ConfigureAwait(false));
         }
-
-        var isDown = await PortProbe.IsRefusedAsync(node).ConfigureAwait(false);
-        return new SeedAnswer(node, isDown ? SeedState.Down : SeedState.Silent);
     }
+
+    private static SeedAnswer Unreachable(Address node, SocketError port) =>
+        new(node, port == SocketError.ConnectionRefused ? SeedState.Down : SeedState.Silent);
+
+    /// <summary>A missing actor and a failed connection look alike, so this asks an actor that always exists.</summary>
+    private async Task<bool> IsConnectedAsync(Address node, CancellationToken cancellation) =>
+        await system.ActorSelection($"{node}/user").Ask<object>(new Identify(null), s_askTimeout, cancellation)
+            .ConfigureAwait(false) is ActorIdentity { Subject: not null };
 
     private async Task<SeedAnswer> AskReplicaAsync(Address node, CancellationToken cancellation)
     {

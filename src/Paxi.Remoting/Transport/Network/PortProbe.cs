@@ -17,7 +17,11 @@ internal static class PortProbe
     private static async Task AskAsync(Address address, IActorRef asker) =>
         asker.Tell(new Probed(address, await IsRefusedAsync(address)), ActorRefs.NoSender);
 
-    public static async Task<bool> IsRefusedAsync(Address address)
+    public static async Task<bool> IsRefusedAsync(Address address) =>
+        await ConnectAsync(address) == SocketError.ConnectionRefused;
+
+    /// <returns><see cref="SocketError.Success"/> if a process listens there.</returns>
+    public static async Task<SocketError> ConnectAsync(Address address)
     {
         using var client = new TcpClient();
         using var timeout = new CancellationTokenSource(s_timeout);
@@ -25,15 +29,15 @@ internal static class PortProbe
         {
             var found = await NameResolver.Shared.ResolveAsync(address.Host, timeout.Token);
             await client.ConnectAsync(found, address.Port ?? 0, timeout.Token);
-            return false;
+            return SocketError.Success;
         }
         catch (SocketException fault)
         {
-            return fault.SocketErrorCode == SocketError.ConnectionRefused;
+            return fault.SocketErrorCode;
         }
         catch (OperationCanceledException)
         {
-            return false;
+            return SocketError.TimedOut;
         }
     }
 }
