@@ -189,8 +189,8 @@ public sealed class DamagedJournalTests
 
     /// <summary>The snapshot has so many parts that the repair takes longer than a membership change.</summary>
     [Theory]
-    [InlineData("chain", true)]
-    [InlineData("chain", false)]
+    [ExtendedData("chain", true)]
+    [ExtendedData("chain", false)]
     [InlineData("paxos", true)]
     [InlineData("paxos", false)]
     [InlineData("hpaxos", false)]

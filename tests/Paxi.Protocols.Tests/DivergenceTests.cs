@@ -545,7 +545,7 @@ public sealed class DivergenceTests
         foreach (var family in (string[])[FaultPlan.OldDisks, FaultPlan.DuplicateDisks])
         {
             var (stopped, faults) = (0L, FaultChoice.Parse($"swarm,{family}"));
-            foreach (var seed in ExtendedRun.Seeds(2, 5, () => stopped > 0))
+            foreach (var seed in ExtendedRun.Seeds(1, 5, () => stopped > 0))
             {
                 var options = new RunOptions { Seed = seed, Zones = 1, Operations = 300, Faults = faults };
                 var report = SimulationRun.Run(ProtocolList.Find(algorithm), options);

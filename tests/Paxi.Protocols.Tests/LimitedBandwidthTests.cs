@@ -2,6 +2,7 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
+using Paxi.Tests;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -27,12 +28,12 @@ public sealed class LimitedBandwidthTests(ITestOutputHelper output)
     [Trait("Category", "swarm")]
     public void A_burst_is_sent_once(string protocol) => AssertBurst(protocol, 3, Megabyte, megabits: 20, 1.5);
 
-    [Theory]
+    [ExtendedTheory]
     [MemberData(nameof(Recommended))]
     [Trait("Category", "swarm")]
     public void A_larger_burst_is_sent_once(string protocol) => AssertBurst(protocol, 20, Megabyte, megabits: 20, 1.5);
 
-    [Theory]
+    [ExtendedTheory]
     [MemberData(nameof(Recommended))]
     [Trait("Category", "swarm")]
     public void A_slower_link_carries_a_burst_once(string protocol) =>

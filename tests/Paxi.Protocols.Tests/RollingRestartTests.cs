@@ -1,3 +1,4 @@
+using Paxi.Tests;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -8,11 +9,11 @@ public sealed class RollingRestartTests(ITestOutputHelper output)
 {
     [Theory]
     [InlineData("wpaxos")]
-    [InlineData("m2paxos")]
-    [InlineData("kpaxos")]
-    [InlineData("paxos_groups")]
-    [InlineData("vpaxos")]
-    [InlineData("wankeeper")]
+    [ExtendedData("m2paxos")]
+    [ExtendedData("kpaxos")]
+    [ExtendedData("paxos_groups")]
+    [ExtendedData("vpaxos")]
+    [ExtendedData("wankeeper")]
     [Trait("Category", "swarm")]
     public void Nine_replicas_restart_under_load_without_a_failed_or_slow_request(string algorithm)
     {

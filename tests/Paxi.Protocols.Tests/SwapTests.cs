@@ -72,7 +72,7 @@ public sealed class SwapTests
     {
         var coverage = new Coverage();
         bool IsCovered() => coverage["voters swapped"] > 0 && coverage["removed replicas exited"] > 0;
-        foreach (var seed in ExtendedRun.Seeds(4, 10, IsCovered))
+        foreach (var seed in ExtendedRun.Seeds(2, 10, IsCovered))
         {
             var report = SimulationRun.Run(ProtocolList.Find(algorithm), new RunOptions
             {

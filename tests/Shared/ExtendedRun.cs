@@ -1,4 +1,6 @@
+using System.Reflection;
 using Xunit;
+using Xunit.Sdk;
 
 namespace Paxi.Tests;
 
@@ -10,6 +12,12 @@ internal static class ExtendedRun
     /// <summary>Some of these tests are also measurements.</summary>
     public static string? SkipReason =>
         IsOn || MeasurementSwitch.IsOn ? null : "This test is in the part 'extended'. Set PAXI_EXTENDED=1.";
+
+    /// <summary>Whether a slow scenario runs with this protocol. A usual run has those for deployment.</summary>
+    public static bool IncludesProtocol(string name) => IsOn || name is "paxos" or "raft" or "wpaxos";
+
+    /// <summary>The number of repetitions in this run.</summary>
+    public static int Count(int usual, int extended) => IsOn ? extended : usual;
 
     /// <summary>Returns the seeds from 1 to <paramref name="usual"/>, or to <paramref name="extended"/>.</summary>
     /// <param name="isCovered">
@@ -35,4 +43,19 @@ internal sealed class ExtendedFactAttribute : FactAttribute
 internal sealed class ExtendedTheoryAttribute : TheoryAttribute
 {
     public ExtendedTheoryAttribute() => Skip = ExtendedRun.SkipReason;
+}
+
+/// <summary>Like <see cref="InlineDataAttribute"/>, for a case that only an extended run includes.</summary>
+[AttributeUsage(AttributeTargets.Method, AllowMultiple = true)]
+internal sealed class ExtendedDataAttribute : DataAttribute
+{
+    private readonly object?[] _arguments;
+
+    public ExtendedDataAttribute(params object?[] arguments)
+    {
+        _arguments = arguments;
+        Skip = ExtendedRun.SkipReason;
+    }
+
+    public override IEnumerable<object?[]> GetData(MethodInfo testMethod) => [_arguments];
 }

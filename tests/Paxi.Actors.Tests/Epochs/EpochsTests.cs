@@ -176,7 +176,7 @@ public sealed class EpochsTests
     [Trait("Category", "swarm")]
     public void Epochs_are_agreed_under_faults()
     {
-        foreach (var seed in ExtendedRun.Seeds(20, 60))
+        foreach (var seed in ExtendedRun.Seeds(10, 60))
         {
             using var cluster = new EpochsCluster(seed, s_three, Grid1, loss: (int)(seed % 4) * 10);
             var random = cluster.World.Random.Fork("faults");

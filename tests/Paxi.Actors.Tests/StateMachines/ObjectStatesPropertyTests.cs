@@ -1,6 +1,7 @@
 using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Actors.Tests.StateMachines;
@@ -50,7 +51,7 @@ public sealed class ObjectStatesPropertyTests
     public void Expiry_changes_nothing_but_the_results_of_repeated_commands()
     {
         var dropped = 0;
-        for (var seed = 0; seed < 60; seed++)
+        for (var seed = 0; seed < ExtendedRun.Count(20, 60); seed++)
         {
             var (random, keeping, expiring) = (new Random(seed), New(Limits(seed)), New(Limits(seed)));
             var marks = Names.ToDictionary(
@@ -97,7 +98,7 @@ public sealed class ObjectStatesPropertyTests
     [Trait("Category", "swarm")]
     public void Replicas_agree_across_restores_and_interleavings()
     {
-        for (var seed = 0; seed < 60; seed++)
+        for (var seed = 0; seed < ExtendedRun.Count(15, 60); seed++)
         {
             var random = new Random(seed);
             var limits = Limits(seed);
@@ -133,7 +134,7 @@ public sealed class ObjectStatesPropertyTests
     [Trait("Category", "swarm")]
     public void A_damaged_state_is_refused_and_changes_nothing()
     {
-        foreach (var seed in new[] { 1, 2, 3 })
+        foreach (var seed in Enumerable.Range(1, ExtendedRun.Count(1, 3)))
         {
             var states = New(Limits(seed));
             foreach (var (objects, batch) in Traffic(seed).Take(12))

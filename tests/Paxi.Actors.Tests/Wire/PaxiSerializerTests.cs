@@ -117,7 +117,7 @@ public sealed class PaxiSerializerTests : IDisposable
     public void Garbage_is_refused_and_nothing_else_happens()
     {
         var before = GC.GetAllocatedBytesForCurrentThread();
-        const int rounds = 60_000;
+        var rounds = ExtendedRun.Count(10_000, 60_000);
         Gen.Select(Gen.Byte.Array[0, 79], Gen.Char["EQRF"], Gen.Byte[0, 4], Gen.Byte[0, 79]).ForAll(rounds, sample =>
         {
             var (bytes, manifest, tag, length) = sample;
@@ -158,7 +158,7 @@ public sealed class PaxiSerializerTests : IDisposable
         {
             var (bytes, manifest) = Write(message);
             var frames = ByteEdit.Of(EditKind.FlipBit).Array[1, 3].Select(flips => ByteEdit.Apply(bytes, flips));
-            frames.ForAll(10_000, flipped =>
+            frames.ForAll(ExtendedRun.Count(2_000, 10_000), flipped =>
             {
                 if (TryRead(flipped, manifest))
                 {

@@ -15,6 +15,7 @@ using Paxi.Node.Cli.Store;
 using Paxi.Node.Tests.Cli;
 using Paxi.Node.UnversionedApi;
 using Paxi.Remoting.Security;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Node.Tests.Embedded;
@@ -55,7 +56,7 @@ public sealed class EmbeddedCommandTests : CommandLineSpec
     }
 
     [Theory]
-    [InlineData("paxos")]
+    [ExtendedData("paxos")]
     [InlineData("wpaxos")]
     public async Task A_backup_of_several_pages_is_restored(string protocol)
     {

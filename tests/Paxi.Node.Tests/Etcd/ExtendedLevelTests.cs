@@ -8,6 +8,7 @@ using Paxi.Node.Cli;
 using Paxi.Node.Etcd.Messages;
 using Paxi.Node.Tests.Hosting;
 using Paxi.TestKit;
+using Paxi.Tests;
 using Xunit;
 using LockClient = Paxi.Node.Etcd.Messages.Locks.Lock.LockClient;
 
@@ -99,7 +100,7 @@ public sealed class ExtendedLevelTests(ExtendedLevelTests.OneNode node)
     }
 
     [Theory]
-    [InlineData(100_000, false)]
+    [ExtendedData(100_000, false)]
     [InlineData(30_000, true)]
     public async Task A_large_prefix_is_deleted_in_one_revision_that_a_watcher_receives(int count, bool inTransaction)
     {

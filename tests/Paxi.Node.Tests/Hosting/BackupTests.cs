@@ -8,6 +8,7 @@ using Paxi.Node.Cli;
 using Paxi.Node.Cli.Store;
 using Paxi.Node.Export;
 using Paxi.Shared;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Node.Tests.Hosting;
@@ -18,12 +19,12 @@ public sealed class BackupTests
     /// <summary>After a restart a replica may have the last writes as votes alone.</summary>
     [Theory]
     [InlineData("paxos")]
-    [InlineData("paxos_groups")]
-    [InlineData("vpaxos")]
-    [InlineData("wankeeper")]
-    [InlineData("epaxos")]
-    [InlineData("abd")]
-    [InlineData("dynamo")]
+    [ExtendedData("paxos_groups")]
+    [ExtendedData("vpaxos")]
+    [ExtendedData("wankeeper")]
+    [ExtendedData("epaxos")]
+    [ExtendedData("abd")]
+    [ExtendedData("dynamo")]
     [Trait("Category", "processes")]
     public async Task What_was_restored_is_in_a_backup_after_all_have_crashed(string algorithm)
     {
@@ -285,11 +286,11 @@ public sealed class BackupTests
     }
 
     [Theory]
-    [InlineData("chain")]
-    [InlineData("hpaxos")]
-    [InlineData("sdpaxos")]
+    [ExtendedData("chain")]
+    [ExtendedData("hpaxos")]
+    [ExtendedData("sdpaxos")]
     [InlineData("raft")]
-    [InlineData("blockchain")]
+    [ExtendedData("blockchain")]
     [Trait("Category", "processes")]
     public async Task One_log_is_saved_at_one_revision(string algorithm)
     {
@@ -307,11 +308,11 @@ public sealed class BackupTests
     [Theory]
     [InlineData("paxos", "backup")]
     [InlineData("paxos", "export")]
-    [InlineData("chain", "backup")]
-    [InlineData("hpaxos", "backup")]
-    [InlineData("sdpaxos", "backup")]
+    [ExtendedData("chain", "backup")]
+    [ExtendedData("hpaxos", "backup")]
+    [ExtendedData("sdpaxos", "backup")]
     [InlineData("raft", "backup")]
-    [InlineData("blockchain", "backup")]
+    [ExtendedData("blockchain", "backup")]
     [Trait("Category", "processes")]
     public async Task A_store_without_a_history_is_saved_at_one_revision_under_writes(string algorithm, string verb)
     {

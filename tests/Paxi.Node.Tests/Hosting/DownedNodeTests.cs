@@ -11,6 +11,7 @@ using Paxi.Node.Diagnosis;
 using Paxi.Node.Hosting;
 using Paxi.Node.HttpCommon;
 using Paxi.Remoting.Discovery;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Node.Tests.Hosting;
@@ -29,7 +30,7 @@ public sealed class DownedNodeTests
     [Theory]
     [Trait("Category", "processes")]
     [InlineData(false)]
-    [InlineData(true)]
+    [ExtendedData(true)]
     public async Task A_node_that_is_downed_or_made_to_leave_serves_and_joins_at_its_next_start(bool leaves)
     {
         await using var cluster = new TestCluster(3, akka: ApplicationSettings);

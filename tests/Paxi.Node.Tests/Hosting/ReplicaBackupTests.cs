@@ -8,6 +8,7 @@ using Paxi.Actors.Configuration;
 using Paxi.Node.Cli;
 using Paxi.Node.Export;
 using Paxi.Protocols;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Node.Tests.Hosting;
@@ -17,11 +18,13 @@ public sealed class ReplicaBackupTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("paxi-replica-backup-").FullName;
 
-    public static TheoryData<string> Algorithms => [.. ProtocolList.All.Select(static protocol => protocol.Name)];
+    public static TheoryData<string> Algorithms =>
+        [.. ProtocolList.All.Select(static protocol => protocol.Name).Where(ExtendedRun.IncludesProtocol)];
 
     /// <summary>The samples in subfolders have another layout, and tests of their own.</summary>
     public static TheoryData<string> Samples =>
         [.. Directory.GetDirectories(Released()).SelectMany(static release => Directory.GetFiles(release, "*.tar.gz"))
+            .Where(static file => ExtendedRun.IncludesProtocol(Path.GetFileName(file).Split('.', '-')[0]))
             .Select(static file => Path.GetRelativePath(Released(), file)).Order()];
 
     private string Backup => Path.Combine(_folder, "keys.backup");

@@ -15,7 +15,7 @@ public sealed class AbdSwarmTests
         var coverage = new Coverage();
         string[] required = ["registers forgotten", "members changed", "fault crash", "fault lostdisk"];
         bool IsCovered() => required.All(name => coverage[name] > 0);
-        foreach (var seed in ExtendedRun.Seeds(9, 24, IsCovered))
+        foreach (var seed in ExtendedRun.Seeds(3, 24, IsCovered))
         {
             var report = SimulationRun.Run(new AbdProtocol(), new RunOptions { Seed = seed, Zones = 1 + (int)(seed % 3), Nodes = 3, Operations = 300, Clients = 8 });
             Assert.True(report.Passed, $"seed {seed}: {report.Violation?.ToString() ?? report.Undecided}");

@@ -16,7 +16,7 @@ public sealed class EPaxosSwarmTests
         var coverage = new Coverage();
         string[] required = ["members changed", "fault crash", "fault lostdisk"];
         bool IsCovered() => required.All(name => coverage[name] > 0) && coverage.SnapshotsFromPeers > 0;
-        foreach (var seed in ExtendedRun.Seeds(7, 21, IsCovered))
+        foreach (var seed in ExtendedRun.Seeds(4, 21, IsCovered))
         {
             var options = new RunOptions { Seed = seed, Zones = 1, Nodes = 1 + (int)(seed % 7), Operations = 200, Clients = 8 };
             var report = SimulationRun.Run(new EPaxosProtocol(), options with { Faults = FaultChoice.Parse("swarm,lasting") });

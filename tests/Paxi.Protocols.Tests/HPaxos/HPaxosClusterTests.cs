@@ -4,6 +4,7 @@ using Paxi.Actors.Commands;
 using Paxi.Protocols.HPaxos;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.HPaxos;
@@ -121,7 +122,8 @@ public sealed class HPaxosClusterTests
     public void Survives_the_swarm()
     {
         var coverage = new Coverage();
-        for (var seed = 1UL; seed <= 16; seed++)
+        string[] required = ["fast ballots", "members changed", "fault crash", "fault lostdisk"];
+        foreach (var seed in ExtendedRun.Seeds(3, 16, () => required.All(name => coverage[name] > 0)))
         {
             var options = new RunOptions { Seed = seed, Zones = 1, Nodes = 3 + (int)(seed % 3), Operations = 200, Clients = 4 };
             var report = SimulationRun.Run(new HPaxosProtocol(), options);
@@ -129,7 +131,7 @@ public sealed class HPaxosClusterTests
             coverage.Add(report.Coverage);
         }
 
-        Assert.All(["fast ballots", "members changed", "fault crash", "fault lostdisk"], name => Assert.True(coverage[name] > 0, name));
+        Assert.All(required, name => Assert.True(coverage[name] > 0, name));
     }
 
     private static SimulatedCluster Start(int nodes, string settings = "")

@@ -6,6 +6,7 @@ using Paxi.Protocols.Paxos;
 using Paxi.Protocols.PaxosGroups;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.Paxos;
@@ -42,7 +43,7 @@ public sealed class FarNetworkTests
     [Trait("Category", "swarm")]
     public void A_leader_is_elected_and_stays(string map, bool inGroups)
     {
-        for (var seed = 1UL; seed <= 6; seed++)
+        foreach (var seed in ExtendedRun.Seeds(2, 6))
         {
             using var cluster = Start(map, inGroups, seed, isNew: seed % 2 == 0);
             var client = cluster.AddClient();
@@ -67,7 +68,7 @@ public sealed class FarNetworkTests
     [Trait("Category", "swarm")]
     public void Another_leader_is_elected_and_stays(string map, bool inGroups)
     {
-        for (var seed = 1UL; seed <= 6; seed++)
+        foreach (var seed in ExtendedRun.Seeds(2, 6))
         {
             using var cluster = Start(map, inGroups, seed);
             var client = cluster.AddClient();

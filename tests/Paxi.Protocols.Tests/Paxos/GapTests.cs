@@ -1,6 +1,7 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Logs;
 using Paxi.TestKit.Simulation;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.Paxos;
@@ -10,7 +11,7 @@ public sealed class GapTests
 {
     [Theory]
     [InlineData("paxos")]
-    [InlineData("hpaxos")]
+    [ExtendedData("hpaxos")]
     [Trait("Category", "swarm")]
     public void It_keeps_a_bounded_number_of_bytes_behind_the_gap_and_votes_again_when_it_is_heard(string algorithm)
     {

@@ -8,7 +8,7 @@ public sealed class GraphTests
 {
     [Theory]
     [InlineData(1, 3, "swarm")]
-    [InlineData(3, 3, "swarm")]
+    [ExtendedData(3, 3, "swarm")]
     [InlineData(1, 3, "none")]
     [Trait("Category", "swarm")]
     public void The_graph_keeps_its_promises(int zones, int nodes, string faults)

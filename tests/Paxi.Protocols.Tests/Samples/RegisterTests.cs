@@ -1,4 +1,5 @@
 using Paxi.TestKit.Simulation;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.Samples;
@@ -7,7 +8,7 @@ public sealed class RegisterTests
 {
     [Theory]
     [InlineData(1, 3, "swarm")]
-    [InlineData(3, 3, "swarm")]
+    [ExtendedData(3, 3, "swarm")]
     [InlineData(1, 3, "none")]
     [Trait("Category", "swarm")]
     public void The_register_keeps_its_promises(int zones, int nodes, string faults)

@@ -11,7 +11,7 @@ public sealed class SequencerTests
     [Theory]
     [InlineData("none", 1, 3)]
     [InlineData("swarm", 1, 3)]
-    [InlineData("swarm", 3, 3)]
+    [ExtendedData("swarm", 3, 3)]
     [Trait("Category", "swarm")]
     public void PassesEverySeed(string faults, int zones, int nodes)
     {

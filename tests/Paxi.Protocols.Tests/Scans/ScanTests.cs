@@ -8,6 +8,7 @@ using Paxi.Client.WatchesAndLeases;
 using Paxi.Core.Commands;
 using Paxi.Protocols.Tests.StoreGates;
 using Paxi.TestKit.Simulation;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.Scans;
@@ -231,17 +232,17 @@ public sealed class ScanTests
 
     [Theory]
     [InlineData("wpaxos", 4)]
-    [InlineData("m2paxos", 1)]
-    [InlineData("kpaxos", 1)]
+    [ExtendedData("m2paxos", 1)]
+    [ExtendedData("kpaxos", 1)]
     [InlineData("vpaxos", 2)]
-    [InlineData("wankeeper", 2)]
+    [ExtendedData("wankeeper", 2)]
     [InlineData("paxos_groups", 1)]
     [InlineData("epaxos", 1)]
     [Trait("Category", "swarm")]
     public void Scans_survive_the_swarm(string algorithm, ulong seeds)
     {
         var options = new RunOptions { Workload = WorkloadKind.Scans, Zones = 3, Operations = 200, Clients = 6 };
-        for (var seed = 1UL; seed <= seeds; seed++)
+        foreach (var seed in ExtendedRun.Seeds(1, seeds))
         {
             var report = SimulationRun.Run(ProtocolList.Find(algorithm), options with { Seed = seed });
             Assert.True(report.Passed, $"seed {seed}: {report.Violation?.ToString() ?? report.Undecided}");

@@ -5,6 +5,7 @@ using Paxi.Actors.Store;
 using Paxi.Client.WatchesAndLeases;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
+using Paxi.Tests;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -27,10 +28,10 @@ public sealed class ClientLocalityTests(ITestOutputHelper output) : IDisposable
     [Theory]
     [InlineData("wpaxos", "")]
     [InlineData("wpaxos", "grid.fz = 1")]
-    [InlineData("m2paxos", "")]
-    [InlineData("kpaxos", "")]
-    [InlineData("vpaxos", "")]
-    [InlineData("wankeeper", "")]
+    [ExtendedData("m2paxos", "")]
+    [ExtendedData("kpaxos", "")]
+    [ExtendedData("vpaxos", "")]
+    [ExtendedData("wankeeper", "")]
     public void Latency_is_back_within_ten_seconds_of_a_restart_or_an_outage(string algorithm, string settings)
     {
         Start(algorithm, settings);

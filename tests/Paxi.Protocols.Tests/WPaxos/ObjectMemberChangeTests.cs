@@ -1,5 +1,6 @@
 using Paxi.Actors.Clients;
 using Paxi.Protocols.Tests.Paxos;
+using Paxi.Tests;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -11,9 +12,9 @@ public abstract class ObjectMemberChangeTests(ITestOutputHelper output, string a
     private readonly ITestOutputHelper _output = output;
 
     [Theory]
-    [InlineData("")]
+    [ExtendedData("")]
     [InlineData("grid.fz = 1")]
-    [InlineData("steal.adaptive = off")]
+    [ExtendedData("steal.adaptive = off")]
     [Trait("Category", "swarm")]
     public void A_zone_joins_and_another_leaves_while_clients_work(string settings)
     {
@@ -105,7 +106,7 @@ public abstract class ObjectMemberChangeTests(ITestOutputHelper output, string a
 
     [Theory]
     [InlineData("")]
-    [InlineData("grid.fz = 1")]
+    [ExtendedData("grid.fz = 1")]
     [Trait("Category", "swarm")]
     public void A_zone_joins_although_the_network_loses_and_replicas_crash(string settings) => JoinAmongFaults(settings, 6);
 }

@@ -5,6 +5,7 @@ using Paxi.Actors.Store;
 using Paxi.Core.Commands;
 using Paxi.Protocols.WPaxos;
 using Paxi.TestKit.Simulation;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;
@@ -216,7 +217,7 @@ public sealed class PlacementTests
 
     [Theory]
     [InlineData(WorkloadKind.Keys)]
-    [InlineData(WorkloadKind.Scans)]
+    [ExtendedData(WorkloadKind.Scans)]
     [Trait("Category", "swarm")]
     public void Rules_change_under_the_faults_of_the_swarm(WorkloadKind workload)
     {

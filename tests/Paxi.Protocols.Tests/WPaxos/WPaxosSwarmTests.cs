@@ -2,6 +2,7 @@ using Paxi.Actors;
 using Paxi.Simulation.Runs;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;
@@ -13,13 +14,13 @@ public sealed class WPaxosSwarmTests
     private static readonly RunOptions s_small = new() { Zones = 1, Operations = 150, Clients = 6 };
 
     [Theory]
-    [InlineData("wpaxos", 1, 12)]
+    [InlineData("wpaxos", 4, 12)]
     [InlineData("m2paxos", 1, 6)]
     [InlineData("kpaxos", 1, 6)]
     [Trait("Category", "swarm")]
-    public void Survives_the_swarm(string algorithm, ulong first, ulong last)
+    public void Survives_the_swarm(string algorithm, ulong usual, ulong extended)
     {
-        for (var seed = first; seed <= last; seed++)
+        foreach (var seed in ExtendedRun.Seeds(usual, extended))
         {
             Run(algorithm, new RunOptions { Seed = seed, Zones = 2 + (int)(seed % 2), Nodes = 3, Operations = 300, Clients = 8 });
         }
@@ -30,7 +31,7 @@ public sealed class WPaxosSwarmTests
     [InlineData("wpaxos", "3")]
     [InlineData("wpaxos", "2,2")]
     [InlineData("wpaxos", "1,1,1,1,1")]
-    [InlineData("wpaxos", "3,3,3,3,3")]
+    [ExtendedData("wpaxos", "3,3,3,3,3")]
     [InlineData("wpaxos", "3,1,2")]
     [InlineData("m2paxos", "3,1,2")]
     [InlineData("kpaxos", "3,1,2")]
@@ -59,7 +60,9 @@ public sealed class WPaxosSwarmTests
         var options = s_small with { Zones = 3, Operations = 300 };
         var runs = Seeds("wpaxos", options, static plan => plan.StressesLeases).Take(2).ToList();
         Assert.InRange(runs[1].Seed, 1UL, 50UL);
-        Assert.All(runs, run => Assert.True(Run("wpaxos", run).Coverage["reads at a previous owner"] > 0));
+        Assert.All(
+            runs.Take(ExtendedRun.Count(1, 2)),
+            run => Assert.True(Run("wpaxos", run).Coverage["reads at a previous owner"] > 0));
     }
 
     [Fact]

@@ -54,7 +54,7 @@ public sealed class SimulationRunTests
     {
         var coverage = new Coverage();
         bool AreCommon() => coverage.NoOps > 0.005 * coverage.Slots;
-        foreach (var seed in ExtendedRun.Seeds(20, 80, AreCommon))
+        foreach (var seed in ExtendedRun.Seeds(4, 80, AreCommon))
         {
             var report = SimulationRun.Run(TestProtocols.Find("paxos"), new RunOptions { Seed = seed });
             Assert.True(report.Passed, $"seed {seed}: {report.Violation?.ToString() ?? report.Undecided}");

@@ -12,8 +12,9 @@ namespace Paxi.TestKit.Tests.Simulation;
 /// <summary>Prints figures; asserts on no clock, only that the work was done.</summary>
 public sealed class ThroughputMeasurement(ITestOutputHelper output)
 {
-    private const int Operations = 20_000;
     private const int Clients = 64;
+
+    private static int Operations => MeasurementSwitch.IsOn ? 20_000 : 2_000;
 
     /// <summary>Every round is the same simulation, so further rounds only improve the figures.</summary>
     private static int Rounds => MeasurementSwitch.IsOn ? 6 : 1;
