@@ -10,7 +10,8 @@ namespace Paxi.Bench.Processes;
 /// </summary>
 internal static class Orphans
 {
-    private const string Script = """
+    // A raw string has the line endings of its source file, and the shell accepts only LF.
+    private static readonly string Script = """
         trap '' INT TERM HUP
         exec >/dev/null 2>&1
         left=' '
@@ -35,7 +36,7 @@ internal static class Orphans
             sleep 0.2
           done
         done
-        """;
+        """.ReplaceLineEndings("\n");
 
     private static readonly Lock _lock = new();
     private static Process? _shell;

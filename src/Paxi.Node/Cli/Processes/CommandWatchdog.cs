@@ -17,7 +17,8 @@ internal sealed class CommandWatchdog : IDisposable
 {
     // Each line of input is the command's process ID, or empty after the command has exited. The script
     // suspends processes until it finds no more, because killing a parent first would hide its children.
-    private const string Script = """
+    // A raw string has the line endings of its source file, and the shell accepts only LF.
+    private static readonly string Script = """
         trap '' HUP INT QUIT TERM USR1 USR2
         exec 2>/dev/null
         while read -r line; do found=$line; done
@@ -34,7 +35,7 @@ internal sealed class CommandWatchdog : IDisposable
         done
         IFS='|'
         kill -KILL ${stopped#none|}
-        """;
+        """.ReplaceLineEndings("\n");
 
     // The read end stays open here too, so a write succeeds even if the shell was killed.
     private readonly AnonymousPipeServerStream _pipe = new(PipeDirection.Out, HandleInheritability.None);
