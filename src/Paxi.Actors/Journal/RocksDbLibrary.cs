@@ -43,6 +43,14 @@ public static class RocksDbLibrary
                 Directory.SetCurrentDirectory(AppContext.BaseDirectory);
             }
 
+            if (OperatingSystem.IsWindows())
+            {
+                // The binding passes paths in the ANSI code page, which cannot name every folder. It also tries the
+                // bare file name, which finds a library that is already loaded. If this fails, the binding reports why.
+                _ = NativeLibrary.TryLoad(
+                    "rocksdb.dll", typeof(Native).Assembly, DllImportSearchPath.SafeDirectories, out _);
+            }
+
             RuntimeHelpers.RunClassConstructor(typeof(Native).TypeHandle);
             return null;
         }
