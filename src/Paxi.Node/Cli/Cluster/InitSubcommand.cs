@@ -1,6 +1,7 @@
 using System.Text;
 using Paxi.Actors.Configuration;
 using Paxi.Node.Common;
+using Paxi.Node.HttpCommon;
 
 namespace Paxi.Node.Cli.Cluster;
 
@@ -97,6 +98,9 @@ internal static class InitSubcommand
         output.WriteLine("then, in another terminal:");
         output.WriteLine($"  paxi put greeting hello{option}");
         output.WriteLine($"  paxi get greeting{option}");
+        output.WriteLine();
+        output.WriteLine($"the HTTP API below /v1/ needs the header '{ApiVersion.Header}: {ApiVersion.Current}'");
+        output.WriteLine($"to use it without the header, set reserve-v1 = on in {path} before you start the cluster");
     }
 
     private static string Text(string data) => $$"""
