@@ -42,7 +42,19 @@ readme_tour() { # runs the shell blocks of the section "Try it"
   local commands
   commands=$(sed -n '/^## Try it/,/^## Use/p' README.md | sed -n '/^```sh/,/^```$/{/^```/!p}')
   timeout 240 bash -ec "$commands" 2>&1 | tee "$scratch/tour.log"
-  grep -qx 100 "$scratch/tour.log" && [ "$(tail -n 1 "$scratch/tour.log")" = 90 ]
+  # The commands of paxi see the value that curl wrote only if /v1 is served without a header.
+  grep -q '^100 in ' "$scratch/tour.log" && grep -qx 100 "$scratch/tour.log" &&
+    [ "$(tail -n 1 "$scratch/tour.log")" = 90 ]
+}
+
+read_at_owner() { # read_at_owner PORT ZONE KEY VALUE: reads the key, and succeeds if that zone owns it
+  gets "$1" "v1/kv/$3" "$4" && curl_ -f "http://127.0.0.1:$1/owner?key=$3" | grep -q "\"owner\": *\"$2\."
+}
+
+# The number of reads before a key moves depends on the machine's load, so this reads until it has moved.
+key_follows_reader() {
+  wait_for 60 put 8086 v1/kv/moving here && wait_for 60 read_at_owner 8086 3 moving here &&
+    wait_for 60 read_at_owner 8080 1 moving here
 }
 
 live_up() {
@@ -61,6 +73,8 @@ live_up() {
   count "paxi consensus" $?
   timeout 30 dotnet $paxi status
   count "paxi status" $?
+  key_follows_reader
+  count "a key moves from Virginia to its reader in California" $?
   readme_tour
   count "the README's tour" $?
   kill -INT -- "-$up"
