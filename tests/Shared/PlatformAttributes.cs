@@ -21,8 +21,9 @@ internal sealed class LinuxTheoryAttribute : TheoryAttribute
 /// <summary>A test that is skipped on Windows.</summary>
 internal sealed class UnixFactAttribute : FactAttribute
 {
-    public UnixFactAttribute() =>
-        Skip = OperatingSystem.IsWindows() ? "This test uses Unix file modes. Run it on Linux or macOS." : null;
+    public UnixFactAttribute() => Skip = OperatingSystem.IsWindows()
+        ? "This test uses Unix file modes, named pipes or symbolic links. Run it on Linux or macOS."
+        : null;
 }
 
 /// <summary>A test that is skipped on a machine without IPv6.</summary>

@@ -78,7 +78,7 @@ public sealed class JsonTests
     {
         using var output = new MemoryStream();
         using var error = new StringWriter();
-        await using var text = new StreamWriter(output) { AutoFlush = true };
+        await using var text = new StreamWriter(output) { AutoFlush = true, NewLine = "\n" };
         var ended = program == Store
             ? await PaxiCommandLine.RunAsync(line.Split(' '), Context(output, error))
             : await BenchCommandLine.RunAsync(BenchCommandLine.Create(), line.Split(' '), error, text);

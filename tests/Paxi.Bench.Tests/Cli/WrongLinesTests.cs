@@ -13,7 +13,6 @@ public sealed class WrongLinesTests
     [InlineData("local --algorithm kpaxos --set paxi.partition=x", "(--set)")]
     [InlineData("local --algorithm wpaxos --zones 3 --set paxi.read=leader,grid.fz=3", "fz = 3 must be from 0 to 2")]
     [InlineData("regions --periods 3", "need --workload realistic")]
-    [InlineData("local --data /proc/nothing", "cannot create a directory in /proc/nothing")]
     [InlineData("compare paxos @nowhere", "@nowhere cannot be read")]
     [InlineData("compare paxos paxos:--zones~99", "--zones is '99'")]
     [InlineData("wan --second 3", "unknown option or argument '--second'")]
@@ -30,30 +29,21 @@ public sealed class WrongLinesTests
     [InlineData("chaos --faults 1s~restart", "the restart at 1s is invalid: no replica is down")]
     [InlineData(
         "chaos --faults 1s~kill~leader --algorithm wpaxos --zones 3", "wpaxos has no single leader; use 'owner'")]
-    [InlineData("chaos --script /proc/nothing", "--script /proc/nothing cannot be read")]
+    [InlineData("chaos --script nowhere", "--script nowhere cannot be read")]
     [InlineData("echo --set x{", "--set")]
     [InlineData("embedded --set paxi.batch.pipeline=abc", "(--set)")]
     [InlineData("embedded --system dotnext --W 0.5", "use --W 1")]
     [InlineData("etcd --program /no/etcd", "/no/etcd cannot be started")]
     [InlineData("run --config nowhere.hocon", "nowhere.hocon does not exist")]
     [InlineData("run --set paxi.batch.pipeline=2", "unknown option or argument '--set'")]
-    public async Task A_wrong_line_is_one_line(string words, string part)
+    public Task A_wrong_line_is_one_line(string words, string part) =>
+        AssertOneLineAsync([.. words.Split(' ').Select(static word => word.Replace('~', ' '))], part);
+
+    [Fact]
+    public Task A_data_directory_that_cannot_be_created_is_named()
     {
-        var directory = Directory.CreateTempSubdirectory("paxi-bench-tests-").FullName;
-        try
-        {
-            string[] arguments = [.. words.Split(' ').Select(static word => word.Replace('~', ' ')), "--out", Path.Combine(directory, "out")];
-            var error = new StringWriter();
-            var status = await BenchCommandLine.RunAsync(BenchCommandLine.Create(), arguments, error);
-            Assert.Equal(ExitStatus.Usage, status);
-            var line = Assert.Single(error.ToString().TrimEnd().Split('\n'));
-            Assert.Contains(part, line, StringComparison.Ordinal);
-            Assert.True(words.StartsWith("etcd", StringComparison.Ordinal) || Directory.GetFileSystemEntries(directory).Length == 0);
-        }
-        finally
-        {
-            Directory.Delete(directory, recursive: true);
-        }
+        var belowFile = Path.Combine(typeof(WrongLinesTests).Assembly.Location, "data");
+        return AssertOneLineAsync(["local", "--data", belowFile], $"cannot create a directory in {belowFile}");
     }
 
     [Fact]
@@ -70,6 +60,25 @@ public sealed class WrongLinesTests
         finally
         {
             File.Delete(path);
+        }
+    }
+
+    private static async Task AssertOneLineAsync(string[] words, string part)
+    {
+        var directory = Directory.CreateTempSubdirectory("paxi-bench-tests-").FullName;
+        try
+        {
+            string[] arguments = [.. words, "--out", Path.Combine(directory, "out")];
+            var error = new StringWriter();
+            var status = await BenchCommandLine.RunAsync(BenchCommandLine.Create(), arguments, error);
+            Assert.Equal(ExitStatus.Usage, status);
+            var line = Assert.Single(error.ToString().TrimEnd().Split('\n'));
+            Assert.Contains(part, line, StringComparison.Ordinal);
+            Assert.True(words[0] == "etcd" || Directory.GetFileSystemEntries(directory).Length == 0);
+        }
+        finally
+        {
+            Directory.Delete(directory, recursive: true);
         }
     }
 }

@@ -5,6 +5,7 @@ using Paxi.Actors.Configuration;
 using Paxi.Node.Tests.Cli;
 using Paxi.Remoting.Configuration;
 using Paxi.Remoting.Security;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Node.Tests.Access;
@@ -139,7 +140,7 @@ public sealed class ReloadTests : CommandLineSpec
             MachineSettings.Load(Write("own.hocon", text), SettingsOverrides.None).Access.SecretHash();
     }
 
-    [Fact]
+    [UnixFact]
     public async Task A_reload_never_waits_for_a_pipe_and_names_what_it_did_not_read()
     {
         var (config, token) = (await CreatePipeAsync("config"), await CreatePipeAsync("token"));

@@ -46,7 +46,7 @@ public abstract class CommandLineSpec : IDisposable
     private protected async Task<Ran> RunAsync(params string[] arguments)
     {
         using var output = new MemoryStream();
-        using var error = new StringWriter();
+        using var error = new StringWriter { NewLine = "\n" };
         var context = new CliContext(output, error, new MemoryStream(Input), Terminal, () => Width) { OpenCluster = Open };
         var status = await PaxiCommandLine.RunAsync(arguments, context, Interrupt.Token);
         return new Ran(status, output.ToArray(), error.ToString());

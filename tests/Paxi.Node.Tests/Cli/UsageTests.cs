@@ -1,3 +1,4 @@
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Node.Tests.Cli;
@@ -55,13 +56,21 @@ public sealed class UsageTests : CommandLineSpec
     [Theory]
     [InlineData("mine.txt")]
     [InlineData("./mine.txt")]
-    [InlineData("link.txt")]
-    [InlineData("here/mine.txt")]
-    public async Task AFilmDoesNotOverwriteItsTranscript(string film)
+    public Task AFilmDoesNotOverwriteItsTranscript(string film) => AssertFilmIsRefusedAsync(film);
+
+    [UnixFact]
+    public async Task AFilmDoesNotOverwriteItsTranscriptThroughALink()
     {
-        var mine = Write("mine.txt", "mine");
         File.CreateSymbolicLink(PathOf("link.txt"), "mine.txt");
         Directory.CreateSymbolicLink(PathOf("here"), ".");
+
+        await AssertFilmIsRefusedAsync("link.txt");
+        await AssertFilmIsRefusedAsync("here/mine.txt");
+    }
+
+    private async Task AssertFilmIsRefusedAsync(string film)
+    {
+        var mine = Write("mine.txt", "mine");
 
         var error = await ErrorOfAsync("simulate", "--transcript", mine, "--film", PathOf(film));
 

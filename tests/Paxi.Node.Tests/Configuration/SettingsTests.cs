@@ -2,6 +2,7 @@ using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
 using Paxi.Node.Configuration;
+using Paxi.Node.Tests.Samples;
 using Paxi.Protocols.Paxos;
 using Paxi.Protocols.WPaxos;
 using Xunit;
@@ -53,7 +54,7 @@ public sealed class SettingsTests : ConfigurationFiles
         Assert.Equal("y", settings.Algorithm);
         Assert.Equal("y", settings.Section.GetString("algorithm"));
         Assert.Equal(JournalKind.Memory, settings.Journal);
-        Assert.Equal("/tmp/else \"where\"", settings.DataDirectory);
+        Assert.Equal(Path.GetFullPath("/tmp/else \"where\""), settings.DataDirectory);
     }
 
     [Fact]
@@ -338,5 +339,17 @@ public sealed class SettingsTests : ConfigurationFiles
             .Where(file => Path.GetFileName(file) is not ("common.hocon" or "secure.hocon")).Append(Path.Combine(root.FullName, "cluster.hocon"));
 
         Assert.All(files, file => Assert.NotEmpty(PaxiSettings.Load(file, SettingsOverrides.None).Replicas));
+    }
+
+    /// <summary>Users of the released samples may have keys that begin with <c>v1/</c>.</summary>
+    [Theory]
+    [InlineData("hocon/tour.hocon", true)]
+    [InlineData("hocon/regions.hocon", false)]
+    [InlineData("cluster.hocon", false)]
+    public void Only_the_tour_reserves_v1(string file, bool isReserved)
+    {
+        var settings = PaxiSettings.Load(Path.Combine(ReadmeTests.Root(), file), SettingsOverrides.None);
+
+        Assert.Equal(isReserved, settings.Section.GetBoolean("reserve-v1"));
     }
 }
