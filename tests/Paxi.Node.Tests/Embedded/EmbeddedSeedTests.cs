@@ -124,19 +124,23 @@ public sealed class EmbeddedSeedTests : IAsyncLifetime
     public async Task A_replica_that_lists_itself_joins_a_seed_node_that_has_just_refused_a_connection()
     {
         var opened = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        using var seedServes = new ManualResetEventSlim();
+        using var seedListens = new ManualResetEventSlim();
         var second = ReadyAsync(2, seeds: [1], listsItself: true, store: () =>
         {
             opened.SetResult();
-            Assert.True(seedServes.Wait(s_timeout));
+            Assert.True(seedListens.Wait(s_timeout));
             return new MemoryJournalStore();
         });
         await await Task.WhenAny(opened.Task, second);
         var seed = _hosts[2].Services.GetRequiredService<ActorSystem>().ActorSelection($"{AddressOf(1)}/user");
         Assert.Null((await seed.Ask<ActorIdentity>(new Identify(null), s_timeout)).Subject);
 
-        await (await ReadyAsync(1, seeds: [1], listsItself: true)).SetAsync("k", "v");
-        seedServes.Set();
+        var first = await ReadyAsync(1, seeds: [1], listsItself: true, store: () =>
+        {
+            seedListens.Set();
+            return new MemoryJournalStore();
+        });
+        await first.SetAsync("k", "v");
 
         Assert.Equal("v", await (await second).GetStringAsync("k"));
     }
