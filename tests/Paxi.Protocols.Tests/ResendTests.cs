@@ -328,6 +328,24 @@ public sealed class ResendTests(ITestOutputHelper output) : IDisposable
         Assert.Equal(21, outcomes.Count(static outcome => outcome == Outcome.Failed));
     }
 
+    [Fact]
+    public void A_trial_at_another_replica_does_not_lose_the_results_of_a_third()
+    {
+        Start("wpaxos");
+        var client = Open(_leader);
+        var slow = _cluster.Replicas[2];
+        WriteKeysAt(slow, keys: 40);
+        DelayReplies(client, TimeSpan.FromMilliseconds(700));
+        _cluster.Network.Link(slow, _leader).Delay = DelayDistribution.Constant(TimeSpan.FromMilliseconds(300));
+        Send(client, new Set("k0", new byte[1]));
+
+        // These results reach the client's replica after the trial of the first write has been passed on to it.
+        _cluster.World.Advance(TimeSpan.FromMilliseconds(400));
+        Repeat(40, key => Send(client, new Set($"other{key}", new byte[1])));
+        Send(client, new Set("k0", new byte[1]));
+        AssertDone(maxAttempts: 1.1);
+    }
+
     /// <summary>Prints the mean and the maximum, over ten seeds, of the slowest write.</summary>
     [ExtendedFact]
     public void Failovers_are_fast()
@@ -417,6 +435,15 @@ public sealed class ResendTests(ITestOutputHelper output) : IDisposable
         return _latencies.Max().TotalSeconds;
     }
 
+    /// <summary>Makes a replica the owner of the keys from <c>other0</c> on. These writes are not counted.</summary>
+    private void WriteKeysAt(ReplicaId owner, int keys)
+    {
+        var client = _cluster.AddClient([owner]);
+        Repeat(keys, key => client.Execute(new Set($"other{key}", new byte[1])));
+        _cluster.World.Advance(TimeSpan.FromSeconds(1));
+        _sent.Clear();
+    }
+
     private void Limit(int megabits)
     {
         _cluster.Network.LimitsReplies = true;
@@ -465,6 +492,7 @@ public sealed class ResendTests(ITestOutputHelper output) : IDisposable
     {
         Finish();
         output.WriteLine($"{_latencies.Count} of {_commands} done, with {AttemptsPerCommand:0.00} attempts each");
+        output.WriteLine($"The slowest took {_latencies.DefaultIfEmpty().Max().TotalSeconds:0.00} s");
         Assert.InRange(AttemptsPerCommand, 1, maxAttempts);
         Assert.Equal(_commands, _latencies.Count);
     }

@@ -19,6 +19,13 @@ internal sealed class ReplyRouter(
     ReplicaContext context, ITransport transport, ServedCommands served, IActorContext actor, Action<IClientReply> own)
 {
     private readonly Origins _origins = new();
+
+    /// <summary>
+    /// The clients whose sessions have since sent a request through another gateway. They still wait here for the
+    /// commands that this gateway has forwarded.
+    /// </summary>
+    private readonly Origins _earlierClients = new();
+
     private readonly IActorRef _gateway = actor.Self;
     private readonly IScheduler _scheduler = actor.System.Scheduler;
 
@@ -34,7 +41,15 @@ internal sealed class ReplyRouter(
     public WaitingSessions Waiting { get; } = new(context.Quorums);
 
     /// <summary>Sends the session's future replies to this origin.</summary>
-    public void Expect(ulong session, Origin origin) => _origins.Put(session, origin);
+    public void Expect(ulong session, Origin origin)
+    {
+        if (origin.Client is null && _origins.Find(session) is { Client: not null } direct)
+        {
+            _earlierClients.Put(session, direct);
+        }
+
+        _origins.Put(session, origin);
+    }
 
     /// <summary>
     /// A block may return to the gateway that its client contacted, if that replica has become the leader.
@@ -89,7 +104,7 @@ internal sealed class ReplyRouter(
 
         served.Answer(reply);
         Large.Release(reply);
-        if (_origins.Find(reply.Session) is { Client: { } client })
+        if (FindClient(reply.Session) is { Client: { } client })
         {
             Reply(client, reply);
         }
@@ -191,16 +206,19 @@ internal sealed class ReplyRouter(
         }
     }
 
+    private Origin? FindClient(ulong session) =>
+        _origins.Find(session) is { Client: not null } latest ? latest : _earlierClients.Find(session);
+
     private void Report(DropNotice notice, bool mayForward)
     {
         Large.Release(notice);
         Waiting.Remove(notice.Session, notice.Sequences.Count);
-        switch (_origins.Find(notice.Session))
+        switch (mayForward ? _origins.Find(notice.Session) : FindClient(notice.Session))
         {
             case { Client: { } client } when !ReferenceEquals(client, _gateway):
                 transport.Reply(client, notice.ToReplies());
                 break;
-            case { Client: null, Gateway: var asked } when mayForward:
+            case { Client: null, Gateway: var asked }:
                 context.Links.Send(asked, new ForwardReplies(notice.ToReplies()));
                 break;
         }
