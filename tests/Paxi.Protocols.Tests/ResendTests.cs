@@ -346,6 +346,49 @@ public sealed class ResendTests(ITestOutputHelper output) : IDisposable
         AssertDone(maxAttempts: 1.1);
     }
 
+    [Fact]
+    public void The_suspicion_of_an_owner_does_not_repeat_large_writes_to_another()
+    {
+        Start("wpaxos");
+        var client = Open(_leader);
+        var unsteady = _cluster.Node(_cluster.Replicas[1]);
+        WriteKeysAt(unsteady.Id, keys: 3);
+        Limit(megabits: 4);
+        var timeout = TimeSpan.FromSeconds(30);
+        Repeat(8, key => Send(client, new Set($"k{key}", new byte[200_000]) { Timeout = timeout }));
+        Repeat(3, key =>
+        {
+            Send(client, new Set($"other{key}", new byte[1]) { Timeout = timeout });
+            unsteady.Pause();
+            _cluster.World.Advance(TimeSpan.FromSeconds(0.9));
+            unsteady.Resume();
+            _cluster.World.Advance(TimeSpan.FromSeconds(1));
+        });
+        Finish();
+        var bytesPerByte = _sent.Sum(static sent => sent.Requests.Block.Payload.Length) / 1_600_000.0;
+        output.WriteLine($"{bytesPerByte:0.00} bytes per byte, {_latencies.Count} done");
+        Assert.InRange(bytesPerByte, 1, 1.2);
+        Assert.Equal(_commands, _latencies.Count);
+    }
+
+    [Fact]
+    public void Only_the_large_writes_to_a_lost_owner_are_repeated()
+    {
+        Start("wpaxos", "client.retry-interval = 1h");
+        var client = Open(_leader);
+        WriteKeysAt(_cluster.Replicas[1], keys: 4);
+        _cluster.Node(_cluster.Replicas[1]).Pause();
+        _cluster.Network.Link(_leader, _cluster.Replicas[2]).Delay =
+            DelayDistribution.Constant(TimeSpan.FromMilliseconds(200));
+        Repeat(4, key => Send(client, new Set($"other{key}", new byte[20_000])));
+        Repeat(16, _ =>
+        {
+            Send(client, new Set("k0", new byte[20_000]));
+            _cluster.World.Advance(TimeSpan.FromMilliseconds(50));
+        });
+        AssertDone(maxAttempts: 24.0 / 20);
+    }
+
     /// <summary>Prints the mean and the maximum, over ten seeds, of the slowest write.</summary>
     [ExtendedFact]
     public void Failovers_are_fast()

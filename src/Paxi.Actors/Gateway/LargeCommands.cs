@@ -137,6 +137,11 @@ internal sealed class LargeCommands(LinkSaturation saturation, ITimeProvider clo
         return notices;
     }
 
+    /// <summary>The sequence numbers of a session's commands that wait for another replica.</summary>
+    public List<long> ForwardedTo(ReplicaId replica, ulong session) => _sessions.TryGetValue(session, out var commands)
+        ? [.. commands.Where(pair => pair.Value.To == replica).Select(static pair => pair.Key)]
+        : [];
+
     /// <summary>Forgets the commands that a reply answers, refuses or interrupts.</summary>
     public void Release(IClientReply reply)
     {

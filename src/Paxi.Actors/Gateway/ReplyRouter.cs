@@ -98,7 +98,8 @@ internal sealed class ReplyRouter(
     {
         if (DropNotice.Read(reply) is { } dropped)
         {
-            Report(dropped, mayForward: false);
+            // No gateway forwards the notice of a failover, so a leader hint does not mean one here.
+            Report(dropped with { FailedOverAt = null }, mayForward: false);
             return;
         }
 
@@ -186,8 +187,8 @@ internal sealed class ReplyRouter(
     {
         foreach (var session in Waiting.Take(proposer))
         {
-            Large.Release(session, request: null);
-            Report(new DropNotice(session, NeedsPause: false, []) { FailedOverAt = context.Self }, mayForward: false);
+            var notice = new DropNotice(session, NeedsPause: false, Large.ForwardedTo(proposer, session));
+            Report(notice with { FailedOverAt = context.Self }, mayForward: false);
         }
     }
 

@@ -232,7 +232,7 @@ internal sealed class ClientSession
         var dropped = _window.FindAll(notice.Sequences);
         if (notice.FailedOverAt is { } replica)
         {
-            OnFailedOver(_settings.Replicas.IndexOf(replica), now);
+            OnFailedOver(_settings.Replicas.IndexOf(replica), [.. dropped], now);
         }
         else if (notice.NeedsPause)
         {
@@ -355,7 +355,8 @@ internal sealed class ClientSession
     }
 
     /// <param name="replica">The index of the replica, or -1 if the client knows it only by its address.</param>
-    private void OnFailedOver(int replica, long now)
+    /// <param name="named">The commands that the notice names.</param>
+    private void OnFailedOver(int replica, HashSet<PendingCommand> named, long now)
     {
         if (replica < 0)
         {
@@ -365,12 +366,17 @@ internal sealed class ClientSession
         {
             // The session may have moved on to the very replica that has failed.
             _sender.Replicas.SwitchTo(replica, now);
-            OnInterrupted(now);
+            _timer.OnHeard(now);
+            _sender.ResendSoon(command => command.Target != replica || MayBeLost(command), now);
         }
         else
         {
-            _sender.ResendSoon(command => command.Target == replica, now);
+            _sender.ResendSoon(command => command.Target == replica && MayBeLost(command), now);
         }
+
+        // A large command that is not named waits for another owner. If the replica has overlooked it, a trial follows.
+        bool MayBeLost(PendingCommand command) => !_sender.Replicas.HasNoLeader || !command.NeedsTrial
+            || command.Body.Length < ProgressNotice.LargeBytes || named.Contains(command);
     }
 
     /// <summary>

@@ -20,8 +20,9 @@ internal sealed record DropNotice(ulong Session, bool NeedsPause, List<long> Seq
     private const ulong NoSession = ulong.MaxValue;
 
     /// <summary>
-    /// If set, the notice names no commands. This replica has lost the leader or owner of some, and can serve their
-    /// retries. It travels as the leader hint.
+    /// If set, this replica has lost the leader or owner of some commands, and can serve their retries. The notice
+    /// names only those that went to an owner and have <see cref="ProgressNotice.LargeBytes"/> or more. The replica
+    /// travels as the leader hint.
     /// </summary>
     public ReplicaId? FailedOverAt { get; init; }
 
@@ -42,7 +43,8 @@ internal sealed record DropNotice(ulong Session, bool NeedsPause, List<long> Seq
                 notice.Sequences.Add(reader.VarInt());
             }
 
-            return notice.Sequences.Count > 0 ? notice : notice with { FailedOverAt = replies.Leader };
+            var isFailover = notice.Sequences.Count == 0 || replies.Leader != default;
+            return isFailover ? notice with { FailedOverAt = replies.Leader } : notice;
         }
         catch (WireFormatException)
         {
