@@ -389,6 +389,67 @@ public sealed class ResendTests(ITestOutputHelper output) : IDisposable
         AssertDone(maxAttempts: 24.0 / 20);
     }
 
+    [Theory]
+    [MemberData(nameof(Protocols))]
+    public void Many_lock_commands_with_late_replies_are_not_repeated(string protocol)
+    {
+        var client = StartForLocks(protocol);
+        DelayReplies(client, TimeSpan.FromSeconds(3));
+        Repeat(500, key => Send(client, LockWrite(key)));
+        AssertDone(maxAttempts: 1.2);
+    }
+
+    [Theory]
+    [MemberData(nameof(Protocols))]
+    public void A_backlog_of_lock_commands_drains_under_normal_load(string protocol)
+    {
+        var client = StartForLocks(protocol);
+
+        // The values need half of the bandwidth.
+        Limit(megabits: 16);
+        foreach (var replica in _cluster.Replicas)
+        {
+            _cluster.Network.Link(client.Name, $"{replica}").Clog(TimeSpan.FromSeconds(2.5));
+        }
+
+        ForTenSeconds(() => Repeat(20, key => Send(client, LockWrite(key, bytes: 2500))));
+        AssertDone(maxAttempts: 1.2);
+        Assert.InRange(_latencies.TakeLast(20).Max().TotalSeconds, 0, 0.2);
+    }
+
+    [Theory]
+    [InlineData("paxos", false)]
+    [InlineData("wpaxos", false)]
+    [InlineData("paxos", true)]
+    [InlineData("wpaxos", true)]
+    public void Many_lost_lock_commands_are_repeated_soon(string protocol, bool isFrozen)
+    {
+        var client = StartForLocks(protocol);
+        _cluster.Network.Link(client.Name, $"{_leader}").IsCut = true;
+        if (isFrozen)
+        {
+            _cluster.Node(_leader).Pause();
+        }
+
+        Repeat(10, _ =>
+        {
+            Repeat(20, key => Send(client, LockWrite(key)));
+            _cluster.World.Advance(TimeSpan.FromMilliseconds(10));
+        });
+        AssertDone(maxAttempts: 2);
+        Assert.InRange(_latencies.Max().TotalSeconds, 0, 0.7);
+    }
+
+    [Fact]
+    public void Every_lock_command_is_repeated_after_half_of_its_time()
+    {
+        var client = StartForLocks("paxos");
+        _cluster.Network.Loses = static message => message is ClientRequests;
+        Repeat(500, key => Send(client, LockWrite(key)));
+        _cluster.World.Advance(TimeSpan.FromSeconds(3.4));
+        Assert.True(AttemptsPerCommand >= 2);
+    }
+
     /// <summary>Prints the mean and the maximum, over ten seeds, of the slowest write.</summary>
     [ExtendedFact]
     public void Failovers_are_fast()
@@ -485,6 +546,19 @@ public sealed class ResendTests(ITestOutputHelper output) : IDisposable
         Repeat(keys, key => client.Execute(new Set($"other{key}", new byte[1])));
         _cluster.World.Advance(TimeSpan.FromSeconds(1));
         _sent.Clear();
+    }
+
+    /// <summary>It has as much time as the renewal of a lock of 10 s.</summary>
+    private static Put LockWrite(int key, int bytes = 1) =>
+        new($"lock{key % 20}", new byte[bytes]) { HasPriority = true, Timeout = TimeSpan.FromSeconds(6.6) };
+
+    private SimulatedClient StartForLocks(string protocol)
+    {
+        Start(protocol);
+        var client = Open(_leader);
+        Repeat(20, key => Assert.Equal(Outcome.Done, client.Execute(LockWrite(key)).Outcome));
+        _sent.Clear();
+        return client;
     }
 
     private void Limit(int megabits)
