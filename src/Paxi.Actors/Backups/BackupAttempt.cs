@@ -25,6 +25,9 @@ internal sealed class BackupAttempt(long id, BackupContents contents, HashSet<Re
     private readonly List<Participant> _participants = [];
     private BackupCall[] _absent = [];
 
+    /// <inheritdoc cref="BackupRequest.TimeoutSeconds"/>
+    public int TimeoutSeconds { get; init; }
+
     public BackupFailure? Failure { get; private set; }
 
     public IEnumerable<BackupRound> Rounds(IReadOnlyList<ReplicaId> replicas, TimeSpan delay)
@@ -219,7 +222,8 @@ internal sealed class BackupAttempt(long id, BackupContents contents, HashSet<Re
         }
     }
 
-    private BackupCall StartAt(ReplicaId replica) => new(replica, Request(BackupStep.Start));
+    private BackupCall StartAt(ReplicaId replica) =>
+        new(replica, Request(BackupStep.Start) with { TimeoutSeconds = TimeoutSeconds });
 
     private BackupRequest Request(BackupStep step) => new(id, step);
 

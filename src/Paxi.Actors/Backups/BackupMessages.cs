@@ -32,6 +32,12 @@ internal sealed record BackupRequest(long Id, BackupStep Step)
     /// <summary>Bounds how long a learner is busy with one request.</summary>
     public const int MaxLimit = 8192;
 
+    /// <summary>The limit of <see cref="TimeoutSeconds"/>.</summary>
+    public const int MaxTimeoutSeconds = 600;
+
+    /// <summary>In a start, how long the command waits for an answer. It asks no other replica meanwhile.</summary>
+    public int TimeoutSeconds { get; init; }
+
     /// <summary>The number of records that the command has received, and the replica can drop.</summary>
     public long Received { get; init; }
 

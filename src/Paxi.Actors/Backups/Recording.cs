@@ -15,6 +15,9 @@ internal sealed class Recording(long maxBytes)
 
     public TimeSpan LastRequestAt { get; set; }
 
+    /// <summary>How long the command may be waiting for other replicas between two requests.</summary>
+    public TimeSpan MaxPause { get; init; }
+
     /// <summary>Whether any request has followed the start.</summary>
     public bool IsInUse { get; set; }
 

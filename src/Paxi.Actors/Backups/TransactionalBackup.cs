@@ -17,6 +17,13 @@ internal sealed class TransactionalBackup(IReadOnlyList<ReplicaId> replicas, Ran
     /// <summary>The limit of <see cref="BackupContents.EstimatedBytes"/>.</summary>
     public long MaxBytes { get; init; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 2;
 
+    /// <summary>How long the caller waits for an answer. A time that the replicas would not allow is reduced.</summary>
+    public TimeSpan Timeout
+    {
+        get;
+        init => field = TimeSpan.FromSeconds(Math.Min(value.TotalSeconds, BackupRequest.MaxTimeoutSeconds));
+    }
+
     /// <summary>After the last round, why there is no backup; null if there is one.</summary>
     public BackupFailure? Failure { get; private set; }
 
@@ -26,7 +33,10 @@ internal sealed class TransactionalBackup(IReadOnlyList<ReplicaId> replicas, Ran
         var suspects = new HashSet<ReplicaId>();
         for (var failures = 0; failures < MaxAttempts; failures++)
         {
-            var attempt = new BackupAttempt(random.NextInt64(), _contents, suspects, MaxBytes);
+            var attempt = new BackupAttempt(random.NextInt64(), _contents, suspects, MaxBytes)
+            {
+                TimeoutSeconds = (int)Math.Ceiling(Timeout.TotalSeconds),
+            };
             var pause = failures == 0 ? TimeSpan.Zero : s_backoff * (1 << (failures - 1));
             foreach (var round in attempt.Rounds(replicas, pause))
             {

@@ -30,6 +30,9 @@ public sealed class BackupRecorder(
     /// <summary>The awaited keys of all participants return in one request, and may take this much of it.</summary>
     private const int AwaitedBytes = 32 << 10;
 
+    /// <summary>A call to a slow replica can take one timeout each to find, to identify and to ask it.</summary>
+    private const int TimeoutsInPause = 3;
+
     private static readonly TimeSpan s_idleTimeout = TimeSpan.FromSeconds(30);
 
     private readonly KeyValueStore? _store = IWrappedMachine.StoreWithin(context.OwnStateMachine);
@@ -95,7 +98,7 @@ public sealed class BackupRecorder(
     {
         foreach (var (id, recording) in _recordings)
         {
-            if (now - recording.LastRequestAt > s_idleTimeout)
+            if (IsIdle(recording, now) && now - recording.LastRequestAt > recording.MaxPause)
             {
                 _recordings.Remove(id);
             }
@@ -121,7 +124,7 @@ public sealed class BackupRecorder(
 
         if (request.Step == BackupStep.Start)
         {
-            Start(request.Id, query);
+            Start(request, query, now);
         }
 
         if (!_recordings.TryGetValue(request.Id, out var recording) || recording.Failure is not null)
@@ -152,13 +155,17 @@ public sealed class BackupRecorder(
         });
     }
 
-    private void Start(long id, KeysQuery query)
+    private static bool IsIdle(Recording recording, TimeSpan now) => now - recording.LastRequestAt > s_idleTimeout;
+
+    private void Start(BackupRequest request, KeysQuery query, TimeSpan now)
     {
         // A repeated request starts anew, because the answer must have the epoch in which the recording began.
-        _recordings.Remove(id);
+        _recordings.Remove(request.Id);
 
         // A start that was answered too late is never ended. Like a failed recording, it must keep no attempt out.
-        var unused = _recordings.Where(static one => !one.Value.IsInUse || one.Value.Failure is not null).ToList();
+        // Neither must a command with a long timeout, which may have been killed.
+        var unused = _recordings
+            .Where(one => !one.Value.IsInUse || one.Value.Failure is not null || IsIdle(one.Value, now)).ToList();
         if (_recordings.Count == MaxRecordings && unused.Count > 0)
         {
             _recordings.Remove(unused.MinBy(static one => one.Value.LastRequestAt).Key);
@@ -178,7 +185,9 @@ public sealed class BackupRecorder(
         }
         else
         {
-            _recordings.Add(id, new Recording(_memoryBytes / 8 / MaxRecordings));
+            var timeout = TimeSpan.FromSeconds(Math.Clamp(request.TimeoutSeconds, 0, BackupRequest.MaxTimeoutSeconds));
+            _recordings.Add(
+                request.Id, new Recording(_memoryBytes / 8 / MaxRecordings) { MaxPause = TimeoutsInPause * timeout });
         }
     }
 

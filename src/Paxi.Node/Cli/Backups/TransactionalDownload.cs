@@ -25,7 +25,10 @@ internal sealed class TransactionalDownload(
 
     private readonly ConcurrentDictionary<ReplicaId, AdminConnection> _connections = [];
     private readonly TransactionalBackup _backup = new(
-        [.. cluster.Settings.IdsFrom(first ?? cluster.Nearest ?? cluster.Settings.Ids[0])], Random.Shared);
+        [.. cluster.Settings.IdsFrom(first ?? cluster.Nearest ?? cluster.Settings.Ids[0])], Random.Shared)
+    {
+        Timeout = AtLeast(AdminChannel.DefaultTimeout, timeout),
+    };
 
     /// <summary>Fetches all keys. Returns null on success, and otherwise why that was not possible.</summary>
     public async Task<string?> FetchAsync(CancellationToken cancellation)
@@ -95,7 +98,7 @@ internal sealed class TransactionalDownload(
         }
     }
 
-    private TimeSpan AtLeast(TimeSpan minimum) => timeout > minimum ? timeout.Value : minimum;
+    private static TimeSpan AtLeast(TimeSpan minimum, TimeSpan? time) => time > minimum ? time.Value : minimum;
 
     private async Task CallAsync(AdminChannel channel, BackupCall call, CancellationToken cancellation)
     {
@@ -106,7 +109,7 @@ internal sealed class TransactionalDownload(
                 ? open
                 : await ConnectAsync(channel, call.Replica, cancellation);
             call.Answer = await connection.AskAsync<BackupAnswer>(
-                AdminOperation.Backup, call.Request, AtLeast(AdminChannel.DefaultTimeout), cancellation);
+                AdminOperation.Backup, call.Request, _backup.Timeout, cancellation);
             _connections[call.Replica] = connection;
         }
         catch (AdminException problem)
@@ -119,8 +122,8 @@ internal sealed class TransactionalDownload(
 
     private async Task<AdminConnection> ConnectAsync(AdminChannel channel, ReplicaId id, CancellationToken cancellation)
     {
-        var connection = await channel.ConnectAsync(
-            cluster.Settings.Find(id), AtLeast(s_connectTimeout), isForBackup: true, cancellation);
+        var limit = timeout > _backup.Timeout ? _backup.Timeout : AtLeast(s_connectTimeout, timeout);
+        var connection = await channel.ConnectAsync(cluster.Settings.Find(id), limit, isForBackup: true, cancellation);
         var found = DeploymentIdentity.Show(connection.Info.Deployment);
         return found == ((client as PaxiClient)?.ClusterId ?? found)
             ? connection

@@ -259,14 +259,34 @@ public sealed class BackupScenarioTests : SweepScenario
         Assert.Equal(("a=1 b=1", 2), (Finish(backup), backup.Attempts));
     }
 
-    [Fact]
-    public void Abandoned_backups_are_limited_and_expire()
+    [Theory]
+    [InlineData(true, 120, 1)]
+    [InlineData(false, 120, 1)]
+    [InlineData(true, 10, 2)]
+    [InlineData(false, 10, 2)]
+    public void Recordings_outlast_a_slow_call_within_the_timeout(bool isStart, int timeoutSeconds, int attempts)
+    {
+        Start();
+        Transfer("1");
+        var backup = Begin(Omission.None, "1.1 2.1 3.1", timeoutSeconds);
+        backup.IsHeld = call => call.Replica.Zone == 3 && (isStart || call.Request.Step == BackupStep.List);
+        Pass(40);
+        Assert.False(backup.HasEnded);
+        backup.IsHeld = static _ => false;
+
+        Assert.Equal(("a=1 b=1", attempts), (Finish(backup), backup.Attempts));
+    }
+
+    [Theory]
+    [InlineData(10)]
+    [InlineData(600)]
+    public void Abandoned_backups_are_limited_and_expire(int timeoutSeconds)
     {
         Start();
         Transfer("1");
         for (var abandoned = 0; abandoned < 4; abandoned++)
         {
-            PauseAt(Begin(Omission.None, "1.1 2.1"), IsSecondPage);
+            PauseAt(Begin(Omission.None, "1.1 2.1", timeoutSeconds), IsSecondPage);
         }
 
         var backup = Begin(Omission.None, "1.1 2.1");
@@ -391,10 +411,14 @@ public sealed class BackupScenarioTests : SweepScenario
     private void Transfer(string value, string at = "1.1") =>
         Do(at, new Transact([Write("a", value), Write("b", value)]));
 
-    private SimulatedBackup Begin(Omission omission, string replicas)
+    private SimulatedBackup Begin(Omission omission, string replicas, int timeoutSeconds = 10)
     {
         ReplicaId[] ids = [.. replicas.Split(' ').Select(static id => ReplicaId.Parse(id))];
-        var backup = new SimulatedBackup(Cluster, ids, _random, omission) { PageKeys = 1 };
+        var backup = new SimulatedBackup(Cluster, ids, _random, omission)
+        {
+            PageKeys = 1,
+            Timeout = TimeSpan.FromSeconds(timeoutSeconds),
+        };
         backup.Start();
         return backup;
     }

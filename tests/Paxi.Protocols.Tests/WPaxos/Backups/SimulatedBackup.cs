@@ -21,6 +21,9 @@ internal sealed class SimulatedBackup(SimulatedCluster cluster, ReplicaId[] repl
 
     public int PageKeys { get; init; } = 6;
 
+    /// <summary>The timeout that the replicas are told.</summary>
+    public TimeSpan Timeout { get; init; }
+
     /// <summary>The backup pauses before a round while this is false.</summary>
     public Func<BackupRequest, bool> MaySend { get; set; } = static _ => true;
 
@@ -43,7 +46,8 @@ internal sealed class SimulatedBackup(SimulatedCluster cluster, ReplicaId[] repl
 
     public bool HasEnded => Saved is not null || Failure is not null;
 
-    public void Start(Action? ended = null) => Start(new TransactionalBackup(replicas, random), ended);
+    public void Start(Action? ended = null) =>
+        Start(new TransactionalBackup(replicas, random) { Timeout = Timeout }, ended);
 
     public void StartWithMemory(long bytes) =>
         Start(new TransactionalBackup(replicas, random) { MaxBytes = bytes }, ended: null);
