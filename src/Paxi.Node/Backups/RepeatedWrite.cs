@@ -13,14 +13,21 @@ internal static class RepeatedWrite
 
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
 
-    /// <returns>The successful reply; otherwise one with an unknown outcome, or else the last failure.</returns>
-    public static async Task<Reply> SendAsync(Func<Task<Reply>> send, CancellationToken cancellation)
+    /// <summary>A protocol that lacks the command has executed no attempt, so its refusal is a known outcome.</summary>
+    public static Task<Reply> SendAsync(Func<Task<Reply>> send, CancellationToken cancellation) => SendAsync(
+        send,
+        static reply => reply is { Outcome: Outcome.Done } or { Store: StoreRefusal { Fault: StoreFault.NoOrder } },
+        cancellation);
+
+    /// <returns>The conclusive reply; otherwise one with an unknown outcome, or else the last failure.</returns>
+    public static async Task<Reply> SendAsync(
+        Func<Task<Reply>> send, Func<Reply, bool> isConclusive, CancellationToken cancellation)
     {
         Reply? unknown = null;
         for (var (attempt, pause) = (1, FirstPause); ; attempt++, pause *= 2)
         {
             var reply = await send();
-            if (reply.Outcome == Outcome.Done)
+            if (isConclusive(reply))
             {
                 return reply;
             }

@@ -32,6 +32,12 @@ internal interface IClusterAccess : IAsyncDisposable
     /// <summary>Adds the voters that have joined or moved to <see cref="Settings"/>.</summary>
     Task FollowVotersAsync(CancellationToken cancellation);
 
+    /// <summary>
+    /// Returns the settings that the client's cluster runs with, and adds its HTTP addresses to <see cref="Settings"/>.
+    /// </summary>
+    /// <exception cref="PaxiFailedException">No replica has reported them.</exception>
+    Task<PaxiSettings> DiscoverAsync(IPaxiClient client, TimeSpan? timeout, CancellationToken cancellation);
+
     /// <summary>Sends a command. A failed or unknown outcome is returned in the reply, and is not thrown.</summary>
     /// <param name="first">The replica to try first; null for the nearest, or else the first one listed.</param>
     Task<Reply> SendAsync(Command command, ReplicaId? first, CancellationToken cancellation);
@@ -115,6 +121,20 @@ internal sealed class ClusterAccess(PaxiSettings settings, ReplicaId? nearest = 
             Settings = Settings with { Replicas = current };
             (_rest, _admin) = (null, new(Settings));
         }
+    }
+
+    public async Task<PaxiSettings> DiscoverAsync(IPaxiClient client, TimeSpan? timeout, CancellationToken cancellation)
+    {
+        var areFromCluster = IsForwarded || nearest is not null;
+        if (areFromCluster)
+        {
+            return Settings;
+        }
+
+        var info = await ClusterDiscovery.AskAsync(Settings, (client as PaxiClient)?.ClusterId, timeout, cancellation);
+        var replicas = Settings.Replicas.Select(one => ClusterDiscovery.WithRest(one, info, Settings.Tls is not null));
+        Settings = Settings with { Replicas = [.. replicas] };
+        return info.ForClient($"replica {info.From}", MachineSettings.Of(Settings));
     }
 
     public async Task<Reply> SendAsync(Command command, ReplicaId? first, CancellationToken cancellation)

@@ -92,7 +92,7 @@ public sealed class AtTests : CommandLineSpec
 
         var restored = await RunAsync($"restore {backup} --overwrite --timeout 100 --at 127.0.0.1:{inside}");
 
-        Assert.Contains("Fences may repeat", restored.Error, StringComparison.Ordinal);
+        Assert.Contains("fences may repeat", restored.Error, StringComparison.Ordinal);
         Assert.Equal(0, restored.Status);
     }
 

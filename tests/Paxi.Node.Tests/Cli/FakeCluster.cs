@@ -18,9 +18,15 @@ internal sealed class FakeCluster : IClusterAccess
     {
         Settings = settings;
         Rest = new ReplicaApi(new HttpClient(_handler));
+        Replica = (port, path) => Store is not null && port == 8181 && path == "/status"
+            ? (HttpStatusCode.OK, """{"id":"1.1","algorithm":"paxos","state":"running","members":[],"roles":{}}""")
+            : null;
     }
 
     public PaxiSettings Settings { get; }
+
+    /// <summary>The protocol that the replicas report; null for that of the file.</summary>
+    public string? Algorithm { get; set; }
 
     public ReplicaApi Rest { get; }
 
@@ -60,6 +66,9 @@ internal sealed class FakeCluster : IClusterAccess
         Task.FromResult(Store ?? throw new InvalidOperationException("no connection was expected"));
 
     public Task FollowVotersAsync(CancellationToken cancellation) => Task.CompletedTask;
+
+    public Task<PaxiSettings> DiscoverAsync(IPaxiClient client, TimeSpan? timeout, CancellationToken cancellation) =>
+        Task.FromResult(Settings with { Algorithm = Algorithm ?? Settings.Algorithm });
 
     public ReplicaApi CreateRest(TimeSpan timeout) => new(CreateHttpClient(), timeout);
 

@@ -1,5 +1,6 @@
 using System.Reflection;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
 using Xunit;
 
@@ -32,7 +33,8 @@ public sealed class InterferenceTests
     {
         var saved = await BackUpAsync();
         var sent = 0;
-        _interceptor.Answer = command => command.GetType() == lost && ++sent == 1 ? TimedOut(outcome) : null;
+        _interceptor.Answer = command =>
+            command.GetType() == lost && command.Mode == ReadMode.Log && ++sent == 1 ? TimedOut(outcome) : null;
 
         var run = await RunAsync($"restore {PathOf("file")} --overwrite");
         Assert.Equal((0, ""), (run.Status, run.Error));

@@ -49,7 +49,7 @@ public sealed class ProtocolOptionTests : CommandLineSpec
         };
         var settings = PaxiSettings.Load(null, new SettingsOverrides { Algorithm = algorithm, Zones = 1, Nodes = 3 });
 
-        RevisionBump.WarnWithoutFloor(context, settings);
+        RevisionBump.WarnWithoutFloor(context, new(settings));
 
         Assert.Equal(warns, error.ToString().Contains("revision-floor", StringComparison.Ordinal));
     }

@@ -1,6 +1,7 @@
 using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Configuration;
 using Paxi.Actors.Store;
 using Paxi.Core.Commands;
 using Paxi.Node.Backups;
@@ -83,6 +84,27 @@ public sealed class BackupTests
         Assert.Matches(restored, await RunAsync(cluster, "restore", file));
         Assert.StartsWith("0 ", await RunAsync(cluster, "put", "k", "v", "--ttl", "600"), StringComparison.Ordinal);
         Assert.Matches(entry, await RunAsync(cluster, "get", "k", "--prefix", "--json"));
+    }
+
+    [Theory]
+    [InlineData("restore")]
+    [InlineData("import")]
+    [Trait("Category", "processes")]
+    public async Task A_file_with_only_addresses_is_enough_for_the_floors_of_wpaxos(string verb)
+    {
+        await using var cluster = new TestCluster(2, "algorithm = wpaxos\njournal = memory");
+        var file = Path.Combine(cluster.Directory, "keys.backup");
+        await File.WriteAllTextAsync(file, Cli.BackupOriginTests.Sample);
+        var addresses = string.Join(", ", cluster.Settings.Replicas.Select(one => $"\"{one.Id}\" = \"{one.Remote}\""));
+        var bare = PaxiSettings.Parse("client.conf", $"paxi.address {{ {addresses} }}", SettingsOverrides.None);
+        await cluster.StartAsync(1, 2);
+
+        Assert.Matches("^0 ", await RunAsync(bare, verb, file));
+        Assert.Matches("\"mod_revision\":7[0-9]{16}[,}]", await RunAsync(bare, "get", "k", "--prefix", "--json"));
+        Assert.Matches("^0 the keys continue above", await RunAsync(bare, "bump-revision"));
+        Assert.Matches("^0 saved .*whole transactions\n$", await RunAsync(bare, "backup", file));
+        Assert.Matches("\"fence\":8[0-9]{16}", await RunAsync(bare, "restore", file, "--verify", "--json"));
+        Assert.Matches("each key has its own log", await RunAsync(bare, "retention"));
     }
 
     /// <summary>Without the adaptive policy, one read of a key would be enough to move it.</summary>
@@ -357,6 +379,9 @@ public sealed class BackupTests
             async () => await new RangeSnapshotDownload(otherAccess, client, null)
                 .ReadAsync(KeyRange.All, 1, default).SingleAsync());
         Assert.StartsWith("1.1: cluster ID mismatch", refusal.Message, StringComparison.Ordinal);
+        var foreign = await Assert.ThrowsAsync<PaxiFailedException>(
+            () => otherAccess.DiscoverAsync(client, timeout: null, default));
+        Assert.Matches("cluster ID mismatch", foreign.Reply.Error);
     }
 
     [Fact]
@@ -448,11 +473,17 @@ public sealed class BackupTests
     }
 
     /// <returns>The exit status, and all that was printed.</returns>
-    private static async Task<string> RunAsync(TestCluster cluster, params string[] arguments)
+    private static Task<string> RunAsync(TestCluster cluster, params string[] arguments) =>
+        RunAsync(cluster.Settings, arguments);
+
+    private static async Task<string> RunAsync(PaxiSettings settings, params string[] arguments)
     {
         using var output = new MemoryStream();
         using var error = new StringWriter();
-        var context = new CliContext(output, error, Stream.Null, false, static () => 80) { OpenCluster = _ => new ClusterAccess(cluster.Settings) };
+        var context = new CliContext(output, error, Stream.Null, false, static () => 80)
+        {
+            OpenCluster = _ => new ClusterAccess(settings),
+        };
         var status = await PaxiCommandLine.RunAsync(
             arguments is ["placement" or "owner", ..] or [.., "--id", _] ? arguments : [.. arguments, "--id", "1.2"],
             context);

@@ -16,6 +16,12 @@ internal static class AbsentVoters
         try
         {
             var status = await ClusterStatus.ReadAsync(cluster.Settings, cluster.Rest, cancellation);
+            if (status.Answering == 0)
+            {
+                context.Error.WriteLine("warning: The quota and the voters cannot be checked, because no replica "
+                    + "reports its status. `paxi status` shows the reason.");
+            }
+
             var newest = status.Replicas.Select(static line => line.Epoch).MaxBy(static epoch => epoch.Number);
             foreach (var voter in newest?.NeverJoined ?? [])
             {

@@ -9,7 +9,6 @@ using Paxi.Node.Backups;
 using Paxi.Node.Cli.Store;
 using Paxi.Node.Common;
 using Paxi.Node.Export;
-using Paxi.Protocols.WPaxos;
 
 namespace Paxi.Node.Cli.Backups;
 
@@ -137,20 +136,21 @@ internal static class BackupSubcommands
                 var restore = await Files.LoadAsync(
                     () => Prepare(context, cluster, input, cancellation), cancellation);
                 return await StoreCall.RunAsync(context, common, parsed, cluster, async call =>
-                    !parsed.GetValue(overwrite) && await AnyKeyAsync(call, cluster, cancellation) is { } key
-                        ? call.NotDone(Outcome.Failed, "failed, without effect",
+                {
+                    var protocol = await ClusterProtocol.AskAsync(call, cluster, cancellation);
+                    if (!parsed.GetValue(overwrite) && await AnyKeyAsync(call, cluster, cancellation) is { } key)
+                    {
+                        return call.NotDone(Outcome.Failed, "failed, without effect",
                             $"the cluster already has keys, such as {Inputs.Quote(key)}; restore into a new one"
                             + (input.IsOfEtcd
                                 ? ". Use --overwrite only to resume a restore before any client has written, "
                                     + "because it gives the keys their old revisions again"
-                                : ", or use --overwrite"))
-                        : await WarnAndRestoreAsync(call), cancellation);
+                                : ", or use --overwrite"));
+                    }
 
-                async Task<int> WarnAndRestoreAsync(StoreCall call)
-                {
                     await AbsentVoters.WarnAsync(context, cluster, cancellation);
-                    return await restore(call);
-                }
+                    return await restore(call, protocol);
+                }, cancellation);
             }
             catch (Exception problem) when (problem is InvalidDataException || Files.IsOfThePath(problem))
             {
@@ -167,22 +167,25 @@ internal static class BackupSubcommands
     }
 
     /// <summary>Checks the whole file, and returns the function that writes it to a cluster.</summary>
-    private static Func<StoreCall, Task<int>> Prepare(
+    private static Func<StoreCall, ClusterProtocol, Task<int>> Prepare(
         CliContext context, IClusterAccess cluster, RestoreInput input, CancellationToken cancellation)
     {
         if (input.IsOfEtcd)
         {
             var snapshot = input.ReadSnapshot();
-            return call => new EtcdRestore(context, call, snapshot, cancellation).RunAsync();
+            return (call, _) => new EtcdRestore(context, call, snapshot, cancellation).RunAsync();
         }
 
         var source = input.OpenExport();
         var summary = source.Check();
         var placement = SavedPlacement.Of(summary);
-        var preparation = new RestorePreparation(context, cluster, summary, source.Needs);
-        return async call => await RestoreAsync(
-            context, call, source, summary, await preparation.BeforeRestoreAsync(call, placement, cancellation),
-            ExportSubcommands.KeysAtOnce(cluster, WritesAtOnce), cancellation);
+        return async (call, protocol) =>
+        {
+            var lockFloor = await new RestorePreparation(context, cluster, protocol, summary, source.Needs)
+                .BeforeRestoreAsync(call, placement, cancellation);
+            return await RestoreAsync(
+                context, call, source, summary, lockFloor, protocol.KeysAtOnce(WritesAtOnce), cancellation);
+        };
     }
 
     private static UsageException Refusal(string path, Exception problem) => ExportSubcommands.Refusal(
@@ -237,6 +240,7 @@ internal static class BackupSubcommands
         BackupFile target, CancellationToken cancellation)
     {
         var hasQuorum = false;
+        var protocol = ClusterProtocol.TotalOrder;
         string? obstacle = null;
         try
         {
@@ -287,10 +291,14 @@ internal static class BackupSubcommands
         // Returns null if the required consistency is not available.
         async Task<ExportSummary?> SaveKeysAsync(PerKeyReader perKey)
         {
-            // A client's configuration may omit the protocol, and then names the default, which has a total order.
-            var protocol = KnownProtocols.Named(cluster.Settings.Algorithm);
-            var mayRecord = protocol is WPaxosProtocol || (perKey.HasScans && protocol is { Promises.OneLog: true });
-            if (mayRecord && consistency != PerKey)
+            // Scans of single keys exist only without a total order.
+            if (perKey.HasScans)
+            {
+                protocol = await ClusterProtocol.WithoutOrderAsync(call, cluster, cancellation);
+            }
+
+            await cluster.FollowVotersAsync(cancellation);
+            if (protocol.RecordsTransactions && consistency != PerKey)
             {
                 using var whole = new TransactionalDownload(cluster, call.Client, first, call.Timeout);
                 obstacle = await whole.FetchAsync(cancellation);
@@ -321,7 +329,7 @@ internal static class BackupSubcommands
         async Task<BackupOrigin?> OriginAsync(long revision)
         {
             var origin = (await ClusterFloors.ReadAsync(cluster, cancellation)).ToOrigin(revision);
-            if (origin is null && KnownProtocols.Named(cluster.Settings.Algorithm) is { Promises.PlacementRules: true })
+            if (origin is null && protocol.HasFloors)
             {
                 context.Error.WriteLine("warning: The backup has no floors and no placement rules, because no replica "
                     + "reported them. That needs release 0.5.0 or later, and a reachable http-address on servers.");
@@ -347,7 +355,6 @@ internal static class BackupSubcommands
             };
         }
 
-        await cluster.FollowVotersAsync(cancellation);
         return new PerKeyReader(refusal.Fault == StoreFault.NoOrder ? call.ScanAsync : null, ReadListedAsync);
 
         async IAsyncEnumerable<ExportedKey> ReadListedAsync(KeyRange range)
@@ -381,9 +388,13 @@ internal static class BackupSubcommands
         StoreCall call, IClusterAccess cluster, CancellationToken cancellation)
     {
         var perKey = await PerKeyReaderAsync(call, cluster, cancellation);
-        return perKey is null
-            ? (await call.DoAsync<ScanResult>(First)).Entries is [var first, ..] ? first.Key : null
-            : (await perKey.ReadAsync(cancellation).FirstOrDefaultAsync(cancellation))?.Key;
+        if (perKey is null)
+        {
+            return (await call.DoAsync<ScanResult>(First)).Entries is [var first, ..] ? first.Key : null;
+        }
+
+        await cluster.FollowVotersAsync(cancellation);
+        return (await perKey.ReadAsync(cancellation).FirstOrDefaultAsync(cancellation))?.Key;
     }
 
     /// <summary>Uses basic writes, which every protocol supports.</summary>

@@ -36,8 +36,10 @@ internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId
     /// <summary>The voters without a report, any of which may be <see cref="Outdated"/>.</summary>
     public IEnumerable<string> Silent => (Newest?.Voters ?? []).Except(reports.Keys.Select(static id => id.ToString()));
 
-    /// <summary>Whether any replica has responded, even without a report.</summary>
-    public bool HasAnswer { get; private init; }
+    /// <summary>Null if the floors can be raised.</summary>
+    public FloorsObstacle? Obstacle => CanRaise ? null : FloorsObstacle.Of(Answers);
+
+    private RestAnswer[] Answers { get; init; } = [];
 
     private IEnumerable<KeyValuePair<ReplicaId, FloorsStatus>> Voters =>
         reports.Where(static report => report.Value.CanRaise);
@@ -52,7 +54,7 @@ internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId
             .Where(static report => report.Status is not null)
             .ToDictionary(static report => report.Id, static report => report.Status!))
         {
-            HasAnswer = answers.Any(static answer => answer.Body is not null || answer.IsDenied),
+            Answers = answers,
         };
     }
 

@@ -7,7 +7,6 @@ using Paxi.Client.WatchesAndLeases;
 using Paxi.Core.Commands;
 using Paxi.Node.Backups;
 using Paxi.Node.Cli.Store;
-using Paxi.Node.Common;
 using Paxi.Node.Export;
 using Paxi.Shared;
 
@@ -18,15 +17,13 @@ namespace Paxi.Node.Cli.Backups;
 /// record, and all releases must execute a write identically, so this command rewrites the other locks.
 /// </summary>
 internal sealed class FloorBump(
-    CliContext context, StoreCall call, IClusterAccess cluster, CancellationToken cancellation)
+    CliContext context, StoreCall call, IClusterAccess cluster, ClusterProtocol protocol,
+    CancellationToken cancellation)
 {
     private const int LocksAtOnce = 128;
 
     /// <summary>The limit of compare-and-swap attempts. A lock that changes more often is still in use.</summary>
     private const int MaxWrites = 10;
-
-    /// <summary>Keys may still have revisions, if those were enabled before this was set.</summary>
-    private bool AreRevisionsOff => cluster.Settings.Section.GetString("store.revisions") == "off";
 
     /// <param name="known">The highest revision or fencing token that clients saw, or 0.</param>
     public async Task<int> RunAsync(long known)
@@ -44,7 +41,9 @@ internal sealed class FloorBump(
             var raised = await floors.RaiseAsync(context, known, known, call.Timeout, cancellation);
             isRaised = true;
             await RaiseLocksAsync(new LockFloor(raised.Fence));
-            var keys = AreRevisionsOff ? "store.revisions is off, so only keys that have revisions" : "the keys";
+            var keys = protocol.AreRevisionsOff
+                ? "store.revisions is off, so only keys that have revisions"
+                : "the keys";
             return call.Done(
                 $"{keys} continue above revision {raised.Revision}; every holder has lost its lock, which is free "
                     + "after its TTL",
@@ -61,8 +60,12 @@ internal sealed class FloorBump(
 
     private string? FindObstacle(ClusterFloors floors, long known)
     {
-        if (!floors.CanRaise && (AreRevisionsOff
-            || KnownProtocols.Named(cluster.Settings.Algorithm) is { Promises: { HasKeyLogs: false, OneLog: false } }))
+        if (protocol.HasFloors && floors.Obstacle is { Kind: FloorsObstacleKind.Silence } silence)
+        {
+            return silence.Error;
+        }
+
+        if (!floors.CanRaise && protocol.LacksRevisions)
         {
             return "the cluster has no revisions to raise, because its protocol has none or store.revisions is off";
         }

@@ -60,7 +60,8 @@ internal static class ImportSubcommand
         LockImport? locks = null;
         try
         {
-            var hasNoOrder = await ExportSubcommands.HasNoOrderAsync(call, cancellation);
+            var protocol = await ClusterProtocol.AskAsync(call, cluster, cancellation);
+            var hasNoOrder = !protocol.HasTotalOrder;
             if (hasNoOrder && source.Needs.WhyTotalOrder is { } excess)
             {
                 return call.NotDone(Outcome.Failed, "failed, without effect", excess);
@@ -68,8 +69,8 @@ internal static class ImportSubcommand
 
             locks = new LockImport(
                 command => call.Client.SendAsync(command with { Timeout = call.Timeout }, cancellation),
-                await new RestorePreparation(context, cluster, summary, source.Needs)
-                    .BeforeImportAsync(call, hasNoOrder, cancellation));
+                await new RestorePreparation(context, cluster, protocol, summary, source.Needs)
+                    .BeforeImportAsync(call, cancellation));
             var markers = new JournalMarkers(context, call, cancellation);
             if (!hasNoOrder && await markers.SetAsync(source.Needs) is { } unmarked)
             {
@@ -80,7 +81,7 @@ internal static class ImportSubcommand
             var keysInCommand = hasNoOrder ? 1 : ExportSubcommands.KeysOfBatch;
             bool IsOffset(ExportedKey entry) => !hasNoOrder && OffsetImport.Takes(entry) && !LockImport.Takes(entry);
             var entries = source.Entries().Where(static entry => !entry.IsLeased);
-            var keysAtOnce = ExportSubcommands.KeysAtOnce(cluster, ExportSubcommands.KeysOfBatch);
+            var keysAtOnce = protocol.KeysAtOnce(ExportSubcommands.KeysOfBatch);
             foreach (var batch in ExportSubcommands.Batches(entries, keysAtOnce))
             {
                 var skipped = locks.Skipped;

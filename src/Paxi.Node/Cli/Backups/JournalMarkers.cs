@@ -22,7 +22,13 @@ internal sealed class JournalMarkers(CliContext context, StoreCall call, Cancell
         foreach (var prefix in needs.Journals)
         {
             var key = prefix + RestoreMarker.Name;
-            if (await SendAsync(new Get(key)) is { Outcome: Outcome.Done, Text: { } other } && other != text)
+            var read = await SendAsync(new Get(key));
+            if (read is { Outcome: not Outcome.Done, FailureKind: not FailureKind.PermissionDenied })
+            {
+                return read with { Outcome = Outcome.Failed, Error = $"the key {key} cannot be read: {read.Error}" };
+            }
+
+            if (read is { Outcome: Outcome.Done, Text: { } other } && other != text)
             {
                 context.Error.WriteLine("warning: The restore or import of another file has not finished. "
                     + $"Paxi.Persistence refuses the journal until it has, or you delete {ValueText.Escape(key)}.");

@@ -17,7 +17,7 @@ namespace Paxi.Node.Cli.Backups;
 /// the revisions and fencing tokens above those of the old cluster.
 /// </summary>
 internal sealed class RestorePreparation(
-    CliContext context, IClusterAccess cluster, ExportSummary summary, ExportNeeds needs)
+    CliContext context, IClusterAccess cluster, ClusterProtocol protocol, ExportSummary summary, ExportNeeds needs)
 {
     private long? SavedAt => summary.Origin?.Time;
 
@@ -31,26 +31,28 @@ internal sealed class RestorePreparation(
     public async Task<LockFloor?> BeforeRestoreAsync(
         StoreCall call, SavedPlacement? placement, CancellationToken cancellation)
     {
-        if (needs.WhyTotalOrder is { } excess && await ExportSubcommands.HasNoOrderAsync(call, cancellation))
+        if (needs.WhyTotalOrder is { } excess && !protocol.HasTotalOrder)
         {
             throw Failed(excess);
         }
 
         await CheckQuotaAsync(cancellation);
-        var floors = await ClusterFloors.ReadAsync(cluster, cancellation);
-        placement?.ReportDifferences(context.Error, floors.Newest?.Placement?.ToPlacement());
-        if (floors.CanRaise)
+        var floors = await ReadFloorsAsync(cancellation);
+
+        // A backup without floors is still restored, as in release 0.4.0.
+        if (summary.Origin is not null && floors?.Obstacle is { Kind: FloorsObstacleKind.NoPort } obstacle)
         {
-            return await RaiseAsync(call, floors, cancellation);
+            throw Failed(obstacle.Error);
         }
 
-        if (!floors.HasAnswer && KnownProtocols.Named(cluster.Settings.Algorithm) is { Promises.PlacementRules: true })
+        placement?.ReportDifferences(context.Error, floors?.Newest?.Placement?.ToPlacement());
+        if (!protocol.HasTotalOrder)
         {
-            ReportUnreachableFloors();
+            return await RaiseOrWarnAsync(call, floors, cancellation);
         }
 
-        RevisionBump.WarnWithoutFloor(context, cluster.Settings);
-        return await BumpAsync(call, cancellation) ? null : WithoutFloors();
+        await BumpAsync(call, cancellation);
+        return null;
     }
 
     /// <summary>
@@ -59,22 +61,13 @@ internal sealed class RestorePreparation(
     /// </summary>
     /// <returns>The lower bound for the tokens of imported locks; null if the protocol has a total order.</returns>
     /// <exception cref="PaxiException">The import must not proceed.</exception>
-    public async Task<LockFloor?> BeforeImportAsync(StoreCall call, bool hasNoOrder, CancellationToken cancellation)
+    public async Task<LockFloor?> BeforeImportAsync(StoreCall call, CancellationToken cancellation)
     {
-        if (hasNoOrder)
+        if (!protocol.HasTotalOrder)
         {
-            if (!await IsEmptyAsync(call))
-            {
-                return WithoutFloors();
-            }
-
-            if (await ClusterFloors.ReadAsync(cluster, cancellation) is { CanRaise: true } floors)
-            {
-                return await RaiseAsync(call, floors, cancellation);
-            }
-
-            RevisionBump.WarnWithoutFloor(context, cluster.Settings);
-            return WithoutFloors();
+            return await IsEmptyAsync(call)
+                ? await RaiseOrWarnAsync(call, await ReadFloorsAsync(cancellation), cancellation)
+                : WithoutFloors();
         }
 
         // A store that has reached the file's revision may be the one that the file came from.
@@ -94,7 +87,7 @@ internal sealed class RestorePreparation(
     }
 
     /// <summary>False for a user who may read only some keys, and for a protocol without scans.</summary>
-    private static async Task<bool> IsEmptyAsync(StoreCall call)
+    private async Task<bool> IsEmptyAsync(StoreCall call)
     {
         try
         {
@@ -104,28 +97,57 @@ internal sealed class RestorePreparation(
         catch (PaxiException fault) when (fault.Reply is { Store: StoreRefusal }
             or { FailureKind: FailureKind.PermissionDenied or FailureKind.Unsupported or FailureKind.Invalid })
         {
+            if (protocol.HasKeyRevisions)
+            {
+                context.Error.WriteLine("warning: The revisions are not raised, because it is unknown whether the "
+                    + $"cluster is empty: {ValueText.Escape(fault.Reply.Error ?? "")}. If clients keep revisions or "
+                    + "fencing tokens of another cluster, run `paxi bump-revision` before you start them.");
+            }
+
             return false;
         }
     }
 
     private static PaxiFailedException Failed(string error) => new(Replies.Failed(error));
 
-    /// <summary>Throws if the backup has floors. One without them is still restored, as in release 0.4.0.</summary>
-    private void ReportUnreachableFloors()
+    /// <returns>Null for a protocol without floors.</returns>
+    private async Task<ClusterFloors?> ReadFloorsAsync(CancellationToken cancellation)
     {
-        const string Problem = "the floors of revisions and fencing tokens cannot be raised";
-        const string Forwarded = $"{Problem} through a forwarded port; use the replicas' own addresses";
-        if (summary.Origin is not null)
+        if (!protocol.MayHaveFloors)
         {
-            throw Failed(cluster.IsForwarded ? Forwarded
-                : $"{Problem}, because no replica answers at its http-address; check `paxi status`, and run the "
-                    + "command again");
+            return null;
         }
 
-        if (cluster.IsForwarded)
+        await cluster.FollowVotersAsync(cancellation);
+        var floors = await ClusterFloors.ReadAsync(cluster, cancellation);
+        return floors.Obstacle switch
         {
-            context.Error.WriteLine($"warning: Fences may repeat those of the old cluster, because {Forwarded}.");
+            not null when !protocol.HasFloors => null,
+            { Kind: FloorsObstacleKind.Silence } silence => throw Failed(silence.Error),
+            _ => floors,
+        };
+    }
+
+    private async Task<LockFloor> RaiseOrWarnAsync(
+        StoreCall call, ClusterFloors? floors, CancellationToken cancellation)
+    {
+        if (floors is { CanRaise: true })
+        {
+            return await RaiseAsync(call, floors, cancellation);
         }
+
+        if (floors?.Obstacle is { Kind: not FloorsObstacleKind.NotUpgraded } obstacle)
+        {
+            context.Error.WriteLine("warning: Revisions and fences may repeat those of the old cluster, because the "
+                + $"floors were not raised: {obstacle.Reason}. Correct that and run `paxi bump-revision` before you "
+                + "start the clients.");
+        }
+        else
+        {
+            RevisionBump.WarnWithoutFloor(context, protocol);
+        }
+
+        return WithoutFloors();
     }
 
     private long Aged(long saved) => ClockFloor.Aged(saved, SavedAt, DateTimeOffset.UtcNow);
@@ -136,8 +158,7 @@ internal sealed class RestorePreparation(
     /// </summary>
     private LockFloor WithoutFloors() => new(ClockFloor.Microseconds(DateTimeOffset.UtcNow), SavedAt);
 
-    /// <returns>False if the protocol has no total order.</returns>
-    private Task<bool> BumpAsync(StoreCall call, CancellationToken cancellation) =>
+    private Task BumpAsync(StoreCall call, CancellationToken cancellation) =>
         RevisionBump.BeforeRestoreAsync(context, call, Math.Max(Revision, Fence), cancellation);
 
     private async Task<LockFloor> RaiseAsync(StoreCall call, ClusterFloors floors, CancellationToken cancellation)
@@ -163,8 +184,7 @@ internal sealed class RestorePreparation(
     /// <summary>Rejects a file that exceeds the smallest quota, if every replica stores every key.</summary>
     private async Task CheckQuotaAsync(CancellationToken cancellation)
     {
-        if (cluster.IsForwarded || KnownProtocols.Named(cluster.Settings.Algorithm)?.Promises
-            is not ({ OneLog: true } or { PlacementRules: true }))
+        if (cluster.IsForwarded || !(protocol.HasTotalOrder || protocol.HasFloors))
         {
             return;
         }

@@ -1,5 +1,4 @@
 using Paxi.Actors.Clients;
-using Paxi.Actors.Configuration;
 using Paxi.Actors.Store;
 using Paxi.Core.Commands;
 using Paxi.Node.Backups;
@@ -46,9 +45,10 @@ internal static class RevisionBump
                     return call.NotDone(Outcome.Failed, "failed, without effect", "--above must be less than 2^58");
                 }
 
-                if (await ExportSubcommands.HasNoOrderAsync(call, cancellation))
+                var protocol = await ClusterProtocol.AskAsync(call, cluster, cancellation);
+                if (!protocol.HasTotalOrder)
                 {
-                    return await new FloorBump(context, call, cluster, cancellation).RunAsync(known);
+                    return await new FloorBump(context, call, cluster, protocol, cancellation).RunAsync(known);
                 }
 
                 var revision = await BumpAsync(context, call, known, expiresLeases: true);
@@ -61,11 +61,9 @@ internal static class RevisionBump
     }
 
     /// <summary>If the cluster stores no floors, only a setting can keep the revisions of its keys rising.</summary>
-    public static void WarnWithoutFloor(CliContext context, PaxiSettings settings)
+    public static void WarnWithoutFloor(CliContext context, ClusterProtocol protocol)
     {
-        if (KnownProtocols.Named(settings.Algorithm) is { Promises.HasKeyLogs: true }
-            && settings.Section.GetString("store.revisions") != "off"
-            && settings.Section.GetLong(StoreBodies.RevisionFloorSetting) == 0)
+        if (protocol.HasKeyRevisions && !protocol.HasFloorSetting)
         {
             context.Error.WriteLine("warning: The revisions of the keys start again. If clients remember revisions "
                 + $"of the old cluster, set {StoreBodies.RevisionFloorSetting} = "
@@ -76,23 +74,19 @@ internal static class RevisionBump
 
     /// <summary>Bumps the revision. A failure is at most a warning, because release 0.2.0 cannot bump.</summary>
     /// <param name="saved">The revision of the backup; 0 if it has none.</param>
-    /// <returns>False if the protocol has no total order.</returns>
     /// <exception cref="PaxiException">The call was cancelled.</exception>
-    public static async Task<bool> BeforeRestoreAsync(
+    public static async Task BeforeRestoreAsync(
         CliContext context, StoreCall call, long saved, CancellationToken cancellation)
     {
         var reply = await RepeatedWrite.SendAsync(TryAsync, cancellation);
-        var hasOrder = reply.Store is not StoreRefusal { Fault: StoreFault.NoOrder };
 
-        // Nothing can repeat if the new cluster has no revisions, or if the old one had none.
-        if (reply.Outcome != Outcome.Done && saved > 0 && hasOrder)
+        // Nothing can repeat if the old cluster had no revisions.
+        if (reply.Outcome != Outcome.Done && saved > 0)
         {
             context.Error.WriteLine("warning: Revisions and fences may repeat those of the old cluster, because "
                 + $"the bump of the revision was not confirmed: {ValueText.Escape(reply.Error ?? "")}. "
                 + "Correct that and run `paxi bump-revision` before you start the clients.");
         }
-
-        return hasOrder;
 
         async Task<Reply> TryAsync()
         {

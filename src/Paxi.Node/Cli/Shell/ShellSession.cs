@@ -196,6 +196,10 @@ internal sealed class ShellSession
 
         public Task FollowVotersAsync(CancellationToken cancellation) => cluster.FollowVotersAsync(cancellation);
 
+        public Task<PaxiSettings> DiscoverAsync(
+            IPaxiClient client, TimeSpan? timeout, CancellationToken cancellation) =>
+            cluster.DiscoverAsync(client, timeout, cancellation);
+
         public ReplicaApi CreateRest(TimeSpan timeout) => cluster.CreateRest(timeout);
 
         public Task<Reply> SendAsync(Actors.Clients.Command command, ReplicaId? first, CancellationToken cancellation) =>

@@ -1,9 +1,7 @@
 using Paxi.Actors.Clients;
-using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
 using Paxi.Node.Common;
 using Paxi.Node.Export;
-using Paxi.Shared;
 
 namespace Paxi.Node.Cli.Store;
 
@@ -12,7 +10,6 @@ internal static class ExportSubcommands
 {
     public const int KeysOfBatch = 128;
     private const int BytesOfBatch = 512 << 10;
-    private const int KeysOfBatchWithHomes = 1024;
 
     public static Subcommand Export(CliContext context)
     {
@@ -61,11 +58,6 @@ internal static class ExportSubcommands
         return subcommand;
     }
 
-    /// <summary>Asks the cluster, because the configuration of the command may name another protocol.</summary>
-    public static async Task<bool> HasNoOrderAsync(StoreCall call, CancellationToken cancellation) =>
-        (await call.Client.SendAsync(new GetStoreStatus { Mode = ReadMode.Any, Timeout = call.Timeout }, cancellation))
-        .Store is StoreRefusal { Fault: StoreFault.NoOrder };
-
     /// <summary>The error for a file that cannot be read.</summary>
     public static UsageException Refusal(string path, Exception problem) => new(
         problem is TemporaryFileException ? problem.Message
@@ -104,12 +96,6 @@ internal static class ExportSubcommands
             return call.NotDone(Outcome.Failed, "not written", $"{path ?? "standard output"}: {Files.Reason(problem)}");
         }
     }
-
-    /// <summary>
-    /// How many keys to write at once. A key with a home zone is created there, which can take several times as long.
-    /// </summary>
-    public static int KeysAtOnce(IClusterAccess cluster, int withoutHomes) =>
-        HomeZones.Read(cluster.Settings.Section).Zones.Count > 0 ? KeysOfBatchWithHomes : withoutHomes;
 
     /// <summary>Keeps only a key's last line in each batch, because a transaction cannot write a key twice.</summary>
     public static IEnumerable<ExportedKey[]> Batches(

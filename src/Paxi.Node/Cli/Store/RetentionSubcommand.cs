@@ -42,11 +42,12 @@ internal static class RetentionSubcommand
                     MaxOldVersionBytes = parsed.GetValue(old),
                 };
                 var isChange = change != new SetRetention();
+                var running = await cluster.DiscoverAsync(call.Client, call.Timeout, cancellation);
                 var result = await call.DoAsync<RetentionResult>(
                     isChange ? change : new GetRetention { Mode = ReadMode.Any });
 
                 // Where each key has its own log, the result of a change lacks the size of the old versions.
-                var hasKeyLogs = KnownProtocols.Named(cluster.Settings.Algorithm) is { Promises.HasKeyLogs: true };
+                var hasKeyLogs = KnownProtocols.Named(running.Algorithm) is { Promises.HasKeyLogs: true };
                 long? size = isChange && hasKeyLogs ? null : result.OldVersionBytes;
                 return call.Done(Show(result, size, hasKeyLogs), json => Write(json, result, size));
             },

@@ -1,0 +1,90 @@
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Store;
+using Paxi.Core.Commands;
+using Paxi.Node.Backups;
+using Paxi.Node.Cli.Store;
+using Paxi.Node.Common;
+using Paxi.Protocols.WPaxos;
+using Paxi.Shared;
+
+namespace Paxi.Node.Cli.Backups;
+
+/// <summary>What a cluster runs, by its own answers. A client's file may omit the protocol, or name another.</summary>
+/// <param name="settings">The cluster's settings; null with a total order, where none of them matters here.</param>
+internal sealed class ClusterProtocol(PaxiSettings? settings)
+{
+    private const int KeysAtOnceWithHomes = 1024;
+
+    private readonly IProtocol? _protocol = settings is null ? null : KnownProtocols.Named(settings.Algorithm);
+
+    public static ClusterProtocol TotalOrder { get; } = new(null);
+
+    public bool HasTotalOrder => settings is null;
+
+    public bool HasFloors => _protocol is { Promises.PlacementRules: true };
+
+    /// <summary>Also true for a protocol that only the servers have loaded.</summary>
+    public bool MayHaveFloors => HasFloors || (!HasTotalOrder && _protocol is null);
+
+    public bool RecordsTransactions => _protocol is WPaxosProtocol;
+
+    /// <summary>Keys may still have revisions, if those were enabled before this was set.</summary>
+    public bool AreRevisionsOff => settings?.Section.GetString("store.revisions") == "off";
+
+    /// <summary>This and <see cref="LacksRevisions"/> are both false for a protocol that is not known here.</summary>
+    public bool HasKeyRevisions => _protocol is { Promises.HasKeyLogs: true } && !AreRevisionsOff;
+
+    public bool LacksRevisions => _protocol is { Promises.HasKeyLogs: false } || AreRevisionsOff;
+
+    public bool HasFloorSetting => settings?.Section.GetLong(StoreBodies.RevisionFloorSetting) > 0;
+
+    /// <exception cref="PaxiFailedException">The cluster has not answered.</exception>
+    public static async Task<ClusterProtocol> AskAsync(
+        StoreCall call, IClusterAccess cluster, CancellationToken cancellation)
+    {
+        var probe = new GetStoreStatus { Mode = ReadMode.Any, Timeout = call.Timeout };
+        var reply = await RepeatedWrite.SendAsync(
+            () => call.Client.SendAsync(probe, cancellation), IsAnswer, cancellation);
+        if (!IsAnswer(reply))
+        {
+            throw new PaxiFailedException(reply with
+            {
+                Outcome = Outcome.Failed,
+                Error = $"the cluster did not report its protocol: {reply.Error}",
+            });
+        }
+
+        if (reply.Store is StoreRefusal { Fault: StoreFault.NoOrder })
+        {
+            return await WithoutOrderAsync(call, cluster, cancellation);
+        }
+
+        // A denial says nothing about the protocol, and any permission is enough to read the settings.
+        if (reply.FailureKind == FailureKind.PermissionDenied)
+        {
+            var described = await WithoutOrderAsync(call, cluster, cancellation);
+            return described._protocol is { Promises.OneLog: true } ? TotalOrder : described;
+        }
+
+        return TotalOrder;
+    }
+
+    /// <summary>For a cluster that has denied having a total order. Any such release reports its settings.</summary>
+    /// <exception cref="PaxiFailedException">The cluster has not answered.</exception>
+    public static async Task<ClusterProtocol> WithoutOrderAsync(
+        StoreCall call, IClusterAccess cluster, CancellationToken cancellation) =>
+        new(await cluster.DiscoverAsync(call.Client, call.Timeout, cancellation));
+
+    /// <summary>
+    /// How many keys to write at once. A key with a home zone is created there, which can take several times as long.
+    /// </summary>
+    public int KeysAtOnce(int withoutHomes) =>
+        settings is not null && HomeZones.Read(settings.Section).Zones.Count > 0 ? KeysAtOnceWithHomes : withoutHomes;
+
+    /// <summary>Release 0.1.0, which has neither revisions nor locks, rejects the probe as invalid.</summary>
+    private static bool IsAnswer(Reply reply) => reply is { Outcome: Outcome.Done } or { Store: StoreRefusal }
+        or { FailureKind: FailureKind.PermissionDenied or FailureKind.Invalid };
+}

@@ -1,0 +1,62 @@
+using Paxi.Node.HttpCommon;
+using Paxi.Node.UnversionedApi;
+
+namespace Paxi.Node.Cli.Backups;
+
+internal enum FloorsObstacleKind
+{
+    /// <summary>The cluster has answered that it cannot store floors.</summary>
+    NotUpgraded,
+
+    /// <summary>The caller may not read the floors.</summary>
+    Denied,
+
+    /// <summary>The command has no port at which it could ask, so repeating it would not help.</summary>
+    NoPort,
+
+    /// <summary>No voter has answered, so it is unknown whether the cluster stores floors.</summary>
+    Silence,
+}
+
+/// <summary>Why no replica of a protocol with floors has offered to raise them.</summary>
+internal sealed record FloorsObstacle(FloorsObstacleKind Kind, string Reason)
+{
+    public string Error => $"the floors of revisions and fencing tokens cannot be raised: {Reason}";
+
+    /// <param name="answers">Empty behind a forwarded port.</param>
+    public static FloorsObstacle Of(RestAnswer[] answers)
+    {
+        if (answers is [])
+        {
+            return new(FloorsObstacleKind.NoPort, "a forwarded port is not enough; use the replicas' own addresses");
+        }
+
+        if (Array.Find(answers, static answer => answer.IsDenied) is { } denied)
+        {
+            return new(FloorsObstacleKind.Denied, denied.Problem!);
+        }
+
+        if (answers.Any(SpeaksForCluster))
+        {
+            return new(FloorsObstacleKind.NotUpgraded, "the upgrade of the cluster is not finished");
+        }
+
+        var problems = string.Join("; ", answers
+            .GroupBy(static answer => answer.Problem ?? "it has no vote or no floors", static answer => answer.Id)
+            .Select(static alike => $"{string.Join(", ", alike)}: {alike.Key}"));
+        return answers.All(static answer => answer.IsUnsupported)
+            ? new(FloorsObstacleKind.NoPort, problems)
+            : new(FloorsObstacleKind.Silence, $"no voter reports them ({problems}); check `paxi status` and that "
+                + "this machine reaches the servers' http-address, and run the command again");
+
+        bool SpeaksForCluster(RestAnswer answer) => FloorsStatus.Parse(answer.Body) switch
+        {
+            // Releases up to 0.4.0 answer with another text.
+            null => answer.Body is not null,
+
+            // Release 0.5.0 does not say whether it is a voter.
+            { Voters: [] } => answers.All(static other => other.Body is not null),
+            var report => report.Voters.Contains(answer.Id.ToString()),
+        };
+    }
+}

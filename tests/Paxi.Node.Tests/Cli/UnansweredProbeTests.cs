@@ -1,0 +1,119 @@
+using System.Net;
+using System.Reflection;
+using System.Text.Json;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Store;
+using Paxi.Core.Commands;
+using Paxi.Node.Backups;
+using Paxi.Node.UnversionedApi;
+using Paxi.Protocols;
+using Paxi.TestKit;
+using Xunit;
+
+namespace Paxi.Node.Tests.Cli;
+
+/// <summary>Restores and imports whose questions get no answer. The configuration file always names paxos.</summary>
+[Trait("Category", "processes")]
+public sealed class UnansweredProbeTests : CommandLineSpec
+{
+    private static readonly Reply s_timedOut =
+        new() { Outcome = Outcome.Unknown, FailureKind = FailureKind.TimedOut, Error = "timed out" };
+
+    [Theory]
+    [InlineData("import")]
+    [InlineData("restore")]
+    public async Task After_one_timeout_a_held_lock_still_gets_a_new_token(string verb)
+    {
+        const string State = "job/.lock/state";
+        var probes = 0;
+        await using var replica = await StartAsync("m2paxos", command => command is GetStoreStatus && ++probes == 1);
+        var file = FileWith(
+            State, "paxi-lock/1 0000000000000000009 held 0000000000000001 0000000000000000001 600000 0 1 ");
+
+        Assert.Equal(0, (await RunAsync(verb, file)).Status);
+        Assert.InRange(LockRecord.Parse((await replica.Client.GetEntryAsync(State))!.Value)!.Fence, 10, long.MaxValue);
+    }
+
+    [Fact]
+    public async Task Nothing_is_written_while_the_protocol_is_unknown()
+    {
+        await using var replica = await StartAsync("wpaxos", static command => command is GetStoreStatus);
+        var file = FileWith("k", "v");
+
+        var runs = await Task.WhenAll(RunAsync("restore", file), RunAsync("import", file), RunAsync("bump-revision"));
+
+        Assert.All(runs, static run => Assert.Matches("^1 .*did not report its protocol", $"{run.Status} {run.Error}"));
+        Assert.Null(await replica.Client.GetStringAsync("k"));
+    }
+
+    /// <param name="answer">What 1.1 reports as the voter, or another text. The other replicas are down.</param>
+    [Theory]
+    [InlineData("import", null, "^1 .*no voter reports them.*connection refused")]
+    [InlineData("restore", null, "^1 .*no voter reports them.*connection refused")]
+    [InlineData("restore", "1.2", "^1 .*no voter reports them.*no vote")]
+    [InlineData("restore", "1.1", "^0 .*store.revision-floor")]
+    [InlineData("import", "epoch 1 of an early release", "^0 .*store.revision-floor")]
+    public async Task Only_an_answer_shows_that_wpaxos_cannot_store_floors(string verb, string? answer, string result)
+    {
+        await using var replica = await StartAsync("wpaxos", static _ => false);
+        var report = new FloorsStatus(1, 0, 0, 0, CanRaise: false, null) { Voters = [answer ?? ""] };
+        var body = answer is "1.1" or "1.2" ? JsonSerializer.Serialize(report, PlacementDocument.Json) : answer;
+        Cluster.Replica = (port, _) => port == 8181 && body is not null ? (HttpStatusCode.OK, body) : null;
+
+        var run = await RunAsync(verb, FileWith("k", "v"));
+
+        Assert.Matches($"(?s){result}", $"{run.Status} {run.Error}");
+        Assert.Equal(run.Status == 0 ? "v" : null, await replica.Client.GetStringAsync("k"));
+    }
+
+    [Fact]
+    public async Task A_marker_that_cannot_be_read_is_kept()
+    {
+        const string Marker = "shop/%restoring";
+        await using var replica = await StartAsync("paxos", static command => command is Get { Key: Marker });
+        await replica.Client.SetAsync(Marker, "another file");
+
+        Assert.Equal(1, (await RunAsync("import", FileWith("shop/%offset", "0000000000000000001"))).Status);
+        Assert.Equal("another file", await replica.Client.GetStringAsync(Marker));
+    }
+
+    [Fact]
+    public async Task A_restore_names_the_checks_that_it_cannot_make()
+    {
+        await using var replica = await StartAsync("paxos", static _ => false);
+        Cluster.Replica = static (_, _) => null;
+
+        var run = await RunAsync("restore", FileWith("k", "v"));
+
+        Assert.Matches("^0 warning: The quota and the voters cannot be checked", $"{run.Status} {run.Error}");
+    }
+
+    [Theory]
+    [InlineData(StoreFault.NoOrder, Outcome.Failed)]
+    [InlineData(StoreFault.Full, Outcome.Unknown)]
+    public async Task Only_a_command_that_the_protocol_lacks_has_failed_after_a_timeout(StoreFault fault, Outcome end)
+    {
+        var replies = new Queue<Reply>(
+            [s_timedOut, new Reply { Outcome = Outcome.Failed, Store = new StoreRefusal(fault, 0) }]);
+
+        Assert.Equal(end, (await RepeatedWrite.SendAsync(() => Task.FromResult(replies.Dequeue()), default)).Outcome);
+    }
+
+    private async Task<InMemoryReplica> StartAsync(string algorithm, Func<Command, bool> isLost)
+    {
+        var replica = await InMemoryReplica.StartAsync(ProtocolList.Find(algorithm));
+        Cluster.Algorithm = algorithm;
+        Cluster.Store = DispatchProxy.Create<IPaxiClient, InterferenceTests.Interceptor>();
+        var interceptor = (InterferenceTests.Interceptor)Cluster.Store;
+        interceptor.Inner = replica.Client;
+        interceptor.Answer = command => isLost(command) ? Task.FromResult(s_timedOut) : null;
+        return replica;
+    }
+
+    private string FileWith(string key, string value) => Write("keys.jsonl", $$"""
+        {"paxi_export":1,"revision":0}
+        {"key":"{{key}}","value":"{{value}}"}
+        {"end":true,"count":1}
+
+        """);
+}
