@@ -27,6 +27,10 @@ public sealed class RetirementTests(ITestOutputHelper output) : SweepScenario
     public void A_job_that_runs_as_a_new_process_does_not_grow_its_keys() =>
         Assert.InRange(GrowthOf($"{Quick}, sessions.retire-bytes = 66", runs: 60, keys: 3, pause: 2), 1, 2);
 
+    [Fact]
+    public void A_daily_job_does_not_grow_its_keys_if_the_replicas_restart_weekly() =>
+        Assert.InRange(GrowthOf(AnyGain, runs: 49, keys: 3, pause: 2, runsPerRestart: 7), 1, 2);
+
     [ExtendedFact]
     public void A_thousand_runs_do_not_double_the_size() =>
         Assert.InRange(GrowthOf($"{Quick}, sessions.retire-bytes = 220", runs: 1000, keys: 10), 1, 2);
@@ -243,7 +247,7 @@ public sealed class RetirementTests(ITestOutputHelper output) : SweepScenario
     }
 
     /// <summary>Returns the largest size of the store, divided by its size after the first run.</summary>
-    private double GrowthOf(string settings, int runs, int keys, double pause = 0.5)
+    private double GrowthOf(string settings, int runs, int keys, double pause = 0.5, int runsPerRestart = int.MaxValue)
     {
         Start(settings);
         var sizes = new List<long>();
@@ -257,9 +261,22 @@ public sealed class RetirementTests(ITestOutputHelper output) : SweepScenario
 
             Pass(pause);
             sizes.Add(Size);
+            if ((run + 1) % runsPerRestart == 0)
+            {
+                RestartAll();
+            }
         }
 
         output.WriteLine($"bytes: first {sizes[0]}, last {sizes[^1]}, largest {sizes.Max()}; {Sweeps} sweeps");
         return (double)sizes.Max() / sizes[0];
+    }
+
+    private void RestartAll()
+    {
+        foreach (var replica in Cluster.Replicas)
+        {
+            Cluster.Node(replica).Restart();
+            Pass(1);
+        }
     }
 }

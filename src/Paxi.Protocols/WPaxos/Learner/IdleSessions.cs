@@ -8,7 +8,7 @@ namespace Paxi.Protocols.WPaxos.Learner;
 
 /// <summary>
 /// Finds the idle sessions of keys that have many, and has them retired and then trimmed (RetirementMessages.cs). It
-/// inspects a key after every few slots, so keys that nobody writes cost nothing. It lives in memory across epochs.
+/// inspects a key only after a write, so keys that nobody writes cost nothing. It lives in memory across epochs.
 /// After a restart, the same sessions are retired again.
 /// </summary>
 internal sealed class IdleSessions(WPaxosOptions options, ObjectStates states)
@@ -17,6 +17,9 @@ internal sealed class IdleSessions(WPaxosOptions options, ObjectStates states)
     private const int MaxSessions = 1 << 16;
 
     private const int MinSlotsPerInspection = 8, MaxSlotsPerInspection = 64;
+
+    /// <summary>Within one idle time, further keys are inspected only after every few slots.</summary>
+    private const int MaxInspectedKeys = 1 << 18;
 
     /// <summary>The approximate size of a session's record in a key.</summary>
     private const int RecordBytes = 15;
@@ -36,6 +39,10 @@ internal sealed class IdleSessions(WPaxosOptions options, ObjectStates states)
     /// <summary>The idle sessions that each key had at its last inspection, until they are worth a sweep.</summary>
     private readonly Dictionary<ObjectKey, int> _idleCounts = [];
 
+    /// <summary>The keys that were inspected in the current period, which lasts one idle time.</summary>
+    private HashSet<ObjectKey> _inspected = [];
+
+    private TimeSpan _periodEndsAt;
     private long _idleBytes;
     private bool _hasCrowdedKey;
     private SweepStep? _seal;
@@ -51,7 +58,7 @@ internal sealed class IdleSessions(WPaxosOptions options, ObjectStates states)
 
     public void OnExecuted(ReplicaContext context, Place place, TimeSpan now)
     {
-        if (!IsInspectionDue(place))
+        if (!IsInspectionDue(place, now))
         {
             return;
         }
@@ -126,18 +133,40 @@ internal sealed class IdleSessions(WPaxosOptions options, ObjectStates states)
         }
     }
 
-    private bool IsInspectionDue(Place place)
+    private bool IsInspectionDue(Place place, TimeSpan now)
     {
-        var threshold = options.Reclaims ? options.SessionsPerKey : 0;
-        if (threshold == 0 || (threshold >= MinSlotsPerInspection && place.Slot % MinSlotsPerInspection != 0))
+        if (!options.Reclaims || options.SessionsPerKey == 0)
         {
             return false;
         }
 
-        // An inspection reads all sessions of the key, so a key with more of them is inspected less often.
         var count = states.SessionCount(place.Object);
-        var slots = Math.Clamp(BitOperations.RoundUpToPowerOf2((uint)count / 4), 1, MaxSlotsPerInspection);
-        return count >= threshold && place.Slot % slots == 0;
+        if (count < options.SessionsPerKey)
+        {
+            return false;
+        }
+
+        // A trim takes three inspections without a restart, so a rarely written key cannot wait for more slots.
+        if (TryAddToPeriod(place.Object, now))
+        {
+            return true;
+        }
+
+        // An inspection reads all sessions of the key, so a key with more of them is inspected less often.
+        var minSlots = options.SessionsPerKey >= MinSlotsPerInspection ? MinSlotsPerInspection : 1U;
+        var slots = Math.Clamp(BitOperations.RoundUpToPowerOf2((uint)count / 4), minSlots, MaxSlotsPerInspection);
+        return place.Slot % slots == 0;
+    }
+
+    private bool TryAddToPeriod(ObjectKey key, TimeSpan now)
+    {
+        if (now >= _periodEndsAt)
+        {
+            _periodEndsAt = now + IdleTime;
+            _inspected = [];
+        }
+
+        return _inspected.Count < MaxInspectedKeys && _inspected.Add(key);
     }
 
     private void CountIdle(ObjectKey key, int count)
