@@ -239,8 +239,10 @@ internal sealed class FeatureNegotiation(ReplicaContext context, IActorRef gatew
         }
     }
 
-    /// <summary>Does not wait for the disk, because a replica that loses the row simply asks again.</summary>
-    private void Keep(FeatureLevel level)
+    /// <summary>
+    /// Stores an agreed level. It does not wait for the disk, because a replica that loses the row learns it again.
+    /// </summary>
+    public void Keep(FeatureLevel level)
     {
         if (StoredLevel < level)
         {

@@ -101,6 +101,10 @@ internal sealed class StoreMaintenance(
         {
             Begin();
         }
+        else if (signal == StoreSignal.PeerHasWriteLimits)
+        {
+            Consent.Keep(FeatureLevel.WriteLimits);
+        }
     }
 
     public void Take(TrimsWanted wanted) => Session.Propose([.. wanted.Trims.Select(trim =>

@@ -19,6 +19,7 @@ internal sealed record StoreSignal(string Name) : IAdmissionMessage, INoSerializ
     public static readonly StoreSignal TrimBegan = new(nameof(TrimBegan));
     public static readonly StoreSignal ExpiryDue = new(nameof(ExpiryDue));
     public static readonly StoreSignal TrimDue = new(nameof(TrimDue));
+    public static readonly StoreSignal PeerHasWriteLimits = new(nameof(PeerHasWriteLimits));
 }
 
 /// <summary>

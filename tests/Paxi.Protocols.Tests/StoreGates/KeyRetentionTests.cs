@@ -95,6 +95,34 @@ public sealed class KeyRetentionTests
     }
 
     [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_replaced_voter_learns_whether_the_upgrade_is_finished(bool isFinished)
+    {
+        using var store = new StoreCluster("wpaxos", s_upgraded);
+        var cluster = store.Cluster;
+        Overwrite(store.Client, keys: 1);
+        Assert.Null(isFinished ? Finish(store).Error : null);
+        foreach (var replica in cluster.Replicas)
+        {
+            cluster.Node(replica).Crash();
+            cluster.Node(replica).Disk.Wipe();
+            cluster.Checks.LostDisk(replica);
+            cluster.Joining.Add(replica);
+            cluster.Node(replica).Start();
+            store.Advance(15);
+            Assert.Contains(replica, cluster.Epochs.Newest.Voters);
+            Assert.Equal(isFinished, cluster.StatusOf(replica)!.Find(KernelRoles.Gateway, "write_limits") == "yes");
+        }
+
+        // Only the journals keep the level through an outage of all replicas.
+        cluster.Nodes.ToList().ForEach(static node => node.Restart());
+        store.Advance(3);
+        Overwrite(store.Client, keys: 5, times: 8);
+        Assert.Equal(isFinished, OldBytes(store).Max() <= Quota / 4);
+    }
+
+    [Theory]
     [InlineData("paxos", "")]
     [InlineData("wpaxos", "store.revisions = off")]
     public void Finishing_succeeds_where_the_level_has_no_use(string algorithm, string settings)
