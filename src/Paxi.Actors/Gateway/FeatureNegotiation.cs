@@ -136,12 +136,15 @@ internal sealed class FeatureNegotiation(ReplicaContext context, IActorRef gatew
     public string Obstacle(FeatureLevel level)
     {
         var against = agrees ? _peers.Where(peer => Heard(level, peer) == Consent.Withheld).ToArray() : [context.Self];
-        var silent = string.Join(" and ", _peers.Where(peer => Heard(level, peer) is null).Take(3));
+        var silent = _peers.Where(peer => Heard(level, peer) is null).Take(3).ToArray();
+        var silence = silent.Length > 1
+            ? $"replicas {string.Join(", ", silent[..^1])} and {silent[^1]} have not answered"
+            : $"replica {silent.FirstOrDefault()} has not answered";
         if (IsMajorityEnough(level) && against.Length == 0)
         {
             return HasMajority ? "the first use of this command waits a moment for the other voters; retry"
-                : "the first use of this command needs a majority of the voters, and replica "
-                    + $"{silent} has not answered: down or out of reach";
+                : "the first use of this command needs a majority of the voters, and "
+                    + $"{silence}: down or out of reach";
         }
 
         const string NeedsAll = "the first use of this command needs every voter";
@@ -151,7 +154,7 @@ internal sealed class FeatureNegotiation(ReplicaContext context, IActorRef gatew
         }
 
         return silent.Length > 0
-            ? $"{NeedsAll}, and replica {silent} has not answered: down, out of reach, or of an earlier Paxi"
+            ? $"{NeedsAll}, and {silence}: down, out of reach, or of an earlier Paxi"
             : $"{NeedsAll}, and they have not yet agreed on a cluster ID, which follows their upgrade; retry";
     }
 

@@ -98,7 +98,7 @@ public sealed class FirstUseTests
 
         var line = store.Refused(All with { Mode = ReadMode.Any }, StoreFault.NotBegun);
 
-        Assert.Contains("needs a majority of the voters, and replica 1.2 and 1.3", line, StringComparison.Ordinal);
+        Assert.Contains("needs a majority of the voters, and replicas 1.2 and 1.3", line, StringComparison.Ordinal);
     }
 
     /// <summary>A replica with a custom state machine objects, as one with <c>revisions = off</c> does.</summary>

@@ -122,6 +122,16 @@ public sealed class KeyRetentionTests
         Assert.Equal(isFinished, OldBytes(store).Max() <= Quota / 4);
     }
 
+    [Fact]
+    public void A_refusal_names_the_silent_voters()
+    {
+        using var store = new StoreCluster("wpaxos", s_upgraded with { Nodes = 5 });
+        store.Cluster.Node("1.4").Crash();
+        store.Cluster.Node("1.5").Crash();
+        var refusal = store.Cluster.AddClient([store.First]).Execute(s_twoVersions);
+        Assert.Contains("replicas 1.4 and 1.5 have not answered", refusal.Error, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("paxos", "")]
     [InlineData("wpaxos", "store.revisions = off")]
