@@ -607,6 +607,8 @@ public sealed class ClientActor : UntypedActor, IWithTimers
 
         public bool IsClusterReplaced => client._remote is { IsClusterReplaced: true };
 
+        public DateTimeOffset WallTime => context.System.Scheduler.Now;
+
         public void Send(ReplicaId to, ClientRequests requests) => client._transport.Send(to, requests, self);
 
         public ulong ChooseSession(ulong floor) =>

@@ -131,6 +131,11 @@ internal sealed class ClientSession
     {
         _lifecycle.CloseIfExpiredAndIdle();
         var maySend = Waiting > 0 && !_backoff.IsPaused(now);
+        if (maySend)
+        {
+            _lifecycle.CloseIfQuiet(now);
+        }
+
         if (maySend && IsOpen)
         {
             SendOrDelay(now);

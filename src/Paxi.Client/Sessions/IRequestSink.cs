@@ -12,6 +12,9 @@ internal interface IRequestSink
     /// <summary>Whether most of the client's addresses lead to another cluster than its own.</summary>
     bool IsClusterReplaced => false;
 
+    /// <summary>The wall clock. Unlike the monotonic clock, it also runs while the machine is suspended.</summary>
+    DateTimeOffset WallTime => default;
+
     void Send(ReplicaId to, ClientRequests requests);
 
     /// <summary>Chooses the ID of a new session, which is at least <paramref name="floor"/>.</summary>

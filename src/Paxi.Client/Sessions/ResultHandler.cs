@@ -106,6 +106,11 @@ internal sealed class ResultHandler(
             sender.Replicas.OnServed(command.Target, command.SentAt);
         }
 
+        if (status == CommandStatus.Done && !command.IsRead)
+        {
+            session.OnAccepted(now);
+        }
+
         if (StoreRequest.IsNeededBy(command.Command))
         {
             storeRetries.OnResult(command, status, body, from, now);
@@ -116,8 +121,8 @@ internal sealed class ResultHandler(
         }
         else if (status == CommandStatus.Done)
         {
-            session.OnOpened();
             sender.Replicas.OnOpened(from);
+            session.OnOpened(sender.Replicas.HasNoLeader, now);
         }
         else
         {

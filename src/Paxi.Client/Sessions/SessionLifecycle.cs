@@ -1,5 +1,6 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.StateMachines;
 
 namespace Paxi.Client.Sessions;
 
@@ -9,13 +10,20 @@ namespace Paxi.Client.Sessions;
 ///   Closed  --- a command is queued ----------------------> Opening
 ///   Opening --- a replica has opened the session ---------> Open
 ///   Opening --- the opening is denied or invalid ---------> Closed, with a new ID; the queued commands end
+///   Open    --- a command follows a long pause -----------> Closed, with the same ID; only without a leader
 ///   Opening, Open --- the replicas have expired the ID ---> Expired
 ///   Expired --- no command is in flight any more ---------> Closed, with a new ID
 /// </code>
 /// </summary>
 internal sealed class SessionLifecycle(ReadMode mode, IRequestSink sink, CommandQueue queue, CommandWindow window)
 {
+    /// <summary>Far less than a cluster needs to evict a session after it has begun to ask for a new one.</summary>
+    private static readonly TimeSpan QuietTime = TimeSpan.FromMinutes(5);
+
     private State _state = mode == ReadMode.Log ? new Closed() : new Open();
+
+    /// <summary>When a replica last accepted the ID; null if the session stays open however quiet it is.</summary>
+    private (long Ticks, DateTimeOffset Wall)? _acceptedAt;
 
     public ulong Id { get; private set; } = sink.ChooseSession(0);
 
@@ -50,7 +58,37 @@ internal sealed class SessionLifecycle(ReadMode mode, IRequestSink sink, Command
         }
     }
 
-    public void OnOpened() => _state = new Open();
+    public void OnOpened(bool hasNoLeader, long now)
+    {
+        _state = new Open();
+        _acceptedAt = hasNoLeader && Id < SessionIds.AssignedIdBit ? (now, sink.WallTime) : null;
+    }
+
+    public void OnAccepted(long now)
+    {
+        // The results of one message have the same time, so they read the wall clock once.
+        if (_acceptedAt?.Ticks < now)
+        {
+            _acceptedAt = (now, sink.WallTime);
+        }
+    }
+
+    /// <summary>
+    /// Repeats the opening after a long pause, in which the replicas may have evicted the session. A write that found
+    /// that out would have an unknown outcome, because without a leader, no replica knows that it had no copies.
+    /// </summary>
+    public void CloseIfQuiet(long now)
+    {
+        if (_acceptedAt is not { } accepted || !IsOpen || window.Count > 0)
+        {
+            return;
+        }
+
+        if (now - accepted.Ticks >= QuietTime.Ticks || sink.WallTime - accepted.Wall >= QuietTime)
+        {
+            _state = new Closed();
+        }
+    }
 
     public void FailOpening(Cause reason, bool isFullMessage = false)
     {
@@ -63,7 +101,7 @@ internal sealed class SessionLifecycle(ReadMode mode, IRequestSink sink, Command
     /// <param name="floor">The smallest ID that the replica accepts.</param>
     public void OnExpired(PendingCommand? command, ulong floor)
     {
-        // An opening session has sent nothing but its opening, which must leave the window before the state ends.
+        // An opening session has only its opening in flight, which must leave the window before the state ends.
         if (command is null && _state is Opening)
         {
             return;
@@ -97,7 +135,7 @@ internal sealed class SessionLifecycle(ReadMode mode, IRequestSink sink, Command
 
     private abstract record State;
 
-    /// <summary>The replicas do not know the ID, and nothing is in flight.</summary>
+    /// <summary>The replicas may not know the ID, and nothing is in flight.</summary>
     private sealed record Closed : State;
 
     /// <summary>Only the command that opens the session is in flight. Its retry time is the state's timer.</summary>

@@ -1,8 +1,10 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Wire;
 using Paxi.Protocols.WPaxos;
 using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Protocols.WPaxos.Shared;
 using Paxi.Simulation.Runs;
 using static Paxi.Protocols.Tests.Planted.CheckNames;
 using static Paxi.Protocols.Tests.Planted.WPaxosBugs;
@@ -37,6 +39,12 @@ internal static class RetirementBugs
         "revived vote after a trim", "a vote from before a sweep is proposed again with the stamp of that sweep",
         Router(static (context, message) => [message is Promise promise ? Restamp(promise, context) : message]));
 
+    public static PlantedBug EvictionLeavesTheFloor { get; } = Bug(
+        "eviction without a floor", "a retired session is evicted, and its ID is then taken for a new one",
+        Router(static (context, message) => message is RolesStarted
+            ? [message, new ErasedSessionsKnown(context.Self, SessionsWithoutFloor(context))]
+            : [message]));
+
     public static ImmutableArray<PlantedBug> All { get; } = [RetiredWritesAreProposed, LaterWritesAreTrimmed];
 
     private static PlantedBug Bug(string name, string what, Plants plants) =>
@@ -50,6 +58,16 @@ internal static class RetirementBugs
             Seeds = 200,
             Plants = plants,
         };
+
+    private static ErasedSessions SessionsWithoutFloor(ReplicaContext context)
+    {
+        var writer = new WireWriter();
+        SweepJournal.ReadSessions(context.Store, context.Epoch)!.Write(writer);
+        var bytes = writer.ToArray();
+        Array.Clear(bytes, 0, sizeof(ulong));
+        var reader = new WireReader(bytes);
+        return ErasedSessions.Read(ref reader);
+    }
 
     private static Promise Restamp(Promise promise, ReplicaContext context) => promise with
     {

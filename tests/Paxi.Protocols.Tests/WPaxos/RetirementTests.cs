@@ -69,24 +69,49 @@ public sealed class RetirementTests(ITestOutputHelper output) : SweepScenario
         Assert.Equal(0, Sweeps);
     }
 
-    [Fact]
-    public void Retirement_stops_at_its_limit_and_expires_no_quiet_client()
+    /// <summary>The jobs fill the table three times. Their clocks are behind, right and ahead in turn.</summary>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(365)]
+    public void Beyond_the_limit_of_retired_sessions_keys_stay_small_and_no_outcome_is_unknown(int skewDays)
     {
-        Start($"{Hasty}, sessions.max = 8, store.reclaim-bytes = 1");
-        var quiet = Enumerable.Range(0, 4).Select(_ => Cluster.ClientAt("1.1")).ToList();
-        quiet.ForEach(client => Done(client.Execute(new Set("quiet", Value()))));
+        Start($"{AnyGain}, sessions.max = 32, store.reclaim-bytes = 1");
+        var (sharing, busy, rare) = (Cluster.ClientAt("1.1"), Cluster.ClientAt("2.1"), Cluster.ClientAt("3.1"));
+        Done(rare.Execute(new Set("rare", Value())));
+        var sizes = new List<long>();
+        for (var run = 0; run < 96; run++)
+        {
+            Done(sharing.Execute(new Set("k", Value())));
+            Done(busy.Execute(new Set("busy", Value())));
+            var skew = TimeSpan.FromDays(skewDays * ((run % 3) - 1));
+            StepClientClocks(skew);
+            Do("1.1", new Set("k", Value()));
+            StepClientClocks(TimeSpan.FromMinutes(4) - skew);
+            Pass(1);
+            sizes.Add(Size);
+            if (run == 60)
+            {
+                RestartAll();
+            }
+        }
 
-        // The limit of 8 also applies to each key.
-        Array.ForEach(["a", "b", "c"], key => WriteAsNewClients(7, key));
-        var sweeps = Sweeps;
-        WriteAsNewClients(7, "d");
+        output.WriteLine($"bytes: {string.Join(' ', sizes)}");
+        Done(rare.Execute(new Set("rare", Value())));
 
-        // The sessions of erased keys still have their whole share.
-        BuryAndSweep("dead");
-        quiet.ForEach(client => Done(client.Execute(new Set("quiet", Value()))));
-        Assert.InRange(sweeps, 1, 8);
-        Assert.Equal(sweeps + 1, Sweeps);
+        // The key of the busy client gains a record of 15 bytes with each new session, until it has eight.
+        Assert.InRange(sizes.Max(), 1, sizes[..24].Max() + (8 * 15));
+        BuryAndSweep("k");
     }
+
+    [Fact]
+    public void The_write_of_an_evicted_session_is_refused() => Compare(RetirementBugs.EvictionLeavesTheFloor, () =>
+    {
+        var replies = WriteWithoutReply(Cluster.ClientAt("2.1"), "2.1");
+        StepClientClocks(TimeSpan.FromHours(1));
+        WriteAsNewClients(14, pause: 2);
+        Cluster.Network.Heal();
+        Until(() => replies.Count > 0);
+    }, $"{Hasty}, sessions.max = 8");
 
     /// <summary>The limit of 32 applies to the key, and to the table of retired sessions.</summary>
     [Fact]
@@ -201,9 +226,9 @@ public sealed class RetirementTests(ITestOutputHelper output) : SweepScenario
         Cluster.ClientAt("2.1").Execute(new Set("k", Value()));
     });
 
-    private void Compare(PlantedBug bug, Action schedule)
+    private void Compare(PlantedBug bug, Action schedule, string settings = Hasty)
     {
-        Start(Hasty, bug);
+        Start(settings, bug);
         Cluster.Tolerates = Tolerated.Everything;
         using (Cluster)
         {
@@ -212,7 +237,7 @@ public sealed class RetirementTests(ITestOutputHelper output) : SweepScenario
         }
 
         Heal();
-        Start(Hasty);
+        Start(settings);
         schedule();
     }
 
@@ -237,12 +262,15 @@ public sealed class RetirementTests(ITestOutputHelper output) : SweepScenario
         Pass(0.1);
     }
 
-    private void WriteAsNewClients(int count, string key = "k")
+    private void StepClientClocks(TimeSpan by) =>
+        Cluster.World.Systems.Single(static system => system.Name == "clients").StepClock(by);
+
+    private void WriteAsNewClients(int count, double pause = 0.4)
     {
         for (var client = 0; client < count; client++)
         {
-            Do("1.1", new Set(key, Value()));
-            Pass(0.4);
+            Do("1.1", new Set("k", Value()));
+            Pass(pause);
         }
     }
 

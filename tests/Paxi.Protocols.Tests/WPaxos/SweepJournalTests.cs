@@ -101,4 +101,28 @@ public sealed class SweepJournalTests
                 sweeps.SelectMany(static sweep => sweep.Item1), one => one.Value > sessions.HighestOf(one.Key));
         });
     }
+
+    [Fact]
+    public void A_retired_command_stays_refused_and_the_floor_stays_two_sweeps_behind_the_renewal_mark()
+    {
+        const int maxCount = 8;
+        var numbers = Gen.Select(Gen.ULong[1, 60], Gen.Long[1, 300], KeyValuePair.Create).Array[1, 8];
+        numbers.Array[1, 20].ForAll(300, sweeps =>
+        {
+            var sessions = ErasedSessions.None;
+            List<KeyValuePair<ulong, long>> retired = [];
+            List<ulong> marks = [0];
+            foreach (var idle in sweeps)
+            {
+                marks.Add(sessions.RenewalMark(maxCount));
+                var selected = sessions.SelectForSweep(idle, maxCount);
+                retired.AddRange(selected);
+                sessions = sessions.WithRetired(selected, maxCount);
+
+                Assert.InRange(sessions.Count, 1, maxCount);
+                Assert.InRange(sessions.Floor, 0UL, marks[^2]);
+                Assert.DoesNotContain(retired, one => one.Value > sessions.HighestOf(one.Key));
+            }
+        });
+    }
 }

@@ -5,21 +5,18 @@ namespace Paxi.Protocols.WPaxos.Messages;
 /// <summary>
 /// The highest sequence number that each session had in any erased key. Such a key no longer recognizes a late copy of
 /// a command, so no replica proposes a write at or below that number. Execution does not depend on this table, so it
-/// may differ between replicas. It also has the retired sessions of live keys, in a share of their own, so that they
-/// evict no session. It is immutable.
+/// may differ between replicas. It also has the retired sessions of live keys, in a share of their own, which keeps
+/// the highest IDs. It is immutable.
 /// <code>
 /// sessions := floor u64, count varint, (session u64, sequence varint, epoch varint){count}
 /// </code>
 /// </summary>
 internal sealed class ErasedSessions
 {
-    /// <summary>
-    /// The table must fit into one message. The total has a margin, because a replica with a lower floor than a
-    /// sweep's driver stores more of the retired sessions.
-    /// </summary>
+    /// <summary>The table must fit into one message.</summary>
     private const int MaxErased = 1 << 16, MaxRetired = 1 << 15, MaxTotal = 1 << 17;
 
-    /// <summary>The epoch of a retired session, which puts it last in the order of eviction.</summary>
+    /// <summary>The epoch of a retired session, which keeps the sessions of erased keys from evicting it.</summary>
     private const long RetiredEpoch = long.MaxValue;
 
     private const int MinEntryBytes = 10;
@@ -64,11 +61,36 @@ internal sealed class ErasedSessions
         return session < Floor ? null : 0;
     }
 
-    /// <summary>How many more sessions a sweep may retire.</summary>
-    public int RoomForRetired(int maxCount) => Math.Max(0, Math.Min(maxCount, MaxRetired) - CountRetired(_sessions));
+    /// <summary>
+    /// Clients should replace the sessions below this ID, or none if it is 0. Half of the retired sessions' share is
+    /// above it. So another half must be retired before an ID at or above it falls below the floor.
+    /// </summary>
+    public ulong RenewalMark(int maxCount) => RetiredBeyond((RetiredShare(maxCount) + 1) / 2)
+        .Select(static session => session + 1).FirstOrDefault();
 
-    public ErasedSessions WithRetired(IEnumerable<KeyValuePair<ulong, long>> retired) =>
-        With(retired, active: [], RetiredEpoch, MaxErased);
+    /// <summary>
+    /// The idle sessions that one sweep may retire. It adds at most a quarter of the share, so that the floor reaches
+    /// the present <see cref="RenewalMark"/> no sooner than two sweeps later.
+    /// </summary>
+    public List<KeyValuePair<ulong, long>> SelectForSweep(IEnumerable<KeyValuePair<ulong, long>> idle, int maxCount)
+    {
+        var byNeed = idle.ToLookup(session => NeedsRoom(session.Key));
+        return [.. byNeed[false], .. byNeed[true].Take(Math.Max(1, RetiredShare(maxCount) / 4))];
+    }
+
+    /// <summary>The table after a sweep that retires sessions. It evicts those with the lowest IDs.</summary>
+    public ErasedSessions WithRetired(IEnumerable<KeyValuePair<ulong, long>> retired, int maxCount)
+    {
+        var next = With(retired, active: [], RetiredEpoch, MaxErased);
+        var floor = next.Floor;
+        foreach (var session in next.RetiredBeyond(RetiredShare(maxCount)).ToList())
+        {
+            next._sessions.Remove(session);
+            floor = Math.Max(floor, session + 1);
+        }
+
+        return new ErasedSessions(floor, next._sessions);
+    }
 
     /// <summary>The table after a sweep. It evicts the sessions that have been unused for the most sweeps.</summary>
     /// <param name="active">Sessions that must not fall below the floor, with their last finished commands.</param>
@@ -114,4 +136,14 @@ internal sealed class ErasedSessions
 
     private static int CountRetired(Dictionary<ulong, (long Sequence, long Epoch)> sessions) =>
         sessions.Values.Count(static session => session.Epoch == RetiredEpoch);
+
+    private static int RetiredShare(int maxCount) => Math.Min(maxCount, MaxRetired);
+
+    private bool NeedsRoom(ulong session) =>
+        _sessions.TryGetValue(session, out var known) ? known.Epoch != RetiredEpoch : session >= Floor;
+
+    /// <summary>The retired IDs in descending order, without that many of the highest.</summary>
+    private IEnumerable<ulong> RetiredBeyond(int count) => _sessions
+        .Where(static pair => pair.Value.Epoch == RetiredEpoch)
+        .Select(static pair => pair.Key).OrderDescending().Skip(count);
 }

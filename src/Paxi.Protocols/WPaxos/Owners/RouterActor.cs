@@ -56,7 +56,7 @@ internal sealed class RouterActor : RoleActor
         (_context, _options) = (context, options);
         _shared = new RouterContext(context, options, Context, this);
         _neighbours = _shared.Neighbours;
-        _sweepFilter = new SweepFilter(context);
+        _sweepFilter = new SweepFilter(context, options.Sessions.MaxSessions);
         _splitter = new ObjectSplitter(context, (IObjectStateMachine)context.OwnStateMachine, Route);
         var hasFixedOwners = map is not null;
         var retained = RetainedTables.Take<RetainedOwners>(context);

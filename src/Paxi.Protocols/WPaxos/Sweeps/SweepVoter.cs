@@ -105,7 +105,7 @@ internal sealed class SweepVoter(ReplicaContext context, IActorRef self, ulong i
             var next = step switch
             {
                 { Seals: false } => null,
-                { Retired.Count: > 0 } => erased.WithRetired(step.Retired),
+                { Retired.Count: > 0 } => erased.WithRetired(step.Retired, maxSessions),
                 _ => erased.With(_sessions, frozen.Active, Next.SweptEpoch, maxSessions),
             };
             Persist(next is null ? [] : SweepJournal.Sealed(context.Epoch, id, next), frozen);

@@ -278,16 +278,10 @@ internal sealed class SweeperActor : RoleActor
             return;
         }
 
-        // An eviction would raise the floor, and so expire the sessions of quiet clients.
-        var retired = idle.Sessions.Take(_sessions.RoomForRetired(_options.Sessions.MaxSessions)).ToList();
-        if (retired.Count == 0)
-        {
-            return;
-        }
-
         var isEnabled = SweepStamp.Of(_context.Epoch.Generation) is not null || _context.AllowsSessionTrims;
         if (isEnabled && _state is Idle && _conditions.MayDrive(Now))
         {
+            var retired = _sessions.SelectForSweep(idle.Sessions, _options.Sessions.MaxSessions);
             var id = ChooseId() | SweepStamp.SweepIdBit;
             Drive(new SweepDriver(_context, id, keys: [], minBytes: 0, Invited(), Now) { Retired = retired });
             ScheduleTick();

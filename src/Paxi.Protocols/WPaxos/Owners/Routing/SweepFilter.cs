@@ -13,10 +13,19 @@ namespace Paxi.Protocols.WPaxos.Owners.Routing;
 /// <summary>
 /// The router's part in sweeps (SweepMessages.cs). It stops requests for keys that are about to be erased. It also
 /// stops late duplicates of commands whose key is erased, because that key could no longer deduplicate them.
+/// And it tells clients to replace their sessions before those are evicted.
 /// </summary>
-internal sealed class SweepFilter(ReplicaContext context)
+internal sealed class SweepFilter(ReplicaContext context, int maxSessions)
 {
+    /// <summary>
+    /// No command has this number. A client that gets it as expired finishes its commands, and opens a new session.
+    /// </summary>
+    private const long NoCommand = 0;
+
     private readonly FrozenKeys _frozen = new(context);
+
+    /// <summary>It is computed once, because the sessions do not change within an epoch.</summary>
+    private ulong? _renewalMark;
 
     /// <summary>
     /// The sessions of erased keys. A new replica has null, and proposes nothing, until it fetches them.
@@ -42,11 +51,14 @@ internal sealed class SweepFilter(ReplicaContext context)
             return null;
         }
 
+        // A session for reads outside the log is never replaced.
+        _renewalMark ??= sessions.RenewalMark(maxSessions);
+        var mark = propose.Mode == ReadMode.Log ? _renewalMark.Value : 0;
         for (var reader = new BatchReader(propose.Batch); sessions.Count > 0 && reader.NextBlock();)
         {
-            if (!(reader.Lowest > sessions.HighestOf(reader.Session)))
+            if (reader.Session < mark || !(reader.Lowest > sessions.HighestOf(reader.Session)))
             {
-                var blocks = WithoutLateWrites(propose.Batch, sessions);
+                var blocks = WithoutLateWrites(propose.Batch, sessions, mark);
                 return blocks.Count == 0 ? null : propose with { Batch = BatchWriter.Join(blocks) };
             }
         }
@@ -54,26 +66,35 @@ internal sealed class SweepFilter(ReplicaContext context)
         return propose;
     }
 
-    private List<Batch> WithoutLateWrites(Batch batch, ErasedSessions sessions)
+    private List<Batch> WithoutLateWrites(Batch batch, ErasedSessions sessions, ulong renewalMark)
     {
         var (blocks, answers, floor) = (new List<Batch>(), default(ResultBlocks), new byte[sizeof(ulong)]);
-        BinaryPrimitives.WriteUInt64LittleEndian(floor, sessions.Floor);
+        BinaryPrimitives.WriteUInt64LittleEndian(floor, Math.Max(sessions.Floor, renewalMark));
         for (var reader = new BatchReader(batch); reader.NextBlock();)
         {
             var (highest, commands) = (sessions.HighestOf(reader.Session), new List<(long, ReadOnlyMemory<byte>)>());
+            var needsRenewal = reader.Session < renewalMark;
             while (reader.NextCommand())
             {
-                // A new client below the floor must learn that when it opens its session, and not at its first write.
-                if (reader.Sequence > highest || (reader.Body.IsEmpty ? highest is not null : IsRead(reader.Body.Span)))
+                // A client must learn that its ID is too low when it opens the session, and not at its first write.
+                if (reader.Body.IsEmpty && (needsRenewal || highest is null))
+                {
+                    Answer(reader.Session, reader.Sequence, CommandStatus.SessionExpired);
+                }
+                else if (reader.Body.IsEmpty || reader.Sequence > highest || IsRead(reader.Body.Span))
                 {
                     commands.Add((reader.Sequence, reader.Body));
-                    continue;
                 }
+                else
+                {
+                    var status = highest is null ? CommandStatus.SessionExpired : CommandStatus.AlreadyAnswered;
+                    Answer(reader.Session, reader.Sequence, status);
+                }
+            }
 
-                var status = highest is null ? CommandStatus.SessionExpired : CommandStatus.AlreadyAnswered;
-                answers ??= new ResultBlocks(1);
-                answers.Begin(reader.Session);
-                answers.Add(reader.Sequence, status, highest is null ? floor : []);
+            if (needsRenewal && commands.Count > 0)
+            {
+                Answer(reader.Session, NoCommand, CommandStatus.SessionExpired);
             }
 
             if (commands.Count > 0)
@@ -88,6 +109,13 @@ internal sealed class SweepFilter(ReplicaContext context)
         }
 
         return blocks;
+
+        void Answer(ulong session, long sequence, CommandStatus status)
+        {
+            answers ??= new ResultBlocks(1);
+            answers.Begin(session);
+            answers.Add(sequence, status, status == CommandStatus.SessionExpired ? floor : []);
+        }
     }
 
     private bool IsRead(ReadOnlySpan<byte> command)
