@@ -11,10 +11,16 @@ namespace Paxi.Protocols.Tests.WPaxos;
 public sealed class RetirementSwarmTests
 {
     [ExtendedFact]
-    public void Three_zones_survive_faults_while_sessions_are_retired()
+    public void Three_zones_survive_faults_while_sessions_are_retired() => Run(seeds: 40, static plan => plan);
+
+    [ExtendedFact]
+    public void Three_zones_survive_faults_while_retired_sessions_are_evicted() =>
+        Run(seeds: 19, static plan => plan with { Settings = $"sessions.max = 4\n{plan.Settings}" });
+
+    private static void Run(int seeds, Func<FaultPlan, FaultPlan> adjust)
     {
         var coverage = new Coverage();
-        Assert.All(Enumerable.Range(1, 40), seed =>
+        Assert.All(Enumerable.Range(1, seeds), seed =>
         {
             var options = new RunOptions
             {
@@ -26,11 +32,11 @@ public sealed class RetirementSwarmTests
                 Workload = seed % 4 == 1 ? WorkloadKind.Store : WorkloadKind.Keys,
             };
             var plan = RunPlanner.WithRetirement(SimulationRun.DrawPlan(WPaxosProtocol.WPaxos, options));
-            var report = SimulationRun.Run(WPaxosProtocol.WPaxos, options with { Plan = plan });
+            var report = SimulationRun.Run(WPaxosProtocol.WPaxos, options with { Plan = adjust(plan) });
             Assert.True(report.Passed, $"{report.Violation} {report.Undecided}");
             coverage.Add(report.Coverage);
         });
 
-        Assert.InRange(coverage["sweeps"], 40, long.MaxValue);
+        Assert.InRange(coverage["sweeps"], seeds, long.MaxValue);
     }
 }
