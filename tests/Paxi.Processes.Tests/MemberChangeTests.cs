@@ -26,11 +26,13 @@ public sealed class MemberChangeTests(ITestOutputHelper output)
         output.WriteLine($"joined after {Stopwatch.GetElapsedTime(begun).TotalMilliseconds:0} ms, paused for {clients.LongestPauseSince(begun).TotalMilliseconds:0} ms");
         await clients.UntilAcknowledgedAsync(100);
 
+        // The number depends on timing: a voter that starts late has its journal recorded in an epoch of its own.
+        var joined = int.Parse((await cluster.GetAsync(2, "/members")).Split(' ', ':')[1], null);
         begun = Stopwatch.GetTimestamp();
         await using (var leave = PaxiProcess.Start("remove", "1.1", "--config", cluster.WholeConfigurationFile))
         {
             Assert.Equal(0, await leave.ExitStatusAsync(TimeSpan.FromSeconds(60)));
-            Assert.Equal("epoch 5: 1.2, 1.3, 1.4, 1.5", leave.Output.Single());
+            Assert.Equal($"epoch {joined + 2}: 1.2, 1.3, 1.4, 1.5", leave.Output.Single());
         }
 
         // It has nothing to do here any more, and goes by itself.
@@ -90,7 +92,7 @@ public sealed class MemberChangeTests(ITestOutputHelper output)
         }
     }
 
-    [Fact]
+    [ExtendedFact]
     public async Task A_node_cannot_join_where_nobody_answers()
     {
         await using var cluster = new ProcessCluster(2, joining: 1);
