@@ -71,7 +71,8 @@ check_upgrades() { # check_upgrades PAXI_DLL: call start_release_builds first
   for number in ${PAXI_EXTENDED:+0.1.0 0.4.0 0.5.0} "${releases[-1]}"; do
     [ -n "${release_program[$number]:-}" ] || { count "release $number was built before its upgrade" 1; continue; }
     [ "$number" = 0.1.0 ] && rollback= || rollback=rollback
-    step "upgrade from $number under load" 12 .ci/upgrade "$1" paxos,wpaxos 4 "${release_program[$number]}" $rollback
+    step "upgrade from $number under load" 12 \
+      .ci/upgrade "$1" "${PAXI_EXTENDED:+paxos,}wpaxos" 4 "${release_program[$number]}" $rollback
   done
 }
 

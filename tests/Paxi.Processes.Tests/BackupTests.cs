@@ -3,6 +3,7 @@ using System.IO.Compression;
 using System.Text.Json;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Processes.Tests;
@@ -53,7 +54,7 @@ public sealed class BackupTests
     /// <summary>The steps of docs/operations/recovery.md. With wpaxos, the lost zone decided the write alone.</summary>
     [Theory]
     [InlineData("paxos", 3, 1)]
-    [InlineData("wpaxos", 1, 2)]
+    [ExtendedData("wpaxos", 1, 2)]
     public async Task A_survivor_without_a_quorum_is_saved_and_restored(string algorithm, int nodes, int survivor)
     {
         await using var old = new ProcessCluster(3, algorithm: algorithm, nodes: nodes);

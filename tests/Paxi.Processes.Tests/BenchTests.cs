@@ -18,7 +18,7 @@ public sealed class BenchTests : IDisposable
 
     public void Dispose() => Directory.Delete(_path, recursive: true);
 
-    [Fact]
+    [ExtendedFact]
     public async Task Killed_it_leaves_neither_processes_nor_directories()
     {
         await using var bench = StartLocal();
@@ -42,7 +42,7 @@ public sealed class BenchTests : IDisposable
         Assert.Equal("interrupted", run.RootElement.GetProperty("invalid").GetString());
     }
 
-    [Fact]
+    [ExtendedFact]
     public async Task A_replica_that_dies_makes_the_run_invalid()
     {
         await using var bench = StartLocal();

@@ -33,7 +33,7 @@ public sealed class ClusterMembershipTests
     }
 
     /// <summary>A machine without power refuses no connection, and neither does one that stands still.</summary>
-    [Fact]
+    [ExtendedFact]
     public async Task A_node_that_restarts_while_another_is_silent_serves_and_becomes_a_member_later()
     {
         await using var cluster = new ProcessCluster(3);
@@ -75,7 +75,7 @@ public sealed class ClusterMembershipTests
         await UntilMembersAsync(cluster, 1, 0, 1, 2);
     }
 
-    [Fact]
+    [ExtendedFact]
     public async Task After_an_end_of_all_the_first_seed_founds_a_cluster_without_those_that_are_gone()
     {
         await using var cluster = new ProcessCluster(3);

@@ -35,7 +35,7 @@ public sealed class FailureTests(ITestOutputHelper output)
         await using var cluster = new ProcessCluster(3);
         await cluster.StartAllAsync();
         await using var clients = RecordedClients.Start(cluster);
-        for (var round = 0; round < 2; round++)
+        for (var round = 0; round < ExtendedRun.Count(1, 2); round++)
         {
             await clients.UntilAcknowledgedAsync(200);
             await cluster.KillAllAsync();
@@ -46,7 +46,7 @@ public sealed class FailureTests(ITestOutputHelper output)
         await clients.FinishAsync(0, 1, 2);
     }
 
-    [Fact]
+    [ExtendedFact]
     public async Task A_leader_that_is_cut_off_is_replaced_and_comes_back()
     {
         await using var cluster = new ProcessCluster(3);

@@ -1,6 +1,7 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Store;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Processes.Tests;
@@ -12,7 +13,7 @@ public sealed class KeyExpiryFailureTests
 
     private static readonly TimeSpan Long = TimeSpan.FromMinutes(2);
 
-    [Fact]
+    [ExtendedFact]
     public async Task A_key_expires_when_its_holder_and_owner_are_paused_or_killed_and_a_renewed_one_stays()
     {
         await using var cluster = new ProcessCluster(3, algorithm: "wpaxos");

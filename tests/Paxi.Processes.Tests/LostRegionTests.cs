@@ -1,3 +1,4 @@
+using Paxi.Tests;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -9,7 +10,7 @@ public sealed class LostRegionTests(ITestOutputHelper output)
 
     private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(2);
 
-    [Fact]
+    [ExtendedFact]
     public async Task A_region_is_cut_off_lost_and_removed_while_clients_work()
     {
         const string Rules = "grid.fz = 1\nplacement = [{ prefix = east-, zones = [3], fz = 0 }]";

@@ -1,4 +1,5 @@
 using System.Net;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Processes.Tests;
@@ -10,7 +11,7 @@ public sealed class MemoryLimitTests
 
     [Theory]
     [InlineData("paxos")]
-    [InlineData("wpaxos")]
+    [ExtendedData("wpaxos")]
     public async Task It_refuses_writes_before_it_runs_out_of_memory_and_restarts_when_full(string algorithm)
     {
         await using var cluster = new ProcessCluster(1, algorithm: algorithm) { HeapBytes = HeapBytes };

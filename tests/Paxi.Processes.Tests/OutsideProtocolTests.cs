@@ -6,6 +6,7 @@ using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 using Paxi.Protocols;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Processes.Tests;
@@ -34,7 +35,7 @@ public sealed class OutsideProtocolTests
         Assert.Equal("outside", JsonDocument.Parse(run).RootElement.GetProperty("algorithm").GetString());
     }
 
-    [Fact]
+    [ExtendedFact]
     public async Task The_benchmark_hands_the_file_to_its_replicas()
     {
         var folder = Directory.CreateTempSubdirectory("paxi-outside-");

@@ -1,3 +1,4 @@
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Processes.Tests;
@@ -20,7 +21,7 @@ public sealed class StartOptionsTests
     }
 
     /// <summary>Its journal still lists it as a voter. Its file lists 4.1, which has never been one.</summary>
-    [Fact]
+    [ExtendedFact]
     public async Task A_voter_that_was_removed_while_it_was_down_asks_for_a_vote_again()
     {
         await using var cluster = new ProcessCluster(4, joining: 1, nodes: 1);

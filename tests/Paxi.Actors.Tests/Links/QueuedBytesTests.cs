@@ -16,6 +16,7 @@ using Envelope = Paxi.Actors.Links.Envelope;
 namespace Paxi.Actors.Tests.Links;
 
 /// <summary>What is on its way to a peer that does not take it: bounded, and forgotten when it is gone.</summary>
+[Trait("Category", "medium")]
 public sealed class QueuedBytesTests() : Akka.TestKit.Xunit2.TestKit(Settings("port = 0"))
 {
     private const int PieceBytes = 512 << 10;

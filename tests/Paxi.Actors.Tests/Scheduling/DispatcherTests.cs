@@ -10,6 +10,7 @@ using Xunit;
 namespace Paxi.Actors.Tests.Scheduling;
 
 /// <summary>The dispatchers of roles, remoting and clients: who runs what, and that nothing is lost or done twice at a time.</summary>
+[Trait("Category", "medium")]
 public sealed class DispatcherTests : Akka.TestKit.Xunit2.TestKit
 {
     private const string Roles = "test-roles";

@@ -2,6 +2,7 @@ using Paxi.Bench.Cli;
 using Paxi.Bench.Wan;
 using Paxi.Protocols;
 using Paxi.TestKit.World;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Bench.Tests.Wan;
@@ -133,7 +134,7 @@ public class WanExperimentTests
         Assert.Contains("K is 0", Assert.Throws<ArgumentException>(() => WanWorkload.Same(3, new() { K = 0 })).Message, StringComparison.Ordinal);
     }
 
-    [Theory]
+    [ExtendedTheory]
     [InlineData("majority", false)]
     [InlineData("share", true)]
     [Trait("Category", "swarm")]

@@ -12,7 +12,6 @@ namespace Paxi.Processes.Tests.EtcdUsers;
 /// <summary>Compares the answers of the installed etcd and of three replicas to the same seeded requests.</summary>
 public sealed class DifferentialTests : IDisposable
 {
-    private const int Rounds = 8;
     private const int StepsInRound = 200;
 
     private static readonly ByteString LastKey = Text("b/end of round");
@@ -40,7 +39,8 @@ public sealed class DifferentialTests : IDisposable
         _etcd = new ComparedMember(etcd.Url, _timeout.Token);
         _replicas = [.. store.Endpoints.Select(url => new ComparedMember(url, _timeout.Token))];
         await ConnectAsync();
-        for (var round = 0; round < Rounds; round++)
+        int[] rounds = ExtendedRun.IsOn ? [0, 1, 2, 3, 4, 5, 6, 7] : [0, 2, 4, 5];
+        foreach (var round in rounds)
         {
             await RunRoundAsync(round, round switch
             {

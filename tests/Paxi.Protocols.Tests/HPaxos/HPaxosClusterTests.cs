@@ -1,6 +1,8 @@
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
 using Paxi.Protocols.HPaxos;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
@@ -113,8 +115,16 @@ public sealed class HPaxosClusterTests
     [InlineData("fast-quorum = most", "it must be smallest or all")]
     [InlineData("reopen-after = 61s", "it must be from 0 to 60 s")]
     [Trait("Category", "swarm")]
-    public void A_wrong_setting_is_named(string setting, string allowed) =>
-        Assert.Contains($"paxi.protocol.hpaxos.{setting}; {allowed}", Assert.ThrowsAny<Exception>(() => Start(3, setting)).Message);
+    public void A_wrong_setting_is_named(string setting, string allowed)
+    {
+        var options = new ClusterOptions { Nodes = 3, Settings = $"protocol.hpaxos.{setting}" };
+        using var cluster = new SimulatedCluster(new HPaxosProtocol(), options);
+
+        var fault = Assert.Throws<ArgumentException>(() => ProtocolCheck.Run(
+            cluster.Protocol, cluster.Replicas[0], cluster.Quorums, cluster.Settings, () => new KeyValueStore()));
+
+        Assert.Contains($"paxi.protocol.hpaxos.{setting}; {allowed}", fault.Message);
+    }
 
     /// <summary>More seeds: <c>paxi simulate --algorithm hpaxos</c>.</summary>
     [Fact]

@@ -6,6 +6,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.Paxos;
 
 /// <summary>Elections and failover.</summary>
+[Trait("Category", "medium")]
 public sealed class PaxosElectionTests : PaxosClusterSpec
 {
     [Fact]

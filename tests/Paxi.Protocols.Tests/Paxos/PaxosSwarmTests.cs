@@ -1,5 +1,6 @@
 using Paxi.Protocols.Paxos;
 using Paxi.TestKit.Simulation;
+using Paxi.Tests;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -12,7 +13,7 @@ public sealed class PaxosSwarmTests(ITestOutputHelper output)
     [Trait("Category", "swarm")]
     public void Survives_the_swarm()
     {
-        var (first, last) = Seeds(Environment.GetEnvironmentVariable("PAXI_SEEDS") ?? "1..20");
+        var (first, last) = Seeds(Environment.GetEnvironmentVariable("PAXI_SEEDS") ?? $"1..{ExtendedRun.Count(8, 20)}");
         var failed = new List<string>();
         for (var seed = first; seed <= last; seed++)
         {

@@ -5,6 +5,7 @@ using Xunit;
 
 namespace Paxi.Protocols.Tests.Samples;
 
+[Trait("Category", "medium")]
 public sealed class EveryProtocolSpec : ClusterSpec
 {
     public static TheoryData<string> Names => [.. ProtocolList.All.Select(static protocol => protocol.Name)];

@@ -5,6 +5,7 @@ using Xunit;
 
 namespace Paxi.Protocols.Tests.Samples;
 
+[Trait("Category", "medium")]
 public sealed class LatestTests
 {
     [Theory]

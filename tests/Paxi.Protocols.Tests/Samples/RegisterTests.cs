@@ -4,6 +4,7 @@ using Xunit;
 
 namespace Paxi.Protocols.Tests.Samples;
 
+[Trait("Category", "medium")]
 public sealed class RegisterTests
 {
     [Theory]

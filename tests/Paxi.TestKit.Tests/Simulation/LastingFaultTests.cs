@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Paxi.Actors;
 using Paxi.Actors.Quorums;
 using Paxi.TestKit.Simulation;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.TestKit.Tests.Simulation;
@@ -70,7 +71,7 @@ public sealed class LastingFaultTests
     [Trait("Category", "swarm")]
     public void Replicas_that_the_quorums_do_not_need_are_not_missed(string algorithm, string settings)
     {
-        for (var seed = 1UL; seed <= 4; seed++)
+        foreach (var seed in ExtendedRun.Seeds(1, 4))
         {
             var options = new RunOptions { Seed = seed, Operations = 200 };
             var first = Nine[(int)seed * 2 % 9].Zone;

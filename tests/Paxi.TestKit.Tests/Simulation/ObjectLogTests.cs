@@ -46,12 +46,12 @@ public sealed class ObjectLogTests
     /// <summary>The order in which commands took effect first is a linearization also when every object is ordered by itself.</summary>
     [Theory]
     [InlineData("wpaxos")]
-    [InlineData("kpaxos")]
+    [ExtendedData("kpaxos")]
     [Trait("Category", "swarm")]
     public void The_decided_order_explains_several_logs(string algorithm)
     {
         var proven = 0L;
-        var seeds = ExtendedRun.Seeds(3, 8).ToList();
+        var seeds = ExtendedRun.Seeds(2, 8).ToList();
         foreach (var seed in seeds)
         {
             var report = SimulationRun.Run(TestProtocols.Find(algorithm), new RunOptions

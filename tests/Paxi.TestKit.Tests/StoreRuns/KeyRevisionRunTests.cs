@@ -1,6 +1,7 @@
 using Paxi.Protocols;
 using Paxi.Simulation.StoreModel;
 using Paxi.TestKit.Simulation;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.TestKit.Tests.StoreRuns;
@@ -13,10 +14,10 @@ public sealed class KeyRevisionRunTests
 
     [Theory]
     [InlineData("wpaxos")]
-    [InlineData("m2paxos")]
-    [InlineData("kpaxos")]
-    [InlineData("vpaxos")]
-    [InlineData("wankeeper")]
+    [ExtendedData("m2paxos")]
+    [ExtendedData("kpaxos")]
+    [ExtendedData("vpaxos")]
+    [ExtendedData("wankeeper")]
     public void Per_object_protocols_keep_the_promises_of_a_key_under_the_swarm(string algorithm)
     {
         var coverage = new Coverage();

@@ -3,6 +3,7 @@ using Paxi.Protocols;
 using Paxi.Simulation.StoreModel;
 using Paxi.TestKit.Checks;
 using Paxi.TestKit.Simulation;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.TestKit.Tests.StoreRuns;
@@ -16,11 +17,11 @@ public sealed class StoreRunTests
 
     [Theory]
     [InlineData("paxos")]
-    [InlineData("chain")]
-    [InlineData("hpaxos")]
-    [InlineData("sdpaxos")]
+    [ExtendedData("chain")]
+    [ExtendedData("hpaxos")]
+    [ExtendedData("sdpaxos")]
     [InlineData("raft")]
-    [InlineData("blockchain")]
+    [ExtendedData("blockchain")]
     [Trait("Category", "swarm")]
     public void Protocols_with_one_log_keep_every_promise_of_the_store_under_the_swarm(string algorithm)
     {
