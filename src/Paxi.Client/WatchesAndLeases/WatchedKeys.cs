@@ -107,12 +107,7 @@ internal sealed class WatchedKeys(int? maxDeletedBytes = null)
                 continue;
             }
 
-            // With a feed, an unknown key may have been deleted during a gap. With polling, it would be known.
-            var follows = found.Revision > 1 && (isKnown || IsPolled
-                ? change.Revision == Math.Max(known.Revision, 1) + 1
-                    || (known.HasVanished && change.Revision == known.Revision + 2 && change.Entry is { Version: 1 })
-                : change.Entry is { Version: 1 } && (!_hasForgotten || change.Revision == 2));
-            (news ??= []).Add(follows ? change : change with { HasGap = true });
+            (news ??= []).Add(MayFollowGap(found, known, isKnown) ? change with { HasGap = true } : change);
 
             // A watch from a revision may wait for a key that was never written, and that reaches the revision later.
             Set(change.Key, hasVanished ? next with { Revision = known.Revision, HasVanished = true } : next);
@@ -123,6 +118,39 @@ internal sealed class WatchedKeys(int? maxDeletedBytes = null)
         }
 
         return news is null ? null : new WatchBatch(news, 0);
+    }
+
+    /// <summary>Whether the watch may have missed a change between the known state and this one.</summary>
+    private bool MayFollowGap(KeyChange found, Known known, bool isKnown)
+    {
+        // Revisions 0 and 1 do not show how often the key has changed.
+        if (found.Revision <= 1)
+        {
+            return true;
+        }
+
+        var isCreation = found.Entry is { Version: 1 };
+
+        // The delete of a vanished key was reported at the known revision + 1, so a creation at + 2 is the next change.
+        if (known.HasVanished && isCreation && found.Revision == known.Revision + 2)
+        {
+            return false;
+        }
+
+        // Each change normally adds 1. Polling forgets no key, so an unknown key must begin at revision 2.
+        if (isKnown || IsPolled)
+        {
+            return found.Revision != Math.Max(known.Revision, 1) + 1;
+        }
+
+        // The watch has not seen the creation of this unknown key.
+        if (!isCreation)
+        {
+            return true;
+        }
+
+        // A forgotten key may have changed since its delete, but no write comes before the one with revision 2.
+        return _hasForgotten && found.Revision != 2;
     }
 
     /// <summary>Revision 1 is the last state that the key had without a revision.</summary>

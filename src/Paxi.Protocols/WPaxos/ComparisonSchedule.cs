@@ -63,11 +63,32 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
     /// Whether the comparisons cover the writes of a quorum. A zone that starts alone serves watches without that, but
     /// lacks keys until other zones arrive and settle their votes.
     /// </summary>
-    public bool CoversQuorum(TimeSpan now) => _hasCompleteCopy
-        || (!Array.Exists(_peers, peer => peer.IsAwaited || (peer.IsSettling(now) && !peer.HasCaughtUp))
-            && context.KeyQuorums.Groups[0].Quorums.IsPhase2Quorum(context.Members
-                .Where(id => id == context.Self || Find(id).IsComparedOrGivenUp(now))
-                .Aggregate(VoteSet.Empty, (set, id) => set.With(context.Quorums.IndexOf(id)))));
+    public bool CoversQuorum(TimeSpan now)
+    {
+        // A peer that had caught up has already collected the writes of the others.
+        if (_hasCompleteCopy)
+        {
+            return true;
+        }
+
+        // A peer that has yet to be compared may have writes that this replica lacks.
+        if (Array.Exists(_peers, static peer => peer.IsAwaited))
+        {
+            return false;
+        }
+
+        // A write may exist only in a peer's recovered vote, and is in no table until it is decided again.
+        if (Array.Exists(_peers, peer => peer.IsSettling(now) && !peer.HasCaughtUp))
+        {
+            return false;
+        }
+
+        // A peer whose comparison has failed counts after a timeout, so that it cannot delay this replica forever.
+        var covered = context.Members
+            .Where(id => id == context.Self || Find(id).IsComparedOrGivenUp(now))
+            .Aggregate(VoteSet.Empty, (set, id) => set.With(context.Quorums.IndexOf(id)));
+        return context.KeyQuorums.Groups[0].Quorums.IsPhase2Quorum(covered);
+    }
 
     /// <summary>Continues in the next epoch, which has the same quorums. A running comparison begins again.</summary>
     public void Resume(ReplicaContext next)

@@ -166,6 +166,8 @@ internal sealed class LossPlanner(
             return $"the voters outside zone {zone} are no majority; restore a backup into a new cluster";
         }
 
+        // The final epoch bans the zone's journals, which only an epoch with a cluster ID records.
+        // The removal also sets a placement, which cannot describe the quorums of grid.rows.
         if (Base.Identity is null || settings.GetBoolean("grid.rows"))
         {
             return "removing a lost zone needs a cluster ID and grid.rows = off; restore a backup into a new cluster";

@@ -168,7 +168,7 @@ internal sealed class ReadLeases(IEpochHost host, IEpochState state, EpochOption
             return false;
         }
 
-        // The next epoch may already be decided, and a lease must not outlast it for a replica that it removes.
+        // The next epoch may already be decided, so a replica that it drops must get no new lease.
         if (votedFor is not null && !votedFor.Involves(holder))
         {
             return false;

@@ -73,17 +73,61 @@ internal static class Validation
 
     private static bool IsShare(Share share, Proposal proposal)
     {
-        var (places, states, commands, own) =
-            (share.Places, share.States.Count, proposal.Batch.Count, share.IndexOf(proposal.Place.Object));
-        return Enumerable.Range(1, Math.Max(0, places.Count - 1))
-            .All(index => places[index - 1].Object < places[index].Object)
-            && share.Kind switch
+        // The objects are listed in ascending order, so the home is first and none appears twice.
+        for (var index = 1; index < share.Places.Count; index++)
+        {
+            var isAscending = share.Places[index - 1].Object < share.Places[index].Object;
+            if (!isAscending)
             {
-                ShareKind.Hold =>
-                    own > 0 && (share.IsBrief ? states <= 1 : share.Command.Count == 1 && states == places.Count),
-                ShareKind.Commit => own == 0 && commands == 1 && places.Count > 1 && states == places.Count,
-                ShareKind.Refusal => own == 0 && commands == 1 && share.States is [{ IsEmpty: false }],
-                _ => own > 0 && commands <= (share.Kind == ShareKind.Release ? 1 : 0),
-            };
+                return false;
+            }
+        }
+
+        var own = share.IndexOf(proposal.Place.Object);
+
+        // A record belongs in the log of one of its transaction's objects.
+        if (own < 0)
+        {
+            return false;
+        }
+
+        var isAtHome = own == 0;
+        var isOutcome = share.Kind is ShareKind.Commit or ShareKind.Refusal;
+
+        // The home's log decides the outcome. All other records belong in the logs of the other objects.
+        if (isOutcome != isAtHome)
+        {
+            return false;
+        }
+
+        // An outcome answers exactly one command, which is the transaction.
+        if (isOutcome && proposal.Batch.Count != 1)
+        {
+            return false;
+        }
+
+        // A commit decides for the holds, so it names at least one besides its own place.
+        if (share.Kind == ShareKind.Commit && share.Places.Count < 2)
+        {
+            return false;
+        }
+
+        var hasAllStates = share.States.Count == share.Places.Count;
+        return share.Kind switch
+        {
+            // A brief hold carries only its own new state, if that has changed.
+            ShareKind.Hold when share.IsBrief => share.States.Count <= 1,
+
+            // Executing the transaction needs its command and the states of all its objects.
+            ShareKind.Hold => share.Command.Count == 1 && hasAllStates,
+            ShareKind.Commit => hasAllStates,
+
+            // The only element is the reason for the refusal.
+            ShareKind.Refusal => share.States is [{ IsEmpty: false }],
+
+            // Only the transaction's command can take effect in a release, and none in an abort.
+            ShareKind.Release => proposal.Batch.Count <= 1,
+            _ => proposal.Batch.Count <= 0,
+        };
     }
 }

@@ -25,8 +25,14 @@ internal static class SweepQuorums
             return false;
         }
 
-        var isMajority = 2 * voters.Count > context.Members.Length;
-        if (!isMajority || !voters.Contains(context.Quorums.IndexOf(context.Self)))
+        // A sweep takes effect through a new epoch, which only a majority can decide.
+        if (2 * voters.Count <= context.Members.Length)
+        {
+            return false;
+        }
+
+        // This replica drives the sweep, and may end it only after its own seal.
+        if (!voters.Contains(context.Quorums.IndexOf(context.Self)))
         {
             return false;
         }

@@ -104,8 +104,9 @@ internal sealed class ObjectMoves(
             return true;
         }
 
-        // Requests for an object with a holder may be attempts that fail.
         var isFirstFromOtherZone = period.Policy is null;
+
+        // Requests for an object with a holder may be attempts that fail.
         return isFirstFromOtherZone && !hasHolder(key);
     }
 

@@ -193,8 +193,13 @@ internal sealed class Routes(
         // the reads, or it would never move to its readers.
         var isServedElsewhere = MayServe(voters, ballot, isPreferred: true)
             || (router.Quorums.IndexOf(ballot.Owner) >= 0 && RemoteSubstitute(key, request) is not null);
-        var movesByPolicy = map is null && router.Options.IsAdaptive;
-        if (!movesByPolicy)
+        if (map is not null)
+        {
+            return false;
+        }
+
+        // With steal.adaptive = off, a request normally steals its object, which a quorum read would not do.
+        if (!router.Options.IsAdaptive)
         {
             return false;
         }
