@@ -390,13 +390,25 @@ public sealed class ResendTests(ITestOutputHelper output) : IDisposable
     }
 
     [Theory]
-    [MemberData(nameof(Protocols))]
-    public void Many_lock_commands_with_late_replies_are_not_repeated(string protocol)
+    [InlineData(1)]
+    [InlineData(2)]
+    public void All_lock_commands_survive_an_outage_after_which_a_replica_stays_frozen(int frozen)
     {
-        var client = StartForLocks(protocol);
-        DelayReplies(client, TimeSpan.FromSeconds(3));
-        Repeat(500, key => Send(client, LockWrite(key)));
-        AssertDone(maxAttempts: 1.2);
+        var client = StartForLocks("wpaxos");
+        DelayReplies(client, TimeSpan.FromMilliseconds(200));
+        _cluster.Node(_cluster.Replicas[frozen]).Pause();
+        _cluster.Network.Loses = static message => message is ClientRequests;
+
+        // The renewals of 1,000 locks are spread over a third of their 10 s, and the outage lasts 5.5 s.
+        Repeat(50, _ =>
+        {
+            Repeat(20, key => Send(client, LockWrite(key)));
+            _cluster.World.Advance(TimeSpan.FromMilliseconds(66));
+        });
+        _cluster.World.Advance(TimeSpan.FromSeconds(2.2));
+        _cluster.Network.Loses = static _ => false;
+        Finish();
+        Assert.Equal(_commands, _latencies.Count);
     }
 
     [Theory]
@@ -413,7 +425,8 @@ public sealed class ResendTests(ITestOutputHelper output) : IDisposable
         }
 
         ForTenSeconds(() => Repeat(20, key => Send(client, LockWrite(key, bytes: 2500))));
-        AssertDone(maxAttempts: 1.2);
+        Finish();
+        Assert.Equal(_commands, _latencies.Count);
         Assert.InRange(_latencies.TakeLast(20).Max().TotalSeconds, 0, 0.2);
     }
 
@@ -441,7 +454,7 @@ public sealed class ResendTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
-    public void Every_lock_command_is_repeated_after_half_of_its_time()
+    public void Every_lock_command_is_repeated_within_half_of_its_time()
     {
         var client = StartForLocks("paxos");
         _cluster.Network.Loses = static message => message is ClientRequests;
@@ -474,11 +487,12 @@ public sealed class ResendTests(ITestOutputHelper output) : IDisposable
 
     private static void Repeat(int times, Action<int> action) => Enumerable.Range(0, times).ToList().ForEach(action);
 
-    private void Start(string protocol, string settings = "", bool hasNotices = true, ulong seed = 1)
+    private void Start(string protocol, string settings = "", bool hasNotices = true, ulong seed = 1, int replicas = 3)
     {
         _cluster?.Dispose();
         _cluster = new SimulatedCluster(
-            ProtocolList.Find(protocol), new ClusterOptions { Seed = seed, ZoneSizes = [3], Settings = settings });
+            ProtocolList.Find(protocol),
+            new ClusterOptions { Seed = seed, ZoneSizes = [replicas], Settings = settings });
         _cluster.Network.Loses = message =>
             !hasNotices && message is IClientReply reply && DropNotice.Read(reply) is not null;
         _cluster.Network.Moved += (kind, delivery) =>

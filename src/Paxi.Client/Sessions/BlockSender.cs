@@ -86,8 +86,6 @@ internal sealed class BlockSender(ReadMode mode, ClientSettings settings, IReque
             command.AttemptsDiffer |= command.FirstLowest != lowest;
             (command.Request, command.Target, command.RetryAt) = (request, target, retryAt);
             command.Attempt = AttemptState.Awaited;
-            command.LastSentAt = now;
-            command.IsWithheld = false;
             _bodies.Add((command.Sequence, command.Body));
         }
 

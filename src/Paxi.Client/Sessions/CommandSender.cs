@@ -25,8 +25,6 @@ internal sealed class CommandSender(
 
     public ReplicaSelector Replicas { get; private set; } = replicas;
 
-    public UrgentCopies Urgent { get; } = new(window, timer);
-
     public int ReplicaCount => block.Replicas.Length;
 
     /// <summary>The earliest time at which the session has a retry, a deadline or a delayed batch to handle.</summary>
@@ -65,8 +63,6 @@ internal sealed class CommandSender(
             ResendToReplacement(overdue.FindOvertaken(now), now);
         }
 
-        Resend(Urgent.Overtaken(), Urgent.AnsweredBy, now);
-        Urgent.Withhold(now);
         ResendToNextReplica(now);
         var refusedOrLost = window.InFlight.Where(command => command.IsRefusedOrLost && command.RetryAt <= now);
         Resend(refusedOrLost, Replicas.Target, now);
@@ -132,7 +128,6 @@ internal sealed class CommandSender(
         foreach (var command in commands.Where(static command => command.IsAwaited))
         {
             command.Postpone(now + timer.Interval);
-            command.IsWithheld = false;
         }
     }
 
@@ -163,7 +158,6 @@ internal sealed class CommandSender(
     {
         block.Replicas = settings.Replicas;
         Replicas = Replicas.For(settings, home, Math.Max(0, positions[Replicas.Target]));
-        Urgent.AnsweredBy = Replicas.Target;
         var lost = window.InFlight.Where(command => positions[command.Target] < 0).ToHashSet();
         foreach (var command in window.InFlight)
         {

@@ -100,12 +100,6 @@ internal sealed class PendingCommand
     /// <summary>When it was first sent in its session, in ticks of the scheduler's monotonic clock.</summary>
     public long SentAt { get; set; }
 
-    /// <summary>When its latest attempt was sent.</summary>
-    public long LastSentAt { get; set; }
-
-    /// <summary>Whether it is late, and <see cref="UrgentCopies"/> has postponed its copy.</summary>
-    public bool IsWithheld { get; set; }
-
     /// <summary>When it may be sent again, in ticks of the scheduler's monotonic clock.</summary>
     public long RetryAt { get; set; }
 
@@ -119,7 +113,7 @@ internal sealed class PendingCommand
     public bool IsSpeculative { get; set; }
 
     /// <summary>
-    /// Whether a lease or a lock may depend on it. Such a command is resent without a trial, because the connection
+    /// Whether a lease or a lock may depend on it. Such a command is resent whenever it is late, because the connection
     /// to another replica may have no queue. The scan of a range is excluded, because its result may be large.
     /// </summary>
     public bool IsUrgent => Lane is ClientLane.Renewals or ClientLane.Priority

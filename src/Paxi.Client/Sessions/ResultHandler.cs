@@ -25,7 +25,6 @@ internal sealed class ResultHandler(
         if (command is not null)
         {
             overdue.OnResult(command, result.Body.Length, now);
-            sender.Urgent.OnResult(command);
         }
 
         if (result.Status == CommandStatus.SessionExpired && mode == ReadMode.Log)
@@ -77,7 +76,7 @@ internal sealed class ResultHandler(
     public void AfterResults(FollowUp followUp, long now)
     {
         sender.Replicas.OnReplies(isIdle: window.Count == 0);
-        if (overdue.HasReleased || sender.Urgent.HasReleased)
+        if (overdue.HasReleased)
         {
             // Until the timer fires, the results that are arriving now can still show that nothing was lost.
             sender.WakeAt(now);
