@@ -389,6 +389,23 @@ public sealed class ResendTests(ITestOutputHelper output) : IDisposable
         AssertDone(maxAttempts: 24.0 / 20);
     }
 
+    [Fact]
+    public void Large_writes_are_repeated_for_each_of_two_lost_owners()
+    {
+        Start("wpaxos", "client.retry-interval = 1h", replicas: 5);
+        var client = Open(_leader);
+        Repeat(2, key => _cluster.AddClient([_cluster.Replicas[key + 1]]).Execute(new Set($"other{key}", new byte[1])));
+        _cluster.World.Advance(TimeSpan.FromSeconds(1));
+        _sent.Clear();
+        Repeat(2, key =>
+        {
+            _cluster.Node(_cluster.Replicas[key + 1]).Pause();
+            Send(client, new Set($"other{key}", new byte[20_000]));
+            _cluster.World.Advance(TimeSpan.FromMilliseconds(50));
+        });
+        AssertDone(maxAttempts: 2);
+    }
+
     [Theory]
     [InlineData(1)]
     [InlineData(2)]

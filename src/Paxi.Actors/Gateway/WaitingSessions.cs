@@ -46,13 +46,20 @@ internal sealed class WaitingSessions(QuorumSystem quorums)
         }
     }
 
-    /// <summary>Removes and returns the sessions that wait for a replica.</summary>
+    /// <summary>Returns the sessions that wait for a replica. Afterwards they wait only for the others.</summary>
     public List<ulong> Take(ReplicaId proposer)
     {
         var lost = With(VoteSet.Empty, proposer);
         var sessions = _sessions.Where(pair => !pair.Value.Proposers.Intersect(lost).IsEmpty)
             .Select(static pair => pair.Key).ToList();
-        sessions.ForEach(session => _sessions.Remove(session));
+        foreach (var session in sessions)
+        {
+            if (_sessions.Remove(session, out var entry) && entry.Proposers != lost)
+            {
+                _sessions.Add(session, (entry.Commands, entry.Proposers.Except(lost)));
+            }
+        }
+
         return sessions;
     }
 
