@@ -13,6 +13,9 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
     private const string LowDisk = "its disk has no room for writes, so they may be refused while another voter is "
         + "stopped; delete keys, free some space on that disk or enlarge it";
 
+    /// <summary>The script <c>rolling-restart</c> reads the IDs that follow these words.</summary>
+    private const string PermitsRestart = "this does not prevent a restart of";
+
     /// <summary>The key prefixes whose placement rules lack a quorum. The default rule's prefix is empty.</summary>
     public IReadOnlyList<string> Prefixes { get; init; } = [];
 
@@ -48,7 +51,7 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
     /// <summary>Why a rolling restart must not rely on this replica; null if it may.</summary>
     /// <remarks>A replica is ready while it can commit any key, but the restart needs its vote for all keys.</remarks>
     public string? WhyUnhealthy(ReplicaLine replica) => replica.Health?.Message
-        ?? (LowDisks.Contains(replica.Id) ? LowDisk : null)
+        ?? (LowDisks.Contains(replica.Id) ? DescribeLowDisk(replica.Id) : null)
         ?? (CutOff.Contains(replica.Id) ? "it is cut off from other voters" : DescribeCutLinks(replica.Id));
 
     public string Describe((ReplicaId From, ReplicaId To) link) => CutLinks.Contains((link.To, link.From))
@@ -88,6 +91,15 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
     }
 
     /// <summary>
+    /// Writes rely on no voter without room, so each may restart, which its repair may need. That requires that the
+    /// disk is this replica's only problem.
+    /// </summary>
+    private string DescribeLowDisk(ReplicaId id) =>
+        LowDisks.Count > 1 && !CutOff.Contains(id) && DescribeCutLinks(id) is null
+            ? $"{LowDisk}; {PermitsRestart} {string.Join(", ", LowDisks.Except([id]))}"
+            : LowDisk;
+
+    /// <summary>
     /// Both ends of a cut link count as unhealthy, because the answers do not show which is broken. Either end can
     /// still be restarted, since the remaining voters do not use that link. A third voter must not stop.
     /// </summary>
@@ -98,7 +110,7 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
         var peers = links.Select(link => link.From == id ? link.To : link.From).Distinct().ToArray();
         return peers.Length == 0 ? null
             : peers.Length > 1 ? $"its links to {string.Join(", ", peers)} are cut"
-            : HasQuorum == true ? $"{Describe(links[0])}; this does not prevent a restart of {peers[0]}"
+            : HasQuorum == true ? $"{Describe(links[0])}; {PermitsRestart} {peers[0]}"
             : Describe(links[0]);
     }
 

@@ -205,6 +205,23 @@ public sealed class QuorumCheckTests : CommandLineSpec
         Assert.Contains("Disk full: ", ran.Out);
     }
 
+    [Theory]
+    [InlineData("1.1 1.2 1.3 1.4 1.5", "enlarge it; this does not prevent a restart of 1.4")]
+    [InlineData("1.5", "enlarge it")]
+    public void A_connected_voter_with_a_low_disk_permits_the_restart_of_another(string hears, string ending)
+    {
+        const string Five = $"{Three} 1.4 1.5";
+        var replica = new Recorded { Voters = Five };
+        var low = replica with { Gateway = """ "disk_low": "yes", """ };
+        var status = ClusterStatus.Combine(
+            "paxos", ReplicaAddresses.Local(1, 5),
+            [
+                replica.Hearing("1.1", Five), replica.Hearing("1.2", Five), replica.Hearing("1.3", Five),
+                low.Hearing("1.4", Five), low.Hearing("1.5", hears),
+            ]);
+        Assert.EndsWith(ending, QuorumCheck.Of(status, Cluster.Settings.Section).WhyUnhealthy(status.Replicas[4]));
+    }
+
     [Fact]
     public async Task A_cut_link_permits_only_the_restart_of_its_other_end()
     {
