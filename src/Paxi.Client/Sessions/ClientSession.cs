@@ -105,13 +105,15 @@ internal sealed class ClientSession
     public bool HasBacklog => Waiting >= _window.Room || Bytes >= BlockSender.MaxBytes;
 
     /// <summary>Whether a new command would not have to wait for earlier ones.</summary>
-    public bool HasRoom => !_lifecycle.IsExpired && !_window.IsFull && Waiting == 0;
+    public bool HasRoom => !_lifecycle.IsEnding && !_window.IsFull && Waiting == 0;
 
     /// <summary>The replica that new commands are sent to.</summary>
     public ReplicaId Target => _settings.Replicas[_sender.Replicas.Target];
 
     /// <summary>The earliest time at which <see cref="Sweep"/> has something to do.</summary>
     public long Due => _sender.Due;
+
+    private long DrainsUntil => _lifecycle.DrainsUntil(_settings.RetryInterval);
 
     /// <summary>Queues a command. <see cref="Flush"/> sends it.</summary>
     public void Add(PendingCommand command)
@@ -129,7 +131,7 @@ internal sealed class ClientSession
     /// </summary>
     public void Flush(long now)
     {
-        _lifecycle.CloseIfExpiredAndIdle();
+        _lifecycle.CloseIfEndingAndIdle();
         var maySend = Waiting > 0 && !_backoff.IsPaused(now);
         if (maySend)
         {
@@ -332,7 +334,7 @@ internal sealed class ClientSession
         if (command.Sequence > 0)
         {
             GiveUp(command, Cause.Cancelled);
-            if (_lifecycle.IsExpired && Outstanding == 0)
+            if (_lifecycle.IsEnding && Outstanding == 0)
             {
                 _sender.WakeAt(0);
             }
@@ -396,6 +398,13 @@ internal sealed class ClientSession
 
     private void SendOrDelay(long now)
     {
+        if (now < DrainsUntil)
+        {
+            _batching.Stop();
+            _sender.WakeAt(DrainsUntil);
+            return;
+        }
+
         _batching.RecordLoad(Load);
         if (_batching.ExpectsMore(_queue, _window.Active))
         {
@@ -429,6 +438,7 @@ internal sealed class ClientSession
             due = Math.Min(due, Math.Min(command.Deadline, _sender.DueOf(command)));
         }
 
+        due = Waiting > 0 && now < DrainsUntil ? Math.Min(due, DrainsUntil) : due;
         return _backoff.IsPaused(now) && Waiting > 0 ? Math.Min(due, _backoff.Until) : due;
     }
 }

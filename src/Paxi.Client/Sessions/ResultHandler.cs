@@ -27,6 +27,13 @@ internal sealed class ResultHandler(
             overdue.OnResult(command, result.Body.Length, now);
         }
 
+        // No command has the number 0, with which a replica asks for a new session.
+        if (result is { Status: CommandStatus.SessionExpired, Sequence: 0 } && mode == ReadMode.Log)
+        {
+            session.OnRenewalRequested(result.Floor);
+            return;
+        }
+
         if (result.Status == CommandStatus.SessionExpired && mode == ReadMode.Log)
         {
             session.OnExpired(command, result.Floor);

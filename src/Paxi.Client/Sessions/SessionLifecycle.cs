@@ -11,13 +11,14 @@ namespace Paxi.Client.Sessions;
 ///   Opening --- a replica has opened the session ---------> Open
 ///   Opening --- the opening is denied or invalid ---------> Closed, with a new ID; the queued commands end
 ///   Open    --- a command follows a long pause -----------> Closed, with the same ID; only without a leader
-///   Opening, Open --- the replicas have expired the ID ---> Expired
-///   Expired --- no command is in flight any more ---------> Closed, with a new ID
+///   Open    --- a replica asks for a new session ---------> Renewing
+///   Opening, Open, Renewing --- the ID has expired -------> Expired
+///   Renewing, Expired --- no command is in flight --------> Closed, with a new ID
 /// </code>
 /// </summary>
 internal sealed class SessionLifecycle(ReadMode mode, IRequestSink sink, CommandQueue queue, CommandWindow window)
 {
-    /// <summary>Far less than a cluster needs to evict a session after it has begun to ask for a new one.</summary>
+    /// <summary>Less than a cluster needs by default to evict a session after it begins to ask for a new one.</summary>
     private static readonly TimeSpan QuietTime = TimeSpan.FromMinutes(5);
 
     private State _state = mode == ReadMode.Log ? new Closed() : new Open();
@@ -27,9 +28,16 @@ internal sealed class SessionLifecycle(ReadMode mode, IRequestSink sink, Command
 
     public ulong Id { get; private set; } = sink.ChooseSession(0);
 
-    public bool IsOpen => _state is Open;
+    public bool IsOpen => _state is Open or Renewing;
 
-    public bool IsExpired => _state is Expired;
+    public bool IsEnding => _state is Ending;
+
+    /// <summary>
+    /// The time until which new commands wait, so that the window empties for a renewal; 0 if they do not. They do not
+    /// wait for an overdue command, whose key may be unavailable until its deadline.
+    /// </summary>
+    public long DrainsUntil(TimeSpan retryInterval) =>
+        _state is Renewing && window.Find(window.Lowest) is { } oldest ? oldest.SentAt + retryInterval.Ticks : 0;
 
     /// <summary>
     /// Begins or resumes the opening. Returns the command to send for that, or null if there is none.
@@ -107,14 +115,23 @@ internal sealed class SessionLifecycle(ReadMode mode, IRequestSink sink, Command
             return;
         }
 
-        _state = new Expired(Math.Max(floor, (_state as Expired)?.Floor ?? 0));
+        _state = new Expired(Math.Max(floor, (_state as Ending)?.Floor ?? 0));
     }
 
-    public void CloseIfExpiredAndIdle()
+    /// <param name="floor">The smallest ID that the replica accepts for a new session.</param>
+    public void OnRenewalRequested(ulong floor)
     {
-        if (_state is Expired expired && window.Count == 0)
+        if (IsOpen)
         {
-            Close(expired.Floor);
+            _state = new Renewing(Math.Max(floor, (_state as Ending)?.Floor ?? 0));
+        }
+    }
+
+    public void CloseIfEndingAndIdle()
+    {
+        if (_state is Ending ending && window.Count == 0)
+        {
+            Close(ending.Floor);
         }
     }
 
@@ -150,7 +167,13 @@ internal sealed class SessionLifecycle(ReadMode mode, IRequestSink sink, Command
     /// <summary>Queued commands are sent.</summary>
     private sealed record Open : State;
 
-    /// <summary>The replicas have expired the session. No new commands are sent until those in flight end.</summary>
+    /// <summary>The session is replaced as soon as no command is in flight.</summary>
     /// <param name="Floor">The smallest ID that a new session may have.</param>
-    private sealed record Expired(ulong Floor) : State;
+    private abstract record Ending(ulong Floor) : State;
+
+    /// <summary>The replicas ask for a new session, but still serve this one.</summary>
+    private sealed record Renewing(ulong Floor) : Ending(Floor);
+
+    /// <summary>The replicas have expired the session. No new commands are sent until those in flight end.</summary>
+    private sealed record Expired(ulong Floor) : Ending(Floor);
 }

@@ -103,6 +103,41 @@ public sealed class RetirementTests(ITestOutputHelper output) : SweepScenario
         BuryAndSweep("k");
     }
 
+    /// <summary>The sweeps begin after four minutes. The client's pause is too short to repeat the opening.</summary>
+    [Fact]
+    public void A_backlog_of_idle_sessions_evicts_no_client_between_two_writes()
+    {
+        Start("sessions.retire-bytes = 0, sessions.per-key = 1, sessions.max = 8");
+        var client = ClientOlderThan(sessions: 12);
+        Pass(230);
+        Done(client.Execute(new Set("k", Value())));
+        Pass(295);
+
+        Done(client.Execute(new Set("k", Value())));
+    }
+
+    [Fact]
+    public void A_stuck_write_postpones_the_renewal_of_its_session_and_holds_up_no_other_key()
+    {
+        Start($"{Hasty}, sessions.max = 16, {FarRule}");
+        var client = ClientOlderThan(sessions: 10);
+        Pass(10);
+        Isolate("3.1");
+        var replies = new List<Reply>();
+        client.Send(new Set("far/k", Value()), replies.Add);
+        Pass(0.1);
+
+        Done(client.Execute(new Set("k", Value()) { Timeout = TimeSpan.FromSeconds(1) }));
+        Assert.Empty(replies);
+        Return("3.1");
+        Until(() => replies.Count > 0);
+
+        // These sessions evict the client's first one.
+        WriteAsNewClients(8);
+        Pass(10);
+        Done(client.Execute(new Set("k", Value())));
+    }
+
     [Fact]
     public void The_write_of_an_evicted_session_is_refused() => Compare(RetirementBugs.EvictionLeavesTheFloor, () =>
     {
@@ -251,6 +286,20 @@ public sealed class RetirementTests(ITestOutputHelper output) : SweepScenario
         Pass(0.1);
         Cluster.Network.CutOneWay([client.Name], [at]);
         return replies;
+    }
+
+    private SimulatedClient ClientOlderThan(int sessions)
+    {
+        var client = Cluster.ClientAt("1.1");
+        Done(client.Execute(new Set("k", Value())));
+        StepClientClocks(TimeSpan.FromHours(1));
+        Done(client.Execute(new Set("k", Value())));
+        for (var job = 0; job < sessions; job++)
+        {
+            Do("1.1", new Set($"job/{job}", Value()));
+        }
+
+        return client;
     }
 
     private void RetireAndTrim()

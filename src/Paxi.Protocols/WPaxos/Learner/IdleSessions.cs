@@ -58,7 +58,7 @@ internal sealed class IdleSessions(WPaxosOptions options, ObjectStates states)
 
     public void OnExecuted(ReplicaContext context, Place place, TimeSpan now)
     {
-        if (!IsInspectionDue(place, now))
+        if (!IsInspectionDue(context, place, now))
         {
             return;
         }
@@ -91,6 +91,12 @@ internal sealed class IdleSessions(WPaxosOptions options, ObjectStates states)
     /// </summary>
     public void RequestSweepIfDue(ReplicaContext context, TimeSpan now)
     {
+        // This call is periodic, so it frees the keys of the last period even if no write follows.
+        if (now >= _periodEndsAt && _inspected.Count > 0)
+        {
+            _inspected = [];
+        }
+
         if (!IsWorthSweep || _seen.Count < MinCount || now < _nextRequest)
         {
             return;
@@ -133,7 +139,7 @@ internal sealed class IdleSessions(WPaxosOptions options, ObjectStates states)
         }
     }
 
-    private bool IsInspectionDue(Place place, TimeSpan now)
+    private bool IsInspectionDue(ReplicaContext context, Place place, TimeSpan now)
     {
         if (!options.Reclaims || options.SessionsPerKey == 0)
         {
@@ -147,7 +153,7 @@ internal sealed class IdleSessions(WPaxosOptions options, ObjectStates states)
         }
 
         // A trim takes three inspections without a restart, so a rarely written key cannot wait for more slots.
-        if (TryAddToPeriod(place.Object, now))
+        if (RetireSessions.IsEnabled(context) && TryAddToPeriod(place.Object, now))
         {
             return true;
         }

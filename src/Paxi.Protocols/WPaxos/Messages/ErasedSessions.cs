@@ -72,10 +72,12 @@ internal sealed class ErasedSessions
     /// The idle sessions that one sweep may retire. It adds at most a quarter of the share, so that the floor reaches
     /// the present <see cref="RenewalMark"/> no sooner than two sweeps later.
     /// </summary>
-    public List<KeyValuePair<ulong, long>> SelectForSweep(IEnumerable<KeyValuePair<ulong, long>> idle, int maxCount)
+    /// <param name="allowance">The fraction of that quarter that it may add.</param>
+    public List<KeyValuePair<ulong, long>> SelectForSweep(
+        IEnumerable<KeyValuePair<ulong, long>> idle, int maxCount, double allowance = 1)
     {
         var byNeed = idle.ToLookup(session => NeedsRoom(session.Key));
-        return [.. byNeed[false], .. byNeed[true].Take(Math.Max(1, RetiredShare(maxCount) / 4))];
+        return [.. byNeed[false], .. byNeed[true].Take((int)(allowance * Math.Max(1, RetiredShare(maxCount) / 4)))];
     }
 
     /// <summary>The table after a sweep that retires sessions. It evicts those with the lowest IDs.</summary>

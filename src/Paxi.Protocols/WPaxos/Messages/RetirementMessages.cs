@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Quorums;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 
@@ -20,7 +21,11 @@ namespace Paxi.Protocols.WPaxos.Messages;
 
 /// <summary>Learner → sweeper: these sessions have been idle since these sequence numbers.</summary>
 internal sealed record RetireSessions(IReadOnlyList<KeyValuePair<ulong, long>> Sessions)
-    : INoSerializationVerificationNeeded;
+    : INoSerializationVerificationNeeded
+{
+    public static bool IsEnabled(ReplicaContext context) =>
+        SweepStamp.Of(context.Epoch.Generation) is not null || context.AllowsSessionTrims;
+}
 
 /// <summary>Driver → participant: a step with its <see cref="SweepStep.Retired"/>, from feature level 5 on.</summary>
 internal sealed record RetiringStep(SweepStep Step, VoteSet Absent) : IWireMessage

@@ -41,6 +41,7 @@ internal sealed class SweeperActor : RoleActor
     private readonly WPaxosOptions _options;
     private readonly Random _random;
     private readonly CopyWait _copies;
+    private readonly RetirementPace _pace;
     private readonly SweepHistory _history;
     private readonly SweepConditions _conditions;
     private readonly SweepMetrics _metrics;
@@ -74,6 +75,8 @@ internal sealed class SweeperActor : RoleActor
         _copies = context.KeptFromLastEpoch<CopyWait>(nameof(CopyWait)) ?? new CopyWait(
             DriverTimeout * options.ElectionTimeout, context.Settings.GetTimeSpan("epochs.change-timeout"));
         _copies.Begin(context, Now);
+        _pace = context.KeptFromLastEpoch<RetirementPace>(nameof(RetirementPace)) ?? new(options.ResultRetention);
+        _pace.Observe(_sessions.RenewalMark(options.Sessions.MaxSessions), Now);
         _history = new SweepHistory(context, Self);
         _conditions = new SweepConditions(context, options, _copies, _history);
         _metrics = new SweepMetrics(context.Self);
@@ -142,6 +145,7 @@ internal sealed class SweeperActor : RoleActor
         _context.KeepForNextEpoch(WPaxosRoles.Sweeper,
             new Failures(_context.Epoch.Generation.SweptEpoch, _failures + (Voter is { IsSealed: true } ? 1 : 0)));
         _context.KeepForNextEpoch(nameof(CopyWait), _copies);
+        _context.KeepForNextEpoch(nameof(RetirementPace), _pace);
         _history.Keep();
         _metrics.Show(isBlocked: false, 0, 0);
     }
@@ -184,6 +188,7 @@ internal sealed class SweeperActor : RoleActor
                 break;
             case ErasedSessionsKnown known when _state is Joining && IsVoter(known.From):
                 (_sessions, _state) = (known.Sessions, Paused());
+                _pace.Observe(_sessions.RenewalMark(_options.Sessions.MaxSessions), Now);
                 _context.Journal.Tell(new Persist([SweepJournal.Sessions(known.Sessions)], known), Self);
                 break;
             case Persisted { Token: ErasedSessionsKnown known }:
@@ -278,10 +283,9 @@ internal sealed class SweeperActor : RoleActor
             return;
         }
 
-        var isEnabled = SweepStamp.Of(_context.Epoch.Generation) is not null || _context.AllowsSessionTrims;
-        if (isEnabled && _state is Idle && _conditions.MayDrive(Now))
+        var retired = _sessions.SelectForSweep(idle.Sessions, _options.Sessions.MaxSessions, _pace.AllowanceAt(Now));
+        if (retired.Count > 0 && RetireSessions.IsEnabled(_context) && _state is Idle && _conditions.MayDrive(Now))
         {
-            var retired = _sessions.SelectForSweep(idle.Sessions, _options.Sessions.MaxSessions);
             var id = ChooseId() | SweepStamp.SweepIdBit;
             Drive(new SweepDriver(_context, id, keys: [], minBytes: 0, Invited(), Now) { Retired = retired });
             ScheduleTick();
