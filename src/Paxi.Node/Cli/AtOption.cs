@@ -16,7 +16,7 @@ internal static class AtOption
     public const string Name = "--at";
     public const string Variable = "PAXI_AT";
 
-    public static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
 
     public static Option<string?> Create() => Inputs.Word(Name, "ADDRESS",
         $"get the configuration from a running replica instead of a file: {Contact.Forms} (default: {Variable}). "

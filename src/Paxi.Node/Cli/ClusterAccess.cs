@@ -32,9 +32,7 @@ internal interface IClusterAccess : IAsyncDisposable
     /// <summary>Adds the voters that have joined or moved to <see cref="Settings"/>.</summary>
     Task FollowVotersAsync(CancellationToken cancellation);
 
-    /// <summary>
-    /// Returns the settings that the client's cluster runs with, and adds its HTTP addresses to <see cref="Settings"/>.
-    /// </summary>
+    /// <summary>Returns the settings that the client's cluster runs with. It asks only over Akka.Remote.</summary>
     /// <exception cref="PaxiFailedException">No replica has reported them.</exception>
     Task<PaxiSettings> DiscoverAsync(IPaxiClient client, TimeSpan? timeout, CancellationToken cancellation);
 
@@ -131,9 +129,10 @@ internal sealed class ClusterAccess(PaxiSettings settings, ReplicaId? nearest = 
             return Settings;
         }
 
-        var info = await ClusterDiscovery.AskAsync(Settings, (client as PaxiClient)?.ClusterId, timeout, cancellation);
-        var replicas = Settings.Replicas.Select(one => ClusterDiscovery.WithRest(one, info, Settings.Tls is not null));
-        Settings = Settings with { Replicas = [.. replicas] };
+        var limit = timeout > AdminChannel.DefaultTimeout ? timeout : null;
+        var info = await ClusterDiscovery.FirstAsync(
+            Settings.Replicas.Select(replica => _admin.DescribeAsync(replica, limit, cancellation)),
+            (client as PaxiClient)?.ClusterId);
         return info.ForClient($"replica {info.From}", MachineSettings.Of(Settings));
     }
 

@@ -1,59 +1,43 @@
 using Paxi.Actors.Clients;
-using Paxi.Actors.Configuration;
+using Paxi.Actors.Epochs;
 using Paxi.Client.Sessions;
-using Paxi.Node.Discovery;
-using Paxi.Node.HttpCommon;
+using Paxi.Node.Embedded;
 using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Cli;
 
-/// <summary>Asks the replicas in a client's configuration file for what that file need not contain.</summary>
+/// <summary>Chooses the description of a client's cluster among the answers of the replicas in its file.</summary>
 internal static class ClusterDiscovery
 {
     /// <param name="clusterId">Null if the client knows none.</param>
-    /// <param name="timeout">Extends the default timeout.</param>
     /// <exception cref="PaxiFailedException">No replica of that cluster has answered.</exception>
-    public static async Task<ClusterInfo> AskAsync(
-        PaxiSettings file, string? clusterId, TimeSpan? timeout, CancellationToken cancellation)
+    public static async Task<ClusterInfo> FirstAsync(IEnumerable<Task<ClusterInfo>> answers, string? clusterId)
     {
-        // A request over REST comes first, because it starts no actor system.
-        var contacts = file.Replicas
-            .SelectMany(static one => new[] { Contact.Find($"{one.Rest}"), Contact.FindActorSystem($"{one.Remote}") })
-            .OfType<Contact>();
-        var limit = timeout > AtOption.RequestTimeout ? timeout.Value : AtOption.RequestTimeout;
-        var discovery = new DiscoveryClient($"{file.Source}:", [.. contacts], limit, MachineSettings.OfFile(file))
+        var problems = new SortedSet<string>(StringComparer.Ordinal);
+        for (var pending = answers.ToList(); pending.Count > 0;)
         {
-            ClusterId = clusterId,
-            AcceptsOutdated = true,
-        };
-        try
-        {
-            return (await discovery.AskAsClientAsync(cancellation)).ClusterInfo;
-        }
-        catch (Exception problem) when (problem is NoAnswerException or ConfigurationException)
-        {
-            throw new PaxiFailedException(
-                Replies.Failed($"the cluster did not report its settings: {problem.Message}"));
-        }
-    }
+            var answer = await Task.WhenAny(pending);
+            pending.Remove(answer);
+            try
+            {
+                var info = await answer;
+                var found = DeploymentIdentity.Show(info.Deployment);
+                if (clusterId is null ? info.Epoch is not null : found == clusterId)
+                {
+                    return info;
+                }
 
-    /// <summary>Adds the replica's HTTP address if the file lacks it.</summary>
-    public static ReplicaAddress WithRest(ReplicaAddress listed, ClusterInfo info, bool usesTls)
-    {
-        // A replica that takes administrative commands over Akka.Remote has no REST port, whatever its settings list.
-        if (listed.Rest is not null || info.ServesAdmin || info.Find(listed.Id) is not { Rest: { } rest } announced)
-        {
-            return listed;
+                problems.Add(clusterId is null
+                    ? $"{info.From} has not started yet"
+                    : $"cluster ID mismatch: {info.From} has {found}");
+            }
+            catch (AdminException problem)
+            {
+                problems.Add(problem.Message);
+            }
         }
 
-        // From here, another host, such as the replica's loopback address, may lead to another cluster.
-        if (announced.Remote != listed.Remote
-            || !string.Equals(rest.Host, listed.Remote.Host, StringComparison.OrdinalIgnoreCase))
-        {
-            return listed;
-        }
-
-        // A user of TLS does not expect the token to be sent unencrypted.
-        return usesTls && rest.Scheme != Uri.UriSchemeHttps ? listed : listed with { Rest = rest };
+        throw new PaxiFailedException(Replies.Failed("the cluster did not report its protocol "
+            + $"({string.Join("; ", problems)}); set its algorithm in the configuration file, or use --at"));
     }
 }

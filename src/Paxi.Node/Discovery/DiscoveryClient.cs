@@ -7,7 +7,6 @@ using System.Text;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
 using Paxi.Client.Members;
 using Paxi.Node.Compatibility;
@@ -54,12 +53,6 @@ internal sealed class DiscoveryClient(
 
     /// <summary>Whether a replica that is down, or knows no epoch yet, is retried until the timeout.</summary>
     public bool Waits { get; init; }
-
-    /// <summary>The only cluster whose answers count; null for any.</summary>
-    public string? ClusterId { get; init; }
-
-    /// <summary>Whether the first answer is used, even from a replica that is not ready.</summary>
-    public bool AcceptsOutdated { get; init; }
 
     /// <summary>The credentials of the requests. A client continues with the same ones.</summary>
     public MachineSettings Own => own;
@@ -141,9 +134,8 @@ internal sealed class DiscoveryClient(
 
                 answer = said.IsEmbedded && forwarded is null ? NotAServer
                     : Waits && said.ClusterInfo is { Epoch: null } ? Starting
-                    : UnlessForeign(said);
-                var prefersReady = !AcceptsOutdated && contacts.Length > 1 && (forwarded is not null || Waits);
-                if (answer.ClusterInfo is { } info && prefersReady)
+                    : said;
+                if (answer.ClusterInfo is { } info && contacts.Length > 1 && (forwarded is not null || Waits))
                 {
                     // The answer keeps this mark if the check is cancelled.
                     answer = answer with { MayBeOutdated = true };
@@ -176,14 +168,6 @@ internal sealed class DiscoveryClient(
         return answer ?? new Answer(null, published is null
             ? $"no replica answers there {within}"
             : $"the replica there advertises {published}, which did not answer {within}");
-    }
-
-    private Answer UnlessForeign(Answer answer)
-    {
-        var found = answer.ClusterInfo is { Deployment: > 0 and var id } ? DeploymentIdentity.Show(id) : ClusterId;
-        return ClusterId is null || found == ClusterId
-            ? answer
-            : new Answer(null, $"cluster ID mismatch: it has {found}", IsFinal: true);
     }
 
     /// <summary>Null if the request may have been lost.</summary>

@@ -6,6 +6,7 @@ using Paxi.Client.Api;
 using Paxi.Client.Members;
 using Paxi.Node.Common;
 using Paxi.Node.Configuration;
+using Paxi.Node.HttpCommon;
 using Paxi.Remoting.Configuration;
 using Paxi.Remoting.Discovery;
 using Paxi.Remoting.Security;
@@ -19,6 +20,8 @@ namespace Paxi.Node.Embedded;
 /// </summary>
 internal sealed class AdminChannel(PaxiSettings settings) : IAsyncDisposable
 {
+    private const string OldApplication = "its release of Paxi does not support this command; upgrade the application";
+
     /// <summary>The timeout for one response. For the first one, it includes the handshake.</summary>
     public static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(10);
 
@@ -40,14 +43,27 @@ internal sealed class AdminChannel(PaxiSettings settings) : IAsyncDisposable
     public async Task<AdminConnection> ConnectAsync(
         ReplicaAddress replica, TimeSpan? timeout, bool isForBackup, CancellationToken cancellation)
     {
+        var (roster, info) = await FindAsync(replica, timeout, cancellation);
+        return new AdminConnection(
+            _system.Value, roster, Checked(info, replica, RosterLookup.IsEmbedded(roster), isForBackup));
+    }
+
+    /// <summary>Also works with a server that has a REST port. The caller must check the cluster ID.</summary>
+    /// <exception cref="AdminException">The replica cannot be asked.</exception>
+    public async Task<ClusterInfo> DescribeAsync(
+        ReplicaAddress replica, TimeSpan? timeout, CancellationToken cancellation) =>
+        (await FindAsync(replica, timeout, cancellation)).Info;
+
+    private async Task<(IActorRef Roster, ClusterInfo Info)> FindAsync(
+        ReplicaAddress replica, TimeSpan? timeout, CancellationToken cancellation)
+    {
         var (system, limit) = (_system.Value, timeout ?? DefaultTimeout);
         try
         {
             if (await RosterLookup.FindAsync(system, replica.Remote, limit, cancellation) is { } roster
                 && await RosterLookup.DescribeAsync(roster, limit, cancellation) is { } info)
             {
-                return new AdminConnection(
-                    system, roster, Checked(info, replica, RosterLookup.IsEmbedded(roster), isForBackup));
+                return (roster, info);
             }
         }
         catch (AskTimeoutException)
@@ -56,11 +72,34 @@ internal sealed class AdminChannel(PaxiSettings settings) : IAsyncDisposable
                 ?? AdminException.TimedOut(AdminOutcome.Silent, limit);
         }
 
-        throw await FindRejectionAsync(replica.Remote, cancellation) ?? new AdminException(
+        if (await FindRejectionAsync(replica.Remote, cancellation) is { } rejection)
+        {
+            throw rejection;
+        }
+
+        var listens = await Listeners.ListensAsync(replica, cancellation) == true;
+        if (listens && await HasEmbeddedReplicaAsync(replica.Remote, limit).WaitAsync(cancellation))
+        {
+            throw new AdminException(AdminOutcome.Unsupported, OldApplication);
+        }
+
+        throw new AdminException(
             AdminOutcome.Unreachable,
-            await Listeners.ListensAsync(replica, cancellation) == true
-                ? "the port is open, but no replica answers; it may be starting, or need TLS"
-                : "cannot connect");
+            listens ? "the port is open, but no replica answers; it may be starting, or need TLS" : "cannot connect");
+    }
+
+    /// <summary>The embedded replicas of early releases have no roster.</summary>
+    private async Task<bool> HasEmbeddedReplicaAsync(Address address, TimeSpan timeout)
+    {
+        try
+        {
+            return await RosterLookup.FindReplicaAsync(_system.Value, address, timeout) is { } replica
+                && RosterLookup.IsEmbedded(replica);
+        }
+        catch (AskTimeoutException)
+        {
+            return false;
+        }
     }
 
     public async ValueTask DisposeAsync()
@@ -75,9 +114,7 @@ internal sealed class AdminChannel(PaxiSettings settings) : IAsyncDisposable
     {
         if (!info.ServesAdmin && !(isForBackup && info.ServesBackups))
         {
-            throw new AdminException(AdminOutcome.Unsupported, isEmbedded
-                ? "its release of Paxi does not support this command; upgrade the application"
-                : "has no http-address in the configuration");
+            throw new AdminException(AdminOutcome.Unsupported, isEmbedded ? OldApplication : RestAnswer.NoHttpAddress);
         }
 
         var isForeign = ClusterIdSetting.Read(settings.Section) is > 0 and var expected

@@ -17,6 +17,8 @@ namespace Paxi.Node.HttpCommon;
 /// <param name="Problem">A short reason for the failure; null on success.</param>
 internal sealed record RestAnswer(ReplicaId Id, string? Body, string? Problem)
 {
+    public const string NoHttpAddress = "has no http-address in the configuration";
+
     /// <summary>The replica does not accept this request from this machine. Nothing was done.</summary>
     public bool IsForbidden { get; init; }
 
@@ -144,7 +146,7 @@ internal sealed class ReplicaApi : IDisposable
         if (replica.Rest is null)
         {
             return Substitute is null
-                ? new RestAnswer(replica.Id, null, "has no http-address in the configuration") { IsUnsupported = true }
+                ? new RestAnswer(replica.Id, null, RestAnswer.NoHttpAddress) { IsUnsupported = true }
                 : await Substitute(replica, path, _timeout, cancellation);
         }
 

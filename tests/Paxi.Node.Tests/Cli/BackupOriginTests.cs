@@ -69,6 +69,7 @@ public sealed class BackupOriginTests : CommandLineSpec
     {
         await using var replica = await InMemoryReplica.StartAsync(ProtocolList.Find("wpaxos"));
         Cluster.Store = replica.Client;
+        Cluster.RunWithoutFloors("wpaxos");
         var file = Write("file", $$"""
             {"paxi_export":1,"revision":0}
             {"key":"a","value":"v"}

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
-using Akka.Actor;
 using Paxi.Actors;
-using Paxi.Actors.Configuration;
+using Paxi.Actors.Epochs;
 using Paxi.Node.Cli;
 using Paxi.Remoting.Discovery;
 using Xunit;
@@ -11,18 +10,14 @@ namespace Paxi.Node.Tests.Cli;
 public sealed class ClusterDiscoveryTests
 {
     [Theory]
-    [InlineData("http://one.invalid:8080", false, true)]
-    [InlineData("https://one.invalid:8080", true, true)]
-    [InlineData("http://one.invalid:8080", true, false)]
-    [InlineData("http://other.invalid:8080", false, false)]
-    public void An_http_address_is_used_only_on_the_listed_host_and_without_losing_tls(
-        string announced, bool usesTls, bool isUsed)
+    [InlineData(0UL)]
+    [InlineData(8UL)]
+    public async Task An_earlier_answer_without_the_known_cluster_id_is_ignored(ulong other)
     {
-        var listed = new ReplicaAddress(new ReplicaId(1, 1), Address.Parse("akka.tcp://paxi@one.invalid:4211"), null);
-        var full = listed with { Rest = new Uri(announced) };
-        var info = new ClusterInfo(
-            listed.Id, listed.Id, 1, null, [full], ImmutableSortedDictionary<string, string>.Empty);
+        var id = new ReplicaId(1, 1);
+        var own = new ClusterInfo(id, id, 7, null, [], ImmutableSortedDictionary<string, string>.Empty);
 
-        Assert.Equal(isUsed ? full : listed, ClusterDiscovery.WithRest(listed, info, usesTls));
+        Assert.Same(own, await ClusterDiscovery.FirstAsync(
+            [Task.FromResult(own with { Deployment = other }), Task.FromResult(own)], DeploymentIdentity.Show(7)));
     }
 }

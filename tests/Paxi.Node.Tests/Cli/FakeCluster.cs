@@ -6,6 +6,7 @@ using Paxi.Actors.Configuration;
 using Paxi.Node.Cli;
 using Paxi.Node.Embedded;
 using Paxi.Node.HttpCommon;
+using Paxi.Node.UnversionedApi;
 
 namespace Paxi.Node.Tests.Cli;
 
@@ -55,6 +56,16 @@ internal sealed class FakeCluster : IClusterAccess
     public IReadOnlyCollection<string> Requests => _handler.Requests;
 
     public int Disposed { get; private set; }
+
+    /// <summary>The replicas report that protocol, and answer like a release without floors.</summary>
+    public void RunWithoutFloors(string algorithm)
+    {
+        var others = Replica;
+        Algorithm = algorithm;
+        Replica = (port, path) => path.EndsWith(FloorsEndpoint.ReadPath, StringComparison.Ordinal)
+            ? (HttpStatusCode.OK, "epoch 1")
+            : others(port, path);
+    }
 
     public Task<Reply> SendAsync(Command command, ReplicaId? first, CancellationToken cancellation)
     {

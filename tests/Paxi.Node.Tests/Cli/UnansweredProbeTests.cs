@@ -67,6 +67,32 @@ public sealed class UnansweredProbeTests : CommandLineSpec
     }
 
     [Fact]
+    public async Task A_description_that_contradicts_the_probe_is_rejected()
+    {
+        await using var replica = await StartAsync("wpaxos", static _ => false);
+        Cluster.Algorithm = "paxos";
+
+        var run = await RunAsync("restore", FileWith("k", "v"));
+
+        Assert.Matches("^1 .*belong to the same cluster", $"{run.Status} {run.Error}");
+        Assert.Null(await replica.Client.GetStringAsync("k"));
+    }
+
+    [Theory]
+    [InlineData(1, 0)]
+    [InlineData(int.MaxValue, 1)]
+    public async Task Reports_that_list_no_voters_need_a_majority(int down, int status)
+    {
+        await using var replica = await StartAsync("wpaxos", static _ => false);
+        var report = new FloorsStatus(1, 0, 0, 0, CanRaise: false, null);
+        var body = JsonSerializer.Serialize(report, PlacementDocument.Json);
+        var closed = Cluster.Settings.Replicas.Skip(1).Take(down).Select(static one => one.Rest!.Port);
+        Cluster.Replica = (port, _) => closed.Contains(port) ? null : (HttpStatusCode.OK, body);
+
+        Assert.Equal(status, (await RunAsync("restore", FileWith("k", "v"))).Status);
+    }
+
+    [Fact]
     public async Task A_marker_that_cannot_be_read_is_kept()
     {
         const string Marker = "shop/%restoring";

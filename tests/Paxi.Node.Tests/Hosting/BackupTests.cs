@@ -90,7 +90,7 @@ public sealed class BackupTests
     [InlineData("restore")]
     [InlineData("import")]
     [Trait("Category", "processes")]
-    public async Task A_file_with_only_addresses_is_enough_for_the_floors_of_wpaxos(string verb)
+    public async Task The_floors_of_wpaxos_need_http_addresses_in_the_file_but_no_algorithm(string verb)
     {
         await using var cluster = new TestCluster(2, "algorithm = wpaxos\njournal = memory");
         var file = Path.Combine(cluster.Directory, "keys.backup");
@@ -99,6 +99,8 @@ public sealed class BackupTests
         var bare = PaxiSettings.Parse("client.conf", $"paxi.address {{ {addresses} }}", SettingsOverrides.None);
         await cluster.StartAsync(1, 2);
 
+        Assert.Matches("(?s)^1 .*http-address, or use --at", await RunAsync(bare, verb, file));
+        bare = bare with { Replicas = cluster.Settings.Replicas };
         Assert.Matches("^0 ", await RunAsync(bare, verb, file));
         Assert.Matches("\"mod_revision\":7[0-9]{16}[,}]", await RunAsync(bare, "get", "k", "--prefix", "--json"));
         Assert.Matches("^0 the keys continue above", await RunAsync(bare, "bump-revision"));

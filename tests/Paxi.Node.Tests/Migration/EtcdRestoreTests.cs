@@ -176,6 +176,7 @@ public sealed class EtcdRestoreTests : CommandLineSpec
     {
         var replica = await InMemoryReplica.StartAsync(ProtocolList.Find(protocol));
         Cluster.Store = replica.Client;
+        Cluster.RunWithoutFloors(protocol);
         return replica;
     }
 

@@ -3,6 +3,7 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
+using Paxi.Client.Sessions;
 using Paxi.Core.Commands;
 using Paxi.Node.Backups;
 using Paxi.Node.Cli.Store;
@@ -12,7 +13,7 @@ using Paxi.Shared;
 
 namespace Paxi.Node.Cli.Backups;
 
-/// <summary>What a cluster runs, by its own answers. A client's file may omit the protocol, or name another.</summary>
+/// <summary>What a cluster runs. A client's file is used only if it agrees with the cluster's answers.</summary>
 /// <param name="settings">The cluster's settings; null with a total order, where none of them matters here.</param>
 internal sealed class ClusterProtocol(PaxiSettings? settings)
 {
@@ -25,9 +26,6 @@ internal sealed class ClusterProtocol(PaxiSettings? settings)
     public bool HasTotalOrder => settings is null;
 
     public bool HasFloors => _protocol is { Promises.PlacementRules: true };
-
-    /// <summary>Also true for a protocol that only the servers have loaded.</summary>
-    public bool MayHaveFloors => HasFloors || (!HasTotalOrder && _protocol is null);
 
     public bool RecordsTransactions => _protocol is WPaxosProtocol;
 
@@ -65,24 +63,37 @@ internal sealed class ClusterProtocol(PaxiSettings? settings)
         // A denial says nothing about the protocol, and any permission is enough to read the settings.
         if (reply.FailureKind == FailureKind.PermissionDenied)
         {
-            var described = await WithoutOrderAsync(call, cluster, cancellation);
+            var described = await DescribeAsync(call, cluster, cancellation);
             return described._protocol is { Promises.OneLog: true } ? TotalOrder : described;
         }
 
         return TotalOrder;
     }
 
-    /// <summary>For a cluster that has denied having a total order. Any such release reports its settings.</summary>
+    /// <summary>For a cluster that has denied having a total order.</summary>
     /// <exception cref="PaxiFailedException">The cluster has not answered.</exception>
     public static async Task<ClusterProtocol> WithoutOrderAsync(
-        StoreCall call, IClusterAccess cluster, CancellationToken cancellation) =>
-        new(await cluster.DiscoverAsync(call.Client, call.Timeout, cancellation));
+        StoreCall call, IClusterAccess cluster, CancellationToken cancellation)
+    {
+        var described = await DescribeAsync(call, cluster, cancellation);
+        return described._protocol is { Promises.OneLog: true }
+            ? throw new PaxiFailedException(Replies.Failed("the cluster has no total order, but a replica reports a "
+                + "protocol with one; check that all addresses belong to the same cluster"))
+            : described;
+    }
 
     /// <summary>
     /// How many keys to write at once. A key with a home zone is created there, which can take several times as long.
     /// </summary>
     public int KeysAtOnce(int withoutHomes) =>
         settings is not null && HomeZones.Read(settings.Section).Zones.Count > 0 ? KeysAtOnceWithHomes : withoutHomes;
+
+    /// <summary>A file that omits the algorithm has the default one, which has a total order.</summary>
+    private static async Task<ClusterProtocol> DescribeAsync(
+        StoreCall call, IClusterAccess cluster, CancellationToken cancellation) =>
+        new(KnownProtocols.Named(cluster.Settings.Algorithm) is { Promises.OneLog: false }
+            ? cluster.Settings
+            : await cluster.DiscoverAsync(call.Client, call.Timeout, cancellation));
 
     /// <summary>Release 0.1.0, which has neither revisions nor locks, rejects the probe as invalid.</summary>
     private static bool IsAnswer(Reply reply) => reply is { Outcome: Outcome.Done } or { Store: StoreRefusal }

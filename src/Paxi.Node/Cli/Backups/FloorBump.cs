@@ -60,7 +60,8 @@ internal sealed class FloorBump(
 
     private string? FindObstacle(ClusterFloors floors, long known)
     {
-        if (protocol.HasFloors && floors.Obstacle is { Kind: FloorsObstacleKind.Silence } silence)
+        if (protocol.HasFloors
+            && floors.Obstacle is { Kind: FloorsObstacleKind.Silence or FloorsObstacleKind.NoHttpAddress } silence)
         {
             return silence.Error;
         }

@@ -14,6 +14,9 @@ internal enum FloorsObstacleKind
     /// <summary>The command has no port at which it could ask, so repeating it would not help.</summary>
     NoPort,
 
+    /// <summary>The configuration lacks the servers' REST ports.</summary>
+    NoHttpAddress,
+
     /// <summary>No voter has answered, so it is unknown whether the cluster stores floors.</summary>
     Silence,
 }
@@ -44,10 +47,17 @@ internal sealed record FloorsObstacle(FloorsObstacleKind Kind, string Reason)
         var problems = string.Join("; ", answers
             .GroupBy(static answer => answer.Problem ?? "it has no vote or no floors", static answer => answer.Id)
             .Select(static alike => $"{string.Join(", ", alike)}: {alike.Key}"));
-        return answers.All(static answer => answer.IsUnsupported)
+        if (answers.Any(static answer => answer.Problem == RestAnswer.NoHttpAddress))
+        {
+            return new(FloorsObstacleKind.NoHttpAddress, $"{problems}; add the servers' http-address, or use --at");
+        }
+
+        return IsMajority(static answer => answer.IsUnsupported)
             ? new(FloorsObstacleKind.NoPort, problems)
             : new(FloorsObstacleKind.Silence, $"no voter reports them ({problems}); check `paxi status` and that "
                 + "this machine reaches the servers' http-address, and run the command again");
+
+        bool IsMajority(Func<RestAnswer, bool> counts) => answers.Count(counts) > answers.Length / 2;
 
         bool SpeaksForCluster(RestAnswer answer) => FloorsStatus.Parse(answer.Body) switch
         {
@@ -55,7 +65,7 @@ internal sealed record FloorsObstacle(FloorsObstacleKind Kind, string Reason)
             null => answer.Body is not null,
 
             // Release 0.5.0 does not say whether it is a voter.
-            { Voters: [] } => answers.All(static other => other.Body is not null),
+            { Voters: [] } => IsMajority(static other => other.Body is not null),
             var report => report.Voters.Contains(answer.Id.ToString()),
         };
     }

@@ -40,7 +40,8 @@ internal sealed class RestorePreparation(
         var floors = await ReadFloorsAsync(cancellation);
 
         // A backup without floors is still restored, as in release 0.4.0.
-        if (summary.Origin is not null && floors?.Obstacle is { Kind: FloorsObstacleKind.NoPort } obstacle)
+        if (summary.Origin is not null
+            && floors?.Obstacle is { Kind: FloorsObstacleKind.NoPort or FloorsObstacleKind.NoHttpAddress } obstacle)
         {
             throw Failed(obstacle.Error);
         }
@@ -101,7 +102,8 @@ internal sealed class RestorePreparation(
             {
                 context.Error.WriteLine("warning: The revisions are not raised, because it is unknown whether the "
                     + $"cluster is empty: {ValueText.Escape(fault.Reply.Error ?? "")}. If clients keep revisions or "
-                    + "fencing tokens of another cluster, run `paxi bump-revision` before you start them.");
+                    + "fencing tokens of another cluster, run `paxi bump-revision` before you start them. That "
+                    + "revokes every lock in the cluster, including those of other applications.");
             }
 
             return false;
@@ -113,7 +115,8 @@ internal sealed class RestorePreparation(
     /// <returns>Null for a protocol without floors.</returns>
     private async Task<ClusterFloors?> ReadFloorsAsync(CancellationToken cancellation)
     {
-        if (!protocol.MayHaveFloors)
+        // The file may name another protocol without a total order than the one that runs.
+        if (protocol.HasTotalOrder)
         {
             return null;
         }
@@ -124,6 +127,10 @@ internal sealed class RestorePreparation(
         {
             not null when !protocol.HasFloors => null,
             { Kind: FloorsObstacleKind.Silence } silence => throw Failed(silence.Error),
+
+            // Settings that came from a replica already have every address that exists.
+            { Kind: FloorsObstacleKind.NoHttpAddress } missing when cluster.Nearest is null =>
+                throw Failed(missing.Error),
             _ => floors,
         };
     }

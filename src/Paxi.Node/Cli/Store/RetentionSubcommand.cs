@@ -42,18 +42,23 @@ internal static class RetentionSubcommand
                     MaxOldVersionBytes = parsed.GetValue(old),
                 };
                 var isChange = change != new SetRetention();
-                var running = await cluster.DiscoverAsync(call.Client, call.Timeout, cancellation);
                 var result = await call.DoAsync<RetentionResult>(
                     isChange ? change : new GetRetention { Mode = ReadMode.Any });
 
                 // Where each key has its own log, the result of a change lacks the size of the old versions.
-                var hasKeyLogs = KnownProtocols.Named(running.Algorithm) is { Promises.HasKeyLogs: true };
+                var hasKeyLogs = KnownProtocols.Named(cluster.Settings.Algorithm) is { Promises.HasKeyLogs: true }
+                    || (result.HistoryBytes is null && await DeniesOrderAsync(call, cancellation));
                 long? size = isChange && hasKeyLogs ? null : result.OldVersionBytes;
                 return call.Done(Show(result, size, hasKeyLogs), json => Write(json, result, size));
             },
             cancellation));
         return subcommand;
     }
+
+    /// <summary>A file may omit the algorithm. Only the output depends on this, so a failure is ignored.</summary>
+    private static async Task<bool> DeniesOrderAsync(StoreCall call, CancellationToken cancellation) =>
+        await call.Client.SendAsync(new GetStoreStatus { Mode = ReadMode.Any, Timeout = call.Timeout }, cancellation)
+            is { Store: StoreRefusal { Fault: StoreFault.NoOrder } };
 
     private static Option<long?> Size(string name, string help) => Inputs.Optional<long>(
         name, "SIZE", help, "a size such as 0, 64m or 2g",
