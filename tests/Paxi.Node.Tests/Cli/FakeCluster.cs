@@ -24,7 +24,7 @@ internal sealed class FakeCluster : IClusterAccess
             : null;
     }
 
-    public PaxiSettings Settings { get; }
+    public PaxiSettings Settings { get; set; }
 
     /// <summary>The protocol that the replicas report; null for that of the file.</summary>
     public string? Algorithm { get; set; }

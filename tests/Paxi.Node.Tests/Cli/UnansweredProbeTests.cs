@@ -12,7 +12,7 @@ using Xunit;
 
 namespace Paxi.Node.Tests.Cli;
 
-/// <summary>Restores and imports whose questions get no answer. The configuration file always names paxos.</summary>
+/// <summary>Restores and imports whose questions get no answer. The configuration file usually names paxos.</summary>
 [Trait("Category", "processes")]
 public sealed class UnansweredProbeTests : CommandLineSpec
 {
@@ -64,6 +64,18 @@ public sealed class UnansweredProbeTests : CommandLineSpec
 
         Assert.Matches($"(?s){result}", $"{run.Status} {run.Error}");
         Assert.Equal(run.Status == 0 ? "v" : null, await replica.Client.GetStringAsync("k"));
+    }
+
+    [Fact]
+    public async Task Another_protocol_in_the_file_does_not_skip_the_floors()
+    {
+        await using var replica = await StartAsync("wpaxos", static _ => false);
+        Cluster.Settings = Cluster.Settings with { Algorithm = "epaxos" };
+        Cluster.Replica = static (_, _) => null;
+
+        var run = await RunAsync("restore", FileWith("k", "v"));
+
+        Assert.Matches("(?s)^1 .*no voter reports them", $"{run.Status} {run.Error}");
     }
 
     [Fact]

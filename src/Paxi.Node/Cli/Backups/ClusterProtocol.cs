@@ -88,12 +88,20 @@ internal sealed class ClusterProtocol(PaxiSettings? settings)
     public int KeysAtOnce(int withoutHomes) =>
         settings is not null && HomeZones.Read(settings.Section).Zones.Count > 0 ? KeysAtOnceWithHomes : withoutHomes;
 
-    /// <summary>A file that omits the algorithm has the default one, which has a total order.</summary>
+    /// <summary>The cluster is asked first, because a client works with any algorithm in its file.</summary>
     private static async Task<ClusterProtocol> DescribeAsync(
-        StoreCall call, IClusterAccess cluster, CancellationToken cancellation) =>
-        new(KnownProtocols.Named(cluster.Settings.Algorithm) is { Promises.OneLog: false }
-            ? cluster.Settings
-            : await cluster.DiscoverAsync(call.Client, call.Timeout, cancellation));
+        StoreCall call, IClusterAccess cluster, CancellationToken cancellation)
+    {
+        try
+        {
+            return new(await cluster.DiscoverAsync(call.Client, call.Timeout, cancellation));
+        }
+        catch (PaxiFailedException) when (KnownProtocols.Named(cluster.Settings.Algorithm)?.Promises.OneLog == false)
+        {
+            // Old embedded replicas describe nothing. The default has a total order, so the user chose this one.
+            return new(cluster.Settings);
+        }
+    }
 
     /// <summary>Release 0.1.0, which has neither revisions nor locks, rejects the probe as invalid.</summary>
     private static bool IsAnswer(Reply reply) => reply is { Outcome: Outcome.Done } or { Store: StoreRefusal }
