@@ -28,8 +28,8 @@ public sealed class BackupFormatTests
 
         Assert.Equal("016B020301040000000000000005000000000000000206070176", Convert.ToHexString(Encode(s_sample)));
         Assert.Equal(
-            """{"Id":1,"Step":3,"Received":0,"Cursor":2147483647,"Limit":8192,"WantsValues":false,"Keys":[],"""
-                + "\"Waits\":[{\"Replica\":\"1.2\",\"Keys\":[\"aw==\"]}]}",
+            """{"Id":1,"Step":3,"TimeoutSeconds":0,"Received":0,"Cursor":2147483647,"Limit":8192,"""
+                + "\"WantsValues\":false,\"Keys\":[],\"Waits\":[{\"Replica\":\"1.2\",\"Keys\":[\"aw==\"]}]}",
             Json(request));
         Assert.Equal(
             """{"Epoch":1,"Recorded":0,"Records":"","Images":"","Next":null,"Sources":[],"Awaited":null,"""
