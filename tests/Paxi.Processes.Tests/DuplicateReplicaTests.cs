@@ -1,5 +1,4 @@
 using Paxi.TestKit;
-using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Processes.Tests;
@@ -7,7 +6,7 @@ namespace Paxi.Processes.Tests;
 /// <summary>Two copies of one replica run at different addresses.</summary>
 public sealed class DuplicateReplicaTests
 {
-    [ExtendedFact]
+    [Fact]
     public async Task The_original_of_a_moved_replica_stops_while_the_moved_one_serves()
     {
         await using var cluster = new ProcessCluster(3);

@@ -89,7 +89,7 @@ public sealed class DifferentialTests : IDisposable
         await StepsAsync();
     }
 
-    /// <summary>In every other round the watches are created last, so that they report past events.</summary>
+    /// <summary>In odd rounds the watches are created last, so that they report past events.</summary>
     private async Task RunRoundAsync(int round, Func<Task>? withFault)
     {
         var create = new WatchCreateRequest
