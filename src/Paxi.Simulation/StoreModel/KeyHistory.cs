@@ -68,6 +68,8 @@ internal sealed class KeyHistory
             index => states[index].Revision >= Math.Max(revision, 1) && states[index + 1] == (0, null), -1);
     }
 
+    public long RevisionAt(string key, int index) => _states[key][index].Revision;
+
     /// <summary>The index of the key's current state.</summary>
     public int Newest(string key) => _states[key].Count - 1;
 

@@ -18,7 +18,7 @@ internal sealed class KeyWatchCheck(KeyHistory? history) : Check
     /// <summary>The index in the history of the last event, or else of the state at the start.</summary>
     private readonly Dictionary<(int Watcher, string Key), int> _reached = [];
 
-    /// <summary>The keys last reported as deleted, each with the last revision that a later gap covers.</summary>
+    /// <summary>The keys last reported as deleted, each with the last revision that a gap covers.</summary>
     private readonly Dictionary<(int Watcher, string Key), long> _deleted = [];
 
     public override string Name => Title;
@@ -81,7 +81,8 @@ internal sealed class KeyWatchCheck(KeyHistory? history) : Check
         _deleted.Remove((watcher, change.Key));
         if (change.Entry is null)
         {
-            _deleted[(watcher, change.Key)] = 0;
+            // The event of an erased delete stands for that delete, whose revision a read may have seen earlier.
+            _deleted[(watcher, change.Key)] = erased >= 0 ? history!.RevisionAt(change.Key, erased) : 0;
         }
     }
 

@@ -47,19 +47,23 @@ public sealed class KeyWatchRunTests
     [Fact]
     public void A_gap_excuses_only_the_revisions_that_existed_when_it_was_reported()
     {
-        var history = new KeyHistory(["k"]);
-        foreach (var command in new Command[] { new Set("k", default), new Delete("k") })
-        {
-            var body = new WireWriter();
-            KeyValueCodec.Write(command, body);
-            history.Execute(StoreBodies.Keyed(body.WrittenSpan));
-        }
-
-        var check = new KeyWatchCheck(history);
+        var check = new KeyWatchCheck(HistoryOf(new Set("k", default), new Delete("k")));
         check.Received(watcher: 0, new KeyChange("k", 3, null, null));
         Assert.False(check.MayHaveMissed(0, "k", revision: 5));
         check.GapCovers(0, "k", revision: 5);
         Assert.Equal((true, false), (check.MayHaveMissed(0, "k", revision: 5), check.MayHaveMissed(0, "k", 7)));
+    }
+
+    [Fact]
+    public void An_erased_delete_covers_its_own_revision_and_no_later_one()
+    {
+        var history = HistoryOf(new Set("k", default), new Set("k", default), new Delete("k"));
+        history.Erase("k");
+        var check = new KeyWatchCheck(history);
+
+        check.Received(watcher: 0, new KeyChange("k", 3, null, null) { HasGap = true });
+
+        Assert.Equal((true, false), (check.MayHaveMissed(0, "k", revision: 4), check.MayHaveMissed(0, "k", 5)));
     }
 
     [Theory]
@@ -115,4 +119,17 @@ public sealed class KeyWatchRunTests
             WatchBug.DropsDeletes => changes.Where(static change => change.Entry is not null),
             _ => changes,
         };
+
+    private static KeyHistory HistoryOf(params Command[] commands)
+    {
+        var history = new KeyHistory(["k"]);
+        foreach (var command in commands)
+        {
+            var body = new WireWriter();
+            KeyValueCodec.Write(command, body);
+            history.Execute(StoreBodies.Keyed(body.WrittenSpan));
+        }
+
+        return history;
+    }
 }
