@@ -44,13 +44,14 @@ internal sealed class NodeObserver : IReplicaObserver, IDisposable
     /// <summary>Called when an epoch begins here.</summary>
     public event Action<Epoch>? EpochBegan;
 
-    /// <summary>Raised with the number of deleted keys when this replica requests an epoch to reclaim them.</summary>
-    public event Action<int>? Sweeping;
+    /// <summary>Raised with a description of what a sweep reclaims, when this replica requests its epoch.</summary>
+    public event Action<string>? Sweeping;
 
     public bool NamesLogs => false;
 
+    /// <remarks>Only a sweep that retires sessions has no objects.</remarks>
     public void Sweeps(ReplicaId replica, long epoch, IReadOnlyList<ObjectKey> objects) =>
-        Sweeping?.Invoke(objects.Count);
+        Sweeping?.Invoke(objects.Count > 0 ? $"{objects.Count} deleted keys and locks" : "idle client sessions");
 
     public void Began(ReplicaId replica, Epoch epoch, QuorumSystem quorums)
     {

@@ -3,6 +3,7 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.RegularExpressions;
+using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Security;
@@ -121,6 +122,27 @@ public sealed partial class MonitoringTests
         await cluster.PutAsync(1, "k?ttl=1", "v");
         await cluster.UntilAsync("the sweep is logged", () => Task.FromResult(
             cluster.Console.Lines.Contains("1.1 begins to reclaim 1 deleted keys and locks")));
+    }
+
+    [Fact]
+    [Trait("Category", "processes")]
+    public async Task A_sweep_of_idle_sessions_is_logged_as_such()
+    {
+        await using var cluster = new TestCluster(1,
+            "algorithm = wpaxos, journal = memory, "
+            + "sessions { result-retention = 250ms, per-key = 1, retire-bytes = 0 }");
+        await cluster.StartAsync(1);
+        await using (var client = PaxiClient.Connect(cluster.Settings))
+        {
+            await client.SetAsync("k", "once");
+        }
+
+        await cluster.UntilAsync("the sweep is logged", async () =>
+        {
+            await cluster.PutAsync(1, "k", "again");
+            return cluster.Console.Lines.Any(static line => line.Contains("reclaim", StringComparison.Ordinal));
+        });
+        Assert.Contains("1.1 begins to reclaim idle client sessions", cluster.Console.Lines);
     }
 
     [Theory]
