@@ -53,8 +53,19 @@ internal sealed class KeyExpirer(
     public void Propose()
     {
         var (now, count) = (clock.MonotonicClock, Math.Max(1, _blockSize - (OpensSession ? 1 : 0)));
-        if ((_unanswered.Count > 0 && now < _sentAt + Timeout)
-            || deadlines.TakeDue(queue, count, now, Timeout) is not [_, ..] due || !TryOpen(out var session))
+        var isUnderWay = _unanswered.Count > 0 && now < _sentAt + Timeout;
+        if (isUnderWay)
+        {
+            return;
+        }
+
+        if (deadlines.TakeDue(queue, count, now, Timeout) is not [_, ..] due)
+        {
+            return;
+        }
+
+        // The keys that were taken are due again after the timeout.
+        if (!TryOpen(out var session))
         {
             return;
         }

@@ -324,20 +324,25 @@ internal sealed class StoreAdmission(
             return _hasTotalOrder ? Encoding.UTF8.GetBytes($"{protocol.Name} has a total order; use a scan") : null;
         }
 
-        return _hasTotalOrder || (hasTransactions && StoreBodies.IsOnSingleKeys(command))
-            ? null
-            : StoreRefusals.Body(StoreFault.NoOrder,
-                _hasKeyLogs
-                ? $"{protocol.Name} has no total order, which this command needs; it offers revisions and "
-                    + $"conditions on single keys, {LockExpiry.Offer}, and a lease for each key (GrantLeaseAsync, "
-                    + "paxi put --ttl, paxi lease "
-                    + "renew --key); docs/concepts/per-object-store.md lists what differs"
-                : $"{protocol.Name} has no total order, which revisions, ranges, leases and watches need; "
-                + "it offers get, set"
-                + (hasTransactions
-                    ? $", delete, compare-and-set, {LockExpiry.Offer}, and transactions with conditions on single keys"
-                    : " and delete")
-                + "; docs/concepts/store.md lists the protocols that offer all");
+        if (_hasTotalOrder || (hasTransactions && StoreBodies.IsOnSingleKeys(command)))
+        {
+            return null;
+        }
+
+        if (_hasKeyLogs)
+        {
+            return StoreRefusals.Body(StoreFault.NoOrder,
+                $"{protocol.Name} has no total order, which this command needs; it offers revisions and "
+                + $"conditions on single keys, {LockExpiry.Offer}, and a lease for each key (GrantLeaseAsync, "
+                + "paxi put --ttl, paxi lease renew --key); docs/concepts/per-object-store.md lists what differs");
+        }
+
+        var offer = hasTransactions
+            ? $"get, set, delete, compare-and-set, {LockExpiry.Offer}, and transactions with conditions on single keys"
+            : "get, set and delete";
+        return StoreRefusals.Body(StoreFault.NoOrder,
+            $"{protocol.Name} has no total order, which revisions, ranges, leases and watches need; it offers {offer}; "
+            + "docs/concepts/store.md lists the protocols that offer all");
     }
 
     /// <summary>The command in the form that the store receives. It is never longer than the request.</summary>

@@ -89,9 +89,7 @@ public sealed class RoundTable(
         var saturated = TakeSaturated();
         foreach (var round in _open.All)
         {
-            var queued = round.Postponed * interval / 2 < LinkSaturation.MaxPostponement
-                ? saturated.Intersect(round.AskedAt == 0 ? round.First ?? saturated : saturated).Except(round.Answered)
-                : VoteSet.Empty;
+            var queued = StillQueued(round, saturated);
             round.Postponed += queued.IsEmpty ? 0 : 1;
             if (++round.Age - round.AskedAt >= 2 + _backOffTicks)
             {
@@ -106,6 +104,20 @@ public sealed class RoundTable(
         }
 
         return timedOut;
+    }
+
+    /// <summary>The members for which the round's request may still be waiting in a saturated link.</summary>
+    private VoteSet StillQueued(Round round, VoteSet saturated)
+    {
+        // A link that stays saturated must not keep a round open forever.
+        if (round.Postponed * interval / 2 >= LinkSaturation.MaxPostponement)
+        {
+            return VoteSet.Empty;
+        }
+
+        // The first request may have gone to only some of the members.
+        var asked = round is { AskedAt: 0, First: { } first } ? saturated.Intersect(first) : saturated;
+        return asked.Except(round.Answered);
     }
 
     /// <summary>The members whose link was saturated since the last call.</summary>

@@ -44,11 +44,7 @@ internal sealed class MemberTable(ImmutableArray<Member> configured, MemberOptio
     public IEnumerable<Address> SurplusChannels => _channels.Except(UsedChannels).Select(static one => one.Address);
 
     /// <summary>The contact points at which a new channel may reach a voter that the client cannot reach yet.</summary>
-    public IEnumerable<Address> ContactsToExplore => ReachesAllVoters
-        ? []
-        : _names.Keys.Where(contact => Info is null
-            ? ContactChannel.IsOne(AddressOf(contact))
-            : !HaveSameEndpoint(contact, NameAt(contact)));
+    public IEnumerable<Address> ContactsToExplore => ReachesAllVoters ? [] : _names.Keys.Where(MayBeForwarded);
 
     /// <summary>The voters that the client would use if it could reach them.</summary>
     public IEnumerable<Address> Unverified => Voters.Select(static voter => voter.Address)
@@ -172,6 +168,10 @@ internal sealed class MemberTable(ImmutableArray<Member> configured, MemberOptio
     private Address NameOf(Address address) => ContactChannel.IsOne(address)
         ? _channels.Concat(Routes).FirstOrDefault(route => route.Address == address)?.Name ?? address
         : address;
+
+    /// <summary>Whether the contact may be a load balancer, which can lead to another replica next time.</summary>
+    private bool MayBeForwarded(Address contact) =>
+        Info is null ? ContactChannel.IsOne(AddressOf(contact)) : !HaveSameEndpoint(contact, NameAt(contact));
 
     /// <summary>Whether the client has verified an announced address, or was given it.</summary>
     private bool IsDirect(Address name) =>

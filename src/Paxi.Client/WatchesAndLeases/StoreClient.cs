@@ -141,10 +141,15 @@ internal sealed class StoreClient
     public async Task<ReadOnlyMemory<byte>?> GetAsync(Get get, CancellationToken cancellation)
     {
         var reply = await _send(get, cancellation).ConfigureAwait(false);
-        return reply.Outcome == Outcome.Done ? reply.Value
-            : throw (cancellation.IsCancellationRequested
-                ? new OperationCanceledException(reply.Error, Fault(reply, isRead: true), cancellation)
-                : (Exception)Fault(reply, isRead: true));
+        if (reply.Outcome == Outcome.Done)
+        {
+            return reply.Value;
+        }
+
+        Exception fault = Fault(reply, isRead: true);
+        throw cancellation.IsCancellationRequested
+            ? new OperationCanceledException(reply.Error, fault, cancellation)
+            : fault;
     }
 
     /// <summary>Sends an idempotent command with priority, and retries until it succeeds or is refused.</summary>

@@ -177,12 +177,20 @@ internal sealed class RangeScanner(MvccStore store, WorkBudget budget)
     /// </summary>
     private bool TryWrite(Scan scan, Found found, in KeyState state, long written)
     {
+        // A limit of 0 means none.
+        if (written != 0 && written == scan.Limit)
+        {
+            return false;
+        }
+
         var key = found.KeyIn(store);
-        var isWritten = (written == 0 || written != scan.Limit)
-            && (budget.TryWriteEntry(key, scan.KeysOnly ? new KeyState(state.Metadata, default) : state)
-                || (written == 0 ? throw budget.TooLong() : false));
-        _hasBinaryKey |= isWritten && !Utf8.IsValid(key);
-        return isWritten;
+        if (!budget.TryWriteEntry(key, scan.KeysOnly ? new KeyState(state.Metadata, default) : state))
+        {
+            return written == 0 ? throw budget.TooLong() : false;
+        }
+
+        _hasBinaryKey |= !Utf8.IsValid(key);
+        return true;
     }
 
     private void Remember(Scan scan, long revision, ReadOnlySpan<byte> last, long left)

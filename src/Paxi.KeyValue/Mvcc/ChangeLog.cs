@@ -206,11 +206,21 @@ internal sealed class ChangeLog
     /// <summary>The array that holds a large value; null for any other.</summary>
     /// <param name="state">Its value is copied only if no array holds it yet.</param>
     /// <param name="writer">The change that may have written the value. A snapshot repeats that value.</param>
-    private byte[]? ArrayOf(in KeyState state, long writer) =>
-        !IsLarge(state.Value) ? null
-        : state.Array ?? (_large.GetValueOrDefault(writer).After is { } written && state.Value.SequenceEqual(written)
-            ? written
-            : state.Value.ToArray());
+    private byte[]? ArrayOf(in KeyState state, long writer)
+    {
+        if (!IsLarge(state.Value))
+        {
+            return null;
+        }
+
+        if (state.Array is { } array)
+        {
+            return array;
+        }
+
+        var written = _large.GetValueOrDefault(writer).After;
+        return written is not null && state.Value.SequenceEqual(written) ? written : state.Value.ToArray();
+    }
 
     private void ReleaseLarge(long first, long end)
     {

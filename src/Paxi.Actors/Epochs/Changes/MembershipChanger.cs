@@ -247,8 +247,7 @@ internal sealed class MembershipChanger(
             // Only the in-sync set has changed.
             change.Phase = new CatchingUp();
         }
-        else if (!epoch.IsJoint && !change.Before.IsJoint
-            && (epoch.Number == change.Before.Number + 1 || epoch.QuorumsNumber == change.Before.QuorumsNumber))
+        else if (HasKeptVoters(change.Before, epoch))
         {
             StartOver(change);
         }
@@ -353,6 +352,18 @@ internal sealed class MembershipChanger(
         (_change, change.Since) = (change, host.Now);
         change.Phase = state.Current.IsJoint ? new Joint() : new CatchingUp();
         host.StartTimer(Timer, ChangeTimedOut.Instance, timeout.For(change.Loss));
+    }
+
+    private static bool HasKeptVoters(Epoch before, Epoch epoch)
+    {
+        if (epoch.IsJoint || before.IsJoint)
+        {
+            return false;
+        }
+
+        // Voters change only through a joint epoch, and there is none between two consecutive epochs.
+        var isNext = epoch.Number == before.Number + 1;
+        return isNext || epoch.QuorumsNumber == before.QuorumsNumber;
     }
 
     /// <summary>

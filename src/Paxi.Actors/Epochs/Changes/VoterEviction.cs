@@ -25,7 +25,18 @@ internal sealed class VoterEviction(
     /// <summary>Requests the removal of at most one voter. Call it only while no change is under way.</summary>
     public void Check()
     {
-        if (!options.RemovesUnreachable || state.Current.IsJoint || host.Now < _nextAttempt || !state.IsVoter)
+        if (!options.RemovesUnreachable || !state.IsVoter)
+        {
+            return;
+        }
+
+        // A joint epoch belongs to a change that another voter may be driving.
+        if (state.Current.IsJoint)
+        {
+            return;
+        }
+
+        if (host.Now < _nextAttempt)
         {
             return;
         }
@@ -71,8 +82,18 @@ internal sealed class VoterEviction(
     private bool CanRemove(ReplicaId voter, ImmutableArray<ReplicaId> recent)
     {
         var voters = state.Current.Voters.Remove(voter);
-        return voters.Length >= MinVoters && state.Current.ToJoint(voters) is var joint
-            && rules.Validate(joint) is null
-            && rules.CheckQuorums(joint, [.. recent.Where(other => !journals.HasLost(other))]) is null;
+        if (voters.Length < MinVoters)
+        {
+            return false;
+        }
+
+        var joint = state.Current.ToJoint(voters);
+        if (rules.Validate(joint) is not null)
+        {
+            return false;
+        }
+
+        // A voter that has lost its journal answers, but cannot vote for the change.
+        return rules.CheckQuorums(joint, [.. recent.Where(other => !journals.HasLost(other))]) is null;
     }
 }

@@ -86,8 +86,20 @@ internal sealed class ReadLeases(IEpochHost host, IEpochState state, EpochOption
 
     public void OnGrant(LeaseGrant grant)
     {
-        if (grant.Number != state.Number || _holderEpoch != state.Number || !_requests.TryFind(grant.Round, out _)
-            || state.Majority.IndexOf(grant.From) < 0)
+        // A lease is valid in one epoch, for the role of that epoch.
+        if (grant.Number != state.Number || _holderEpoch != state.Number)
+        {
+            return;
+        }
+
+        // The term counts from the request, whose time is unknown if it is old or from before a restart.
+        if (!_requests.TryFind(grant.Round, out _))
+        {
+            return;
+        }
+
+        // Only voters count for the majority.
+        if (state.Majority.IndexOf(grant.From) < 0)
         {
             return;
         }

@@ -90,9 +90,13 @@ internal sealed class EpochHeartbeats(
                 host.Send(peer, new EpochNotice(state.Self, state.Current));
             }
         }
-        else if (number > state.Number && (!state.IsNew || state.Held is null || TryNotify(peer, 0)))
+        else if (number > state.Number)
         {
-            host.Send(peer, new EpochBeat(state.Self, ReportedNumber, state.IsSynced));
+            var isReplacedJournal = state.IsNew && state.Held is not null;
+            if (!isReplacedJournal || TryNotify(peer, 0))
+            {
+                host.Send(peer, new EpochBeat(state.Self, ReportedNumber, state.IsSynced));
+            }
         }
     }
 
