@@ -151,13 +151,14 @@ internal sealed class ClusterAccess(PaxiSettings settings, ReplicaId? nearest = 
     public async Task<IPaxiClient> ConnectAsync(ReplicaId? first, CancellationToken cancellation)
     {
         var id = first ?? nearest ?? Settings.Ids[0];
-        if (await Listeners.FindNobodyAsync(Settings, id, cancellation) is { } nobody)
-        {
-            throw new PaxiFailedException(Replies.Failed(nobody));
-        }
-
         if (!_clients.TryGetValue(id, out var client))
         {
+            // Later commands skip this check, so that they wait for a cluster that is restarting.
+            if (await Listeners.FindNobodyAsync(Settings, id, cancellation) is { } nobody)
+            {
+                throw new PaxiFailedException(Replies.Failed(nobody));
+            }
+
             var members = IsForwarded
                 ? new MemberOptions { HasContactPoints = true, LearnsMembers = false }
                 : MemberOptions.Of(Settings);

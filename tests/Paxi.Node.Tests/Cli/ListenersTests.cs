@@ -49,4 +49,17 @@ public sealed class ListenersTests : CommandLineSpec
 
         Assert.Null(await Listeners.FindNobodyAsync(Settings(3), new ReplicaId(1, 1), CancellationToken.None));
     }
+
+    [Fact]
+    public async Task A_shell_keeps_using_its_client_while_all_replicas_restart()
+    {
+        using var replica = new TcpListener(IPAddress.Loopback, _ports[0]);
+        replica.Start();
+        await using var cluster = new ClusterAccess(Settings(1));
+        var client = await cluster.ConnectAsync(null, CancellationToken.None);
+
+        replica.Stop();
+
+        Assert.Same(client, await cluster.ConnectAsync(null, CancellationToken.None));
+    }
 }
