@@ -159,6 +159,10 @@ public sealed record Reply : INoSerializationVerificationNeeded, IDeadLetterSupp
     /// <summary>
     /// The log slot in which the command was decided. For a read outside the log, the last executed slot.
     /// </summary>
+    /// <remarks>
+    /// With a log for each key, commands that are answered together all have the slot, ballot and executed slot of the
+    /// last one, even if their keys differ. Use revisions to order writes.
+    /// </remarks>
     public long Slot { get; init; }
 
     /// <summary>The ballot of the replica that proposed the command.</summary>
