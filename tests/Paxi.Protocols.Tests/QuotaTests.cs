@@ -309,8 +309,10 @@ public sealed class QuotaTests
                 Operations = 300,
                 Clients = 100,
 
-                // The state fits, as the liveness check needs, but not the writes of all clients at once.
-                Settings = $"store.quota = {(name == "abd" ? 4 : 16)}k, store.max-versions = 1",
+                // The state fits, as the liveness check needs, but not the writes of all clients at once. With a log
+                // for each key, retained results count too, so they must expire within the 20 s of that check.
+                Settings = $"store.quota = {(name == "abd" ? 4 : 16)}k, store.max-versions = 1, "
+                    + "sessions.result-retention = 5s",
             });
             Assert.True(report.Passed, $"seed {seed}: {report.Violation?.ToString() ?? report.Undecided}");
             refused += report.History.Operations.Count(static operation => operation.Ok == false);
