@@ -202,7 +202,12 @@ public sealed class HeaderTests : IDisposable
         await cluster.StartAsync([.. cluster.Settings.Ids.Select(static id => (int)id.Node)]);
         await cluster.UntilLedAsync();
         await CallAsync(1, "kv/put", Key);
-        return (ushort)Number((await CallAsync(1, "maintenance/status"))["leader"]);
+
+        // As in etcd, the status has no leader during an election.
+        var leader = 0;
+        await cluster.UntilAsync("the status names a leader", async () =>
+            (leader = (ushort)Number((await CallAsync(1, "maintenance/status"))["leader"])) != 0);
+        return leader;
     }
 
     private Uri Address(int node, string path) => new($"http://127.0.0.1:{_ports[node - 1]}/{path}");
