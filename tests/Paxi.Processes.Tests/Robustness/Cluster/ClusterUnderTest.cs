@@ -202,8 +202,11 @@ internal sealed class ClusterUnderTest : IRestCluster
     public PaxiClient Connect(Replica first)
     {
         var names = string.Join(',', Listed.Prepend(first).Distinct().Select(replica => replica.Machine.Address));
+
+        // The router gives clients no delay, so they cannot find their zone by its round trip.
+        var connection = $"{names},timeout=4s,zone={first.Zone}";
         var options = Sandbox.Discovery == Discovery.SeedsWithIps
-            ? new PaxiConnectionOptions { ConnectionString = $"{names},timeout=4s", ClusterId = _clusterId }
+            ? new PaxiConnectionOptions { ConnectionString = connection, ClusterId = _clusterId }
             : new PaxiConnectionOptions { File = ConfigurationFile, First = first.Id, ClusterId = _clusterId };
         return options.Connect(NullLoggerFactory.Instance);
     }

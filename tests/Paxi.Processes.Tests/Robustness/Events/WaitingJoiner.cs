@@ -13,7 +13,9 @@ internal sealed class WaitingJoiner(string id, string partner)
     public override async Task BeginAsync(Round round)
     {
         var joiner = _joiner = new Replica(round.Sandbox, id, []);
-        joiner.Options = [.. round.Cluster.JoinOptions(joiner), "--with", $"{id},{partner}"];
+        joiner.Options = round.Sandbox.UsesSeedNodes
+            ? ["--config", await WriteFileAsync(round.Cluster, joiner)]
+            : [.. round.Cluster.JoinOptions(joiner), "--with", $"{id},{partner}"];
         joiner.Start();
         await round.Sandbox.ExpectAsync($"{id} asks for a vote and has keys", async () =>
         {
@@ -40,5 +42,15 @@ internal sealed class WaitingJoiner(string id, string partner)
     {
         await _joiner!.KillAsync();
         _joiner = null;
+    }
+
+    /// <summary>Writes the file of a node in a new zone (docs/operations/operate.md), and returns its path.</summary>
+    private async Task<string> WriteFileAsync(ClusterUnderTest cluster, Replica joiner)
+    {
+        await File.WriteAllTextAsync(joiner.Machine.File, $"""
+            include "{cluster.ServerFile}"
+            paxi.join-with = ["{id}", "{partner}"]
+            """);
+        return joiner.Machine.File;
     }
 }
