@@ -128,9 +128,9 @@ internal static class InitSubcommand
           admin = off
 
           # The voters, by ZONE.NODE, and where each listens for other replicas and for .NET and command-line clients.
-          # Every replica needs the same list in the same order. For several hosts, replace 127.0.0.1 and
-          # set up TLS and users first (docs/operations/security.md): without them, anyone who reaches a port has
-          # full access.
+          # Every replica needs the same list in the same order. On several hosts, start from seed nodes instead
+          # (docs/operations/deploy.md), and set up TLS and users first (docs/operations/security.md): without them,
+          # anyone who reaches a port has full access.
           address {
             "1.1" = "akka.tcp://paxi@127.0.0.1:4111"
             "1.2" = "akka.tcp://paxi@127.0.0.1:4112"
