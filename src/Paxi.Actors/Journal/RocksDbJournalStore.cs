@@ -59,7 +59,8 @@ public sealed class RocksDbJournalStore : IJournalStore, IMeasuredStore
 
         // RocksDB begins to compact while it opens, before the gauge can tell what fits.
         var isTight = DiskGauge.Query(_directory.Path)?.RoomForWrites < 2 * DiskBytes();
-        var options = RocksDbTuning.Options(collectsBlobs: !isTight);
+        var options = RocksDbTuning.Options(collectsBlobs: !isTight)
+            .SetLevel0FileNumCompactionTrigger(RocksDbTuning.CompactionTriggerOf(identity.Replica));
         _limit = new CompactionLimit();
         _limit.Set(isTight ? 0 : null);
         _limit.ApplyTo(options);

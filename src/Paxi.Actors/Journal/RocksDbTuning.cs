@@ -34,6 +34,16 @@ internal static class RocksDbTuning
     /// <summary>The fraction of garbage in those files that forces a compaction.</summary>
     private const double MaxBlobGarbage = 0.75;
 
+    /// <summary>
+    /// The number of level-0 files that begins a compaction. Replicas write the same records, so with one number, all
+    /// of a quorum would compact at the same moment. Neighbors in a zone and across zones get different numbers.
+    /// </summary>
+    /// <remarks>
+    /// With a record for each key, every compaction rewrites all of level 1. The numbers are above RocksDB's default of
+    /// 4 to make that rarer, which costs up to five write buffers of disk space.
+    /// </remarks>
+    public static int CompactionTriggerOf(ReplicaId replica) => 5 + (2 * ((replica.Zone + replica.Node) % 3));
+
     public static DbOptions Options(bool collectsBlobs = true)
     {
         var table = new BlockBasedTableOptions()
